@@ -213,13 +213,22 @@ impl Hosts {
     /// # Errors
     /// As [`Hosts::start`].
     pub fn start_with_sets(count: usize, packages: &[&[&str]]) -> Result<Hosts, Error> {
+        Hosts::start_with_files(count, packages, None)
+    }
+
+    /// The same with what a folder holds on top of each tree, also after a reset. Nothing is copied, and the folder is never written to.
+    ///
+    /// # Errors
+    /// As [`Hosts::start`].
+    pub fn start_with_files(count: usize, packages: &[&[&str]], files: Option<&Path>) -> Result<Hosts, Error> {
         if call("id", &["-u"])?.trim() != "0" {
             return Err(Error::NotRoot);
         }
         for program in ["systemd-nspawn", "mmdebstrap", "ssh", "ip", "mount"] {
             call("which", &[program]).map_err(|_| Error::Missing(program))?;
         }
-        let lower = image::lower(packages)?;
+        let image = image::lower(packages)?;
+        let lower = files.map_or_else(|| image.clone(), |files| format!("{}:{image}", files.display()));
         let number = Number::free()?;
         let bridge = number.bridge();
         call("ip", &["link", "add", &bridge, "type", "bridge"])?;

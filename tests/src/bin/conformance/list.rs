@@ -32,8 +32,8 @@ impl Target {
     }
 
     /// What hosts differ in: whether they have Ansible, and further packages.
-    pub(crate) fn kind(&self) -> (bool, &[String]) {
-        (self.place().0.is_some(), &self.packages)
+    pub(crate) fn kind(&self) -> (Option<(&str, &str)>, &[String]) {
+        (self.place().0, &self.packages)
     }
 }
 

@@ -1,15 +1,16 @@
 //! Runs integration targets of ansible-core's source distribution, and of the collections that come with Ansible, with engine in the
 //! place of `ansible-playbook`.
 
+mod files;
 mod list;
 
-use ::tests::hosts::cache;
-use ::tests::program::{built, repository};
+use ::tests::program::repository;
 use ::tests::{Failure, Hosts};
 use clap::Parser;
+use files::{Layers, Sources};
 use list::{Expected, Part, Target, listed};
-use std::path::{Path, PathBuf};
-use std::process::{Command, ExitCode};
+use std::path::Path;
+use std::process::ExitCode;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
@@ -68,32 +69,8 @@ const ANSIBLE: [&str; 19] = [
     COLLECTIONS,
 ];
 
-/// What targets of collections know of other distributions only.
-const ABOUT_DEBIAN: [(&str, &str); 1] = [(
-    "setup_postgresql_db/vars/Debian-12-py3.yml",
-    "{pg_ver: 15, postgresql_packages: [postgresql, postgresql-common, postgresql-client, python3-psycopg], pip_packages: [],
-      pg_conf_location: /etc/postgresql/15/main/postgresql.conf, pg_hba_location: /etc/postgresql/15/main/pg_hba.conf,
-      pg_dir: /var/lib/postgresql/15/main, pg_auto_conf: /var/lib/postgresql/15/main/postgresql.auto.conf, postgis: postgresql-15-postgis-3}",
-)];
-
-/// The other names that engine has on hosts.
-const PROGRAMS: [&str; 8] =
-    ["ansible", "ansible-config", "ansible-console", "ansible-doc", "ansible-galaxy", "ansible-inventory", "ansible-pull", "ansible-vault"];
-
 /// Seconds after which a target has failed.
 const LIMIT: u32 = 300;
-
-/// What ansible-test sets, as far as targets look at it.
-const ENVIRONMENT: &str =
-    "export ANSIBLE_CONFIG=/conf/ansible.cfg ANSIBLE_INVENTORY=/dev/null ANSIBLE_LIBRARY=/dev/null ANSIBLE_FORCE_COLOR=false \
-ANSIBLE_FORCE_HANDLERS=true ANSIBLE_HOST_PATTERN_MISMATCH=error ANSIBLE_DEPRECATION_WARNINGS=false ANSIBLE_HOST_KEY_CHECKING=false \
-ANSIBLE_RETRY_FILES_ENABLED=false ANSIBLE_DEVEL_WARNING=false ANSIBLE_ROLES_PATH=/conf/test/integration/targets \
-ANSIBLE_TEST_PYTHON_INTERPRETER=/usr/bin/python3 ANSIBLE_TEST_PYTHON_VERSION=3.11 ANSIBLE_TEST_CI= OUTPUT_DIR=/conf/out \
-INVENTORY_PATH=/conf/test/integration/inventory LANG=C.UTF-8 TERM=dumb PAGER=cat HOME=/root USER=root LOGNAME=root SHELL=/bin/bash
-export PATH=/conf/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-
-const INVENTORY: &str =
-    "[testgroup]\ntesthost ansible_connection=local ansible_pipelining=yes ansible_python_interpreter=/usr/bin/python3\n";
 
 /// Playbooks that no program may call a success, and one that it must.
 const CANARIES: [(&str, &str, bool); 5] = [
@@ -156,39 +133,44 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     }
     // Targets with the same packages follow each other on one host.
     run.sort_by(|a, b| a.kind().cmp(&b.kind()));
-    // Both take minutes, the first time.
+    // Both take a while, the first time.
     let sources = std::thread::scope(|scope| {
         // What goes wrong is told when a host is started.
         scope.spawn(|| drop(::tests::hosts::prepare()));
-        Ok::<_, Failure>((source(CORE)?, source(COLLECTIONS)?))
+        Sources::fetch()
     })?;
-    let (Some(core), Some(collections)) = sources else {
-        eprintln!("not run: conformance, since {CORE} and {COLLECTIONS} cannot be had from PyPI with `python3 -m pip`");
+    let Some(sources) = sources else {
+        eprintln!("not run: conformance, since {CORE} and {COLLECTIONS} cannot be had from PyPI");
         return Ok(true);
     };
+    let layers = Layers::new(sources, cli.far)?;
     let start = Instant::now();
     let work = Mutex::new(run.iter());
     let results = Mutex::new(Vec::new());
     let worker = || -> Result<(), String> {
-        let mut standing: Option<((bool, &[String]), Hosts)> = None;
+        let mut standing: Option<(&Target, Hosts)> = None;
         loop {
             if cli.minutes.is_some_and(|minutes| start.elapsed() > Duration::from_secs(minutes * 60)) {
                 return Ok(());
             }
             let Some(target) = work.lock().unwrap_or_else(std::sync::PoisonError::into_inner).next() else { return Ok(()) };
             let host = match standing.take() {
-                Some((kind, host)) if kind == target.kind() => {
+                Some((last, host)) if last.kind() == target.kind() => {
                     fresh(&host)?;
                     host
                 }
-                _ => {
-                    let host = host_for(target)?;
-                    canaries(&host, &core.join("test/integration")).map_err(|e| e.to_string())?;
+                Some(other) => {
+                    drop(other);
+                    host_for(target, &layers)?
+                }
+                None => {
+                    let host = host_for(target, &layers)?;
+                    canaries(&host).map_err(|e| e.to_string())?;
                     fresh(&host)?;
                     host
                 }
             };
-            let once = || attempt(&host, &core, &collections, target, cli).map_err(|e| format!("{}: {e}", target.name));
+            let once = || attempt(&host, target, cli).map_err(|e| format!("{}: {e}", target.name));
             let mut result = once()?;
             if !result.passed && target.expected == Expected::Passes {
                 // Some targets race by themselves (short `async` limits, `wait_for` on ports): told, and tried once more.
@@ -198,7 +180,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
             }
             let right = told(target, &result, cli.show);
             results.lock().unwrap_or_else(std::sync::PoisonError::into_inner).push((result.passed, right));
-            standing = Some((target.kind(), host));
+            standing = Some((target, host));
         }
     };
     std::thread::scope(|scope| {
@@ -227,10 +209,11 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
 }
 
 /// Starts a host for a target.
-fn host_for(target: &Target) -> Result<Hosts, String> {
+fn host_for(target: &Target, layers: &Layers) -> Result<Hosts, String> {
     let others: &[&str] = if target.place().0.is_some() { &ANSIBLE } else { &[] };
     let own: Vec<&str> = target.packages.iter().map(String::as_str).collect();
-    Hosts::start_with_sets(1, &[&PACKAGES, others, &own]).map_err(|e| e.to_string())
+    let files = layers.of(target.place().0).map_err(|e| e.to_string())?;
+    Hosts::start_with_files(1, &[&PACKAGES, others, &own], Some(&files)).map_err(|e| e.to_string())
 }
 
 /// Gives the host a fresh tree; where many hosts run beside it, it may take more than one attempt to boot.
@@ -265,79 +248,9 @@ fn told(target: &Target, result: &Outcome, show: bool) -> bool {
     right
 }
 
-/// The integration targets of a distribution, fetched and unpacked once; nothing where they cannot be had.
-fn source(distribution: &str) -> Result<Option<PathBuf>, Failure> {
-    let folder = cache().join("conformance").join(distribution);
-    let ready = folder.join("source");
-    if ready.exists() {
-        return Ok(Some(ready));
-    }
-    std::fs::create_dir_all(&folder)?;
-    eprintln!("fetching {distribution}, once");
-    let package = distribution.split('=').next().unwrap_or_default();
-    let mut pip = Command::new("python3");
-    // Nothing of it runs on this machine's Python.
-    pip.args(["-m", "pip", "download", "-q", "--no-deps", "--ignore-requires-python", "--no-binary", package, "-d"]);
-    pip.arg(&folder).arg(distribution);
-    if !pip.status().is_ok_and(|status| status.success()) {
-        return Ok(None);
-    }
-    let archive = std::fs::read_dir(&folder)?.flatten().map(|e| e.path()).find(|p| p.to_string_lossy().ends_with(".tar.gz"));
-    let Some(archive) = archive else { return Ok(None) };
-    let new = folder.join("new");
-    std::fs::create_dir_all(&new)?;
-    let mut tar = Command::new("tar");
-    tar.arg("-xzf").arg(&archive).arg("-C").arg(&new).args(["--strip-components=1", "--wildcards", "*/integration/targets"]);
-    // Targets of collections look for constraints of pip there.
-    tar.args((distribution == COLLECTIONS).then_some("*/tests/utils"));
-    if !tar.status()?.success() {
-        return Err(format!("{} cannot be unpacked", archive.display()).into());
-    }
-    std::fs::remove_file(&archive)?;
-    std::fs::rename(&new, &ready)?;
-    Ok(Some(ready))
-}
-
-/// Puts the distribution's targets and the programs on the host.
-fn lay_out(host: &Hosts, source: &Path, far: bool) -> Result<PathBuf, Failure> {
-    let conf = host.root(0).join("conf");
-    std::fs::create_dir_all(conf.join("bin"))?;
-    std::fs::create_dir_all(conf.join("out"))?;
-    // Some targets look for these folders in what the program prints.
-    std::fs::create_dir_all(conf.join("test"))?;
-    let copied = Command::new("cp").arg("-a").arg(source).arg(conf.join("test/integration")).status()?;
-    if !copied.success() {
-        return Err("the targets cannot be copied to the host".into());
-    }
-    if let Some(utils) = source.parent().map(|tests| tests.join("utils")).filter(|utils| utils.exists())
-        && !Command::new("cp").arg("-a").arg(utils).arg(conf.join("test/utils")).status()?.success()
-    {
-        return Err("the targets' constraints cannot be copied to the host".into());
-    }
-    let environment = format!("{ENVIRONMENT}{}", if far { "\nexport ENGINE_ASSUME_FAR=1" } else { "" });
-    for (path, text) in [("env", environment.as_str()), ("ansible.cfg", ""), ("test/integration/inventory", INVENTORY)] {
-        std::fs::write(conf.join(path), text)?;
-    }
-    for (path, text) in ABOUT_DEBIAN {
-        let path = conf.join("test/integration/targets").join(path);
-        if path.parent().is_some_and(Path::exists) {
-            std::fs::write(path, text)?;
-        }
-    }
-    std::os::unix::fs::symlink("targets", conf.join("test/integration/roles"))?;
-    let program = conf.join("bin/ansible-playbook");
-    std::fs::copy(built("engine"), &program)?;
-    for name in PROGRAMS {
-        std::fs::hard_link(&program, conf.join("bin").join(name))?;
-    }
-    // ansible-test has it on the path for targets that want Python's packages of their own; engine needs none.
-    std::fs::write(conf.join("bin/virtualenv.sh"), "")?;
-    Ok(conf)
-}
-
 /// Makes sure that the program fails what must fail: one that succeeds at everything would pass every target.
-fn canaries(host: &Hosts, source: &Path) -> Result<(), Failure> {
-    let conf = lay_out(host, source, false)?;
+fn canaries(host: &Hosts) -> Result<(), Failure> {
+    let conf = host.root(0).join("conf");
     for (name, task, good) in CANARIES {
         std::fs::write(conf.join("canary.yml"), format!("- hosts: testhost\n  gather_facts: false\n  tasks:\n    - {task}\n"))?;
         let status = host.run(0, ". /conf/env; cd /conf/test/integration; ansible-playbook -i inventory /conf/canary.yml")?.status;
@@ -360,18 +273,16 @@ struct Outcome {
     took: Duration,
 }
 
-fn attempt(host: &Hosts, core: &Path, collections: &Path, target: &Target, cli: &Cli) -> Result<Outcome, Failure> {
+fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure> {
     let all = cli.all;
     let (collection, name) = target.place();
-    let source = &match collection {
-        None => core.join("test/integration"),
-        Some((namespace, collection)) => collections.join("ansible_collections").join(namespace).join(collection).join("tests/integration"),
-    };
-    let folder = source.join("targets").join(name);
+    let conf = host.root(0).join("conf");
+    let folder = conf.join("test/integration/targets").join(name);
     if !folder.exists() {
         return Err("the distribution has no such target".into());
     }
-    let conf = lay_out(host, source, cli.far)?;
+    // In the host's own tree: overlays do not rename folders of the layers below.
+    std::fs::create_dir_all(conf.join("out"))?;
     if cli.peer {
         std::fs::remove_dir_all(conf.join("bin"))?;
     }

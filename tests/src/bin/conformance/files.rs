@@ -1,0 +1,142 @@
+//! What the hosts of targets have in `/conf`: the targets themselves, their environment, and the program under the names of Ansible's.
+
+use crate::{COLLECTIONS, CORE};
+use ::tests::Failure;
+use ::tests::hosts::cache;
+use ::tests::program::built;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::{Mutex, PoisonError};
+use tempfile::TempDir;
+
+/// What targets of collections know of other distributions only.
+const ABOUT_DEBIAN: [(&str, &str); 1] = [(
+    "setup_postgresql_db/vars/Debian-12-py3.yml",
+    "{pg_ver: 15, postgresql_packages: [postgresql, postgresql-common, postgresql-client, python3-psycopg], pip_packages: [],
+      pg_conf_location: /etc/postgresql/15/main/postgresql.conf, pg_hba_location: /etc/postgresql/15/main/pg_hba.conf,
+      pg_dir: /var/lib/postgresql/15/main, pg_auto_conf: /var/lib/postgresql/15/main/postgresql.auto.conf, postgis: postgresql-15-postgis-3}",
+)];
+
+/// The other names that engine has on hosts.
+const PROGRAMS: [&str; 8] =
+    ["ansible", "ansible-config", "ansible-console", "ansible-doc", "ansible-galaxy", "ansible-inventory", "ansible-pull", "ansible-vault"];
+
+/// What ansible-test sets, as far as targets look at it.
+const ENVIRONMENT: &str =
+    "export ANSIBLE_CONFIG=/conf/ansible.cfg ANSIBLE_INVENTORY=/dev/null ANSIBLE_LIBRARY=/dev/null ANSIBLE_FORCE_COLOR=false \
+ANSIBLE_FORCE_HANDLERS=true ANSIBLE_HOST_PATTERN_MISMATCH=error ANSIBLE_DEPRECATION_WARNINGS=false ANSIBLE_HOST_KEY_CHECKING=false \
+ANSIBLE_RETRY_FILES_ENABLED=false ANSIBLE_DEVEL_WARNING=false ANSIBLE_ROLES_PATH=/conf/test/integration/targets \
+ANSIBLE_TEST_PYTHON_INTERPRETER=/usr/bin/python3 ANSIBLE_TEST_PYTHON_VERSION=3.11 ANSIBLE_TEST_CI= OUTPUT_DIR=/conf/out \
+INVENTORY_PATH=/conf/test/integration/inventory LANG=C.UTF-8 TERM=dumb PAGER=cat HOME=/root USER=root LOGNAME=root SHELL=/bin/bash
+export PATH=/conf/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+const INVENTORY: &str =
+    "[testgroup]\ntesthost ansible_connection=local ansible_pipelining=yes ansible_python_interpreter=/usr/bin/python3\n";
+
+/// The unpacked distributions.
+pub(crate) struct Sources {
+    core: PathBuf,
+    collections: PathBuf,
+}
+
+impl Sources {
+    /// Fetches those that are not in the cache; `None` where they cannot be had.
+    pub(crate) fn fetch() -> Result<Option<Sources>, Failure> {
+        Ok(source(CORE)?.zip(source(COLLECTIONS)?).map(|(core, collections)| Sources { core, collections }))
+    }
+}
+
+/// A layer for the trees of hosts for each collection, made when it is first asked for. Copying thousands of files and the program to each
+/// fresh host would take longer than most targets.
+pub(crate) struct Layers {
+    sources: Sources,
+    far: bool,
+    folder: Mutex<TempDir>,
+}
+
+impl Layers {
+    /// `far` has the program take its host for another machine.
+    pub(crate) fn new(sources: Sources, far: bool) -> Result<Layers, Failure> {
+        let folder = tempfile::Builder::new().prefix("layers-").tempdir_in(cache().join("conformance"))?;
+        Ok(Layers { sources, far, folder: Mutex::new(folder) })
+    }
+
+    /// The layer for the targets of a collection, or for those of ansible-core.
+    pub(crate) fn of(&self, collection: Option<(&str, &str)>) -> Result<PathBuf, Failure> {
+        let folder = self.folder.lock().unwrap_or_else(PoisonError::into_inner);
+        let (name, source) = match collection {
+            None => ("core".to_owned(), self.sources.core.join("test/integration")),
+            Some((space, name)) => {
+                (format!("{space}.{name}"), self.sources.collections.join(format!("ansible_collections/{space}/{name}/tests/integration")))
+            }
+        };
+        let layer = folder.path().join(name);
+        if !layer.exists() {
+            lay_out(&layer.join("conf"), &source, self.far)?;
+        }
+        Ok(layer)
+    }
+}
+
+/// The integration targets of a distribution, fetched and unpacked once; nothing where they cannot be had.
+fn source(distribution: &str) -> Result<Option<PathBuf>, Failure> {
+    let folder = cache().join("conformance").join(distribution);
+    let ready = folder.join("source");
+    if ready.exists() {
+        return Ok(Some(ready));
+    }
+    std::fs::create_dir_all(&folder)?;
+    eprintln!("fetching {distribution}, once");
+    let archive = folder.join("source.tar.gz");
+    let fetched = Command::new("python3").args(["-c", include_str!("fetch.py"), distribution]).arg(&archive).status();
+    if !fetched.is_ok_and(|status| status.success()) {
+        return Ok(None);
+    }
+    let new = folder.join("new");
+    std::fs::create_dir_all(&new)?;
+    let mut tar = Command::new("tar");
+    tar.arg("-xzf").arg(&archive).arg("-C").arg(&new).args(["--strip-components=1", "--wildcards", "*/integration/targets"]);
+    // Targets of collections look for constraints of pip there.
+    tar.args((distribution == COLLECTIONS).then_some("*/tests/utils"));
+    if !tar.status()?.success() {
+        return Err(format!("{} cannot be unpacked", archive.display()).into());
+    }
+    std::fs::remove_file(&archive)?;
+    std::fs::rename(&new, &ready)?;
+    Ok(Some(ready))
+}
+
+/// Fills what hosts see as `/conf` with a distribution's targets and the programs.
+fn lay_out(conf: &Path, source: &Path, far: bool) -> Result<(), Failure> {
+    std::fs::create_dir_all(conf.join("bin"))?;
+    // Some targets look for these folders in what the program prints.
+    std::fs::create_dir_all(conf.join("test"))?;
+    let copied = Command::new("cp").arg("-a").arg(source).arg(conf.join("test/integration")).status()?;
+    if !copied.success() {
+        return Err("the targets cannot be copied".into());
+    }
+    if let Some(utils) = source.parent().map(|tests| tests.join("utils")).filter(|utils| utils.exists())
+        && !Command::new("cp").arg("-a").arg(utils).arg(conf.join("test/utils")).status()?.success()
+    {
+        return Err("the targets' constraints cannot be copied".into());
+    }
+    let environment = format!("{ENVIRONMENT}{}", if far { "\nexport ENGINE_ASSUME_FAR=1" } else { "" });
+    for (path, text) in [("env", environment.as_str()), ("ansible.cfg", ""), ("test/integration/inventory", INVENTORY)] {
+        std::fs::write(conf.join(path), text)?;
+    }
+    for (path, text) in ABOUT_DEBIAN {
+        let path = conf.join("test/integration/targets").join(path);
+        if path.parent().is_some_and(Path::exists) {
+            std::fs::write(path, text)?;
+        }
+    }
+    std::os::unix::fs::symlink("targets", conf.join("test/integration/roles"))?;
+    let program = conf.join("bin/ansible-playbook");
+    std::fs::copy(built("engine"), &program)?;
+    for name in PROGRAMS {
+        std::fs::hard_link(&program, conf.join("bin").join(name))?;
+    }
+    // ansible-test has it on the path for targets that want Python's packages of their own; engine needs none.
+    std::fs::write(conf.join("bin/virtualenv.sh"), "")?;
+    Ok(())
+}
