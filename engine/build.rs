@@ -1,13 +1,15 @@
-//! Builds the agent that an optimised program carries inside: the modules alone, packed, with what tells it from others. It takes along
-//! what the folder `ENGINE_AGENTS` holds for other machines. And it sees to it that the program is static wherever it is built from.
+//! Builds the agents that an optimised program carries inside, the full one and its core: packed, with what tells them from others. It takes
+//! along what the folder `ENGINE_AGENTS` holds for other machines. And it sees to it that the program is static wherever it is built from.
 
 use sha2::{Digest, Sha256};
 use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// How large the agent may be on its way to a host, bytes.
+/// How large the full agent may be on its way to a host, bytes.
 const AGENT_LIMIT: u64 = 4 << 20;
+/// The same of the core agent, which the first task waits for.
+const CORE_LIMIT: u64 = 2 << 20;
 
 fn main() -> Result<(), Box<dyn Error>> {
     let out = PathBuf::from(std::env::var("OUT_DIR")?);
@@ -30,11 +32,12 @@ fn main() -> Result<(), Box<dyn Error>> {
         // Elsewhere than in its repository the program is its own agent, and finds others where it runs.
         if modules.is_dir() {
             if linux {
-                carried.push(carry(&own, &agent(&modules, &out)?, &out)?);
+                let built = build_agents(&modules, &out)?;
+                carried.push(carry_both(&own, &built.join("engine-agent"), &built.join("engine-core-agent"), &out)?);
             }
             for (name, file) in others()? {
                 if !linux || name != own {
-                    carried.push(carry(&name, &file, &out)?);
+                    carried.push(carry_both(&name, &file, &file.with_file_name(format!("engine-core-agent-{name}")), &out)?);
                 }
             }
         }
@@ -100,8 +103,8 @@ fn link_statically(out: &Path) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Builds the agent and tells where it is.
-fn agent(modules: &Path, out: &Path) -> Result<PathBuf, Box<dyn Error>> {
+/// Builds the full agent and the core agent, and returns their folder.
+fn build_agents(modules: &Path, out: &Path) -> Result<PathBuf, Box<dyn Error>> {
     // All that is in the folder, so also crates that `modules` is made of.
     for input in ["", "../Cargo.toml", "../Cargo.lock", "../.cargo/config.toml"] {
         println!("cargo::rerun-if-changed={}", modules.join(input).display());
@@ -109,12 +112,12 @@ fn agent(modules: &Path, out: &Path) -> Result<PathBuf, Box<dyn Error>> {
     // A target folder of its own: that of the outer build is locked.
     let (folder, target) = (out.join("agent"), std::env::var("TARGET")?);
     let mut build = Command::new(std::env::var("CARGO")?);
-    build.args(["build", "--profile", "agent", "--bin", "engine-agent", "--features", "agent", "--target", &target]);
+    build.args(["build", "--profile", "agent", "--bins", "--features", "agent", "--target", &target]);
     build.arg("--manifest-path").arg(modules.join("Cargo.toml")).arg("--target-dir").arg(&folder).env("CARGO_BUILD_BUILD_DIR", &folder);
     build.args(passed_on());
-    // With frame pointers, the tables that tell how each function uses the stack are a third smaller, and the agent, packed, by 100 kB.
     let given = std::env::var("CARGO_ENCODED_RUSTFLAGS").unwrap_or_default();
     let mut flags: Vec<&str> = given.split('\u{1f}').filter(|flag| !flag.is_empty()).collect();
+    // With frame pointers, the tables that tell how each function uses the stack are a third smaller, and the agent, packed, by 100 kB.
     flags.push("-Cforce-frame-pointers=yes");
     if !is_static() {
         flags.push("-Ctarget-feature=+crt-static");
@@ -128,7 +131,7 @@ fn agent(modules: &Path, out: &Path) -> Result<PathBuf, Box<dyn Error>> {
     if !build.status()?.success() {
         return Err("the agent cannot be built: its messages stand above".into());
     }
-    Ok(folder.join(target).join("agent/engine-agent"))
+    Ok(folder.join(target).join("agent"))
 }
 
 /// The options of the outer cargo that hold for the inner one as well. It tells build scripts nothing of them.
@@ -138,22 +141,29 @@ fn passed_on() -> Vec<String> {
     words.take_while(|word| word != "--").filter(|word| matches!(word.as_str(), "--offline" | "--locked" | "--frozen")).collect()
 }
 
-/// Packs an agent and writes down what it is, as an expression for `remote/startup/executable.rs`.
-fn carry(machine: &str, agent: &Path, out: &Path) -> Result<String, Box<dyn Error>> {
+/// Packs a full agent, and its core agent if that file is there. Returns an expression for `remote/startup/executable.rs`.
+fn carry_both(machine: &str, full: &Path, core: &Path, out: &Path) -> Result<String, Box<dyn Error>> {
+    let core = match core.is_file() {
+        true => format!("Some(&Carried {{ {}, core: None }})", carry(machine, ("core", CORE_LIMIT), core, out)?),
+        false => "None".to_owned(),
+    };
+    Ok(format!("Carried {{ {}, core: {core} }}", carry(machine, ("full", AGENT_LIMIT), full, out)?))
+}
+
+/// Packs an agent of a kind, and returns the fields that say what it is.
+fn carry(machine: &str, (kind, limit): (&str, u64), agent: &Path, out: &Path) -> Result<String, Box<dyn Error>> {
     let bytes = std::fs::read(agent)?;
-    let [zstd, xz] = ["zst", "xz"].map(|form| out.join(format!("{machine}.{form}")));
+    let [zstd, xz] = ["zst", "xz"].map(|form| out.join(format!("{machine}-{kind}.{form}")));
     pack(machine, agent, [&zstd, &xz], out)?;
     let packed = std::fs::metadata(&zstd)?.len();
-    if packed > AGENT_LIMIT {
+    if packed > limit {
         println!(
-            "cargo::warning=the agent for {machine} takes {packed} bytes on its way to each host, more than the {AGENT_LIMIT} that it may take"
+            "cargo::warning=the {kind} agent for {machine} takes {packed} bytes on its way to each host, more than the {limit} that it may take"
         );
     }
     let hash: String = Sha256::digest(&bytes).iter().map(|byte| format!("{byte:02x}")).collect();
     let size = bytes.len();
-    Ok(format!(
-        "Carried {{ machine: {machine:?}, hash: {hash:?}, size: {size}, zstd: include_bytes!({zstd:?}), xz: include_bytes!({xz:?}) }}"
-    ))
+    Ok(format!("machine: {machine:?}, hash: {hash:?}, size: {size}, zstd: include_bytes!({zstd:?}), xz: include_bytes!({xz:?})"))
 }
 
 /// Has `engine-packer` pack an agent in two forms. It runs here, whatever machine the program is for.

@@ -2,38 +2,44 @@
 //!
 //! Three threads: one reads, so that content arrives while a module runs and a dead connection is seen at once; one runs
 //! the modules; the caller's writes. Standard input and output are the wire, which no program that a module starts inherits.
+//!
+//! A host gets the smaller core agent first, which has only the most used modules: `handover.rs` tells how the full one takes over.
 
 mod contents;
+mod core_modules;
 pub(crate) mod disturb;
 mod ending;
+mod handover;
 mod panics;
+mod runner;
 pub mod undo;
 pub(crate) mod work;
 
 use crate::module::Module;
-use crate::packages::later::{await_others, right_behind, wanted_later};
 use crate::registry;
 use contents::{Brought, Contents, Data, PIECES, Piece};
-use host::Host;
+use handover::{Download, Handover, Successor};
 use host::files::sync_directories;
 use host::packages::installed_files;
 use host::processes::background::Job;
 use host::processes::command::{Children, scope};
 use host::rollback;
-use host::state::journal;
-use host::state::{applied_plans, ledger_file, leftovers, pending_handlers, run_lock, store};
+use host::state::{leftovers, pending_handlers, run_lock, store};
+use host::{Blobs, Host};
 use protocol::messages;
-use protocol::messages::{FromAgent, LockAnswer, QueuePosition, Request, Response, RunIdentity, Status, ToAgent};
+use protocol::messages::{FULL_AGENT, FromAgent, LockAnswer, RunIdentity, ToAgent};
 use protocol::outcome::Failure;
-use std::collections::VecDeque;
+use runner::{Progress, run_all};
+use std::fs::File;
 use std::io::{self, Read, Write};
+use std::os::fd::AsFd;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, channel, sync_channel};
 use std::thread;
 use std::time::{Duration, Instant};
-use work::{Log, answer, failed, may_run};
+use work::{Log, answer, failed};
 
 /// How long a module may go on after its time limit before the agent gives up on it and on itself.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -43,6 +49,25 @@ pub fn main(claim: Option<&str>) -> ExitCode {
     scope::allow();
     ending::listen();
     ended(serve(claim.and_then(RunIdentity::of_word), io::stdin(), io::stdout()))
+}
+
+/// The same as [`main`] with only the most used modules. When another one is asked for, the full agent is fetched and takes over.
+pub fn main_of_core(claim: Option<&str>) -> ExitCode {
+    scope::allow();
+    ending::listen();
+    let start = Start::Core(claim.and_then(RunIdentity::of_word));
+    // Without a buffer: what was read ahead would be lost to the full agent.
+    let input = io::stdin().as_fd().try_clone_to_owned().map(File::from);
+    ended(input.and_then(|input| serve_modules(CORE, start, input, io::stdout(), panics::END_ALL)))
+}
+
+/// Goes on where the core agent has stopped that this process was before. That one has left what it knew behind a file descriptor.
+pub fn take_over(descriptor: &str) -> ExitCode {
+    scope::allow();
+    let handover = Handover::read(descriptor);
+    ending::listen();
+    let serve = |handover| serve_modules(FULL, Start::After(Box::new(handover)), io::stdin(), io::stdout(), panics::END_ALL);
+    ended(handover.and_then(serve))
 }
 
 /// Does the one task that standard input carries.
@@ -66,16 +91,35 @@ fn ended(done: io::Result<()>) -> ExitCode {
 /// # Errors
 /// When the wire breaks, carries what is no message, or a module does not end after its time limit.
 pub fn serve(claim: Option<RunIdentity>, input: impl Read + Send + 'static, output: impl Write) -> io::Result<()> {
-    serve_modules(registry::find, claim, input, output, panics::END_ALL)
+    serve_modules(FULL, Start::Full(claim), input, output, panics::END_ALL)
 }
 
 /// How a name becomes a module.
 type Find = fn(&str) -> Option<&'static Module>;
 
+/// What an agent can do. A program has the code of those only that it names.
+struct Abilities {
+    find: Find,
+    new_host: fn(Box<dyn Blobs>) -> Host,
+}
+
+const FULL: Abilities = Abilities { find: registry::find, new_host: Host::new };
+const CORE: Abilities = Abilities { find: core_modules::find, new_host: Host::without_http };
+
+/// How an agent begins.
+enum Start {
+    /// With all modules, and the run that it takes the lock for.
+    Full(Option<RunIdentity>),
+    /// The same with the core modules.
+    Core(Option<RunIdentity>),
+    /// In the middle of a connection, after the core agent.
+    After(Box<Handover>),
+}
+
 /// `panics_end` says that a panic cannot be caught.
 fn serve_modules(
-    find: Find,
-    claim: Option<RunIdentity>,
+    Abilities { find, new_host }: Abilities,
+    start: Start,
     input: impl Read + Send + 'static,
     mut output: impl Write,
     panics_end: bool,
@@ -88,31 +132,27 @@ fn serve_modules(
     let (to_runner, jobs) = channel();
     let (to_blobs, pieces) = sync_channel(PIECES);
     let blobs = Contents::new(to_main.clone(), pieces);
-    let mut host = Host::new(Box::new(blobs));
+    let mut host = new_host(Box::new(blobs));
     let children = host.children();
     let user = host.names().user_name(rustix::process::geteuid().as_raw()).unwrap_or_default();
-    let tree = host::tree();
-    let claimed = claim.as_ref().map(claimed);
-    if claim.is_some() {
-        rollback::access::expect();
-    }
-    // What is only looked at may change meanwhile.
-    let owed = if claim.is_none() { pending_handlers::known(false) } else { Vec::new() };
-    let notices = store::take_notices();
-    let hello = FromAgent::Hello { version: messages::VERSION.to_string(), user: user.clone(), owed, tree, claimed, notices };
-    messages::write_frame(&mut output, &hello)?;
+    let (mut download, full) = handover::channel();
+    let full = matches!(start, Start::Core(_)).then_some(full);
+    let (progress, is_held) = match start {
+        Start::Full(claim) | Start::Core(claim) => (greet(&mut output, &user, claim)?, false),
+        Start::After(handover) => handover.restore(&mut host)?,
+    };
     ending::watch(&children, &to_main);
-    let (from_reader, ender, held) = (to_main.clone(), Arc::clone(&children), Arc::new(AtomicBool::new(false)));
+    let (from_reader, ender, held) = (to_main.clone(), Arc::clone(&children), Arc::new(AtomicBool::new(is_held)));
     let hold = Arc::clone(&held);
     thread::spawn(move || {
-        let end = receive(input, (&to_runner, &to_blobs, &from_reader), &hold);
+        let end = receive(input, (&to_runner, &to_blobs, &from_reader), &mut download, &hold);
         if let Err(error) = end {
             ender.end();
             // The caller may have returned already, for the same reason.
             let _ = from_reader.send(Event::Lost(error));
         }
     });
-    let runner = thread::spawn(move || run_all(find, host, (&user, claim), &jobs, &to_main, &held));
+    let runner = thread::spawn(move || run_all((find, full), host, (&user, progress), &jobs, &to_main, &held));
     let end = answer_all(&mut output, &events, &children);
     if children.end() {
         // Half of it would be worse than none: what came of it is written down for the next run, which waits until then.
@@ -125,6 +165,23 @@ fn serve_modules(
     leftovers::leave();
     run_lock::release();
     end
+}
+
+/// Takes the lock if a run asks for it, and sends the first message.
+fn greet(output: &mut impl Write, user: &str, claim: Option<RunIdentity>) -> io::Result<Progress> {
+    let tree = host::tree();
+    let claimed = claim.as_ref().map(claimed);
+    if claim.is_some() {
+        rollback::access::expect();
+    }
+    // What is only looked at may change meanwhile.
+    let owed = if claim.is_none() { pending_handlers::known(false) } else { Vec::new() };
+    let notices = store::take_notices();
+    let hello = FromAgent::Hello { version: messages::VERSION.to_string(), user: user.to_owned(), owed, tree, claimed, notices };
+    messages::write_frame(output, &hello)?;
+    let mut progress = Progress::default();
+    progress.log.steps.claim = claim;
+    Ok(progress)
 }
 
 /// Takes the lock for a run; with it comes what may have changed until then.
@@ -148,6 +205,8 @@ enum Event {
     Say(Box<FromAgent>),
     /// The same, for one who waits until it is written: more would only take memory.
     SayNow(Box<FromAgent>, SyncSender<()>),
+    /// The full agent has arrived, and is to take the place of this one.
+    HandOver(Successor, Box<Handover>),
     /// Everything asked for before the stop is done.
     Stopped,
     /// The other side is gone.
@@ -173,12 +232,14 @@ impl Event {
 /// Where what arrives goes: to the thread that runs modules, to the module that waits for content, and answers that need no module.
 type Outlets<'a> = (&'a Sender<ToAgent>, &'a SyncSender<Piece>, &'a Sender<Event>);
 
-fn receive(mut input: impl Read, (jobs, blobs, answers): Outlets<'_>, held: &AtomicBool) -> io::Result<()> {
+fn receive(mut input: impl Read, (jobs, blobs, answers): Outlets<'_>, download: &mut Download, held: &AtomicBool) -> io::Result<()> {
     loop {
         let message = messages::read_frame(&mut input)?.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
         rollback::access::hear();
         // Both receivers live as long as the runner, and it ends only after a stop or with the process.
         let _ = match message {
+            ToAgent::Blob { hash, data, last } if hash.starts_with(FULL_AGENT) => download.add(hash, &data, last),
+            ToAgent::NoBlob { hash, why } if hash.starts_with(FULL_AGENT) => download.fail(why),
             ToAgent::Blob { hash, data, last } => blobs.send(Piece { hash, data: Data::Bytes(data, last) }).ok(),
             ToAgent::LargeBlob { hash, size } => blobs.send(Piece { hash, data: Data::Much(size) }).ok(),
             ToAgent::NoBlob { hash, why } => blobs.send(Piece { hash, data: Data::None(why) }).ok(),
@@ -200,141 +261,6 @@ fn receive(mut input: impl Read, (jobs, blobs, answers): Outlets<'_>, held: &Ato
             }
             job => jobs.send(job).ok(),
         };
-    }
-}
-
-/// Whether a request is not to be begun: it was asked ahead, and then another step failed, or the run was stopped.
-fn is_refused(request: &Request, failed: Option<QueuePosition>, held: &AtomicBool) -> bool {
-    let unforeseen = |turn: QueuePosition| failed.is_some_and(|failed| turn.failures <= failed.failures && turn.number != failed.number);
-    request.turn.is_some_and(|turn| turn.ahead && (unforeseen(turn) || held.load(Ordering::Relaxed)))
-}
-
-fn run_all(
-    find: Find,
-    mut host: Host,
-    (user, claim): (&str, Option<RunIdentity>),
-    jobs: &Receiver<ToAgent>,
-    events: &Sender<Event>,
-    held: &AtomicBool,
-) {
-    let (mut log, mut failed) = (Log::default(), None);
-    log.steps.claim = claim;
-    let children = host.children();
-    let outlet = events.clone();
-    host.tell_changes_early(move |id, after, changes| {
-        let (written, wait) = sync_channel(1);
-        let told = outlet.send(Event::SayNow(Box::new(FromAgent::Changes { id, after, changes }), written));
-        // Where nobody listens any more, the module's own end is near.
-        let _ = told.map(|()| wait.recv());
-    });
-    // What has arrived may be looked at before its turn.
-    let mut waiting = VecDeque::new();
-    loop {
-        waiting.extend(jobs.try_iter());
-        let Some(job) = waiting.pop_front().or_else(|| jobs.recv().ok()) else { return };
-        if children.are_ended() {
-            return;
-        }
-        let event = match job {
-            ToAgent::Run(request) if is_refused(&request, failed, held) => {
-                Event::say(FromAgent::Done(Response { id: request.id, status: Status::Refused, ..Response::default() }))
-            }
-            ToAgent::Run(request) => {
-                let limit = (request.timeout > 0).then(|| Duration::from_secs(request.timeout));
-                let _ = events.send(Event::Began(AtWork { id: request.id, module: request.module.clone(), limit, since: Instant::now() }));
-                let turn = request.turn;
-                if let Some(folder) = &request.folder {
-                    // Another user may not be allowed in: they stay where they are.
-                    let _ = std::env::set_current_dir(folder);
-                }
-                await_others(&request, &mut host, &mut waiting, jobs);
-                host.packages_later = wanted_later(&request, &waiting);
-                host.expect_packages(right_behind(&request, &waiting, &mut log.steps));
-                ending::is_at_work(true);
-                let response = answer(find, &mut host, *request, limit, &mut log);
-                ending::is_at_work(false);
-                if matches!(response.status, Status::Failed(_)) {
-                    failed = turn.or(failed);
-                }
-                Event::say(FromAgent::Done(response))
-            }
-            ToAgent::Close { run, well } => {
-                let (seen, undone) = (log.declared(&run), std::mem::take(&mut log.undone));
-                log.seen.clear();
-                let closed = ledger_file::close(run, seen, &undone);
-                log.steps.close(well);
-                rollback::clean_up();
-                // Who asks does not wait for the end of this process.
-                sync_directories();
-                run_lock::release();
-                let trouble = closed.err().map(|why| format!("what this run did is not in the ledger: {why}"));
-                let told: Vec<String> = trouble.into_iter().chain(store::take_notices()).collect();
-                Event::say(FromAgent::Closed(Some(told.join("\n")).filter(|told| !told.is_empty())))
-            }
-            ToAgent::Stand(step) => {
-                log.steps.stand(&step);
-                continue;
-            }
-            ToAgent::LookAtGuard { id, disarm } => Event::say(FromAgent::Guard(rollback::look(&id, disarm))),
-            ToAgent::LetIn(id) => Event::say(FromAgent::LetIn(rollback::access::let_in(&mut host, &id))),
-            ToAgent::WouldShut => Event::say(FromAgent::WouldShut(rollback::access::would_shut(&mut host))),
-            ToAgent::PutBack(id) => Event::say(FromAgent::Guard(rollback::access::put_back(&id))),
-            ToAgent::FindBroken(project) => Event::say(FromAgent::Broken(journal::broken(&project))),
-            ToAgent::UsePlan { plan, run, when, by } => Event::say(FromAgent::PlanUsed(applied_plans::use_up(&plan, &run, &when, &by))),
-            ToAgent::FindPlan(plan) => Event::say(FromAgent::PlanFound(applied_plans::find(&plan))),
-            ToAgent::FinishPlan(plan) => {
-                // Who applies it again is refused then, instead of being told that it is done.
-                let _ = applied_plans::finish(&plan);
-                continue;
-            }
-            ToAgent::FindUndeclared(run) => Event::say(FromAgent::Undeclared(ledger_file::undeclared(user, &run, log.declared(&run)))),
-            ToAgent::RenameProject { project, to } => Event::say(FromAgent::ProjectRenamed(ledger_file::rename(&project, to.as_deref()))),
-            ToAgent::Lock(claim) => {
-                let claimed = claimed(&claim);
-                rollback::access::expect();
-                log.steps.claim = Some(claim);
-                Event::say(FromAgent::Locked(claimed))
-            }
-            ToAgent::ReadLedger => {
-                let read = ledger_file::read();
-                let damaged = read.as_ref().err().cloned();
-                Event::say(FromAgent::Ledger { ledger: read.unwrap_or_default(), roots: ledger_file::is_kept_by_root(), damaged })
-            }
-            ToAgent::TakeOverlay => Event::say(FromAgent::Overlay(host.take_overlay())),
-            ToAgent::PutOverlay(bytes) => match host.put_overlay(&bytes) {
-                Ok(()) => continue,
-                Err(_) => Event::Lost(io::Error::new(io::ErrorKind::InvalidData, "the plan's memory of this host cannot be read")),
-            },
-            ToAgent::LeaveOpen { path, why } => {
-                host.leave_open(path.as_deref(), &why);
-                continue;
-            }
-            ToAgent::MayRun { request, what } => {
-                may_run(find, &mut host, *request, &what);
-                continue;
-            }
-            ToAgent::Settle(done) => {
-                // What cannot be taken away runs once more: safer than not at all.
-                let _ = pending_handlers::place().map(|file| pending_handlers::settle(&file, &done));
-                continue;
-            }
-            ToAgent::Forget => {
-                log.steps.forget();
-                continue;
-            }
-            ToAgent::Stop => Event::Stopped,
-            ToAgent::Blob { .. }
-            | ToAgent::LargeBlob { .. }
-            | ToAgent::NoBlob { .. }
-            | ToAgent::SmallBlobs(_)
-            | ToAgent::PackageFiles(_)
-            | ToAgent::FindPackageFiles(_)
-            | ToAgent::Hold
-            | ToAgent::Beat => continue,
-        };
-        if events.send(event).is_err() {
-            return;
-        }
     }
 }
 
@@ -397,6 +323,7 @@ fn answer_all(output: &mut impl Write, events: &Receiver<Event>, children: &Chil
                 // Nobody waits any more where the module has ended.
                 let _ = written.send(());
             }
+            Ok(Event::HandOver(successor, handover)) => return Err(successor.start(&handover)),
             Ok(Event::Stopped) => return Ok(()),
             Ok(Event::Lost(error)) => {
                 if !ending::is_told() {

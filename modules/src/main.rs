@@ -10,6 +10,7 @@ fn main() -> ExitCode {
     match args[..] {
         ["agent"] => modules::agent::main(None),
         ["agent", "--claim", claim] => modules::agent::main(Some(claim)),
+        ["agent", "--take-over", descriptor] => modules::agent::take_over(descriptor),
         ["agent", "--job"] => modules::agent::job(),
         _ => {
             eprintln!("this is the agent of engine {}: `engine` starts it on hosts", modules::wire::VERSION);

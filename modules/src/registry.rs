@@ -226,9 +226,14 @@ const FILL_FOLDERS: [&str; 10] =
 
 /// The folder or file that a task names as the place of what it makes. It ends with a slash where more may come below it.
 pub fn place_named(module: &str, args: &Map) -> Option<String> {
+    place_of(find(module), args)
+}
+
+/// The same for a module that was looked up before. The core agent must not call [`find`], which would link all modules into it.
+pub(crate) fn place_of(module: Option<&Module>, args: &Map) -> Option<String> {
     let names = ["path", "dest", "virtualenv", "working_dir", "chdir"];
     let path = names.iter().find_map(|name| args.get(*name)).filter(|path| path.first_unknown().is_none())?.reveal().to_string();
-    let fills = find(module).is_some_and(|module| FILL_FOLDERS.contains(&module.name));
+    let fills = module.is_some_and(|module| FILL_FOLDERS.contains(&module.name));
     Some(if fills && !path.ends_with('/') { path + "/" } else { path })
 }
 

@@ -57,6 +57,8 @@ mod bus_faults;
 mod canary;
 #[path = "runs/fresh.rs"]
 mod fresh;
+#[path = "runs/handover.rs"]
+mod handover;
 #[path = "runs/interrupted.rs"]
 mod interrupted;
 #[path = "runs/libraries.rs"]

@@ -89,7 +89,7 @@ struct Waiting {
 impl Agent {
     /// Waits until a started agent is ready.
     pub(crate) async fn greet(host: &str, started: Started, contents: Arc<Contents>, packages: Arc<PackageLists>) -> Result<Agent> {
-        let Started { stdin, stdout, said, ending } = started;
+        let Started { stdin, stdout, said, ending, full } = started;
         let mut stdout = BufReader::with_capacity(AT_ONCE, stdout);
         let hello = tokio::time::timeout(GREETING, frame(&mut stdout)).await;
         let (user, owed, tree, claimed, notices) = match hello {
@@ -118,7 +118,7 @@ impl Agent {
         let link = Arc::new(Link::new(is_here(&tree)));
         tokio::spawn(write(stdin, outgoing, link.clone()));
         let (weak, host) = (frames.downgrade(), host.to_owned());
-        let reader = Reader { host, link: link.clone(), frames: weak, waiting: waiting.clone(), contents, packages };
+        let reader = Reader { host, link: link.clone(), frames: weak, waiting: waiting.clone(), contents, packages, full };
         tokio::spawn(async move {
             reader.read(stdout, said, ending).await;
             let _ = end.send(true);

@@ -2,7 +2,8 @@
 
 use super::compression::{Compression, Link};
 use super::contents::Contents;
-use modules::wire::{self, FRAME_LIMIT, FromAgent, PIECE, ToAgent};
+use super::startup::executable::{Executable, Form};
+use modules::wire::{self, FRAME_LIMIT, FULL_AGENT, FromAgent, PIECE, ToAgent};
 use std::io::{self, Read};
 use std::sync::Arc;
 use std::time::Instant;
@@ -74,5 +75,23 @@ pub(super) fn send_content(contents: &Contents, hash: String, most: u64, frames:
     });
     if let Err(why) = failed {
         send(&ToAgent::NoBlob { hash, why });
+    }
+}
+
+/// Sends the full agent to a core agent that has asked for it.
+pub(super) async fn send_full_agent(agent: &Executable, frames: &mpsc::Sender<Vec<u8>>) {
+    let send = async |message: ToAgent| {
+        if let Ok(frame) = wire::encode(&message) {
+            // An agent that is gone waits for nothing.
+            let _ = frames.send(frame).await;
+        }
+    };
+    let (identity, packed) = match tokio::try_join!(agent.identity(), agent.packed(Form::Zstd)) {
+        Ok(both) => both,
+        Err(error) => return send(ToAgent::NoBlob { hash: FULL_AGENT.to_owned(), why: error.summary }).await,
+    };
+    let (name, mut pieces) = (format!("{FULL_AGENT}{}", identity.hash), packed.chunks(PIECE));
+    while let Some(piece) = pieces.next() {
+        send(ToAgent::Blob { hash: name.clone(), data: piece.to_vec(), last: pieces.len() == 0 }).await;
     }
 }

@@ -2,6 +2,6 @@
 
 pub(super) mod bootstrap;
 pub(crate) mod escalation;
-mod executable;
+pub(super) mod executable;
 mod machine;
 pub(super) mod program;

@@ -129,6 +129,12 @@ pub(crate) struct Running {
     whole: bool,
 }
 
+/// The exit codes of programs that SIGHUP or SIGTERM has ended, as shells count them.
+const HUNG_UP: i32 = 129;
+const TERMINATED: i32 = 143;
+/// How much later than its program the agent may get such a signal.
+const SIGNAL_SPREAD: Duration = Duration::from_millis(500);
+
 /// The program that runs at the moment, so that another thread can end it with all it started.
 #[derive(Debug, Default)]
 pub struct Children {
@@ -163,6 +169,14 @@ impl Children {
     /// Whether nothing may run any more.
     pub fn are_ended(&self) -> bool {
         self.ended.load(Ordering::SeqCst)
+    }
+
+    /// Waits a moment to see whether all is to end. A system that shuts down signals one process after another, maybe this one last.
+    fn await_end(&self) {
+        let began = Instant::now();
+        while !self.are_ended() && began.elapsed() < SIGNAL_SPREAD {
+            std::thread::sleep(Duration::from_millis(2));
+        }
     }
 
     pub(crate) fn running(&self) -> std::sync::MutexGuard<'_, Option<Running>> {
@@ -202,6 +216,9 @@ pub(crate) fn run(command: &Command, around: &Surroundings<'_>) -> Result<Output
     let Streams { out, err, .. } = streams;
     let code = status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0));
     let output = Output { code, stdout: out.kept, stderr: err.kept, cut: out.cut || err.cut };
+    if !late && matches!(code, HUNG_UP | TERMINATED) {
+        around.children.await_end();
+    }
     if around.children.ended.load(Ordering::SeqCst) {
         return Err(ModuleError::failed(format!("`{}` was ended because the connection to this host ended", command.line())));
     }

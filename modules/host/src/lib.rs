@@ -157,6 +157,8 @@ pub struct Host {
     guesses: Option<Guesses>,
     /// What parts of this crate remember from one module run to the next.
     kept: Memory,
+    /// What they remember until a module run may change the host.
+    of_plan: Memory,
     /// What they remember for this module run.
     current: Memory,
     /// Packages that tasks ask for which wait behind this one.
@@ -165,11 +167,18 @@ pub struct Host {
     answers: Vec<command::Answer>,
     children: Arc<command::Children>,
     blobs: Box<dyn Blobs>,
+    /// What sends requests over HTTP.
+    http: clients::http::Client,
 }
 
 impl Host {
     /// A host whose content comes from `blobs`; starts as an overlay.
     pub fn new(blobs: Box<dyn Blobs>) -> Host {
+        Host { http: clients::http::ask, ..Host::without_http(blobs) }
+    }
+
+    /// The same without a client for HTTP. With TLS that is a fifth of the core agent, and it is linked only where it is named.
+    pub fn without_http(blobs: Box<dyn Blobs>) -> Host {
         Host {
             live: false,
             overlay: Overlay::default(),
@@ -197,11 +206,13 @@ impl Host {
             deadline: None,
             guesses: None,
             kept: Memory::default(),
+            of_plan: Memory::default(),
             current: Memory::default(),
             packages_later: Vec::new(),
             answers: Vec::new(),
             children: Arc::default(),
             blobs,
+            http: |_| Err(clients::http::Trouble::Request("this agent has no client for HTTP".to_owned())),
         }
     }
 
@@ -233,6 +244,7 @@ impl Host {
             if !self.has_neighbours() {
                 self.answers.clear();
             }
+            self.of_plan.clear();
             self.overlay = Overlay::default();
         }
     }

@@ -166,7 +166,7 @@ pub struct Record {
 }
 
 /// A task that was undone in this run, since it was no longer declared.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Undone {
     /// The task.
     pub task: Task,

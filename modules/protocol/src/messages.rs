@@ -22,6 +22,9 @@ pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 pub const OUTPUT_LIMIT: usize = 64 << 20;
 /// How often a run that has locked a host says that it is still there.
 pub const BEAT: Duration = Duration::from_secs(15);
+/// What a core agent asks for in place of a digest to get the full agent. The pieces of the answer are packed by zstd, and have this word and
+/// the agent's SHA-256 as their digest: the name of its file on the host.
+pub const FULL_AGENT: &str = "agent-";
 
 /// What `engine` tells an agent.
 #[derive(Debug, Clone, Serialize, Deserialize)]

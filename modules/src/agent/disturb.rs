@@ -1,7 +1,6 @@
 //! Disturbs what a task manages, as a careless hand would: for `engine test`, which looks whether that is found and mended.
 
-use crate::agent::undo;
-use crate::registry;
+use crate::agent::{Find, undo};
 use host::Host;
 use host::files::{Content, Desired, Entry, FileKind};
 use protocol::ledger::{Resource, Task};
@@ -19,23 +18,23 @@ const SPARED: [&str; 3] = ["user", "group", "docker_network"];
 ///
 /// # Errors
 /// Those of the host.
-pub(crate) fn disturb(task: &Task, host: &mut Host) -> Result<(), ModuleError> {
-    let module = registry::find(&task.module).map_or(task.module.as_str(), |module| module.name);
+pub(crate) fn disturb(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
+    let module = find(&task.module).map_or(task.module.as_str(), |module| module.name);
     if task.args.is_none() || SPARED.contains(&module) {
         return Ok(());
     }
     if SERVICES.contains(&module) {
-        return stop(task, host);
+        return stop(find, task, host);
     }
     if matches!(module, "copy" | "get_url" | "assemble" | "file") {
         let made = task.resources.iter().filter(|resource| resource.made && !resource.absent);
         return made.rev().try_for_each(|resource| touch(resource, WHOLE.contains(&module), host));
     }
-    undo::say_opposite(task, host)
+    undo::say_opposite(find, task, host)
 }
 
 /// Stops a service that the task has running, and keeps it from starting with the system where that is declared.
-fn stop(task: &Task, host: &mut Host) -> Result<(), ModuleError> {
+fn stop(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     let args = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned()).unwrap_or_default();
     let mut other: Map = args
         .iter()
@@ -48,7 +47,7 @@ fn stop(task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     if args.get("enabled").is_some_and(Value::truthy) {
         other.insert("enabled".into(), false.into());
     }
-    let Some(module) = registry::find(&task.module).filter(|_| other.len() > 1) else { return Ok(()) };
+    let Some(module) = find(&task.module).filter(|_| other.len() > 1) else { return Ok(()) };
     (module.converge)(&other, host).map(|_| ())
 }
 

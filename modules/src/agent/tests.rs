@@ -4,6 +4,7 @@ use super::*;
 use crate::module::Effects;
 use host::Command;
 use host::files::{Content, Desired, Entry};
+use protocol::messages::{QueuePosition, Request, Response, Status};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::io::{PipeReader, PipeWriter};
@@ -78,7 +79,7 @@ impl Engine {
     fn start_with(panics_end: bool) -> Engine {
         let (input, to) = io::pipe().expect("a pipe");
         let (mut from, output) = io::pipe().expect("a pipe");
-        let agent = thread::spawn(move || serve_modules(find, None, input, output, panics_end));
+        let agent = thread::spawn(move || serve_modules(Abilities { find, ..FULL }, Start::Full(None), input, output, panics_end));
         let hello = protocol::messages::read_frame(&mut from).expect("a message");
         assert!(matches!(hello, Some(FromAgent::Hello { user, .. }) if !user.is_empty()));
         Engine { to, from, agent }

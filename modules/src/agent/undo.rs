@@ -1,9 +1,9 @@
 //! Undoes what a task declared, once its project declares it no longer: what the project made goes away, what was there before or was
 //! changed since stays and is named.
 
+use super::Find;
 use crate::module::Module;
 use crate::packages::package;
-use crate::registry;
 use crate::services::systemd_unit;
 use host::Host;
 use host::files::{Desired, Entry, FileKind};
@@ -54,28 +54,32 @@ fn way(module: &str) -> Way {
 }
 
 /// Whether what a module does is to add its part to something that is not its own: then a change is what it made.
-pub(crate) fn adds_a_part(module: &str) -> bool {
-    matches!(name_of(module), "lineinfile" | "blockinfile" | "authorized_key" | "known_hosts" | "htpasswd" | "apt_repository" | "cron")
+pub(crate) fn adds_a_part(find: Find, module: &str) -> bool {
+    matches!(
+        name_of(find, module),
+        "lineinfile" | "blockinfile" | "authorized_key" | "known_hosts" | "htpasswd" | "apt_repository" | "cron"
+    )
 }
 
-fn name_of(module: &str) -> &str {
-    registry::find(module).map_or(module, |known| known.name)
+fn name_of(find: Find, module: &str) -> &str {
+    find(module).map_or(module, |known| known.name)
 }
 
 /// Undoes a task: what stays of it.
 ///
 /// # Errors
 /// Those of what undoes it.
-pub(crate) fn undo(asked: &Undo, host: &mut Host) -> Result<Vec<RetainedResource>, ModuleError> {
+pub(crate) fn undo(find: Find, asked: &Undo, host: &mut Host) -> Result<Vec<RetainedResource>, ModuleError> {
     let task = &asked.task;
     let mut kept = Vec::new();
     let mut keep =
         |resource: &Resource, why: &str, given_up| kept.push(RetainedResource { resource: resource.clone(), why: why.into(), given_up });
-    let way = way(name_of(&task.module));
+    let way = way(name_of(find, &task.module));
     let mut made = Vec::new();
     // What is to be absent was made by nobody.
     for resource in task.resources.iter().filter(|resource| !resource.absent) {
-        let also = asked.others.iter().find(|(other, _)| other.is(resource) && !matches!(way, Way::Says(..) if adds_a_part(&task.module)));
+        let also =
+            asked.others.iter().find(|(other, _)| other.is(resource) && !matches!(way, Way::Says(..) if adds_a_part(find, &task.module)));
         match also {
             Some((_, by)) => keep(resource, &format!("{by} declares it too"), false),
             None if way == Way::Stays => keep(resource, &format!("what `{}` did cannot be undone", task.module), true),
@@ -103,10 +107,10 @@ pub(crate) fn undo(asked: &Undo, host: &mut Host) -> Result<Vec<RetainedResource
         }
         Way::Packages => {
             let names = made.iter().map(|resource| Value::str(&resource.name));
-            let module = registry::find(&task.module).unwrap_or(&package::MODULE);
+            let module = find(&task.module).unwrap_or(&package::MODULE);
             say(module, &Map::from_iter([("name".into(), Value::list(names)), ("state".into(), "absent".into())]), host)?;
         }
-        Way::Says(argument, value) => match opposite(task, argument, value) {
+        Way::Says(argument, value) => match opposite(find, task, argument, value) {
             Ok((module, args)) => {
                 say(module, &args, host)?;
                 made.iter().filter(|resource| resource.whole).try_for_each(|resource| remove_if_empty(resource, host))?;
@@ -124,10 +128,10 @@ pub(crate) fn undo(asked: &Undo, host: &mut Host) -> Result<Vec<RetainedResource
 ///
 /// # Errors
 /// Those of what undoes it.
-pub(crate) fn say_opposite(task: &Task, host: &mut Host) -> Result<(), ModuleError> {
-    let Way::Says(argument, value) = way(name_of(&task.module)) else { return Ok(()) };
+pub(crate) fn say_opposite(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
+    let Way::Says(argument, value) = way(name_of(find, &task.module)) else { return Ok(()) };
     let made = task.resources.iter().any(|resource| resource.made && !resource.absent);
-    match opposite(task, argument, value).ok().filter(|_| made) {
+    match opposite(find, task, argument, value).ok().filter(|_| made) {
         Some((module, args)) => say(module, &args, host),
         None => Ok(()),
     }
@@ -138,8 +142,8 @@ fn say(module: &Module, args: &Map, host: &mut Host) -> Result<(), ModuleError> 
 }
 
 /// The task that says that it is not to be there; or why there is none.
-fn opposite(task: &Task, argument: &str, value: &str) -> Result<(&'static Module, Map), &'static str> {
-    let module = registry::find(&task.module).ok_or("this program does not know its module")?;
+fn opposite(find: Find, task: &Task, argument: &str, value: &str) -> Result<(&'static Module, Map), &'static str> {
+    let module = find(&task.module).ok_or("this program does not know its module")?;
     let args = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned());
     let mut args = args.ok_or("its arguments are not in the ledger")?;
     if module.name == "lineinfile" && ["regexp", "search_string", "regex"].iter().any(|name| args.contains_key(*name)) {
@@ -195,6 +199,7 @@ fn remove(resource: &Resource, host: &mut Host) -> Result<Option<String>, Module
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::registry;
     use crate::tests::bench::Bench;
     use protocol::ledger::{Ledger, Record, Run, Seen};
     use serde_json::json;
@@ -206,7 +211,7 @@ mod tests {
         let (_, changes) = bench.apply(registry::find(module).expect("a module"), args.clone());
         let mut resources = bench.host.take_declared();
         for resource in &mut resources {
-            if !changes.is_empty() && adds_a_part(module) {
+            if !changes.is_empty() && adds_a_part(registry::find, module) {
                 resource.gets_a_part();
             }
             resource.mark = ledger_file::mark(resource);
@@ -232,7 +237,7 @@ mod tests {
             for task in ledger.tasks.iter().rev() {
                 bench.host.begin(live, Vec::new());
                 let asked = Undo { task: task.clone(), files: Vec::new(), packages: false, others: others.to_vec(), disturbs: false };
-                kept.extend(undo(&asked, &mut bench.host).expect("undone"));
+                kept.extend(undo(registry::find, &asked, &mut bench.host).expect("undone"));
                 changes.extend(bench.host.finish());
             }
             if !live {
@@ -287,7 +292,7 @@ mod tests {
         let task = json!({"project": "", "host": "", "name": "", "place": "", "module": "ansible.builtin.user", "identity": "",
             "args": {"name": "ann", "remove": true, "force": true}, "since": "", "set": "", "resources": []});
         let task: Task = serde_json::from_value(task).expect("a task");
-        let (module, args) = opposite(&task, "state", "absent").expect("can be undone");
+        let (module, args) = opposite(registry::find, &task, "state", "absent").expect("can be undone");
         assert_eq!((module.name, Value::from(args).to_string().as_str()), ("user", "{'name': 'ann', 'state': 'absent'}"));
     }
 

@@ -18,16 +18,18 @@ use protocol::messages::RetainedResource;
 use protocol::messages::{Earlier, Request, Response, Status, Undo};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
+use serde::{Deserialize, Serialize};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 /// What this run has done so far, for the ledger and for a run that resumes it.
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 pub(super) struct Log {
     pub(super) seen: Vec<Seen>,
     pub(super) undone: Vec<Undone>,
     pub(super) steps: Steps,
     /// The step that is about to be taken.
+    #[serde(skip)]
     beginning: Option<Beginning>,
 }
 
@@ -225,8 +227,8 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
         host.limit(limit);
     }
     let result = match undo {
-        Some(undo) if undo.disturbs => disturb::disturb(&undo.task, host).map(|()| Outcome::new()),
-        Some(undo) => take_back(host, *undo, live.then_some(&mut log.undone)).map(|kept| {
+        Some(undo) if undo.disturbs => disturb::disturb(find, &undo.task, host).map(|()| Outcome::new()),
+        Some(undo) => take_back(find, host, *undo, live.then_some(&mut log.undone)).map(|kept| {
             response.kept = kept;
             Outcome::new()
         }),
@@ -248,7 +250,7 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
                 let (args, changed) = (Some(Value::from(args).to_json()), !response.changes.is_empty());
                 // A plan leaves no traces, and may have hundreds of thousands of them.
                 let mut resources = if live { left.0.clone() } else { std::mem::take(&mut left.0) };
-                if changed && undo::adds_a_part(&module) {
+                if changed && undo::adds_a_part(find, &module) {
                     resources.iter_mut().for_each(Resource::gets_a_part);
                 }
                 let seen = Seen { record, module, args, environment, changed, resources };
@@ -282,7 +284,9 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
         }
         Err(ModuleError::Unknown(why)) => {
             // Whatever it comes to, later tasks may find it there.
-            if let Some(place) = registry::place_named(&module, &args).filter(|_| !registry::only_reads(&module)) {
+            let known = find(&module);
+            let writes = known.is_none_or(|module| module.foresight != Foresight::Reads);
+            if let Some(place) = registry::place_of(known, &args).filter(|_| writes) {
                 host.leave_open(Some(&place), &format!("the module `{module}`"));
             }
             response.status = Status::Unknown(why);
@@ -381,8 +385,8 @@ pub(super) fn may_run(find: Find, host: &mut Host, request: Request, what: &str)
 }
 
 /// Undoes a task; `undone` remembers it.
-fn take_back(host: &mut Host, undo: Undo, undone: Option<&mut Vec<Undone>>) -> Result<Vec<RetainedResource>, ModuleError> {
-    let kept = guarded(&undo.task.module, || undo::undo(&undo, host))?;
+fn take_back(find: Find, host: &mut Host, undo: Undo, undone: Option<&mut Vec<Undone>>) -> Result<Vec<RetainedResource>, ModuleError> {
+    let kept = guarded(&undo.task.module, || undo::undo(find, &undo, host))?;
     if let Some(undone) = undone {
         let left = kept.iter().filter(|kept| !kept.given_up).map(|kept| kept.resource.clone()).collect();
         undone.push(Undone { task: undo.task, left });

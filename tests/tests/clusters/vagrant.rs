@@ -6,7 +6,7 @@ use serde_json::Value;
 use std::process::Command;
 use tests::ethereum::client;
 use tests::hosts::SERVICES;
-use tests::program::{built, repository};
+use tests::program::{agents, built, repository};
 use tests::readme::commands;
 use tests::{Hosts, Program};
 
@@ -35,6 +35,8 @@ impl Desk {
         let mut copy = Command::new("sh");
         copy.args(["-c", script, "copy"]).arg(repository()).arg(hosts.root(0));
         copy.args(["engine", "loom", "geth", "bootnode", "jubatus"].map(built));
+        // After the program, which takes only agents that are newer. Without them, all of it goes to each machine.
+        copy.args(agents());
         assert!(copy.status().unwrap().success());
         hosts.feed_image(0, of, image).unwrap();
         Some(Desk { hosts, provider })

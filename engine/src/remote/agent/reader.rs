@@ -4,8 +4,9 @@ use super::{Running, Waiting, gone, lock};
 use crate::error::{Diagnostic, Kind};
 use crate::remote::compression::{Compression, Link};
 use crate::remote::contents::Contents;
-use crate::remote::frames::{frame, send_content};
+use crate::remote::frames::{frame, send_content, send_full_agent};
 use crate::remote::package_files::PackageLists;
+use crate::remote::startup::executable::Executable;
 use crate::transport::{Ending, Tail, lost};
 use modules::wire::{self, FromAgent, Response, Status, ToAgent};
 use std::io;
@@ -23,6 +24,8 @@ pub(super) struct Reader {
     pub(super) waiting: Arc<Mutex<Waiting>>,
     pub(super) contents: Arc<Contents>,
     pub(super) packages: Arc<PackageLists>,
+    /// The full agent for its machine.
+    pub(super) full: Option<Arc<Executable>>,
 }
 
 impl Reader {
@@ -101,6 +104,11 @@ impl Reader {
                         let _ = frames.send(answer).await;
                     }
                 });
+            }
+            FromAgent::NeedBlob { hash, .. } if hash == wire::FULL_AGENT => {
+                if let Some((frames, full)) = self.frames.upgrade().zip(self.full.clone()) {
+                    tokio::spawn(async move { send_full_agent(&full, &frames).await });
+                }
             }
             // In a task of its own, because the agent may not read before it has written more.
             FromAgent::NeedBlob { hash, most } => {

@@ -56,6 +56,7 @@ async fn greeted(version: &str, contents: Contents, code: i32) -> (Result<Agent>
         stdout: Box::new(stdout),
         said: Tail::follow(stderr, 1024),
         ending: Box::pin(async move { code }),
+        full: None,
     };
     let packages = Arc::new(PackageLists::new(std::sync::Weak::new()));
     (Agent::greet("web", started, Arc::new(contents), packages).await, far)

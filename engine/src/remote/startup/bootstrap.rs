@@ -6,12 +6,13 @@ use crate::error::{Diagnostic, Kind, Result};
 use crate::remote::escalation;
 use crate::remote::escalation::Escalation;
 use crate::remote::program::Program;
-use crate::remote::startup::executable::Form;
+use crate::remote::startup::executable::{Executable, Form};
 use crate::transport::{Become, Channel, Ending, TAIL, Tail, Transport, lost};
 use modules::wire::RunIdentity;
 use script::{Place, arguments, script};
 use std::path::Path;
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
@@ -33,6 +34,8 @@ pub(crate) struct Started {
     pub(crate) stdout: Box<dyn AsyncRead + Send + Unpin>,
     pub(crate) said: Tail,
     pub(crate) ending: Ending,
+    /// What it gets if it is a core agent and asks for the full one.
+    pub(crate) full: Option<Arc<Executable>>,
 }
 
 /// Ends the summary of the error that the user has no folder from which programs run.
@@ -51,7 +54,7 @@ pub(crate) async fn start(
         let channel = Channel::local(&program.file, &program.path, &arguments(claim.as_deref()))
             .map_err(|e| crate::transport::cannot_start(&program.path.to_string_lossy(), &e))?;
         let Channel { stdin, stdout, stderr, ending } = channel;
-        return Ok(Started { stdin, stdout, said: Tail::follow(stderr, TAIL), ending });
+        return Ok(Started { stdin, stdout, said: Tail::follow(stderr, TAIL), ending, full: None });
     }
     if let (Transport::Socket(path), None) = (transport, user) {
         return answering(host, path).await;
@@ -133,7 +136,7 @@ async fn answering(host: &str, path: &Path) -> Result<Started> {
     })?;
     let (stdout, stdin) = stream.into_split();
     let said = Tail::follow(tokio::io::empty(), TAIL);
-    Ok(Started { stdin: Box::new(stdin), stdout: Box::new(BufReader::new(stdout)), said, ending: Box::pin(async { 0 }) })
+    Ok(Started { stdin: Box::new(stdin), stdout: Box::new(BufReader::new(stdout)), said, ending: Box::pin(async { 0 }), full: None })
 }
 
 /// Talks to the script until the agent runs in its place. `silence` ends when the host is gone without any output.
@@ -152,12 +155,15 @@ async fn receive(
         () = silence => return Err(Box::new(lost(host).note("it answers no more"))),
     };
     let (mut answer, mut sent) = (first, None);
-    if let Some((form, machine)) = answer.strip_prefix("need ").and_then(|need| need.split_once(' ')) {
+    let agents = program.agents().await?;
+    let agent_for = |machine: &str| agents.iter().map(|(agent, _)| agent).find(|agent| agent.machine.name == machine);
+    if let ["need", form, machine, part] = answer.split(' ').collect::<Vec<_>>()[..]
+        && let Some(agent) = agent_for(machine)
+    {
         let form = Form::ALL.into_iter().find(|known| known.word() == form).unwrap_or(Form::Raw);
-        if let Some((agent, _)) = program.agents().await?.into_iter().find(|(agent, _)| agent.machine.name == machine) {
-            answer = start.send(&mut stdin, agent.packed(form).await?).await?;
-            sent = Some(form);
-        }
+        let agent = agent.core.as_deref().filter(|_| part == "core").unwrap_or(agent);
+        answer = start.send(&mut stdin, agent.packed(form).await?).await?;
+        sent = Some(form);
     }
     if let Some(uname) = answer.strip_prefix("machine ") {
         return Ok(Received::Foreign(uname.to_owned()));
@@ -167,16 +173,17 @@ async fn receive(
     {
         return Err(Box::new(escalation.no_user()));
     }
-    if answer != "have" {
+    let Some(machine) = answer.strip_prefix("have ") else {
         start.said.end().await;
         let error = Box::new(refusal(host, &answer, &start.said));
         return match sent {
             Some(form) if answer == "broken" => Ok(Received::Broken(form, error)),
             _ => Err(error),
         };
-    }
+    };
+    let full = agent_for(machine).cloned();
     let ending = start.ending.take().unwrap_or_else(|| Box::pin(async { 255 }));
-    Ok(Received::Started(Started { stdin, stdout: Box::new(start.stdout), said: start.said, ending }))
+    Ok(Received::Started(Started { stdin, stdout: Box::new(start.stdout), said: start.said, ending, full }))
 }
 
 /// A script that runs on a host.

@@ -19,6 +19,8 @@ struct Carried {
     size: u64,
     zstd: &'static [u8],
     xz: &'static [u8],
+    /// Its core agent.
+    core: Option<&'static Carried>,
 }
 
 /// Written by build.rs.
@@ -32,6 +34,8 @@ pub(crate) struct Executable {
     /// What to open.
     file: PathBuf,
     carried: Option<Carried>,
+    /// The smaller agent with only the most used modules, which goes first over a network and fetches this one when a task needs it.
+    pub(crate) core: Option<Box<Executable>>,
     identity: OnceCell<Identity>,
     /// What is sent, by the place of its form in `Form::ALL`.
     packed: [OnceCell<Vec<u8>>; Form::ALL.len()],
@@ -71,13 +75,27 @@ pub(crate) struct Identity {
     pub(crate) hash: String,
     /// Bytes.
     pub(crate) size: u64,
+    /// That of its core agent.
+    pub(crate) core: Option<Box<Identity>>,
 }
 
 impl Executable {
     /// A file.
     pub(crate) fn at(path: &Path, file: &Path, machine: &'static Machine) -> Executable {
         let (path, file) = (path.to_owned(), file.to_owned());
-        Executable { machine, path, file, carried: None, identity: OnceCell::new(), packed: Default::default() }
+        Executable { machine, path, file, carried: None, core: None, identity: OnceCell::new(), packed: Default::default() }
+    }
+
+    /// A file such as `engine-agent-aarch64`, with the core agent that lies beside it if `is_current` holds for that.
+    pub(crate) fn in_folder(path: &Path, machine: &'static Machine, is_current: impl Fn(&Path) -> bool) -> Executable {
+        let core = path.with_file_name(format!("engine-core-agent-{}", machine.name));
+        let core = is_current(&core).then(|| Box::new(Executable::at(&core, &core, machine)));
+        Executable { core, ..Executable::at(path, path, machine) }
+    }
+
+    fn inside(carried: &Carried, machine: &'static Machine) -> Executable {
+        let core = carried.core.map(|core| Box::new(Executable::inside(core, machine)));
+        Executable { carried: Some(*carried), core, ..Executable::at(Path::new(""), Path::new(""), machine) }
     }
 
     #[cfg(test)]
@@ -88,21 +106,26 @@ impl Executable {
     /// All that this program carries.
     pub(crate) fn carried() -> Vec<Executable> {
         let machine = |carried: &Carried| MACHINES.iter().find(|machine| machine.name == carried.machine);
-        let known = CARRIED.iter().filter_map(|carried| Some((machine(carried)?, *carried)));
-        known
-            .map(|(machine, carried)| Executable { carried: Some(carried), ..Executable::at(Path::new(""), Path::new(""), machine) })
-            .collect()
+        CARRIED.iter().filter_map(|carried| Some(Executable::inside(carried, machine(carried)?))).collect()
     }
 
     /// The agent's hash and size.
     pub(crate) async fn identity(&self) -> Result<&Identity> {
         let make = || async {
-            match &self.carried {
-                Some(carried) => Ok(Identity { hash: carried.hash.to_owned(), size: carried.size }),
-                None => self.with_file(identify).await,
-            }
+            let core = match &self.core {
+                Some(core) => Some(Box::new(core.identity_alone().await?)),
+                None => None,
+            };
+            Ok(Identity { core, ..self.identity_alone().await? })
         };
         self.identity.get_or_try_init(make).await
+    }
+
+    async fn identity_alone(&self) -> Result<Identity> {
+        match &self.carried {
+            Some(carried) => Ok(Identity { hash: carried.hash.to_owned(), size: carried.size, core: None }),
+            None => self.with_file(identify).await,
+        }
     }
 
     /// Returns true if it can be had soon in this form: xz takes long to make.
@@ -145,7 +168,7 @@ impl Executable {
 fn identify(mut file: File) -> io::Result<Identity> {
     let mut hasher = Sha256::new();
     let size = io::copy(&mut file, &mut hasher)?;
-    Ok(Identity { hash: hex(&hasher.finalize()), size })
+    Ok(Identity { hash: hex(&hasher.finalize()), size, core: None })
 }
 
 /// Quickly: somebody waits for it.
@@ -174,7 +197,8 @@ mod tests {
         let path = dir.path().join("program");
         std::fs::write(&path, "one").unwrap();
         // Those that this build carries, if it does, beside one that is a file.
-        for agent in Executable::carried().into_iter().chain([Executable::at(&path, &path, Machine::own())]) {
+        let cores = Executable::carried().into_iter().filter_map(|agent| agent.core.map(|core| *core));
+        for agent in Executable::carried().into_iter().chain(cores).chain([Executable::at(&path, &path, Machine::own())]) {
             let bytes = agent.packed(Form::Raw).await.unwrap();
             let identity = agent.identity().await.unwrap();
             assert_eq!((identity.size, &identity.hash), (bytes.len() as u64, &hex(&Sha256::digest(bytes))));

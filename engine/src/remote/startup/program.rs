@@ -44,9 +44,9 @@ impl Program {
         let own = Machine::own();
         let changed = |path: &Path| path.metadata().and_then(|data| data.modified()).ok();
         let name = format!("engine-agent-{}", own.name);
-        let found =
-            folders.iter().map(|folder| folder.join(&name)).find(|agent| changed(agent).is_some_and(|at| Some(at) >= changed(file)));
-        found.map_or_else(|| Executable::at(path, file, own), |agent| Executable::at(&agent, &agent, own))
+        let is_current = |agent: &Path| changed(agent).is_some_and(|at| Some(at) >= changed(file));
+        let found = folders.iter().map(|folder| folder.join(&name)).find(|agent| is_current(agent));
+        found.map_or_else(|| Executable::at(path, file, own), |agent| Executable::in_folder(&agent, own, is_current))
     }
 
     /// Another executable, which is its own agent.
@@ -100,7 +100,7 @@ impl Program {
         let mut agents = self.agents.lock().unwrap_or_else(PoisonError::into_inner);
         // Many hosts may have asked for it at the same time.
         if !agents.iter().any(|agent| agent.machine == machine) {
-            agents.push(Arc::new(Executable::at(&path, &path, machine)));
+            agents.push(Arc::new(Executable::in_folder(&path, machine, Path::is_file)));
         }
         Ok(())
     }

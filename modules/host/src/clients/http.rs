@@ -174,7 +174,7 @@ impl Host {
             return Err(ModuleError::Unknown(format!("the answer to {} {}", request.method, without_password(&request.url))));
         }
         let request = Request { environment: self.environment.clone(), ..request.clone() };
-        ask(&request).map_err(|trouble| self.premature(Failure::new(trouble.to_string()).with("status", -1)))
+        (self.http)(&request).map_err(|trouble| self.premature(Failure::new(trouble.to_string()).with("status", -1)))
     }
 
     /// Asks a service what changes nothing, whatever its method: in plans too. One that has too much to do is asked again.
@@ -185,7 +185,7 @@ impl Host {
         for tries in 0.. {
             let timeout = self.time_left().map_or(request.timeout, |left| left.min(request.timeout));
             let request = Request { timeout, environment: self.environment.clone(), ..request.clone() };
-            let answer = ask(&request).map_err(|trouble| {
+            let answer = (self.http)(&request).map_err(|trouble| {
                 let hint = format!("{} was asked: is that the right server, and does it run?", server_of(&request.url));
                 self.premature(Failure::new(trouble.to_string()).hint(hint).with("status", -1))
             })?;
@@ -274,6 +274,9 @@ fn decoded(path: &str) -> String {
     }
     String::from_utf8_lossy(&out).into_owned()
 }
+
+/// What sends a request, such as [`ask`].
+pub(crate) type Client = fn(&Request) -> Result<Response, Trouble>;
 
 /// Why there is no answer.
 #[derive(Debug, thiserror::Error)]

@@ -236,7 +236,7 @@ pub fn hear() {
 }
 
 /// Puts back by itself once nothing is heard of `engine` any more: the change has cut the connection that stands.
-fn stand_by(id: &str) {
+pub(crate) fn stand_by(id: &str) {
     if KEPT.set(id.to_owned()).is_err() || HEARD.load(Ordering::Relaxed) == 0 {
         return;
     }
@@ -247,6 +247,11 @@ fn stand_by(id: &str) {
         }
         put_back(&id);
     });
+}
+
+/// The run whose changes this process would put back, if it has kept any.
+pub(crate) fn kept_run() -> Option<String> {
+    KEPT.get().cloned()
 }
 
 /// `engine` is gone without a word, as when it was killed. If nobody has tried by then whether the host still lets in, it puts back after a

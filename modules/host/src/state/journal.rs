@@ -64,16 +64,17 @@ struct Done {
     resources: Vec<Resource>,
     /// What the ledger is to keep of it.
     seen: Option<Seen>,
-    #[serde(skip)]
+    // What follows is found out when a file is read, and never stands in one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     stands: bool,
     /// Whether the ledger has it.
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     closed: bool,
     /// Whether a run that went on stands after it.
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     resumed: bool,
     /// Whether the run that resumes has come to it.
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     met: bool,
 }
 
@@ -106,7 +107,7 @@ impl Beginning {
 pub type StepTraces = (Vec<Resource>, Option<Seen>);
 
 /// The steps of the run that this process works for.
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 pub struct Steps {
     logs: HashMap<PathBuf, Log>,
     /// The run.
@@ -114,7 +115,7 @@ pub struct Steps {
 }
 
 /// One file.
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 struct Log {
     /// What was done before the run broke off.
     done: Vec<Done>,
@@ -131,7 +132,10 @@ struct Log {
     undone: bool,
     /// What earlier processes of the same run have done, for the ledger: a connection may be reset in the middle, or the machine booted.
     before: Option<Vec<Seen>>,
+    #[serde(skip)]
     out: Option<File>,
+    /// Whether this process has begun to write to it.
+    is_begun: bool,
 }
 
 /// Digits that stand for a name in that of a file.
@@ -192,6 +196,17 @@ impl Steps {
         let own = self.claim.as_ref().map(|claim| claim.run.as_str());
         let log = self.logs.entry(file.clone()).or_insert_with(|| Log::read(&file).of_run(own));
         Some((file, log))
+    }
+
+    /// Opens the files again that were open when this was serialised.
+    ///
+    /// # Errors
+    /// One of them cannot be opened.
+    pub fn reopen(&mut self) -> io::Result<()> {
+        for (file, log) in self.logs.iter_mut().filter(|(_, log)| log.is_begun) {
+            log.out = Some(OpenOptions::new().append(true).open(file).or_else(|_| OpenOptions::new().append(true).open(done(file)))?);
+        }
+        Ok(())
     }
 
     /// What earlier processes have done in a run.
@@ -418,13 +433,13 @@ impl Log {
             let mut out = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
             out.write_all(&messages::encode(&begun)?)?;
             fs::rename(&new, file)?;
-            self.out = Some(OpenOptions::new().append(true).open(file)?);
+            (self.out, self.is_begun) = (Some(OpenOptions::new().append(true).open(file)?), true);
             return Ok(());
         }
         let out = OpenOptions::new().append(true).create(true).mode(0o600).open(file)?;
         // A line that broke off is not continued.
         out.set_len(self.length)?;
-        self.out = Some(out);
+        (self.out, self.is_begun) = (Some(out), true);
         self.append(&[begun], false)
     }
 

@@ -62,7 +62,7 @@ fn sign(run: &str, process: u32) -> io::Result<SocketAddr> {
 }
 
 /// Lets others see that this process lives and works for a run.
-fn show(run: &str) {
+pub fn show(run: &str) {
     let mut signs = SIGNS.lock().unwrap_or_else(PoisonError::into_inner);
     if signs.iter().all(|(known, _)| known != run) {
         // Without it, `/proc` has to tell.

@@ -21,6 +21,8 @@ const SHARED: &str = "/var/cache/engine";
 /// The script, for any POSIX shell: one line without single quotes, backslashes or exclamation marks, so that it passes
 /// through csh and fish as well. Folders and files count only if they are the user's own and no links. The host chooses among the agents.
 /// `named` is a folder to put them in where the home folder is not possible.
+///
+/// A host that lacks the full agent gets its core agent, where there is one and the way is worth packing for, that is, there are `forms`.
 pub(super) fn script(
     agents: &[(Arc<Executable>, Identity)],
     forms: &[Form],
@@ -28,10 +30,13 @@ pub(super) fn script(
     place: Place,
     named: Option<&str>,
 ) -> String {
-    let choices = agents.iter().map(|(agent, Identity { hash, size })| {
+    let choices = agents.iter().map(|(agent, Identity { hash, size, core })| {
         let names: Vec<String> = agent.machine.names().map(|name| format!("\"{name}\"")).collect();
         let xz = if agent.comes_as(Form::Xz) { "1" } else { "" };
-        format!("{}) k={}; H={hash}; S={size}; x={xz};;", names.join("|"), agent.machine.name)
+        // Nobody but root could put the full agent beside a shared one.
+        let core = core.as_ref().filter(|_| !forms.is_empty() && place != Place::Shared);
+        let core = core.map_or_else(|| "C=; T=0".to_owned(), |core| format!("C={}; T={}", core.hash, core.size));
+        format!("{}) k={}; H={hash}; S={size}; {core}; x={xz};;", names.join("|"), agent.machine.name)
     });
     let choices: String = choices.collect();
     let tools = forms.iter().flat_map(|form| {
@@ -55,6 +60,8 @@ pub(super) fn script(
         }
     };
     let mode = if place == Place::Shared { 755 } else { 700 };
+    // What the last version has sent stays, for those who still use that.
+    let first_old = if agents.iter().any(|(_, identity)| identity.core.is_some()) { 4 } else { 3 };
     let lines = [
         "PATH=\"$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\"; export PATH".to_owned(),
         format!("say() {{ echo; echo \"{MARK}$*\"; }}"),
@@ -70,10 +77,13 @@ pub(super) fn script(
             unlinked("$1/agent-$2"),
             unlinked("$1/seen-$2")
         ),
-        // Which agent it is: its name, hash and size, and whether it is to be had packed by xz.
+        // Which agent it is: its name, hash and size, those of its core agent, and whether it is to be had packed by xz.
         format!("fits() {{ case \"$1\" in {choices} *) false;; esac; }}"),
+        // The full agent, else the core agent, unless that has fetched a full one which is still to be verified.
+        "ready() { same \"$1\" \"$H\" || { [ -n \"$C\" ] && if [ -e \"$1/agent-$H\" ]; then false; fi && same \"$1\" \"$C\" && H=$C; }; }"
+            .to_owned(),
         // This is the usual case, in which a single program has to be started. A home folder may be shared with other machines.
-        "if [ -n \"$c\" ] && { read -r m < /proc/sys/kernel/arch; } 2>/dev/null && fits \"Linux $m\" && same \"$c/engine\" \"$H\"; \
+        "if [ -n \"$c\" ] && { read -r m < /proc/sys/kernel/arch; } 2>/dev/null && fits \"Linux $m\" && ready \"$c/engine\"; \
          then d=\"$c/engine\"; else u=$(umask); umask 077"
             .to_owned(),
         "m=$(uname -sm); if fits \"$m\"; then :; else say machine \"$m\"; exit 0; fi".to_owned(),
@@ -87,32 +97,34 @@ pub(super) fn script(
         ),
         "apt_dc() { cat > \"$t.zst\"; /usr/lib/apt/apt-helper cat-file \"$t.zst\"; rm -f \"$t.zst\"; }".to_owned(),
         "has() { own \"$1\" && { same \"$1\" \"$H\" || { good \"$1/agent-$H\" && { keep \"$1\" \"$H\"; true; }; }; }; }".to_owned(),
-        // An agent that is unpacked on the way needs some room more.
+        // An agent that is unpacked on the way needs some room more, and a core agent leaves room for the full one.
         "room() { r=$(df -Pk \"$1\" 2>/dev/null | tail -n 1 | { read -r a b c a o; echo \"$a\"; }); \
-         if [ \"$r\" -lt \"$((S * 3 / 2048 + 64))\" ] 2>/dev/null; then false; fi; }"
+         if [ \"$r\" -lt \"$((R * 3 / 2048 + 64))\" ] 2>/dev/null; then false; fi; }"
             .to_owned(),
         format!(
-            "d=; i=$(id -u); for p in \"${{c:+$c/engine}}\" {elsewhere}; do if [ -n \"$p\" ] && has \"$p\"; then d=\"$p\"; break; fi; done"
+            "seek() {{ for p in \"${{c:+$c/engine}}\" {elsewhere}; do if [ -n \"$p\" ] && has \"$p\"; then d=\"$p\"; break; fi; done; }}"
         ),
+        "d=; i=$(id -u); R=$((S + T)); w=full; seek".to_owned(),
         // What root shares is root's alone to change, and was read when it came.
         format!(
             "if [ -z \"$d\" ] && [ \"$(stat -c \"%u %a\" {SHARED} 2>/dev/null)\" = \"0 755\" ] && \
              [ \"$(stat -c \"%u %a %s\" \"{SHARED}/agent-$H\" 2>/dev/null)\" = \"0 755 $S\" ]; then d={SHARED}; fi"
         ),
+        "if [ -z \"$d\" ] && [ -n \"$C\" ]; then H=$C; S=$T; w=core; seek; fi".to_owned(),
         format!(
             "if [ -z \"$d\" ]; then \
              for p in \"${{c:+$c/engine}}\" {elsewhere}; do if [ -n \"$p\" ] && mkdir -p \"$p\" 2>/dev/null && own \"$p\" && room \"$p\"; then t=\"$p/.new-$$\"; rm -f \"$t\"; \
              if ( : > \"$t\" ) 2>/dev/null && chmod {mode} \"$t\" && [ -x \"$t\" ]; then d=\"$p\"; break; fi; rm -f \"$t\"; fi; done; \
              if [ -z \"$d\" ]; then say nowhere; exit 0; fi; \
              find \"$d\" -name \".new-*\" -mmin +60 -exec rm -f {{}} + 2>/dev/null; \
-             {tools}if true; then f=raw; z=cat; fi; say need $f $k; \
+             {tools}if true; then f=raw; z=cat; fi; say need $f $k $w; \
              {{ while read -r n && [ \"$n\" -gt 0 ]; do head -c \"$n\" || break; say more >&3; done | $z > \"$t\"; }} 3>&1; \
              if [ $f = raw ]; then good \"$t\"; else [ \"$(wc -c < \"$t\")\" -eq \"$S\" ]; fi; \
              if [ $? -eq 0 ] && mv -f \"$t\" \"$d/agent-$H\"; then keep \"$d\" \"$H\"; else rm -f \"$t\"; say broken; exit 0; fi; \
-             ls -t \"$d\"/agent-* | tail -n +3 | while read -r o; do rm -f \"$o\" \"$d/seen-${{o##*/agent-}}\"; done; fi"
+             ls -t \"$d\"/agent-* | tail -n +{first_old} | while read -r o; do rm -f \"$o\" \"$d/seen-${{o##*/agent-}}\"; done; fi"
         ),
         "umask \"$u\"; fi".to_owned(),
-        "say have".to_owned(),
+        "say have $k".to_owned(),
         format!("exec \"$d/agent-$H\" {}", arguments(claim).join(" ")),
     ];
     lines.join("; ")

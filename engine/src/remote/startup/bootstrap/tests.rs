@@ -54,7 +54,8 @@ fn shells() -> Vec<Vec<&'static str>> {
 fn every_login_shell_can_pass_it_on() {
     for place in [Place::Home, Place::Elsewhere, Place::Shared] {
         let agent = Executable::at("agent".as_ref(), "agent".as_ref(), Machine::own());
-        let script = script(&[(agent.into(), Identity { hash: "ab".repeat(32), size: 5 })], &Form::ALL, None, place, Some("$HOME/tmp"));
+        let script =
+            script(&[(agent.into(), Identity { hash: "ab".repeat(32), size: 5, core: None })], &Form::ALL, None, place, Some("$HOME/tmp"));
         assert!(!script.contains(['\'', '\\', '!', '\n']), "{script}");
     }
 }

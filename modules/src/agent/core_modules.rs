@@ -1,0 +1,69 @@
+//! The modules of the core agent: those that most playbooks begin with. Each one here makes the first contact with every host slower.
+
+use crate::module::Module;
+use protocol::messages::Request;
+
+const CORE: &[Module] = &[
+    crate::accounts::authorized_key::MODULE,
+    crate::accounts::group::MODULE,
+    crate::accounts::user::MODULE,
+    crate::commands::command::MODULE,
+    crate::commands::ping::MODULE,
+    crate::commands::shell::MODULE,
+    crate::facts::setup::MODULE,
+    crate::files::copy::MODULE,
+    crate::files::edit::blockinfile::MODULE,
+    crate::files::edit::lineinfile::MODULE,
+    crate::files::edit::replace::MODULE,
+    crate::files::file::MODULE,
+    crate::files::slurp::MODULE,
+    crate::files::stat::MODULE,
+    // Tasks for one package manager may share a transaction, which no handover must come between: all of these are here, or none.
+    crate::packages::apk::MODULE,
+    crate::packages::apt::MODULE,
+    crate::packages::dnf::MODULE,
+    crate::packages::package::MODULE,
+    crate::packages::pacman::MODULE,
+    crate::packages::zypper::MODULE,
+    crate::services::service::MODULE,
+    crate::services::systemd::MODULE,
+];
+
+/// The core module with this short name.
+pub(super) fn find(name: &str) -> Option<&'static Module> {
+    CORE.iter().find(|module| module.name == name || module.aliases.contains(&name))
+}
+
+/// Returns true if the core agent can do what a request asks for. It downloads nothing, so an argument with an address is beyond it.
+pub(super) fn suffice(request: &Request) -> bool {
+    let has_address = request.args.values().filter_map(|value| value.reveal().as_str()).any(|text| text.contains("://"));
+    request.undo.is_none() && find(&request.module).is_some() && !has_address
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::registry;
+
+    #[test]
+    fn other_modules_and_downloads_take_the_full_agent() {
+        for (module, argument, expected) in [
+            ("apt", "/srv/a.deb", true),
+            ("systemd_service", "a", true),
+            ("apt", "https://example.org/a.deb", false),
+            ("docker_container", "a", false),
+            (host::processes::background::STARTER, "a", false),
+        ] {
+            let args = [("deb".into(), argument.into())].into_iter().collect();
+            assert_eq!(suffice(&Request { module: module.into(), args, ..Request::default() }), expected, "{module} {argument}");
+        }
+    }
+
+    #[test]
+    fn a_name_means_the_same_module_to_both_agents() {
+        for name in CORE.iter().flat_map(|module| module.aliases.iter().chain([&module.name])) {
+            let full_name = |module: &Module| (module.collection, module.name);
+            assert_eq!(find(name).map(full_name), registry::find(name).map(full_name), "{name}");
+        }
+    }
+}

@@ -1,0 +1,186 @@
+//! The thread of the agent that does what was asked for, one thing after another.
+
+use super::handover::{FullAgent, Handover};
+use super::work::{self, Log, answer, may_run};
+use super::{AtWork, Event, Find, claimed, core_modules, ending};
+use crate::packages::later::{await_others, right_behind, wanted_later};
+use host::Host;
+use host::files::sync_directories;
+use host::rollback;
+use host::state::{applied_plans, journal, ledger_file, pending_handlers, run_lock, store};
+use protocol::messages::{FromAgent, QueuePosition, Request, Response, Status, ToAgent};
+use serde::{Deserialize, Serialize};
+use std::collections::VecDeque;
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, Sender, sync_channel};
+use std::time::{Duration, Instant};
+
+/// How far this thread has come.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Progress {
+    pub(super) log: Log,
+    /// The step that failed last.
+    failed: Option<QueuePosition>,
+    /// What has arrived and is not begun. It may be looked at before its turn.
+    waiting: VecDeque<ToAgent>,
+}
+
+/// Whether a request is not to be begun: it was asked ahead, and then another step failed, or the run was stopped.
+fn is_refused(request: &Request, failed: Option<QueuePosition>, held: &AtomicBool) -> bool {
+    let unforeseen = |turn: QueuePosition| failed.is_some_and(|failed| turn.failures <= failed.failures && turn.number != failed.number);
+    request.turn.is_some_and(|turn| turn.ahead && (unforeseen(turn) || held.load(Ordering::Relaxed)))
+}
+
+/// Does what arrives, in order, until the connection ends or the full agent takes over. `full` is how a core agent gets that one.
+pub(super) fn run_all(
+    (find, full): (Find, Option<FullAgent>),
+    mut host: Host,
+    (user, progress): (&str, Progress),
+    jobs: &Receiver<ToAgent>,
+    events: &Sender<Event>,
+    held: &AtomicBool,
+) {
+    let Progress { mut log, mut failed, mut waiting } = progress;
+    let children = host.children();
+    let outlet = events.clone();
+    host.tell_changes_early(move |id, after, changes| {
+        let (written, wait) = sync_channel(1);
+        let told = outlet.send(Event::SayNow(Box::new(FromAgent::Changes { id, after, changes }), written));
+        // Where nobody listens any more, the module's own end is near.
+        let _ = told.map(|()| wait.recv());
+    });
+    loop {
+        waiting.extend(jobs.try_iter());
+        let Some(job) = waiting.pop_front().or_else(|| jobs.recv().ok()) else { return };
+        if children.are_ended() {
+            return;
+        }
+        let needs_full = match &job {
+            ToAgent::Run(request) => !is_refused(request, failed, held) && !core_modules::suffice(request),
+            ToAgent::MayRun { request, .. } => !core_modules::suffice(request),
+            _ => false,
+        };
+        let mut lacking = None;
+        match full.as_ref().filter(|_| needs_full).map(|full| full.fetch(events)) {
+            Some(Ok(program)) => {
+                // Nothing more is read from the wire, so this is all that the full agent will not find there.
+                waiting.push_front(job);
+                waiting.extend(jobs.try_iter());
+                let handover = Handover::of(host, Progress { log, failed, waiting }, held.load(Ordering::Relaxed));
+                let _ = events.send(Event::HandOver(program, Box::new(handover)));
+                return;
+            }
+            Some(Err(failure)) => lacking = Some(failure),
+            None => {}
+        }
+        let event = match job {
+            ToAgent::Run(request) if is_refused(&request, failed, held) => {
+                Event::say(FromAgent::Done(Response { id: request.id, status: Status::Refused, ..Response::default() }))
+            }
+            ToAgent::Run(request) if let Some(failure) = lacking => {
+                failed = request.turn.or(failed);
+                Event::say(FromAgent::Done(work::failed(request.id, failure, Vec::new())))
+            }
+            ToAgent::Run(request) => {
+                let limit = (request.timeout > 0).then(|| Duration::from_secs(request.timeout));
+                let _ = events.send(Event::Began(AtWork { id: request.id, module: request.module.clone(), limit, since: Instant::now() }));
+                let turn = request.turn;
+                if let Some(folder) = &request.folder {
+                    // Another user may not be allowed in: they stay where they are.
+                    let _ = std::env::set_current_dir(folder);
+                }
+                await_others(&request, &mut host, &mut waiting, jobs);
+                host.packages_later = wanted_later(&request, &waiting);
+                host.expect_packages(right_behind(&request, &waiting, &mut log.steps));
+                ending::is_at_work(true);
+                let response = answer(find, &mut host, *request, limit, &mut log);
+                ending::is_at_work(false);
+                if matches!(response.status, Status::Failed(_)) {
+                    // It failed since the agent ends: to `engine`, that is a lost connection and no fault of the task.
+                    if children.are_ended() {
+                        return;
+                    }
+                    failed = turn.or(failed);
+                }
+                Event::say(FromAgent::Done(response))
+            }
+            ToAgent::Close { run, well } => {
+                let (seen, undone) = (log.declared(&run), std::mem::take(&mut log.undone));
+                log.seen.clear();
+                let closed = ledger_file::close(run, seen, &undone);
+                log.steps.close(well);
+                rollback::clean_up();
+                // Who asks does not wait for the end of this process.
+                sync_directories();
+                run_lock::release();
+                let trouble = closed.err().map(|why| format!("what this run did is not in the ledger: {why}"));
+                let told: Vec<String> = trouble.into_iter().chain(store::take_notices()).collect();
+                Event::say(FromAgent::Closed(Some(told.join("\n")).filter(|told| !told.is_empty())))
+            }
+            ToAgent::Stand(step) => {
+                log.steps.stand(&step);
+                continue;
+            }
+            ToAgent::LookAtGuard { id, disarm } => Event::say(FromAgent::Guard(rollback::look(&id, disarm))),
+            ToAgent::LetIn(id) => Event::say(FromAgent::LetIn(rollback::access::let_in(&mut host, &id))),
+            ToAgent::WouldShut => Event::say(FromAgent::WouldShut(rollback::access::would_shut(&mut host))),
+            ToAgent::PutBack(id) => Event::say(FromAgent::Guard(rollback::access::put_back(&id))),
+            ToAgent::FindBroken(project) => Event::say(FromAgent::Broken(journal::broken(&project))),
+            ToAgent::UsePlan { plan, run, when, by } => Event::say(FromAgent::PlanUsed(applied_plans::use_up(&plan, &run, &when, &by))),
+            ToAgent::FindPlan(plan) => Event::say(FromAgent::PlanFound(applied_plans::find(&plan))),
+            ToAgent::FinishPlan(plan) => {
+                // Who applies it again is refused then, instead of being told that it is done.
+                let _ = applied_plans::finish(&plan);
+                continue;
+            }
+            ToAgent::FindUndeclared(run) => Event::say(FromAgent::Undeclared(ledger_file::undeclared(user, &run, log.declared(&run)))),
+            ToAgent::RenameProject { project, to } => Event::say(FromAgent::ProjectRenamed(ledger_file::rename(&project, to.as_deref()))),
+            ToAgent::Lock(claim) => {
+                let claimed = claimed(&claim);
+                rollback::access::expect();
+                log.steps.claim = Some(claim);
+                Event::say(FromAgent::Locked(claimed))
+            }
+            ToAgent::ReadLedger => {
+                let read = ledger_file::read();
+                let damaged = read.as_ref().err().cloned();
+                Event::say(FromAgent::Ledger { ledger: read.unwrap_or_default(), roots: ledger_file::is_kept_by_root(), damaged })
+            }
+            ToAgent::TakeOverlay => Event::say(FromAgent::Overlay(host.take_overlay())),
+            ToAgent::PutOverlay(bytes) => match host.put_overlay(&bytes) {
+                Ok(()) => continue,
+                Err(_) => Event::Lost(io::Error::new(io::ErrorKind::InvalidData, "the plan's memory of this host cannot be read")),
+            },
+            ToAgent::LeaveOpen { path, why } => {
+                host.leave_open(path.as_deref(), &why);
+                continue;
+            }
+            ToAgent::MayRun { request, what } => {
+                may_run(find, &mut host, *request, &what);
+                continue;
+            }
+            ToAgent::Settle(done) => {
+                // What cannot be taken away runs once more: safer than not at all.
+                let _ = pending_handlers::place().map(|file| pending_handlers::settle(&file, &done));
+                continue;
+            }
+            ToAgent::Forget => {
+                log.steps.forget();
+                continue;
+            }
+            ToAgent::Stop => Event::Stopped,
+            ToAgent::Blob { .. }
+            | ToAgent::LargeBlob { .. }
+            | ToAgent::NoBlob { .. }
+            | ToAgent::SmallBlobs(_)
+            | ToAgent::PackageFiles(_)
+            | ToAgent::FindPackageFiles(_)
+            | ToAgent::Hold
+            | ToAgent::Beat => continue,
+        };
+        if events.send(event).is_err() {
+            return;
+        }
+    }
+}

@@ -1,0 +1,149 @@
+//! A host gets the core agent first, and the full one takes over in the middle of a run: nothing that the run has done or planned is lost.
+
+#![expect(clippy::unwrap_used, reason = "a case may panic")]
+
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+use tests::program::built;
+use tests::{Hosts, Program, Run};
+
+/// A host, and a folder to apply from with both agents in it.
+struct Desk {
+    hosts: Hosts,
+    folder: tempfile::TempDir,
+}
+
+impl Desk {
+    fn new() -> Option<Desk> {
+        let (hosts, folder) = (Hosts::for_case(1, &[])?, tempfile::tempdir().unwrap());
+        std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+        for agent in ["engine-agent", "engine-core-agent"] {
+            std::fs::copy(built(agent), folder.path().join(format!("{agent}-{}", std::env::consts::ARCH))).unwrap();
+        }
+        Some(Desk { hosts, folder })
+    }
+
+    /// Writes the playbook, and takes all agents off the host.
+    fn begin(&self, tasks: &str) {
+        std::fs::write(self.folder.path().join("site.yaml"), format!("- hosts: all\n  gather_facts: false\n  tasks:{tasks}")).unwrap();
+        self.sh("rm -rf .cache/engine");
+    }
+
+    fn engine(&self, args: &[&str]) -> Run {
+        let folder = self.folder.path();
+        Program::engine(args.iter().chain(&["-i", "hosts.yaml"]), folder, folder).with("ENGINE_AGENTS", folder).run()
+    }
+
+    fn sh(&self, line: &str) -> String {
+        self.hosts.sh(0, line)
+    }
+
+    /// Which agents the host has.
+    fn agents(&self) -> Vec<&'static str> {
+        let sizes = self.sh("stat -c %s .cache/engine/agent-*");
+        let has = |name: &&str| sizes.lines().any(|size| size == built(name).metadata().unwrap().len().to_string());
+        ["engine-core-agent", "engine-agent"].into_iter().filter(has).collect()
+    }
+
+    fn wait_for(&self, line: &str) {
+        let began = Instant::now();
+        while !self.hosts.run(0, line).unwrap().status.success() {
+            assert!(began.elapsed() < Duration::from_secs(90), "never: {line}");
+            std::thread::sleep(Duration::from_millis(200));
+        }
+    }
+}
+
+const BOTH: [&str; 2] = ["engine-core-agent", "engine-agent"];
+
+/// `ini_file` is no core module.
+const TASKS: &str = r#"
+    - shell: echo $PPID >>/srv/process
+      changed_when: false
+    - file: {path: /srv/app, state: directory}
+    - copy: {dest: /srv/app/key, content: "swordfish\n"}
+      no_log: true
+    - copy: {dest: /srv/app/ini, content: "[one]\na = 1\n"}
+    - ini_file: {path: /srv/app/ini, section: one, option: b, value: 2}
+    - lineinfile: {path: /srv/app/key, regexp: ^sword, line: changed}
+    - shell: echo $PPID >>/srv/process
+      changed_when: false
+"#;
+
+#[test]
+fn the_full_agent_goes_on_with_plans_and_runs_where_the_core_agent_stopped() {
+    let Some(desk) = Desk::new() else { return };
+    desk.begin("\n    - stat: {path: /srv}");
+    for _ in 0..2 {
+        desk.engine(&["plan"]).expect(0);
+        assert_eq!(desk.agents(), ["engine-core-agent"]);
+    }
+
+    desk.begin(TASKS);
+    let plan = desk.engine(&["plan", "--diff"]).expect(0).out;
+    assert_eq!(desk.agents(), BOTH);
+    assert!(plan.contains("b = 2") && !plan.contains("swordfish"), "{plan}");
+    let files = desk.sh("ls -i .cache/engine/agent-*");
+    assert_eq!(desk.engine(&["plan", "--diff"]).expect(0).out, plan, "the full agent plans the same by itself");
+    assert_eq!(desk.sh("ls -i .cache/engine/agent-*"), files, "and is not sent again");
+
+    desk.begin(TASKS);
+    let run = desk.engine(&["apply", "--yes", "--diff"]).expect(0);
+    assert!(!format!("{}{}", run.out, run.err).contains("swordfish"), "{}", run.err);
+    assert_eq!(desk.sh("wc -l </srv/process; uniq /srv/process | wc -l; cat /srv/app/ini"), "2\n1\n[one]\na = 1\nb = 2\n");
+    assert_eq!(desk.sh("find /var/lib/engine/runs /run/engine -type f"), "", "no journal and no lock is left");
+
+    // The ledger has each task once, and a plan still declares those from before the handover.
+    let modules =
+        desk.sh("grep -oE '\"module\": ?\"(file|copy|ini_file|lineinfile)\"' /var/lib/engine/ledger.json | cut -d'\"' -f4 | xargs");
+    assert_eq!(modules, "file copy copy ini_file lineinfile\n");
+    desk.begin(&TASKS.replace("/srv/app/ini", "/srv/app/other"));
+    let plan = desk.engine(&["plan", "--prune"]).expect(0).out;
+    assert!(plan.contains("/srv/app/ini") && !plan.contains("- file /srv/app/key"), "{plan}");
+}
+
+#[test]
+fn failures_before_and_during_a_handover_end_the_run_and_it_can_be_resumed() {
+    let Some(desk) = Desk::new() else { return };
+    let tasks = "
+    - shell: echo once >>/srv/log
+    - file: {path: /srv/first, state: file}
+    - ini_file: {path: /srv/ini, section: one, option: a, value: 1}
+    - file: {path: /srv/second, state: file}
+    - shell: echo last >>/srv/log";
+    desk.begin(tasks);
+    desk.engine(&["apply", "--yes"]).expect(3);
+    assert_eq!(desk.agents(), ["engine-core-agent"], "what was sent ahead is not begun");
+
+    desk.sh("touch /srv/first; mount --bind -o ro .cache/engine .cache/engine");
+    let said = desk.engine(&["apply", "--yes", "--resume"]).expect(3).err;
+    assert!(said.contains("did not get onto the host: /root/.cache/engine: Read-only file system"), "{said}");
+
+    desk.sh("umount .cache/engine; test ! -e /srv/ini");
+    desk.engine(&["apply", "--yes", "--resume"]).expect(3);
+    assert_eq!(desk.agents(), BOTH);
+    desk.sh("touch /srv/second");
+    desk.engine(&["apply", "--yes", "--resume"]).expect(0);
+    assert_eq!(desk.sh("cat /srv/log; grep -c 'a = 1' /srv/ini"), "once\nlast\n1\n");
+}
+
+#[test]
+fn the_lock_and_the_way_back_in_outlast_a_handover() {
+    let Some(desk) = Desk::new() else { return };
+    desk.begin(
+        "
+    - copy: {dest: /etc/ssh/sshd_config.d/who.conf, content: AllowUsers nobody}
+    - find: {paths: /srv}
+    - shell: touch /srv/begun; sleep 600",
+    );
+    let mut apply = Command::new(built("engine"));
+    apply.args(["apply", "--yes", "-i", "hosts.yaml"]).current_dir(desk.folder.path()).stdin(Stdio::null()).stderr(Stdio::null());
+    let mut apply = apply.env("HOME", desk.folder.path()).env("ENGINE_AGENTS", desk.folder.path()).spawn().unwrap();
+    desk.wait_for("test -e /srv/begun");
+    assert_eq!(desk.agents(), BOTH);
+    let second = desk.engine(&["apply", "--yes", "--lock-timeout", "0"]);
+    assert!(second.code != 0 && second.err.contains("is still being changed"), "{}", second.err);
+    apply.kill().unwrap();
+    apply.wait().unwrap();
+    desk.wait_for("test ! -e /etc/ssh/sshd_config.d/who.conf");
+}
