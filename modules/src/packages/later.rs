@@ -69,8 +69,8 @@ pub(crate) fn await_others(request: &Request, host: &mut Host, waiting: &mut Vec
     let is_library = request.live && libraries(request).is_some();
     let mut is_worth = || {
         let Some((_, names)) = asked(request) else { return is_library };
-        // Only apt is asked for all at once in a plan.
-        let manager = manager(&request.module).filter(|manager| request.live || *manager == Manager::Apt);
+        // A plan asks the others only what is installed, which takes no time.
+        let manager = manager(&request.module).filter(|manager| request.live || matches!(manager, Manager::Apt | Manager::Dnf));
         manager.is_some_and(|manager| host.packages().may_be_new(manager, &names))
     };
     let may_follow = |job: &ToAgent| matches!(job, ToAgent::Run(next) if !is_library || next.module == request.module);

@@ -1,5 +1,7 @@
 //! Packages that neighbouring tasks ask for come in one transaction. Each task tells of its own, and leaves the host, as if it had been alone.
 
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
 use serde_json::{Value, json};
 use tests::{Hosts, Program};
 
@@ -106,6 +108,9 @@ fn a_host_that_has_a_package_tells_what_it_will_bring_to_a_new_one() {
     assert_eq!(may_come(), ["/etc/elsewhere/settings"]);
 }
 
+/// What makes and installs packages of rpm.
+const RPM: [&str; 4] = ["dnf", "rpm", "createrepo-c", "zypper"];
+
 /// Packages of rpm in a repository of dnf: `web` and `shop` need `lib`, `mail` is found by what it provides.
 const RPMS: &str = r#"set -e; mkdir -p /srv/rpms /etc/yum.repos.d; cd "$(mktemp -d)"
 make() { printf 'Name: %s\nVersion: 1\nRelease: 1\nSummary: x\nLicense: x\nBuildArch: noarch\n%s\n%%description\nx\n%%files\n' $1 "$2" >$1.spec
@@ -116,7 +121,7 @@ printf '[own]\nname=own\nbaseurl=file:///srv/rpms\ngpgcheck=0\n' >/etc/yum.repos
 
 #[test]
 fn packages_of_dnf_come_together_too() {
-    let Some(hosts) = Hosts::for_case(2, &["dnf", "rpm", "createrepo-c"]) else { return };
+    let Some(hosts) = Hosts::for_case(2, &RPM) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let playbook = |singly: bool| {
@@ -147,4 +152,113 @@ fn packages_of_dnf_come_together_too() {
     assert_eq!(together, alone);
     assert!(together.contains("web: True ['Installed: lib-1-1.noarch', 'Installed: web-1-1.noarch']") && together.contains("lib: False"));
     assert!(few < many, "{few} transactions in place of {many}");
+}
+
+/// More of them: one recommends a package, one needs a file of another, and one comes for the sake of what it supplements.
+const MORE_RPMS: &str = r#"
+make docs; make wiki 'Recommends: docs'; make chat 'Requires: lib, (docs if wiki)'; make news 'Requires: web'; make site 'Requires: /opt/runner'
+printf 'Name: runner\nVersion: 1\nRelease: 1\nSummary: x\nLicense: x\nBuildArch: noarch\n%%description\nx\n%%install\nmkdir -p %%{buildroot}/opt; touch %%{buildroot}/opt/runner\n%%files\n/opt/runner\n' >runner.spec
+rpmbuild -bb --quiet --define "_rpmdir /srv/rpms" runner.spec >/dev/null 2>&1
+make game; make game-levels 'Supplements: game'
+for number in 1 2 3 4 5 6; do make tool$number 'Requires: lib'; done
+createrepo_c -q /srv/rpms; dnf -q makecache"#;
+
+/// Has a program write down each time that it is run; [`runs`] counts them.
+fn count_runs(hosts: &Hosts, host: usize, program: &str) {
+    let wrapper = format!("#!/bin/sh\nprintf \"%s\\n\" \"$*\" >>/run/runs\nexec /usr/bin/{program} \"$@\"");
+    hosts.sh(host, &format!("echo '{wrapper}' >/usr/local/sbin/{program}; chmod 755 /usr/local/sbin/{program}; : >/run/runs"));
+}
+
+/// How often it was run with an argument like this since the last count.
+fn runs(hosts: &Hosts, host: usize, pattern: &str) -> usize {
+    hosts.sh(host, &format!("grep -cE -- '{pattern}' /run/runs; : >/run/runs")).trim().parse().unwrap()
+}
+
+/// A task for each package, and one that writes down what they came to. `singly` keeps tasks from being sent ahead.
+fn tasks_for(module: &str, names: &[&str], singly: bool) -> String {
+    let task = |(number, name): (usize, &&str)| {
+        let mut task = json!({module: {"name": name}, "register": format!("result{number}"), "ignore_errors": true});
+        if singly {
+            task["throttle"] = json!(1);
+        }
+        task
+    };
+    let mut tasks: Vec<Value> = names.iter().enumerate().map(task).collect();
+    let told = |(number, name)| format!("{name} {{{{ 'failed' if result{number} is failed else result{number}.changed }}}}\n");
+    tasks.push(json!({"copy": {"dest": "/srv/told", "content": names.iter().enumerate().map(told).collect::<String>()}}));
+    json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string()
+}
+
+#[test]
+fn a_plan_asks_dnf_for_all_packages_at_once_and_tells_each_task_its_own() {
+    let Some(hosts) = Hosts::for_case(1, &RPM) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    hosts.sh(0, &format!("{RPMS}{MORE_RPMS}"));
+    count_runs(&hosts, 0, "dnf");
+    let plan = |names: &[&str], singly: bool| {
+        std::fs::write(folder.path().join("site.yaml"), tasks_for("dnf", names, singly)).unwrap();
+        let plan = Program::engine(["plan", "-i", "hosts.yaml", "--format", "json"], folder.path(), folder.path()).run().expect(0);
+        let plan: Value = serde_json::from_str(&plan.out).unwrap();
+        let packages = |task: &Value| {
+            let changes = task["hosts"]["node-0"]["changes"].as_array().into_iter().flatten();
+            let mut names: Vec<&str> = changes.map(|change| change["name"].as_str().unwrap()).collect();
+            names.sort_unstable();
+            names.join(" ")
+        };
+        (plan["plays"][0]["tasks"].as_array().unwrap().iter().map(packages).collect::<Vec<_>>(), runs(&hosts, 0, "."))
+    };
+    let tools = ["tool1", "tool2", "tool3", "tool4", "tool5", "tool6"];
+    let names = [&["news", "chat", "site", "wiki", "runner", "shop", "blog", "mail", "nowhere"][..], &tools].concat();
+    let ((together, few), (alone, many)) = (plan(&names, false), plan(&names, true));
+    assert_eq!(together, alone);
+    assert_eq!(together[..4], ["lib news web", "chat", "runner site", "docs wiki"]);
+    assert!(few * 3 < many * 2, "{few} runs of dnf in place of {many}");
+    assert_eq!(plan(&tools, false).1, 2, "one for what comes, one for what that needs");
+    assert_eq!(plan(&["tool1", "game", "tool2"], false).0[..3], ["lib tool1", "game game-levels", "tool2"]);
+}
+
+/// The packages of [`RPMS`] in a repository of zypper, which looks for rpm's database where SUSE has it.
+const FOR_ZYPPER: &str = "
+mkdir -p /etc/rpm; echo '%_dbpath /var/lib/rpm' >/etc/rpm/macros; rpm --initdb
+zypper -q addrepo --no-gpgcheck file:///srv/rpms own; zypper -q refresh";
+
+/// The same packages in a repository of pacman.
+const FOR_PACMAN: &str = r#"set -e; mkdir -p /srv/packages /var/lib/pacman; cd "$(mktemp -d)"
+make() { printf 'pkgname = %s\npkgver = 1-1\narch = any\nsize = 0\n%s\n' $1 "$2" >.PKGINFO; bsdtar -czf /srv/packages/$1-1-1-any.pkg.tar.gz .PKGINFO; }
+make lib; make web 'depend = lib'; make shop 'depend = lib'; make mail 'provides = smtp-server'; make blog 'depend = smtp-server'
+repo-add -q /srv/packages/own.db.tar.gz /srv/packages/*.pkg.tar.gz
+printf '[options]\nArchitecture = auto\nSigLevel = Never\n[own]\nServer = file:///srv/packages\n' >/etc/pacman.conf; pacman -Sy >/dev/null"#;
+
+/// Installs the same packages on two hosts, together and singly: tasks and hosts end alike.
+fn come_together(manager: &str, packages: &[&str], setup: &str, (installs, listing): (&str, &str)) {
+    let Some(hosts) = Hosts::for_case(2, packages) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    let [together, alone] = [false, true].map(|singly| {
+        let host = usize::from(singly);
+        hosts.sh(host, setup);
+        count_runs(&hosts, host, manager);
+        [&["web", "lib", "shop"][..], &["blog", "nowhere", "mail", "web"]].map(|names| {
+            std::fs::write(folder.path().join("site.yaml"), tasks_for(manager, names, singly)).unwrap();
+            let limit = format!("node-{host}");
+            Program::engine(["apply", "--yes", "-i", "hosts.yaml", "--limit", &limit], folder.path(), folder.path()).run().expect(0);
+            (runs(&hosts, host, installs), hosts.sh(host, &format!("cat /srv/told; {listing}")))
+        })
+    });
+    assert_eq!([&together[0].1, &together[1].1], [&alone[0].1, &alone[1].1]);
+    assert!(alone[0].1.starts_with("web True\nlib False\nshop True\n"), "{}", alone[0].1);
+    assert!(alone[1].1.starts_with("blog True\nnowhere failed\nmail False\nweb False\n"), "{}", alone[1].1);
+    assert_eq!((together[0].0, alone[0].0), (1, 2), "transactions");
+}
+
+#[test]
+fn packages_of_zypper_come_together_too() {
+    come_together("zypper", &RPM, &format!("{RPMS}{FOR_ZYPPER}"), (" install ", "rpm -qa | sort"));
+}
+
+#[test]
+fn packages_of_pacman_come_together_too() {
+    let listing = "pacman -Q; echo for their own sake; pacman -Qe";
+    come_together("pacman", &["pacman-package-manager", "makepkg", "libarchive-tools"], FOR_PACMAN, (" -S --needed", listing));
 }

@@ -1,5 +1,5 @@
 //! Packages of waiting tasks, installed in one transaction by managers other than apt. These tell what a transaction brings, but not for whose
-//! sake: of rpm's packages that follows from what they need.
+//! sake. Of rpm's packages that follows afterwards from what they need; apk and pacman answer so fast that they are asked before, task by task.
 
 use super::dnf::{DnfOptions, Row, command};
 use super::others::{Program, bare};
@@ -11,9 +11,12 @@ use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap};
 
 /// Whether a task names a package and nothing else: no version, group, file, address or pattern.
-fn is_plain(name: &str) -> bool {
+pub(super) fn is_plain(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_alphanumeric()) && name.chars().all(|c| c.is_ascii_alphanumeric() || "+-._".contains(c))
 }
+
+/// A waiting task, and those of its packages that are new.
+type Along = (Waiting, Vec<String>);
 
 /// What a package provides, and what it needs or recommends.
 #[derive(Debug, Default)]
@@ -41,13 +44,14 @@ fn parse_relations(text: &str) -> HashMap<String, Relations> {
 }
 
 /// Takes out of what has come the packages of these names, with what they brought.
-fn claim(names: &[String], left: &mut Vec<Row>, relations: &HashMap<String, Relations>) -> Vec<Row> {
-    let provides = |row: &Row, what: &String| row.name == *what || relations.get(&row.name).is_some_and(|own| own.provides.contains(what));
+fn claim<T>(names: &[String], left: &mut Vec<T>, name_of: fn(&T) -> &str, relations: &HashMap<String, Relations>) -> Vec<T> {
+    let provides =
+        |row: &T, what: &String| name_of(row) == what || relations.get(name_of(row)).is_some_and(|own| own.provides.contains(what));
     let mut wanted = names.to_vec();
     let mut claimed = Vec::new();
     while let Some(what) = wanted.pop() {
         for row in left.extract_if(.., |row| provides(row, &what)) {
-            wanted.extend(relations.get(&row.name).into_iter().flat_map(|own| own.needs.iter().cloned()));
+            wanted.extend(relations.get(name_of(&row)).into_iter().flat_map(|own| own.needs.iter().cloned()));
             claimed.push(row);
         }
     }
@@ -60,7 +64,7 @@ impl Packages<'_> {
         &mut self,
         own: &[String],
         mut has: impl FnMut(&mut Self, &str) -> Result<bool, ModuleError>,
-    ) -> Result<Vec<(Waiting, Vec<String>)>, ModuleError> {
+    ) -> Result<Vec<Along>, ModuleError> {
         let mut along = Vec::new();
         for task in self.take_waiting() {
             if !task.names.iter().all(|name| is_plain(name)) {
@@ -119,7 +123,7 @@ impl Packages<'_> {
         let relations = if left.is_empty() { HashMap::new() } else { parse_relations(&self.rpm(&names_come, options)?.text()) };
         let mut came = Vec::new();
         for (names, new) in asked.into_iter().zip(wanted) {
-            let own = claim(&new, &mut left, &relations);
+            let own = claim(&new, &mut left, |row| &row.name, &relations);
             if new.iter().all(|name| there.contains_key(name)) {
                 let step = |row: &Row| Step { name: row.name.clone(), after: Some(row.version.clone()), ..Step::default() };
                 let said = own.iter().map(|row| format!("Installed: {}\n", row.full())).collect();
@@ -132,35 +136,92 @@ impl Packages<'_> {
 
     /// The same by zypper, apk or pacman, of which only the packages are told that a task names.
     pub(super) fn install_along(&mut self, program: &Program, names: &[String]) -> Result<Option<Output>, ModuleError> {
-        let along = self.new_along(names, |packages, name| Ok(!packages.installed(program, &[name.to_owned()])?.is_empty()))?;
+        let mut along = self.new_along(names, |packages, name| Ok(!packages.installed(program, &[name.to_owned()])?.is_empty()))?;
+        if !along.is_empty() && program.manager != Manager::Zypper {
+            along = self.not_brought_earlier(program, names, along)?;
+        }
         if along.is_empty() {
             return Ok(None);
         }
         let mut all = names.to_vec();
-        along.iter().flat_map(|(_, new)| new).for_each(|name| {
+        for name in along.iter().flat_map(|(_, new)| new) {
             if !all.contains(name) {
                 all.push(name.clone());
             }
-        });
+        }
         let (tasks, wanted): (Vec<Waiting>, Vec<Vec<String>>) = along.into_iter().unzip();
         let asked: Vec<Vec<String>> = tasks.iter().map(|task| task.names.clone()).collect();
         self.begin(tasks.into_iter());
+        let before = self.relations_for(program)?;
         let output = self.host.perform(&program.command(program.verb(Wanted::Present, &all)).whole())?.unwrap_or_default();
         self.host.kept.of::<Together>().has_failed = !program.did_it(&output);
         let there = self.installed(program, &all)?;
-        let mut told: Vec<String> = names.to_vec();
+        let mut relations = self.relations_for(program)?;
+        relations.retain(|name, _| !before.contains_key(name));
+        let mut left: Vec<String> = relations.keys().cloned().collect();
+        let mut told = names.to_vec();
+        let mut earlier = names.to_vec();
         let mut came = Vec::new();
         for (names, new) in asked.into_iter().zip(wanted) {
             // What an earlier task has brought is there already when it is this one's turn.
-            let own: Vec<String> = new.into_iter().filter(|name| !told.contains(name)).collect();
-            if !own.is_empty() && own.iter().all(|name| there.contains_key(name)) {
+            for brought in claim(&earlier, &mut left, String::as_str, &relations) {
+                told.extend(relations.get(&brought).into_iter().flat_map(|own| own.provides.iter().cloned()));
+            }
+            earlier = new.into_iter().filter(|name| !told.contains(name)).collect();
+            if !earlier.is_empty() && earlier.iter().all(|name| there.contains_key(name)) {
                 let step = |name: &String| Step { name: bare(program.manager, name).to_owned(), unknown: true, ..Step::default() };
-                came.push(CameAlong { names, steps: own.iter().map(step).collect(), said: output.text() });
-                told.extend(own);
+                came.push(CameAlong { names, steps: earlier.iter().map(step).collect(), said: output.text() });
+                told.extend(earlier.iter().cloned());
             }
         }
         self.host.kept.of::<Together>().came_along = came;
         Ok(names.iter().all(|name| there.contains_key(name)).then_some(output))
+    }
+
+    /// What all installed packages provide and need, where the manager is zypper.
+    fn relations_for(&mut self, program: &Program) -> Result<HashMap<String, Relations>, ModuleError> {
+        if program.manager != Manager::Zypper {
+            return Ok(HashMap::new());
+        }
+        Ok(parse_relations(&self.rpm(&["-qa", "--qf", RELATIONS], &DnfOptions::default())?.text()))
+    }
+
+    /// The waiting tasks without the packages that come for earlier ones anyway: named, these would be kept for their own sake. It ends before
+    /// the first task that cannot be done, or for whose sake an earlier one would get other packages.
+    fn not_brought_earlier(&mut self, program: &Program, own: &[String], along: Vec<Along>) -> Result<Vec<Along>, ModuleError> {
+        let mut all = own.to_vec();
+        let Some(mut coming) = self.simulate(program, &all)? else { return Ok(Vec::new()) };
+        let mut kept = Vec::new();
+        for (task, mut new) in along {
+            new.retain(|name| !coming.contains(name));
+            if new.is_empty() {
+                continue;
+            }
+            let Some(more) = self.simulate(program, &[&all[..], &new[..]].concat())?.filter(|more| more.is_superset(&coming)) else {
+                break;
+            };
+            // Else its names stand for packages that come anyway.
+            if more.len() > coming.len() {
+                all.extend(new.iter().cloned());
+                kept.push((task, new));
+                coming = more;
+            }
+        }
+        Ok(kept)
+    }
+
+    /// The packages that apk or pacman would install or upgrade for these; `None` where it would refuse.
+    fn simulate(&mut self, program: &Program, names: &[String]) -> Result<Option<BTreeSet<String>>, ModuleError> {
+        let mut words = program.verb(Wanted::Present, names);
+        let is_apk = program.manager == Manager::Apk;
+        words.insert(1, if is_apk { "--simulate" } else { "--print-format=%n" }.to_owned());
+        let output = self.host.query(&program.command(words))?;
+        // `(1/2) Installing musl (1.2.5-r0)`, with blanks before short numbers; pacman prints names alone.
+        let name = |line: &str| match is_apk {
+            true => line.strip_prefix('(')?.split_once(") ")?.1.split(' ').nth(1).map(str::to_owned),
+            false => Some(line.to_owned()).filter(|name| !name.contains(' ')),
+        };
+        Ok(output.success().then(|| output.text().lines().filter_map(name).collect()))
     }
 }
 
@@ -177,7 +238,8 @@ mod tests {
             "=web\n+web\n-libweb.so.1()(64bit)\n-/bin/sh\n-fonts\n=libweb\n+libweb.so.1()(64bit)\n=fonts\n+fonts\n=mail\n+smtp-server\n-libmail\n-libweb.so.1()(64bit)\n=libmail\n(none)\n",
         );
         let mut claimed = |name: &str| {
-            let mut names: Vec<String> = claim(&[name.to_owned()], &mut left, &relations).into_iter().map(|row| row.name).collect();
+            let mut names: Vec<String> =
+                claim(&[name.to_owned()], &mut left, |row| &row.name, &relations).into_iter().map(|row| row.name).collect();
             names.sort();
             names
         };

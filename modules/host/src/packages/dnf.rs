@@ -1,5 +1,7 @@
 //! Packages through dnf and yum, which tell themselves what a transaction would do.
 
+mod ahead;
+
 use super::{KIND, Manager, Packages, Step, Wanted, did_not_converge, no_such_package};
 use crate::overlay::{cache_apart, cache_of_dnf, is_dnf5};
 use crate::packages::failure;
@@ -189,6 +191,11 @@ impl Packages<'_> {
         names: &[String],
         options: &DnfOptions,
     ) -> Result<Option<Vec<Row>>, ModuleError> {
+        if (manager, verb) == (Manager::Dnf, "install")
+            && let Some(rows) = self.resolved_ahead(names, options)?
+        {
+            return Ok(Some(rows));
+        }
         let output = self.ask(manager, |more| command(manager, verb, names, options, &[&["--assumeno"], more].concat()))?;
         let rows = parse_table(&output.text());
         let said = output.text() + &output.errors();

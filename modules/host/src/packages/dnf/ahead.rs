@@ -1,0 +1,278 @@
+//! In a plan, packages that later tasks ask for are resolved along with those of the first: dnf takes as long for one package as for twenty.
+//!
+//! Its table tells what comes, but not for whose sake. That follows from what the packages require and provide
+//! (<https://rpm-software-management.github.io/rpm/manual/dependencies.html>). Where dnf could have decided otherwise for one task alone,
+//! that task is resolved by itself.
+
+use super::{DnfOptions, Row, command, parse_table};
+use crate::packages::along::is_plain;
+use crate::packages::{Manager, Packages};
+use protocol::change::Action;
+use protocol::outcome::ModuleError;
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::path::{Path, PathBuf};
+
+/// How many packages are resolved at once.
+const MOST: usize = 200;
+/// For fewer, asking for each is no slower than asking for all and then for their dependencies.
+const FEWEST: usize = 3;
+/// For how many required files dnf is asked who brings them: each is a question of its own.
+const FILES: usize = 4;
+/// How dnf-repoquery(8) is to print a package.
+const FORMAT: &str = "--qf==%{name}\\n=provides\\n%{provides}\\n=requires\\n%{requires}\\n=recommends\\n%{recommends}\\n=\\n";
+
+/// What dnf said of the packages of several tasks.
+#[derive(Debug, Default)]
+struct Resolved {
+    /// The options, and the folder of the package lists if the plan has fetched new ones.
+    given: (Vec<String>, Option<PathBuf>),
+    /// The packages that tasks asked for.
+    asked: HashSet<String>,
+    /// What comes; nothing where the answer is of no use.
+    coming: Vec<Coming>,
+    /// The capabilities that installed packages provide as well as some that come.
+    installed: HashSet<String>,
+    /// Whether dnf is known to take recommended packages along.
+    recommends: bool,
+}
+
+/// A package that comes, with the names of its capabilities.
+#[derive(Debug)]
+struct Coming {
+    row: Row,
+    provides: HashSet<String>,
+    requires: Vec<String>,
+    recommends: Vec<String>,
+}
+
+impl Coming {
+    /// The packages of a table with what `repoquery` has printed of them; `None` where it has left one out.
+    fn all(rows: Vec<Row>, printed: &str) -> Option<Vec<Coming>> {
+        let mut lists: HashMap<(&str, &str), Vec<String>> = HashMap::new();
+        let (mut name, mut list) = ("", "");
+        for line in printed.lines().filter(|line| !line.is_empty()) {
+            match line.strip_prefix('=') {
+                Some(title) if name.is_empty() => name = title,
+                Some("") => (name, list) = ("", ""),
+                Some(title) => list = title,
+                // A condition such as `(a if b)` stays whole; other lines lose their version.
+                None if line.starts_with('(') => lists.entry((name, list)).or_default().push(line.to_owned()),
+                None => lists.entry((name, list)).or_default().extend(line.split(' ').next().map(str::to_owned)),
+            }
+        }
+        let coming = |row: Row| {
+            let of = |list: &str| lists.get(&(row.name.as_str(), list)).cloned();
+            let provides = of("provides")?.into_iter().collect();
+            Some(Coming { provides, requires: of("requires").unwrap_or_default(), recommends: of("recommends").unwrap_or_default(), row })
+        };
+        rows.into_iter().map(coming).collect()
+    }
+}
+
+impl Resolved {
+    /// The places in `coming` of those that provide a capability.
+    fn providers(&self, capability: &str) -> Vec<usize> {
+        (0..self.coming.len()).filter(|at| self.coming[*at].provides.contains(capability)).collect()
+    }
+
+    /// The rows that dnf would show for these packages alone; `None` where that cannot be told.
+    fn rows_for(&self, own: &[String]) -> Option<Vec<Row>> {
+        let place = |name: &String| self.coming.iter().position(|coming| coming.row.name == *name);
+        let mut come: BTreeSet<usize> = own.iter().map(place).collect::<Option<_>>()?;
+        let mut left: Vec<usize> = come.iter().copied().collect();
+        // Whether these bring anything is not known, unless all that could come for them does so anyway.
+        let mut doubtful: Vec<Vec<usize>> = Vec::new();
+        while let Some(at) = left.pop() {
+            let Coming { requires, recommends, .. } = &self.coming[at];
+            for (need, counts) in requires.iter().map(|need| (need, true)).chain(recommends.iter().map(|need| (need, self.recommends))) {
+                if need.starts_with('(') {
+                    doubtful.extend(words_of_condition(need).map(|word| self.providers(word)));
+                    continue;
+                }
+                // For a word such as `smtp-server` there are packages to choose from; rpm's own names, as of libraries, have one.
+                let is_unique = |only: usize| self.coming[only].row.name == *need || need.contains(['(', '/']) || need.contains(".so");
+                match self.providers(need)[..] {
+                    [only] if counts && is_unique(only) && !self.installed.contains(need) => left.extend(come.insert(only).then_some(only)),
+                    ref others => doubtful.push(others.to_vec()),
+                }
+            }
+        }
+        let is_sure = doubtful.iter().flatten().all(|at| come.contains(at));
+        is_sure.then(|| come.into_iter().map(|at| self.coming[at].row.clone()).collect())
+    }
+
+    /// Returns true if each package that comes was asked for, or is named by another one. One that `Supplements` brings is neither.
+    fn is_explained(&self) -> bool {
+        let mut come: Vec<usize> = self.asked.iter().flat_map(|name| self.providers(name)).collect();
+        let mut next = 0;
+        while let Some(Coming { requires, recommends, .. }) = come.get(next).map(|at| &self.coming[*at]) {
+            let words = requires.iter().chain(recommends).flat_map(|need| words_of_condition(need));
+            for at in words.flat_map(|word| self.providers(word)) {
+                come.extend((!come.contains(&at)).then_some(at));
+            }
+            next += 1;
+        }
+        (0..self.coming.len()).all(|at| come.contains(&at))
+    }
+}
+
+/// The words of a dependency such as `(a >= 2 or (b(x86-64) if c))`, without the brackets that group them.
+fn words_of_condition(condition: &str) -> impl Iterator<Item = &str> {
+    condition.split(' ').map(|word| {
+        let word = word.trim_start_matches('(');
+        let spare = word.matches(')').count().saturating_sub(word.matches('(').count());
+        word.get(..word.len() - spare).unwrap_or(word)
+    })
+}
+
+impl Packages<'_> {
+    /// What dnf would install for these packages in a plan, if an answer for several tasks tells it.
+    pub(super) fn resolved_ahead(&mut self, names: &[String], options: &DnfOptions) -> Result<Option<Vec<Row>>, ModuleError> {
+        if self.host.is_live() || options.root.is_some() || !names.iter().all(|name| is_plain(name)) {
+            return Ok(None);
+        }
+        let given = (options.flags.clone(), self.lists_of_dnf()?);
+        let knows = |resolved: &Resolved| resolved.given == given && names.iter().all(|name| resolved.asked.contains(name));
+        if !self.host.of_plan.get::<Resolved>().is_some_and(knows) {
+            let asked = self.with_later(names, options)?;
+            if asked.len() < names.len() + FEWEST - 1 {
+                return Ok(None);
+            }
+            let resolved = self.resolve(&asked, options)?.unwrap_or_default();
+            self.host.of_plan.set(Resolved { given, asked: asked.into_iter().collect(), ..resolved });
+        }
+        Ok(self.host.of_plan.get::<Resolved>().and_then(|resolved| resolved.rows_for(names)))
+    }
+
+    /// These packages, and those of later tasks that are not installed: dnf would upgrade the others.
+    fn with_later(&mut self, names: &[String], options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
+        let later = self.host.packages_later.iter().filter(|name| is_plain(name) && !names.contains(name));
+        let later: BTreeSet<String> = later.take(MOST).cloned().collect();
+        let installed = self.provided(later.iter(), options)?;
+        Ok(names.iter().cloned().chain(later.into_iter().filter(|name| !installed.contains(name))).collect())
+    }
+
+    /// Those of the capabilities that installed packages provide.
+    fn provided<'n>(&mut self, names: impl Iterator<Item = &'n String>, options: &DnfOptions) -> Result<HashSet<String>, ModuleError> {
+        let names: Vec<&str> = names.map(String::as_str).collect();
+        if names.is_empty() {
+            return Ok(HashSet::new());
+        }
+        let said = self.rpm(&[&["-q", "--whatprovides", "--"], &names[..]].concat(), options)?.text();
+        let missing: HashSet<&str> = said.lines().filter_map(|line| line.strip_prefix("no package provides ")).collect();
+        Ok(names.into_iter().filter(|name| !missing.contains(name)).map(str::to_owned).collect())
+    }
+
+    /// Asks dnf what comes with these packages, and what each of that needs; `None` where anything but new packages would change.
+    fn resolve(&mut self, asked: &[String], options: &DnfOptions) -> Result<Option<Resolved>, ModuleError> {
+        let mut install = |names: &[String]| self.ask_dnf("install", "--assumeno", names, options);
+        let mut said = install(asked)?;
+        // Such a package may come from a repository that an earlier task adds.
+        let unknown: Vec<&str> = said.lines().filter_map(|line| line.strip_prefix("No match for argument: ")).collect();
+        let found: Vec<String> = asked.iter().filter(|name| !unknown.contains(&name.as_str())).cloned().collect();
+        if (FEWEST..asked.len()).contains(&found.len()) {
+            said = install(&found)?;
+        }
+        let rows = parse_table(&said);
+        if rows.is_empty() || rows.iter().any(|row| row.action != Action::Create) {
+            return Ok(None);
+        }
+        let words: Vec<String> = [FORMAT.to_owned(), "--".to_owned()].into_iter().chain(rows.iter().map(Row::full)).collect();
+        let Some(coming) = Coming::all(rows, &self.ask_dnf("repoquery", "-q", &words, options)?) else { return Ok(None) };
+        let recommends = said.contains("\nInstalling weak dependencies:");
+        let mut resolved = Resolved { coming, recommends, asked: found.into_iter().collect(), ..Resolved::default() };
+        if !self.learn_of_files(&mut resolved, options)? {
+            return Ok(None);
+        }
+        let needs = resolved.coming.iter().flat_map(|coming| coming.requires.iter().chain(&coming.recommends));
+        let met: BTreeSet<&String> = needs.filter(|need| !need.starts_with('/') && !resolved.providers(need).is_empty()).collect();
+        resolved.installed = self.provided(met.into_iter(), options)?;
+        Ok(resolved.is_explained().then_some(resolved))
+    }
+
+    /// Has packages provide the required files that they hold, which they do not say by themselves. Returns false if there are too many.
+    fn learn_of_files(&mut self, resolved: &mut Resolved, options: &DnfOptions) -> Result<bool, ModuleError> {
+        let needs = resolved.coming.iter().flat_map(|coming| coming.requires.iter().chain(&coming.recommends));
+        let files: BTreeSet<String> = needs.filter(|need| need.starts_with('/')).cloned().collect();
+        let (there, missing): (Vec<String>, Vec<String>) = files.into_iter().partition(|file| Path::new(file).exists());
+        // One that is there is needed of nobody who comes.
+        resolved.coming.iter_mut().for_each(|coming| coming.provides.retain(|capability| !there.contains(capability)));
+        let open: Vec<String> = missing.into_iter().filter(|file| resolved.providers(file).is_empty()).collect();
+        if open.len() > FILES {
+            return Ok(false);
+        }
+        for file in open {
+            let holders = self.ask_dnf("repoquery", "-q", &["--qf=%{name}\\n".to_owned(), format!("--whatprovides={file}")], options)?;
+            for coming in resolved.coming.iter_mut().filter(|coming| holders.lines().any(|name| name == coming.row.name)) {
+                coming.provides.insert(file.clone());
+            }
+        }
+        Ok(true)
+    }
+
+    /// All that a command of dnf prints which only looks.
+    fn ask_dnf(&mut self, verb: &str, option: &str, words: &[String], options: &DnfOptions) -> Result<String, ModuleError> {
+        let output = self.ask(Manager::Dnf, |more| command(Manager::Dnf, verb, words, options, &[&[option], more].concat()))?;
+        Ok(if verb == "install" { output.text() + &output.errors() } else { output.text() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Packages as `NAME: what it provides besides; what it requires; what it recommends`, all of which come.
+    fn resolved(packages: &[&str]) -> Resolved {
+        let (mut rows, mut printed) = (Vec::new(), String::new());
+        for (name, lists) in packages.iter().map(|package| package.split_once(':').unwrap()) {
+            let lists: Vec<String> = lists.split(';').chain(["", ""]).map(|list| list.trim().replace(", ", "\n")).collect();
+            printed +=
+                &format!("={name}\n=provides\n{name} = 1-1\n{}\n=requires\n{}\n=recommends\n{}\n=\n\n", lists[0], lists[1], lists[2]);
+            rows.push(Row { action: Action::Create, older: false, name: name.into(), arch: "noarch".into(), version: "1-1".into() });
+        }
+        Resolved { coming: Coming::all(rows, &printed).unwrap(), ..Resolved::default() }
+    }
+
+    fn names_for(resolved: &Resolved, name: &str) -> Option<String> {
+        Some(resolved.rows_for(&[name.to_owned()])?.into_iter().map(|row| row.name).collect::<Vec<_>>().join(" "))
+    }
+
+    #[test]
+    fn each_task_has_what_its_packages_need() {
+        let all =
+            resolved(&["web:; libweb.so.1()(64bit), /bin/sh", "libweb: libweb.so.1()(64bit); zlib >= 1", "zlib:", "shop:; zlib", "tool:"]);
+        for (name, expected) in [("web", "web libweb zlib"), ("shop", "zlib shop"), ("tool", "tool")] {
+            assert_eq!(names_for(&all, name).as_deref(), Some(expected));
+        }
+        assert_eq!(names_for(&all, "nowhere"), None);
+    }
+
+    #[test]
+    fn what_dnf_might_decide_otherwise_is_not_told() {
+        let mut all = resolved(&[
+            "blog:; smtp-server",
+            "mail: smtp-server",
+            "web:; (web-selinux(noarch) if (policy or mail))",
+            "own:; smtp-server, mail, (docs if never)",
+            "tool:;; mail",
+            "shop:; perl(Cart)",
+            "cart: perl(Cart)",
+        ]);
+        all.installed.insert("perl(Cart)".into());
+        for name in ["blog", "web", "tool", "shop"] {
+            assert_eq!(names_for(&all, name), None, "{name}");
+        }
+        assert_eq!(names_for(&all, "own").as_deref(), Some("mail own"), "it brings the one that is in doubt anyway");
+        all.recommends = true;
+        assert_eq!(names_for(&all, "tool").as_deref(), Some("mail tool"));
+    }
+
+    #[test]
+    fn a_package_that_nobody_names_spoils_the_answer() {
+        let mut all = resolved(&["web:; (fonts(x86-64) or other)", "fonts: fonts(x86-64)", "web-langpack:"]);
+        all.asked.insert("web".into());
+        assert!(!all.is_explained());
+        all.asked.insert("web-langpack".into());
+        assert!(all.is_explained());
+    }
+}
