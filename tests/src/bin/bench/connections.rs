@@ -1,5 +1,6 @@
 //! What connections cost: by their number, and by how far away hosts are.
 
+pub(super) mod contact;
 pub(super) mod link;
 pub(super) mod names;
 pub(super) mod scale;

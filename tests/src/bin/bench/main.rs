@@ -14,7 +14,7 @@ mod usual;
 
 use ::tests::Failure;
 use clap::Parser;
-use connections::{link, names, scale, workers};
+use connections::{contact, link, names, scale, workers};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -41,6 +41,8 @@ struct Cli {
 /// Something else than playbooks.
 #[derive(clap::Subcommand)]
 enum Other {
+    /// Reach a fresh host over a slow link: what has to arrive before the first task runs
+    Contact,
     /// Read a large inventory, and half of it: against ansible-inventory
     Inventory {
         /// How many hosts
@@ -80,7 +82,7 @@ enum Other {
         #[arg(long, default_value_t = 200)]
         names: usize,
     },
-    /// Plan and install twenty new packages, by a loop and by a task each: against one `apt-get`
+    /// Plan and install twenty new packages, by a loop and by a task each: against one `apt-get`, and ansible-core
     Packages,
     /// Plan and apply well-known roles on a host that has them already: against ansible-core and mitogen
     Roles {
@@ -113,7 +115,7 @@ enum Other {
     },
     /// Carry a connection of ssh (ProxyCommand), and hold every piece for so many microseconds
     #[command(hide = true)]
-    Relay { host: String, port: u16, hold: u64 },
+    Relay { host: String, port: u16, hold: u64, bits_per_second: Option<f64> },
 }
 
 fn main() -> ExitCode {
@@ -124,6 +126,7 @@ fn main() -> ExitCode {
 fn run(cli: &Cli) -> Result<bool, Failure> {
     let rows = match &cli.other {
         None => usual::measure(cli.hosts, cli.rounds, &cli.against, &peers::installed()?),
+        Some(Other::Contact) => contact::measure(cli.rounds),
         Some(Other::Inventory { hosts, program }) => {
             let program = program.clone().map_or_else(|| peers::installed().map(|programs| programs.join("ansible-inventory")), Ok)?;
             inventory::measure(*hosts, &program, cli.rounds)
@@ -133,7 +136,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         Some(Other::Link { delay }) => link::measure(cli.hosts, Duration::from_millis(*delay), cli.rounds, &peers::installed()?),
         Some(Other::Loads { part }) => loads::measure((*part).max(1), cli.rounds, &peers::installed()?),
         Some(Other::Names { names }) => names::measure(cli.hosts, *names, cli.rounds),
-        Some(Other::Packages) => packages::measure(cli.rounds),
+        Some(Other::Packages) => packages::measure(cli.rounds, &peers::installed()?),
         Some(Other::Roles { names }) => roles::measure(names, cli.rounds, &::tests::python::ansible()?),
         Some(Other::Scale { hosts }) => scale::measure(*hosts),
         Some(Other::Workers { hosts, workers }) => workers::measure(*hosts, *workers, cli.rounds),
@@ -144,7 +147,9 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
                 std::thread::park();
             }
         }
-        Some(Other::Relay { host, port, hold }) => return link::relay(host, *port, Duration::from_micros(*hold)),
+        Some(Other::Relay { host, port, hold, bits_per_second }) => {
+            return link::relay(host, *port, Duration::from_micros(*hold), *bits_per_second);
+        }
     };
     report::tell(&rows?, cli.json.as_deref())
 }

@@ -1,4 +1,5 @@
-//! Packages that are new to a host: what a plan and an apply take beside apt-get itself, asked for all of them at once.
+//! Packages that are new to a host: what a plan and an apply take beside apt-get itself, asked for all of them at once, and
+//! beside the check mode of ansible-core.
 
 use super::Failure;
 use super::report::{Goal, Row, median, note};
@@ -13,6 +14,8 @@ const COUNT: usize = 20;
 /// How many times as long as `apt-get` a plan and an apply may take.
 const PLAN: Goal = Goal::AtMost(2.0);
 const APPLY: Goal = Goal::AtMost(1.2);
+/// How many times as long as a plan ansible-core must take.
+const CHECK: Goal = Goal::AtLeast(20.0);
 
 /// Makes a repository of packages that bring many small files, as usual ones do.
 const REPOSITORY: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
@@ -28,9 +31,10 @@ for deb in *.deb; do dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(st
 echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.list
 apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 update"#;
 
-/// Times plans and applies of the packages, by a loop and by a task each, against one `apt-get`.
-pub(super) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
-    let hosts = Hosts::start(1)?;
+/// Times plans and applies of the packages, by a loop and by a task each, against one `apt-get` and the `ansible-playbook` in `programs`.
+pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failure> {
+    let hosts = Hosts::start_with(1, &["python3", "python3-apt"])?;
+    copy_lists(&Hosts::start(1)?, &hosts)?;
     let folder = tempfile::tempdir()?;
     hosts.sh(0, &REPOSITORY.replace("COUNT", &COUNT.to_string()));
     let all: Vec<String> = (1..=COUNT).map(|number| format!("bench-{number}")).collect();
@@ -50,15 +54,26 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
         command.arg("-F").arg(hosts.ssh_config()).args(["node-0", &line]);
         command
     };
+    let check = |playbook: &Path| {
+        let mut command = Command::new(programs.join("ansible-playbook"));
+        command.args(["--check", "-i"]).arg(&inventory).arg(playbook);
+        command.env("ANSIBLE_PIPELINING", "True").env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3");
+        command
+    };
     let mut rows = Vec::new();
     for (what, text) in playbooks {
         let playbook = folder.path().join("site.yaml");
         std::fs::write(&playbook, text)?;
-        let mut taken: [[Vec<f64>; 2]; 4] = Default::default();
+        let mut taken: [[Vec<f64>; 2]; 5] = Default::default();
         for _ in 0..rounds {
-            let commands =
-                [apt("install --simulate"), engine(&["plan"], &playbook), apt("install"), engine(&["apply", "--yes"], &playbook)];
-            for ((command, taken), step) in commands.into_iter().zip(&mut taken).zip(["simulate", "plan", "install", "apply"]) {
+            let commands = [
+                apt("install --simulate"),
+                engine(&["plan"], &playbook),
+                check(&playbook),
+                apt("install"),
+                engine(&["apply", "--yes"], &playbook),
+            ];
+            for ((command, taken), step) in commands.into_iter().zip(&mut taken).zip(["simulate", "plan", "check", "install", "apply"]) {
                 let (seconds, work) = run(&hosts, command, folder.path())?;
                 note(what, step, seconds);
                 taken[0].push(seconds);
@@ -68,14 +83,24 @@ pub(super) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
                 }
             }
         }
-        let [simulate, plan, install, apply] = taken.map(|both| both.map(median));
+        let [simulate, plan, checked, install, apply] = taken.map(|both| both.map(median));
         let row = Row::new(format!("{COUNT} packages by {what}")).figure("plan", plan[0], "s", None);
         let row = row.figure("of apt's simulation", plan[0] / simulate[0], "x", Some(PLAN));
-        let row = row.figure("by work", plan[1] / simulate[1], "x", Some(PLAN)).figure("apply", apply[0], "s", None);
+        let row = row.figure("by work", plan[1] / simulate[1], "x", Some(PLAN));
+        let row = row.figure("ansible-core, of plan", checked[0] / plan[0], "x", Some(CHECK)).figure("apply", apply[0], "s", None);
         let row = row.figure("of apt's", apply[0] / install[0], "x", Some(APPLY));
         rows.push(row.figure("by work", apply[1] / install[1], "x", Some(APPLY)));
     }
     Ok(rows)
+}
+
+/// Gives a host Debian's package lists, which only those without further packages have. Most of apt's time goes into reading them.
+fn copy_lists(from: &Hosts, to: &Hosts) -> Result<(), Failure> {
+    let [from, to] = [from, to].map(|hosts| hosts.root(0).join("var/lib/apt/lists"));
+    match Command::new("cp").arg("-aT").args([from, to]).status()?.success() {
+        true => Ok(()),
+        false => Err("the package lists cannot be copied".into()),
+    }
 }
 
 /// The seconds that pass, and those that processors work for it.

@@ -35,7 +35,7 @@ pub(crate) fn measure(count: usize, delay: Duration, rounds: usize, programs: &P
         for (delay, times) in [Duration::ZERO, delay].into_iter().zip(&mut times) {
             hosts.reset()?;
             let home = hosts.folder().join(format!("home-{}", delay.as_millis()));
-            let inventory = delayed(&hosts, delay, &home)?;
+            let inventory = delayed(&hosts, delay, None, &home)?;
             for (number, ((name, most), times)) in RUNS.iter().zip(times).enumerate() {
                 if number == 1 {
                     // Without their sockets, the connections that stand are not found.
@@ -72,10 +72,11 @@ pub(crate) fn measure(count: usize, delay: Duration, rounds: usize, programs: &P
     Ok(RUNS.iter().enumerate().map(row).collect())
 }
 
-/// An inventory of the hosts behind a link with this delay, in a folder that it makes.
-fn delayed(hosts: &Hosts, delay: Duration, home: &Path) -> Result<PathBuf, Failure> {
+/// An inventory of the hosts behind a link with this delay, and so many bits a second, in a folder that it makes.
+pub(super) fn delayed(hosts: &Hosts, delay: Duration, rate: Option<f64>, home: &Path) -> Result<PathBuf, Failure> {
     std::fs::create_dir_all(home)?;
-    let relay = format!("{} relay %h %p {}", std::env::current_exe()?.display(), delay.as_micros() / 2);
+    let rate = rate.map(|rate| format!(" {rate}")).unwrap_or_default();
+    let relay = format!("{} relay %h %p {}{rate}", std::env::current_exe()?.display(), delay.as_micros() / 2);
     let known = format!("-o UserKnownHostsFile={}", hosts.known_hosts().display());
     let text = hosts.inventory("root").replace(&known, &format!("'{known} -o \"ProxyCommand={relay}\"'"));
     let inventory = home.join("inventory.yaml");
@@ -83,24 +84,26 @@ fn delayed(hosts: &Hosts, delay: Duration, home: &Path) -> Result<PathBuf, Failu
     Ok(inventory)
 }
 
-/// Carries a connection for ssh, and holds every piece for a while each way.
-pub(crate) fn relay(host: &str, port: u16, hold: Duration) -> Result<bool, Failure> {
+/// Carries a connection for ssh, and holds every piece for a while each way. `rate` is in bits a second.
+pub(crate) fn relay(host: &str, port: u16, hold: Duration, rate: Option<f64>) -> Result<bool, Failure> {
     let far = TcpStream::connect((host, port))?;
     far.set_nodelay(true)?;
     let (from, to) = (far.try_clone()?, far.try_clone()?);
-    let back = thread::spawn(move || carry(from, std::io::stdout(), hold));
-    carry(std::io::stdin(), to, hold);
+    let back = thread::spawn(move || carry(from, std::io::stdout(), hold, rate));
+    carry(std::io::stdin(), to, hold, rate);
     let _ = far.shutdown(std::net::Shutdown::Write);
     let _ = back.join();
     Ok(true)
 }
 
-fn carry(mut from: impl Read + Send + 'static, mut to: impl Write, hold: Duration) {
+fn carry(mut from: impl Read + Send + 'static, mut to: impl Write, hold: Duration, rate: Option<f64>) {
     let (pieces, held) = channel::<(Instant, Vec<u8>)>();
     thread::spawn(move || {
-        let mut buffer = vec![0; 64 << 10];
+        let (mut buffer, mut free) = (vec![0; 64 << 10], Instant::now());
         while let Ok(length @ 1..) = from.read(&mut buffer) {
-            if pieces.send((Instant::now() + hold, buffer[..length].to_vec())).is_err() {
+            // The link takes one piece after another.
+            free = free.max(Instant::now()) + rate.map_or(Duration::ZERO, |rate| Duration::from_secs_f64(length as f64 * 8.0 / rate));
+            if pieces.send((free + hold, buffer[..length].to_vec())).is_err() {
                 return;
             }
         }

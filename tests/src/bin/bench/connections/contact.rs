@@ -1,0 +1,43 @@
+//! The first contact with a host over a slow link: how much has to arrive until a task has run, and how long that takes.
+
+use super::link::delayed;
+use crate::Failure;
+use crate::report::{Goal, Row, median, note};
+use std::time::{Duration, Instant};
+use tests::{Hosts, Program};
+
+const DELAY: Duration = Duration::from_millis(100);
+const BITS_PER_SECOND: f64 = 10e6;
+
+/// The only task of each playbook, and how many MiB may arrive for it.
+const TASKS: [(&str, &str, Option<Goal>); 2] =
+    [("a module of the core agent", "stat: {path: /srv}", Some(Goal::AtMost(2.0))), ("any other module", "find: {paths: /srv}", None)];
+
+/// Gathers facts and runs one task, each time on a host without an agent.
+pub(crate) fn measure(rounds: usize) -> Result<Vec<Row>, Failure> {
+    let hosts = Hosts::start(1)?;
+    let home = hosts.folder().join("home");
+    let inventory = delayed(&hosts, DELAY, Some(BITS_PER_SECOND), &home)?.display().to_string();
+    let received = || hosts.sh(0, "cat /sys/class/net/host0/statistics/rx_bytes").trim().parse::<f64>();
+    let mut rows = Vec::new();
+    for (what, task, goal) in TASKS {
+        std::fs::write(home.join("site.yaml"), format!("- hosts: all\n  tasks:\n    - {task}\n"))?;
+        let (mut times, mut sizes) = (Vec::new(), Vec::new());
+        for _ in 0..rounds {
+            hosts.reset()?;
+            // Without their sockets, the connections that stand are not found.
+            let _ = std::fs::remove_dir_all(home.join(".cache/engine/ssh"));
+            let (before, started) = (received()?, Instant::now());
+            let run = Program::engine(["apply", "--yes", "-i", &inventory], &home, &home).run();
+            let seconds = started.elapsed().as_secs_f64();
+            if run.code != 0 {
+                return Err(format!("{what} failed:\n{}", run.err).into());
+            }
+            note("first contact", what, seconds);
+            times.push(seconds);
+            sizes.push((received()? - before) / f64::from(1 << 20));
+        }
+        rows.push(Row::new(what).figure("arrives", median(sizes), "MiB", goal).figure("takes", median(times), "s", None));
+    }
+    Ok(rows)
+}
