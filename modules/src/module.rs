@@ -62,7 +62,8 @@ pub enum Foresight {
 }
 
 impl Foresight {
-    /// How a plan takes what something before may have made; `None` where it cannot go on without knowing.
+    /// Returns what a plan assumes of things that an earlier task may have made, missing or there; `None` if it cannot go on without
+    /// knowing.
     pub(crate) fn guess(self) -> Option<Assumption> {
         match self {
             Foresight::Declares => Some(Assumption::Missing),
@@ -82,7 +83,7 @@ pub fn read<A: Arguments>(module: &str, given: &Map) -> Result<A, protocol::argu
     Ok(args)
 }
 
-/// The same where a task has to name at least one of some arguments; `null` names it as well.
+/// Parses a task's arguments like `read`, and also requires at least one of `one_of`; an explicit `null` counts as given.
 ///
 /// # Errors
 /// The first mistake.
@@ -102,7 +103,7 @@ pub fn converge_with<A: Arguments>(
     converge_with_one_of(module, given, &[], host, converge)
 }
 
-/// The same where a task has to name at least one of some arguments.
+/// Parses the arguments, requiring at least one of `one_of` unless that is empty, and calls the module's `converge` with them.
 pub fn converge_with_one_of<A: Arguments>(
     module: &str,
     given: &Map,

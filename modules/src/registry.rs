@@ -224,12 +224,14 @@ pub fn only_reads(name: &str) -> bool {
 const FILL_FOLDERS: [&str; 10] =
     ["composer", "copy", "deploy_helper", "git", "make", "npm", "pip", "subversion", "synchronize", "unarchive"];
 
-/// The folder or file that a task names as the place of what it makes. It ends with a slash where more may come below it.
+/// Returns the path that a task writes to, from `path`, `dest`, `virtualenv`, `working_dir` or `chdir`; `None` if it has none or it is
+/// unknown. It ends with a slash if the module may create more below it.
 pub fn place_named(module: &str, args: &Map) -> Option<String> {
     place_of(find(module), args)
 }
 
-/// The same for a module that was looked up before. The core agent must not call [`find`], which would link all modules into it.
+/// Returns the path that a task writes to, like `place_named`, for a module that was looked up before. The core agent must not call
+/// [`find`], which would link all modules into it.
 pub(crate) fn place_of(module: Option<&Module>, args: &Map) -> Option<String> {
     let names = ["path", "dest", "virtualenv", "working_dir", "chdir"];
     let path = names.iter().find_map(|name| args.get(*name)).filter(|path| path.first_unknown().is_none())?.reveal().to_string();

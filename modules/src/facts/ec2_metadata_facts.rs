@@ -46,6 +46,7 @@ struct Told<'a> {
     facts: Map,
 }
 
+/// Gets an IMDSv2 token from the metadata service at `root` and returns metadata, user data and tags as `ansible_ec2_…` facts.
 fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
     let mut request = request(&format!("{root}/api/token"));
     request.method = "PUT".into();
@@ -76,11 +77,13 @@ fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
     Ok(told.facts)
 }
 
+/// Builds a GET request with a timeout of 5 seconds that bypasses proxies.
 fn request(url: &str) -> Request {
     Request { timeout: Duration::from_secs(5), use_proxy: false, ..Request::get(url) }
 }
 
 impl Told<'_> {
+    /// Fetches one metadata path; `None` unless the status is 200.
     fn read(&self, path: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
         let mut request = request(&format!("{}/{path}", self.root));
         request.headers.push(("X-aws-ec2-metadata-token".into(), self.token.clone()));
@@ -88,7 +91,7 @@ impl Told<'_> {
         Ok((answer.status == Some(200)).then(|| String::from_utf8_lossy(&answer.body).into_owned()))
     }
 
-    /// All that is in a folder and below it.
+    /// Stores every entry of a metadata folder as a fact prefixed with `name`, recursing up to `depth` levels.
     fn folder(&mut self, path: &str, name: &str, depth: usize, host: &mut Host) -> Result<(), ModuleError> {
         let Some(listing) = self.read(path, host)?.filter(|_| depth > 0) else { return Ok(()) };
         // Keys are listed as `0=NAME`, and stand elsewhere.
@@ -105,7 +108,7 @@ impl Told<'_> {
         Ok(())
     }
 
-    /// Keeps a fact, and the parts of one that is a JSON object.
+    /// Stores the fact `ansible_ec2_NAME` and, if the text is a JSON object, one fact for each key. Marks credentials as secret.
     fn keep(&mut self, name: &str, text: String) {
         let name = format!("ansible_ec2_{}", name.replace(['-', ':'], "_"));
         let parts = serde_json::from_str::<Json>(&text).ok();

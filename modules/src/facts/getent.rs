@@ -53,6 +53,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(if output.code == 2 { outcome.with("msg", MISSING) } else { outcome })
 }
 
+/// Parses the output of `getent` into a map from each line's first field to a list of its other fields.
 fn entries(text: &str, database: &str, split: Option<&str>) -> Map {
     let colons = ["passwd", "shadow", "group", "gshadow"].contains(&database);
     let mut found = Map::default();

@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             None => host.files().followed(Path::new(&source))?,
         };
         if read.insert(same) {
-            all.extend(listed(args, host, &source)?);
+            all.extend(read_mounts(args, host, &source)?);
         }
     }
     let fits = |patterns: &Option<Vec<String>>, field: &str, found: &Found| {
@@ -99,7 +99,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     )))
 }
 
-/// The files and programs that are asked, in order.
+/// Returns the files and programs to read mounts from, in order, with `static`, `dynamic` and `all` expanded.
 fn sources(args: &Args) -> Result<Vec<String>, ModuleError> {
     let usual = ["all".to_string()];
     let mut out = Vec::new();
@@ -115,24 +115,26 @@ fn sources(args: &Args) -> Result<Vec<String>, ModuleError> {
     Ok(out)
 }
 
-/// The program behind a source that is no file.
+/// Returns `mount_binary` if the source names it or is `mount`; `None` if the source is a file.
 fn program<'a>(args: &'a Args, source: &str) -> Option<&'a str> {
     args.mount_binary.as_deref().filter(|program| source == "mount" || source == *program)
 }
 
-fn listed(args: &Args, host: &mut Host, source: &str) -> Result<Vec<Found>, ModuleError> {
+/// Returns the mounts that one source, a file or the mount program, lists. A missing file lists none.
+fn read_mounts(args: &Args, host: &mut Host, source: &str) -> Result<Vec<Found>, ModuleError> {
     let Some(program) = program(args, source) else {
         let Some(bytes) = host.files().read(&PathBuf::from(source))? else { return Ok(Vec::new()) };
-        return Ok(String::from_utf8_lossy(&bytes).lines().filter_map(|line| of_table(line, source)).collect());
+        return Ok(String::from_utf8_lossy(&bytes).lines().filter_map(|line| parse_fstab_line(line, source)).collect());
     };
     let there = if program.contains('/') { host.files().stat_followed(Path::new(program))?.is_some() } else { host.has_program(program) };
     if !there {
         return Err(host.missing_program(program, "`mount_binary` names the program"));
     }
     let output = host.query(&Command { timeout: args.timeout.map(Duration::from_secs_f64), ..Command::new([program]) })?;
-    Ok(output.require("cannot list the mounts")?.text().lines().filter_map(|line| of_program(line, source)).collect())
+    Ok(output.require("cannot list the mounts")?.text().lines().filter_map(|line| parse_mount_line(line, source)).collect())
 }
 
+/// Builds a mount's record from device, mount point, type and options, with its source line as `ansible_context`.
 fn found(line: &str, source: &str, fields: [(&str, String); 4]) -> Found {
     let place = fields[1].1.clone();
     let mut fields: Map = fields.into_iter().map(|(name, text)| (Value::str(name), Value::from(text))).collect();
@@ -141,8 +143,8 @@ fn found(line: &str, source: &str, fields: [(&str, String); 4]) -> Found {
     Found { fields, place, source: source.to_string() }
 }
 
-/// `DEVICE PLACE TYPE OPTIONS [DUMP [PASSNO]]`, as in fstab.
-fn of_table(line: &str, source: &str) -> Option<Found> {
+/// Parses `DEVICE PLACE TYPE OPTIONS [DUMP [PASSNO]]`, as in fstab; `None` for comments and incomplete lines.
+fn parse_fstab_line(line: &str, source: &str) -> Option<Found> {
     let line = line.trim();
     if line.starts_with('#') {
         return None;
@@ -157,8 +159,8 @@ fn of_table(line: &str, source: &str) -> Option<Found> {
     Some(found)
 }
 
-/// `DEVICE on PLACE type TYPE (OPTIONS)`, as `mount` prints it.
-fn of_program(line: &str, source: &str) -> Option<Found> {
+/// Parses `DEVICE on PLACE type TYPE (OPTIONS)`, as `mount` prints it.
+fn parse_mount_line(line: &str, source: &str) -> Option<Found> {
     let (device, rest) = line.split_once(" on ")?;
     let (place, rest) = rest.rsplit_once(" type ")?;
     let (fstype, options) = rest.split_once(' ')?;
@@ -167,6 +169,7 @@ fn of_program(line: &str, source: &str) -> Option<Found> {
     Some(found(line, source, texts.map(|(name, text)| (name, text.to_string()))))
 }
 
+/// Returns a mount's facts with its UUID and sizes added. If reading the sizes times out, `on_timeout` decides what happens.
 fn describe(args: &Args, host: &mut Host, found: Found, uuids: &HashMap<String, String>) -> Result<Map, ModuleError> {
     let Found { mut fields, place, source } = found;
     let device = fields.get("device").map(ToString::to_string).unwrap_or_default();
@@ -218,7 +221,7 @@ mod tests {
 
     #[test]
     fn reads_what_mount_prints() {
-        let found = of_program("tmpfs on /run type tmpfs (rw,nosuid)", "mount").expect("a mount");
+        let found = parse_mount_line("tmpfs on /run type tmpfs (rw,nosuid)", "mount").expect("a mount");
         assert_eq!(found.place, "/run");
         assert_eq!(found.fields.get("options").map(ToString::to_string), Some("rw,nosuid".into()));
     }

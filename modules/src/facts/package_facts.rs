@@ -62,7 +62,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("ansible_facts", Value::map([("packages", Value::from(found))])))
 }
 
-/// What a manager has installed; `None` where the host has no such manager.
+/// Lists the packages that a manager has installed; `None` if the manager is missing, unsupported or fails.
 fn installed(manager: Manager, host: &mut Host) -> Result<Option<Packages>, ModuleError> {
     let (program, argv): (&str, &[&str]) = match manager {
         Manager::Apt => (
@@ -91,6 +91,7 @@ fn installed(manager: Manager, host: &mut Host) -> Result<Option<Packages>, Modu
     Ok(Some(output.text().lines().filter_map(parse).collect()))
 }
 
+/// Builds the map of one package's facts from its fields.
 fn package(fields: &[(&str, Value)]) -> Value {
     Value::map(fields.iter().map(|(k, v)| (*k, v.clone())))
 }

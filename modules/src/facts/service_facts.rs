@@ -52,7 +52,7 @@ fn converge(_: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("ansible_facts", Value::map([("services", Value::from(services))])))
 }
 
-/// Looks at the services that only have a file: some are other names of services that run.
+/// Fills in systemd's `ActiveState` for services known only by their unit file: some are aliases of running services.
 fn active(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
     let is_open = |service: &Value| service.get("state").is_some_and(|state| state.as_str() == Some(""));
     let names: Vec<String> = services.iter().filter(|(_, service)| is_open(service)).map(|(name, _)| name.to_string()).collect();
@@ -70,6 +70,7 @@ fn active(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
     Ok(())
 }
 
+/// Builds one entry of the `services` fact, as name and details; an empty `status` is left out.
 fn service(name: &str, state: &str, status: &str, source: &str) -> (Value, Value) {
     let fields = [("name", name), ("state", state), ("status", status), ("source", source)];
     let given = fields.into_iter().filter(|(k, v)| *k != "status" || !v.is_empty());

@@ -79,7 +79,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("acl", Value::list(lines)).with("msg", msg))
 }
 
-/// What shows the lists that the task is about.
+/// Returns the `getfacl` command line that prints the ACLs that the task is about.
 fn list(args: &Args) -> Vec<String> {
     let default = args.default || args.entry.as_ref().is_some_and(|entry| entry.starts_with("default:") || entry.starts_with("d:"));
     let flags = [(default, "--default"), (args.recursive, "--recursive"), (!args.follow, "--physical")];
@@ -88,6 +88,7 @@ fn list(args: &Args) -> Vec<String> {
     words.chain([args.path.display().to_string()]).collect()
 }
 
+/// Returns the `setfacl` command line with the task's flags, the arguments `own` and the path.
 fn words(args: &Args, own: &[&str]) -> Vec<String> {
     let mut words = vec!["setfacl".to_string()];
     words.extend(args.recursive.then(|| "--recursive".to_string()));
@@ -102,7 +103,7 @@ fn words(args: &Args, own: &[&str]) -> Vec<String> {
     words
 }
 
-/// The entry as `setfacl` reads it.
+/// Builds the ACL entry for `setfacl` from `entry`, or from `etype`, `entity` and `permissions`. Fails if those options conflict.
 fn entry(args: &Args) -> Result<String, ModuleError> {
     let wrong = |message: &str| Err(Failure::new(message).into());
     let removes = args.state == State::Absent;

@@ -123,13 +123,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return tree::put_all(args, host, &args.dest, items);
     }
     if let Some(content) = &args.content {
-        return single(args, host, Content::of(text_of(content)?), args.source_name.as_deref(), None);
+        return copy_one_file(args, host, Content::of(content_bytes(content)?), args.source_name.as_deref(), None);
     }
     if let Some(blob) = &args.blob {
-        return single(args, host, Content::Blob(blob.clone()), args.source_name.as_deref(), args.source_mode.clone());
+        return copy_one_file(args, host, Content::Blob(blob.clone()), args.source_name.as_deref(), args.source_mode.clone());
     }
     match &args.src {
-        Some(src) if args.remote_src => from_host(args, host, src),
+        Some(src) if args.remote_src => copy_remote_src(args, host, src),
         Some(src) => Err(Failure::new(format!("the content of {src} was not sent to the host"))
             .hint("`remote_src: true` copies a file that is on the host")
             .into()),
@@ -152,8 +152,8 @@ impl Formatter for Spaced {
     }
 }
 
-/// What `content` puts into the file.
-fn text_of(content: &Value) -> Result<Vec<u8>, ModuleError> {
+/// Returns the bytes to write for `content`: JSON for a dictionary or list, else its text. Secrets are revealed.
+fn content_bytes(content: &Value) -> Result<Vec<u8>, ModuleError> {
     match content.reveal() {
         v @ (Value::Map(_) | Value::List(_)) => {
             let mut text = Vec::new();
@@ -170,8 +170,9 @@ fn ends_with_slash(path: &Path) -> bool {
     path.as_os_str().as_bytes().ends_with(b"/")
 }
 
-/// Where a single file goes: `dest`, or beneath it; makes the directories that a trailing slash asks for.
-fn place(args: &Args, host: &mut Host, name: Option<&str>) -> Result<PathBuf, ModuleError> {
+/// Returns the path that a single file is written to: `dest`, or `name` beneath it if it is a directory. Creates the directories that a
+/// trailing slash asks for.
+fn resolve_dest(args: &Args, host: &mut Host, name: Option<&str>) -> Result<PathBuf, ModuleError> {
     let is_directory = host.files().stat_followed(&args.dest)?.is_some_and(|stat| stat.kind == FileKind::Directory);
     if !is_directory && !ends_with_slash(&args.dest) {
         let parent = args.dest.parent().unwrap_or(Path::new("/"));
@@ -200,7 +201,7 @@ fn place(args: &Args, host: &mut Host, name: Option<&str>) -> Result<PathBuf, Mo
     followed(args, host, args.dest.join(name))
 }
 
-/// Where `follow` leads; a link that leads nowhere is replaced.
+/// Resolves symlinks in `path` if `follow` is set. A dangling link is returned as it is, so that it gets replaced.
 fn followed(args: &Args, host: &mut Host, path: PathBuf) -> Result<PathBuf, ModuleError> {
     match args.follow && host.files().stat_followed(&path)?.is_some() {
         true => host.resolve(&path),
@@ -220,6 +221,7 @@ fn directories(args: &Args) -> Desired {
     }
 }
 
+/// Returns the file attributes that the task asks for; `original` is the source's mode, used by `mode: preserve`.
 fn attributes(args: &Args, original: Option<Mode>) -> Desired {
     let mode = match &args.mode {
         Some(CopyMode::Exactly(mode)) => Some(mode.clone()),
@@ -238,7 +240,8 @@ fn attributes(args: &Args, original: Option<Mode>) -> Desired {
     }
 }
 
-fn single(args: &Args, host: &mut Host, content: Content, name: Option<&str>, original: Option<Mode>) -> Result<Outcome, ModuleError> {
+/// Writes one file, honouring `checksum`, `force`, `backup` and `validate`. `name` and `original` are the source's file name and mode.
+fn copy_one_file(args: &Args, host: &mut Host, content: Content, name: Option<&str>, original: Option<Mode>) -> Result<Outcome, ModuleError> {
     if let Some(expected) = &args.checksum {
         let bytes = match &content {
             Content::Bytes(bytes) => bytes.clone(),
@@ -252,7 +255,7 @@ fn single(args: &Args, host: &mut Host, content: Content, name: Option<&str>, or
                 .into());
         }
     }
-    let dest = place(args, host, name)?;
+    let dest = resolve_dest(args, host, name)?;
     let src = args.src.clone().or_else(|| name.map(str::to_string));
     let mut outcome = Outcome::new().with("dest", dest.display().to_string()).with("src", src);
     if !args.force && host.files().stat(&dest)?.is_some() {
@@ -280,7 +283,7 @@ fn single(args: &Args, host: &mut Host, content: Content, name: Option<&str>, or
     host.describe(&dest, outcome)
 }
 
-/// Tells the digests of a file, that in MD5 only of a new one.
+/// Adds the file's SHA-1 to the result as `checksum`, and its MD5 as `md5sum` if the task changed something.
 fn with_digests(host: &mut Host, path: &Path, outcome: Outcome) -> Result<Outcome, ModuleError> {
     let (fields, algorithms) = (["checksum", "md5sum"], ["sha1", "md5"]);
     let wanted = if host.changed() { 2 } else { 1 };
@@ -301,7 +304,8 @@ fn refuse_within(host: &mut Host, source: &Path, dest: &Path) -> Result<(), Modu
     Err(ModuleError::failed(format!("cannot copy {} into itself: {} lies in it", source.display(), dest.display())))
 }
 
-fn from_host(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, ModuleError> {
+/// Copies a file or directory that is already on the host (`remote_src: true`).
+fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, ModuleError> {
     let path = PathBuf::from_value(&Value::str(src)).map_err(|why| ModuleError::failed(format!("argument `src` of `copy` {why}")))?;
     let Some(stat) = host.files().stat_followed(&path)? else {
         return Err(Failure::new(format!("Source {src} not found")).hint("with `remote_src: true`, `src` is a path on the host").into());
@@ -316,7 +320,7 @@ fn from_host(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, ModuleE
     if stat.kind == FileKind::File {
         let bytes = host.files().bulk(&path)?.unwrap_or_default();
         let mode = host.files().plain_mode(&path, &stat)?;
-        return single(args, host, Content::of(bytes), name.as_deref(), Some(Mode::Bits(mode)));
+        return copy_one_file(args, host, Content::of(bytes), name.as_deref(), Some(Mode::Bits(mode)));
     }
     let dest = match name {
         Some(name) if !src.ends_with('/') => args.dest.join(name),

@@ -66,7 +66,7 @@ crate::module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == Some(State::Absent) && host.files().is_closed(&args.path) {
         host.warn(format!("Insufficient permissions to access {}. Treating as absent", args.path.display()));
-        return Ok(Outcome::new().with("path", told(&args.path)).with("state", "absent"));
+        return Ok(Outcome::new().with("path", lossless_path(&args.path)).with("state", "absent"));
     }
     if matches!(args.state, Some(State::Absent | State::File)) || args.state.is_none() && !args.recurse {
         host.suppose_there();
@@ -86,19 +86,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return peek(args, host);
     }
     if args.src.is_some() && !matches!(state, State::Link | State::Hard) {
-        return Err(refused(args, "src option requires state to be 'link' or 'hard'".into()));
+        return Err(path_error(args, "src option requires state to be 'link' or 'hard'".into()));
     }
     if args.recurse && state != State::Directory {
-        return Err(refused(args, "recurse option requires state to be 'directory'".into()));
+        return Err(path_error(args, "recurse option requires state to be 'directory'".into()));
     }
     let goes = match state == State::Absent && there.is_some() {
-        true => Some(content_of(host, &args.path)?),
+        true => Some(list_tree(host, &args.path)?),
         false => None,
     };
     let outcome = match state {
         State::Absent => {
             host.files().converge(&args.path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
-            Ok(Outcome::new().with("path", told(&args.path)).with("state", "absent"))
+            Ok(Outcome::new().with("path", lossless_path(&args.path)).with("state", "absent"))
         }
         State::Directory => directory(args, host),
         State::File => file(args, host),
@@ -110,20 +110,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("_diff", diff))
 }
 
-/// Whether what is there looks binary, and nothing else.
+/// Implements `_diff_peek`: reports as `appears_binary` whether the first 8 KiB hold a NUL byte, and changes nothing.
 fn peek(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = host.files().followed(&args.path)?;
     let is_file = host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::File);
     let start = if is_file { host.files().read(&path)?.unwrap_or_default() } else { Vec::new() };
     let binary = start.iter().take(8 << 10).any(|byte| *byte == 0);
-    host.describe(&path, Outcome::new().with("path", told(&args.path)).with("appears_binary", binary))
+    host.describe(&path, Outcome::new().with("path", lossless_path(&args.path)).with("appears_binary", binary))
 }
 
 /// The most paths that are listed of a directory that goes.
 const LISTED: usize = 10_000;
 
-/// The directories and files beneath a directory; nothing for all else.
-fn content_of(host: &mut Host, path: &Path) -> Result<Option<Value>, ModuleError> {
+/// Lists the `directories` and `files` beneath a directory for the diff, stopping once past `LISTED`; `None` if the path is no directory.
+fn list_tree(host: &mut Host, path: &Path) -> Result<Option<Value>, ModuleError> {
     if host.files().stat(path)?.is_none_or(|stat| stat.kind != FileKind::Directory) {
         return Ok(None);
     }
@@ -146,7 +146,7 @@ fn content_of(host: &mut Host, path: &Path) -> Result<Option<Value>, ModuleError
     Ok(Some(Value::map([("directories", Value::list(directories)), ("files", Value::list(files))])))
 }
 
-/// What changed at the path, by Ansible's names.
+/// Builds Ansible's `before` and `after` diff from the recorded changes of the path. `goes` lists the content of a removed directory.
 fn diff(args: &Args, host: &Host, goes: Option<Value>) -> Value {
     let mut before = Map::from_iter([(Value::str("path"), Value::from(shown(&args.path)))]);
     let mut after = before.clone();
@@ -168,17 +168,19 @@ fn diff(args: &Args, host: &Host, goes: Option<Value>) -> Value {
     Value::map([("before", Value::from(before)), ("after", Value::from(after))])
 }
 
+/// Formats a path for messages.
 fn shown(path: &Path) -> String {
     shown_path(path)
 }
 
-/// A path in results, from which it can be read again whatever bytes it has.
-fn told(path: &Path) -> String {
+/// Encodes a path as text for results, losslessly even if it is not UTF-8.
+fn lossless_path(path: &Path) -> String {
     encoding::lossless(path.as_os_str().as_bytes())
 }
 
-fn refused(args: &Args, message: String) -> ModuleError {
-    Failure::new(message).with("path", told(&args.path)).into()
+/// Returns a task failure with this message and `path` in its result.
+fn path_error(args: &Args, message: String) -> ModuleError {
+    Failure::new(message).with("path", lossless_path(&args.path)).into()
 }
 
 fn kind_word(stat: &Stat) -> &'static str {
@@ -197,7 +199,7 @@ fn desired(args: &Args, touch: bool) -> Result<Desired, ModuleError> {
         "preserve" => Ok(None),
         "now" => Ok(Some(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64())),
         text => parse_time(text, format).map(Some).ok_or_else(|| {
-            refused(args, format!("the time {text:?} does not have the form {format:?}, and is neither `now` nor `preserve`"))
+            path_error(args, format!("the time {text:?} does not have the form {format:?}, and is neither `now` nor `preserve`"))
         }),
     };
     let modification = time(&args.modification_time, &args.modification_time_format)?;
@@ -205,7 +207,7 @@ fn desired(args: &Args, touch: bool) -> Result<Desired, ModuleError> {
     Ok(Desired { follow: args.follow, times: (access, modification), ..args.desired() })
 }
 
-/// Seconds since 1970 of a time written in a `strptime` format of `%Y %m %d %H %M %S %y %%`, taken as UTC.
+/// Parses a UTC time in a `strptime` format of `%Y %m %d %H %M %S %%` into seconds since 1970; `None` if it does not fit.
 fn parse_time(text: &str, format: &str) -> Option<f64> {
     let (mut year, mut rest) = ([1970i64, 1, 1, 0, 0, 0], text);
     let mut chars = format.chars();
@@ -242,12 +244,13 @@ fn parse_time(text: &str, format: &str) -> Option<f64> {
     valid.then_some((((days * 24 + hours) * 60 + minutes) * 60 + seconds) as f64)
 }
 
+/// Implements `state: directory`: creates it and missing parents, and sets attributes, with `recurse` on all beneath it too.
 fn directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
     if let Some(stat) = host.files().stat(&path)?
         && stat.kind != FileKind::Directory
     {
-        return Err(refused(args, format!("{} already exists as a {}", shown(&args.path), kind_word(&stat))));
+        return Err(path_error(args, format!("{} already exists as a {}", shown(&args.path), kind_word(&stat))));
     }
     let attributes = desired(args, false)?;
     let made = Desired { entry: Some(Entry::Directory), ..attributes.clone() };
@@ -271,7 +274,7 @@ fn directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host.foresee_below(&path, &all.join(" "))?;
         }
     }
-    host.describe(&path, Outcome::new().with("path", told(&path)))
+    host.describe(&path, Outcome::new().with("path", lossless_path(&path)))
 }
 
 /// Sets attributes of all that a directory holds; `seen` stops links that lead back.
@@ -309,6 +312,7 @@ fn beneath(host: &mut Host, dir: &Path, desired: &Desired, follow: bool, seen: &
     Ok(())
 }
 
+/// Implements `state: file`: sets the attributes of an existing file. Fails if it is missing, a directory or an unfollowed link.
 fn file(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = if args.follow { host.resolve(&args.path)? } else { args.path.clone() };
     match host.files().stat(&path)? {
@@ -316,17 +320,17 @@ fn file(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host.files().look_up_accounts(&args.desired())?;
             return Err(Failure::new(format!("file ({}) is absent, cannot continue", shown(&args.path)))
                 .hint("`state: file` only sets attributes; `state: touch` makes an empty file, `copy` one with content")
-                .with("path", told(&args.path))
+                .with("path", lossless_path(&args.path))
                 .with("state", "absent")
                 .into());
         }
         Some(stat) if matches!(stat.kind, FileKind::Directory | FileKind::Link) => {
-            return Err(refused(args, format!("file ({}) is {}, cannot continue", shown(&args.path), kind_word(&stat))));
+            return Err(path_error(args, format!("file ({}) is {}, cannot continue", shown(&args.path), kind_word(&stat))));
         }
         Some(_) => {}
     }
     host.files().converge(&path, &desired(args, false)?)?;
-    host.describe(&path, Outcome::new().with("path", told(&args.path)))
+    host.describe(&path, Outcome::new().with("path", lossless_path(&args.path)))
 }
 
 fn touch(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -337,7 +341,7 @@ fn touch(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         None => Some(Entry::File(host::files::Content::of(Vec::new()))),
     };
     host.files().converge(&path, &Desired { entry, ..attributes })?;
-    host.describe(&args.path, Outcome::new().with("dest", told(&args.path)))
+    host.describe(&args.path, Outcome::new().with("dest", lossless_path(&args.path)))
 }
 
 /// Refuses to put a link in the place of something else, unless forced.
@@ -347,18 +351,19 @@ fn replaceable(args: &Args, host: &mut Host, there: Option<&Stat>) -> Result<(),
     };
     if !args.force {
         let message = format!("refusing to convert from {} to symlink for {}", kind_word(stat), shown(&args.path));
-        return Err(refused(args, message));
+        return Err(path_error(args, message));
     }
     if stat.kind == FileKind::Directory && host.files().list(&args.path)?.is_some_and(|names| !names.is_empty()) {
-        return Err(refused(args, format!("the directory {} is not empty, refusing to convert it", shown(&args.path))));
+        return Err(path_error(args, format!("the directory {} is not empty, refusing to convert it", shown(&args.path))));
     }
     Ok(())
 }
 
+/// Implements `state: link`: creates or retargets the symlink and sets attributes. `there` is what is at the path now.
 fn link(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, ModuleError> {
     let target = there.as_ref().and_then(|stat| stat.target.as_ref()).map(|target| shown(target));
     let Some(src) = args.src.clone().or(target) else {
-        return Err(refused(args, "src is required for creating new symlinks".into()));
+        return Err(path_error(args, "src is required for creating new symlinks".into()));
     };
     let is_directory = there.as_ref().is_some_and(|stat| stat.kind == FileKind::Directory);
     let base = if is_directory { args.path.as_path() } else { args.path.parent().unwrap_or(Path::new("/")) };
@@ -367,10 +372,10 @@ fn link(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, Mo
     // What may still come is taken for being there: apply fails if it is not.
     if !args.force && args.src.is_some() && host.files().stat_followed(&leads_to)?.is_none() && host.taken() == guessed {
         let message = format!("src file does not exist, use 'force=yes' if you really want to create the link: {}", shown(&leads_to));
-        return Err(Failure::new(message).with("path", told(&args.path)).with("src", src.as_str()).into());
+        return Err(Failure::new(message).with("path", lossless_path(&args.path)).with("src", src.as_str()).into());
     }
     replaceable(args, host, there.as_ref())?;
-    let mut outcome = Outcome::new().with("dest", told(&args.path)).with("src", src.as_str());
+    let mut outcome = Outcome::new().with("dest", lossless_path(&args.path)).with("src", src.as_str());
     let made = Desired { entry: Some(Entry::Link(PathBuf::from(&src))), ..Desired::default() };
     host.files().converge(&args.path, &made)?;
     let attributes = desired(args, false)?;
@@ -389,27 +394,28 @@ fn link(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, Mo
     host.describe(&args.path, outcome)
 }
 
+/// Implements `state: hard`: hard-links the path to `src` and sets attributes. `there` is what is at the path now.
 fn hard(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, ModuleError> {
     let Some(src) = &args.src else {
         if there.is_some() && args.state.is_none() {
             return file(args, host);
         }
-        return Err(refused(args, "src is required for creating new hardlinks".into()));
+        return Err(path_error(args, "src is required for creating new hardlinks".into()));
     };
     let source = PathBuf::from(src);
     let Some(original) = host.files().stat(&source)? else {
         return Err(Failure::new(format!("src does not exist: {src}"))
             .with("msg", "src does not exist")
-            .with("dest", told(&args.path))
+            .with("dest", lossless_path(&args.path))
             .with("src", src.as_str())
             .into());
     };
     let same = there.as_ref().is_some_and(|stat| (stat.device, stat.inode) == (original.device, original.inode) && stat.inode != 0);
     if let Some(stat) = there.as_ref().filter(|stat| !same && !args.force && stat.kind != FileKind::Link) {
-        return Err(refused(args, format!("Cannot link, {} exists at destination {}", kind_word(stat), shown(&args.path))));
+        return Err(path_error(args, format!("Cannot link, {} exists at destination {}", kind_word(stat), shown(&args.path))));
     }
     host.files().converge(&args.path, &Desired { entry: Some(Entry::Hard(source)), ..desired(args, false)? })?;
-    host.describe(&args.path, Outcome::new().with("dest", told(&args.path)).with("src", src.as_str()))
+    host.describe(&args.path, Outcome::new().with("dest", lossless_path(&args.path)).with("src", src.as_str()))
 }
 
 #[cfg(test)]

@@ -40,11 +40,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let given = args.blocksize.as_ref().map(|given| read(given, 1).and_then(|size| if size > 0 { Ok(size) } else { Err(UNREADABLE) }));
     let given = given.transpose().map_err(|why| match why {
-        FRACTION => wrong("blocksize", args.blocksize.as_ref(), "invalid blocksize value: bytes require an integer value"),
-        why => wrong("blocksize", args.blocksize.as_ref(), why),
+        FRACTION => invalid_size("blocksize", args.blocksize.as_ref(), "invalid blocksize value: bytes require an integer value"),
+        why => invalid_size("blocksize", args.blocksize.as_ref(), why),
     })?;
-    let size = read(&args.size, given.unwrap_or(BLOCK)).map_err(|why| wrong("size", Some(&args.size), why))?;
-    let block = given.unwrap_or_else(|| fitting(&args.size.to_string(), size));
+    let size = read(&args.size, given.unwrap_or(BLOCK)).map_err(|why| invalid_size("size", Some(&args.size), why))?;
+    let block = given.unwrap_or_else(|| default_block_size(&args.size.to_string(), size));
     let path = host.resolve(&args.path)?;
     let there = host.files().stat(&path)?;
     if let Some(stat) = there.as_ref().filter(|stat| stat.kind != FileKind::File) {
@@ -97,12 +97,14 @@ const UNREADABLE: &str = "invalid size: not a number with a unit";
 const NO_UNIT: &str = "invalid size unit";
 const FRACTION: &str = "byte is the smallest unit and requires an integer value";
 
-fn wrong(name: &str, given: Option<&Value>, why: &str) -> ModuleError {
+/// Returns the error for the argument `name`, whose value is no valid size.
+fn invalid_size(name: &str, given: Option<&Value>, why: &str) -> ModuleError {
     let given = given.map(Value::to_string).unwrap_or_default();
     let failure = Failure::new(format!("{name}: `{given}` is no size: {why}")).with("msg", why);
     failure.hint("write a number with a unit: 512, 10M, 1.5GiB, 8GB").into()
 }
 
+/// Parses a size argument into bytes; a number without a unit counts blocks of `block` bytes.
 fn read(given: &Value, block: u64) -> Result<u64, &'static str> {
     match given {
         Value::List(_) | Value::Map(_) => Err("invalid value type: a size is a number or a text"),
@@ -110,6 +112,7 @@ fn read(given: &Value, block: u64) -> Result<u64, &'static str> {
     }
 }
 
+/// Returns the `truncate` and `dd` commands that resize the file from `from` to `size` bytes.
 fn steps(args: &Args, path: &Path, from: u64, size: u64, block: u64) -> Vec<Command> {
     let shown = path.display().to_string();
     let mut steps = Vec::new();
@@ -135,8 +138,8 @@ fn steps(args: &Args, path: &Path, from: u64, size: u64, block: u64) -> Vec<Comm
     steps
 }
 
-/// The blocks that a size without `blocksize` is counted in.
-fn fitting(text: &str, size: u64) -> u64 {
+/// Picks the block size if `blocksize` is not given: the first of `BLOCK`, the unit in `text` (1 MB at most) and 1 that divides `size`.
+fn default_block_size(text: &str, size: u64) -> u64 {
     let unit = text.trim().trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
     let unit = bytes(&format!("1{unit}"), BLOCK).unwrap_or(BLOCK).min(1_000_000);
     [BLOCK, unit].into_iter().find(|block| size.is_multiple_of(*block)).unwrap_or(1)
@@ -168,6 +171,7 @@ fn bytes(text: &str, block: u64) -> Result<u64, &'static str> {
     if (0.0..1.8e19).contains(&size) { Ok(size.round() as u64) } else { Err("invalid size: too large") }
 }
 
+/// Formats a size for people, such as `1.5 GiB`; `base` is 1000 or 1024, and `ending` follows the unit's letter.
 fn human(size: u64, base: u64, ending: &str) -> String {
     let (mut number, mut power) = (size as f64, 0);
     while number >= base as f64 && power < 8 {
@@ -204,7 +208,7 @@ mod tests {
             assert_eq!(bytes(text, 4096), size, "{text}");
         }
         assert_eq!((human(3 << 30, 1024, "iB"), human(1500, 1000, "B")), ("3.0 GiB".into(), "1.5 kB".into()));
-        let blocks = |text: &str| fitting(text, bytes(text, BLOCK).unwrap_or_default());
+        let blocks = |text: &str| default_block_size(text, bytes(text, BLOCK).unwrap_or_default());
         assert_eq!(["3", "1M", "100kB", "5GB", "9B", "1KiB"].map(blocks), [4096, 4096, 1000, 1_000_000, 1, 1024]);
     }
 

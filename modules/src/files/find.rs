@@ -117,8 +117,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         patterns: names(&args.patterns)?,
         excludes: names(&args.excludes)?,
         contains: contains.transpose().map_err(ModuleError::failed)?,
-        age: amount(args.age.as_deref(), "age", &[('s', 1), ('m', 60), ('h', 3600), ('d', 86_400), ('w', 604_800)])?,
-        size: amount(args.size.as_deref(), "size", &[('b', 1), ('k', 1 << 10), ('m', 1 << 20), ('g', 1 << 30), ('t', 1 << 40)])?,
+        age: parse_bound(args.age.as_deref(), "age", &[('s', 1), ('m', 60), ('h', 3600), ('d', 86_400), ('w', 604_800)])?,
+        size: parse_bound(args.size.as_deref(), "size", &[('b', 1), ('k', 1 << 10), ('m', 1 << 20), ('g', 1 << 30), ('t', 1 << 40)])?,
         now: SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64(),
         found: Vec::new(),
         examined: 0,
@@ -146,8 +146,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("msg", message))
 }
 
-/// A number with a unit, and whether it is an upper bound.
-fn amount(text: Option<&str>, what: &str, units: &[(char, i64)]) -> Result<Option<(i64, bool)>, ModuleError> {
+/// Parses `age` or `size` into seconds or bytes, and whether a leading minus makes it an upper bound. `None` if not given or empty.
+fn parse_bound(text: Option<&str>, what: &str, units: &[(char, i64)]) -> Result<Option<(i64, bool)>, ModuleError> {
     let Some(text) = text.map(str::trim).filter(|text| !text.is_empty()) else {
         return Ok(None);
     };
@@ -161,7 +161,8 @@ fn amount(text: Option<&str>, what: &str, units: &[(char, i64)]) -> Result<Optio
 }
 
 impl Search<'_> {
-    fn full(&self) -> bool {
+    /// Returns true if `limit` files have been found.
+    fn limit_reached(&self) -> bool {
         self.args.limit.is_some_and(|limit| self.found.len() as u64 >= limit)
     }
 
@@ -196,7 +197,7 @@ impl Search<'_> {
             if stat.kind == FileKind::Directory || followed.as_ref().is_some_and(|f| f.kind == FileKind::Directory) {
                 below.push(path.clone());
             }
-            if self.full() || name.starts_with('.') && !self.args.hidden {
+            if self.limit_reached() || name.starts_with('.') && !self.args.hidden {
                 continue;
             }
             match self.fits(host, &name, &path, &stat)? {
@@ -213,6 +214,7 @@ impl Search<'_> {
         Ok(Ok(()))
     }
 
+    /// Returns true if the entry passes all the task's filters. The inner error says why `contains` could not be checked.
     fn fits(&self, host: &mut Host, name: &str, path: &Path, stat: &Stat) -> Result<Result<bool, String>, ModuleError> {
         let kind = match self.args.file_type {
             FileType::Any => true,
@@ -245,10 +247,11 @@ impl Search<'_> {
             && !self.excludes.iter().any(|pattern| pattern.matches(name))
             && within(self.now - time, self.age)
             && (!is_file || within(stat.size as f64, self.size));
-        if fits && is_file { self.holds(host, path) } else { Ok(Ok(fits)) }
+        if fits && is_file { self.content_matches(host, path) } else { Ok(Ok(fits)) }
     }
 
-    fn holds(&self, host: &mut Host, path: &Path) -> Result<Result<bool, String>, ModuleError> {
+    /// Returns true if the file matches `contains`, or that is not given. The inner error says why the file could not be decoded.
+    fn content_matches(&self, host: &mut Host, path: &Path) -> Result<Result<bool, String>, ModuleError> {
         let Some(pattern) = &self.contains else { return Ok(Ok(true)) };
         let bytes = host.files().read(path)?.unwrap_or_default();
         let text = match &self.args.encoding {
@@ -267,6 +270,7 @@ impl Search<'_> {
         Ok(Ok(if self.args.read_whole_file { pattern.found(&text) } else { text.lines().any(|line| pattern.found(line)) }))
     }
 
+    /// Adds a match to the results, with its stat fields, owner names and, if asked for, checksum.
     fn add(&mut self, host: &mut Host, path: &Path, stat: &Stat) -> Result<(), ModuleError> {
         let mut entry = listed(path, stat);
         names(host, stat, &mut entry)?;

@@ -71,7 +71,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("size", size).with("checksum", host.files().digest(&args.src, "sha1")?))
 }
 
-/// Content in the format of zlib (RFC 1950), where that is clearly smaller.
+/// Compresses content with zlib (RFC 1950); `None` unless that saves more than a sixteenth.
 fn packed(content: &[u8]) -> Option<Vec<u8>> {
     let mut encoder = ZlibEncoder::new(Vec::new(), Compression::fast());
     let packed = encoder.write_all(content).and_then(|()| encoder.finish()).ok()?;

@@ -84,12 +84,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     found.extend(counts.map(|(name, count)| (Value::str(name), count.into())));
     names(host, &stat, &mut found)?;
     if args.get_checksum && stat.kind == FileKind::File {
-        let digest = known(host.files().digest(&args.path, args.checksum_algorithm.word()))?;
+        let digest = digest_or_unknown(host.files().digest(&args.path, args.checksum_algorithm.word()))?;
         found.insert(Value::str("checksum"), digest);
     }
     if args.get_md5 && stat.kind == FileKind::File {
         host.warn("`get_md5` is gone from Ansible: `checksum_algorithm: md5` returns the digest as `checksum`".to_string());
-        let digest = known(host.files().digest(&args.path, "md5"))?;
+        let digest = digest_or_unknown(host.files().digest(&args.path, "md5"))?;
         found.insert(Value::str("md5"), digest);
     }
     if args.get_mime {
@@ -118,8 +118,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("stat", found))
 }
 
-/// What is told of content; a plan may not know it though there is a file.
-fn known(digest: Result<Option<String>, ModuleError>) -> Result<Value, ModuleError> {
+/// Converts a digest into a result value, which is "unknown" if a plan cannot know the file's content.
+fn digest_or_unknown(digest: Result<Option<String>, ModuleError>) -> Result<Value, ModuleError> {
     match digest {
         Err(ModuleError::Unknown(why)) => Ok(Value::unknown(why)),
         digest => digest.map(Value::from),
@@ -177,7 +177,8 @@ pub(crate) fn fields(stat: &Stat) -> Vec<(&'static str, Value)> {
     ]
 }
 
-/// Whether the permission bits let this user do it; root reads and writes all, and executes what anyone may.
+/// Returns true if the mode grants the effective user `bit` (4 read, 2 write, 1 execute). Root reads and writes all, and executes what
+/// anyone may.
 fn accessible(stat: &Stat, bit: u32) -> bool {
     let user = rustix::process::geteuid().as_raw();
     if user == 0 {
@@ -193,7 +194,7 @@ fn accessible(stat: &Stat, bit: u32) -> bool {
     stat.mode >> shift & bit != 0
 }
 
-/// What `path` is called in results of `find`.
+/// Builds one item of the `files` result of `find`: the path and its stat fields.
 pub(crate) fn listed(path: &Path, stat: &Stat) -> Map {
     let mut found = Map::default();
     found.insert(Value::str("path"), encoding::lossless(path.as_os_str().as_bytes()).into());

@@ -137,7 +137,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
-/// Refuses to empty what is mounted in a folder of this machine.
+/// Fails if the deletions among rsync's dry-run `lines` would hit a file system mounted beneath the local `dest`.
 fn require_no_mounts(args: &Args, lines: &[&str], host: &mut Host) -> Result<(), ModuleError> {
     let dest = host.files().followed(&std::path::absolute(&args.dest).unwrap_or_else(|_| args.dest.clone().into()))?;
     let mounts: Vec<PathBuf> = host.mounts_within(&dest).into_iter().filter(|mount| *mount != dest).collect();
@@ -225,7 +225,7 @@ fn tells(line: &str) -> bool {
     !(flags.starts_with('.') && flags.chars().skip(2).all(|c| c == '.'))
 }
 
-/// What a line such as `<f+++++++++ a/b` tells.
+/// Parses a line of rsync's itemised output, such as `<f+++++++++ a/b`, into a change of a path beneath `dest`.
 fn change(line: &str, dest: &str) -> Change {
     let (flags, name) = line.split_once(' ').unwrap_or((line, ""));
     let name = name.trim_start();

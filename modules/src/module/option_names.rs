@@ -88,10 +88,10 @@ const NAMES: &[(&str, &[&str])] = &[
     ("zypper_repository", &["name"]),
 ];
 
-/// Refuses a name that programs would take for an option.
+/// Guards against option injection: refuses a value that begins with a dash in a path argument or one that `NAMES` lists.
 ///
 /// # Errors
-/// Names the argument.
+/// Such a value is given; the error names the argument.
 pub(crate) fn refuse_options(module: &str, declared: &[Argument], given: &Map) -> Result<(), ArgumentError> {
     let names = NAMES.iter().find(|(known, _)| *known == module).map_or(&[][..], |(_, names)| names);
     for argument in declared {

@@ -108,16 +108,19 @@ impl Zone<'_> {
         Request { method: method.into(), headers, body, timeout: self.timeout, ..Request::get(&format!("{}{path}", self.root)) }
     }
 
+    /// Sends a GET request to the API, in plans too, and returns the items of its `result` list.
     fn ask(&self, path: &str, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
         let answer = result(host.question(&self.request("GET", path, None))?)?;
         Ok(answer.as_array().cloned().unwrap_or_default())
     }
 
+    /// Sends a modifying request to the API and returns its `result`; in a plan sends nothing and returns null.
     fn tell(&self, method: &str, path: &str, body: Option<&Json>, host: &mut Host) -> Result<Json, ModuleError> {
         host.tell(&self.request(method, path, body))?.map_or(Ok(Json::Null), result)
     }
 }
 
+/// Returns `result` from a Cloudflare API response, or fails with its errors unless it reports `success`.
 fn result(answer: Response) -> Result<Json, ModuleError> {
     let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
     if json["success"] == true {
@@ -130,6 +133,7 @@ fn result(answer: Response) -> Result<Json, ModuleError> {
     Err(failure.hint("may this token edit the zone?").into())
 }
 
+/// Creates, updates or deletes the DNS record through the API at the base URL `root`.
 fn settle(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, ModuleError> {
     let token = args.api_token.clone().or_else(|| host.variable("CLOUDFLARE_TOKEN").filter(|_| args.account_api_key.is_none()));
     let headers = match (token, &args.account_api_key, &args.account_email) {
@@ -222,7 +226,7 @@ fn full_name(args: &Args) -> Result<String, ModuleError> {
     }
 }
 
-/// The record as the interface takes it.
+/// Builds the JSON body of the wanted record for Cloudflare's API.
 fn wanted(args: &Args, name: &str, value: &str) -> Json {
     let kind = args.kind.map_or("", Type::word);
     let data = match args.kind {
@@ -260,7 +264,7 @@ fn wanted(args: &Args, name: &str, value: &str) -> Json {
     record
 }
 
-/// Whether a record says what another one does.
+/// Returns true if an existing record has the wanted `data` or, normalised, the wanted `content`; TTL and the like are ignored.
 fn same(record: &Json, wanted: &Json) -> bool {
     if let Some(data) = wanted["data"].as_object() {
         return data.iter().filter(|(_, value)| !value.is_null()).all(|(key, value)| record["data"][key] == *value);
@@ -269,8 +273,8 @@ fn same(record: &Json, wanted: &Json) -> bool {
     plain(record) == plain(wanted)
 }
 
-/// What a record says, however it is written: a text is told as strings between quotes, of at most 255 bytes each, that belong together
-/// (RFC 1035, 3.3.14 and 5.1).
+/// Normalises a record's content for comparison: drops trailing dots, or unquotes and joins the strings of a TXT record, of at most 255
+/// bytes each (RFC 1035, 3.3.14 and 5.1).
 fn plain(content: &str) -> String {
     if !content.starts_with('"') {
         return content.trim_end_matches('.').to_string();

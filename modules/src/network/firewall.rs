@@ -71,6 +71,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
+/// Parses `ports` and returns each distinct combination of a port and a source.
 fn openings(args: &Args) -> Result<Vec<Opening>, ModuleError> {
     let sources: Vec<Option<&str>> = match args.sources.as_deref() {
         None | Some([]) => vec![None],

@@ -120,17 +120,20 @@ struct Words<'a> {
 }
 
 impl Words<'_> {
+    /// Builds the firewalld command with these arguments, adding `--permanent` and `--zone` as needed.
     fn command(&self, words: &[String]) -> Command {
         let kept = self.kept.then(|| "--permanent".to_string());
         let zone = self.zone.map(|z| format!("--zone={z}"));
         let argv = std::iter::once(self.program.to_string()).chain(kept).chain(zone).chain(words.iter().cloned());
         Command::new(argv)
     }
+    /// Returns which configuration the commands act on: `permanent` or `runtime`.
     fn place(&self) -> &'static str {
         if self.kept || self.program == "firewall-offline-cmd" { "permanent" } else { "runtime" }
     }
 }
 
+/// Adds the item to the zone or removes it, as `state` says, unless a query shows that it is so already.
 fn set(args: &Args, own: &Words<'_>, item: &Item, host: &mut Host) -> Result<(), ModuleError> {
     let there = Value::str("enabled");
     let on = matches!(args.state, State::Enabled | State::Present) != item.turned;
@@ -158,7 +161,7 @@ fn set(args: &Args, own: &Words<'_>, item: &Item, host: &mut Host) -> Result<(),
     host.converge_setting(Setting { kind: "firewalld", name: &name, field: own.place() }, &wanted, observe, act).map(|_| ())
 }
 
-/// The zone itself, where nothing of it is named, and its target.
+/// Creates or deletes the zone itself if the task names nothing in it, or sets its `target`.
 fn zone(args: &Args, own: &Words<'_>, items: &[Item], host: &mut Host) -> Result<(), ModuleError> {
     let Some(zone) = own.zone.filter(|_| args.target.is_some() || matches!(args.state, State::Present | State::Absent)) else {
         return Ok(());
@@ -186,6 +189,7 @@ fn zone(args: &Args, own: &Words<'_>, items: &[Item], host: &mut Host) -> Result
     Ok(())
 }
 
+/// Returns the zone setting that the task names (service, port, rich rule …), one at most. Fails on invalid combinations of options.
 fn items(args: &Args) -> Result<Vec<Item>, ModuleError> {
     let mut items = Vec::new();
     for (kind, value) in [

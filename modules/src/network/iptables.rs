@@ -127,7 +127,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    check(args)?;
+    validate_args(args)?;
     let programs: &[(&str, &str)] = match args.ip_version {
         Family::V4 => &[("ipv4", "iptables")],
         Family::V6 => &[("ipv6", "ip6tables")],
@@ -141,15 +141,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         match (&args.chain, args.flush, args.policy) {
             (_, true, _) => flush(args, program, host)?,
             (Some(chain), _, Some(policy)) => set_policy(args, program, chain, policy, host)?,
-            (Some(chain), _, None) if rule.is_empty() && args.chain_management => own_chain(args, program, chain, host)?,
+            (Some(chain), _, None) if rule.is_empty() && args.chain_management => converge_chain(args, program, chain, host)?,
             (Some(chain), _, None) => {
                 if args.chain_management && args.state == State::Present {
-                    own_chain(args, program, chain, host)?;
+                    converge_chain(args, program, chain, host)?;
                 }
                 if let Some(name) = left_empty(args, &rule).first() {
-                    host.warn(format!("`{name}` of `iptables` is empty: the rule of {chain} is for every packet{}", all_of(args)));
+                    host.warn(format!("`{name}` of `iptables` is empty: the rule of {chain} is for every packet{}", protocol_suffix(args)));
                 }
-                one_rule(args, program, chain, &rule, host)?;
+                converge_rule(args, program, chain, &rule, host)?;
             }
             (None, _, _) => {}
         }
@@ -165,7 +165,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-fn check(args: &Args) -> Result<(), ModuleError> {
+/// Refuses missing, incomplete or conflicting options.
+fn validate_args(args: &Args) -> Result<(), ModuleError> {
     if args.chain.is_none() && !args.flush {
         return Err(ModuleError::failed("Either chain or flush parameter must be specified."));
     }
@@ -199,7 +200,8 @@ fn command(args: &Args, program: &str, words: &[&str], rule: &[String]) -> Comma
     Command::new(argv)
 }
 
-fn one_rule(args: &Args, program: &str, chain: &str, rule: &[String], host: &mut Host) -> Result<(), ModuleError> {
+/// Appends or inserts the rule unless `iptables -C` finds it; for `state: absent`, deletes every copy of it.
+fn converge_rule(args: &Args, program: &str, chain: &str, rule: &[String], host: &mut Host) -> Result<(), ModuleError> {
     let there = Value::str("present");
     let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
     let name = format!("{program} -t {} {chain} {}", args.table.word(), rule.join(" "));
@@ -227,7 +229,8 @@ fn one_rule(args: &Args, program: &str, chain: &str, rule: &[String], host: &mut
     host.converge_setting(Setting { kind: "rule", name: &name, field: "state" }, &wanted, observe, act).map(|_| ())
 }
 
-/// Whether iptables cannot read a rule, whatever else there will be: chains, sets and modules that it misses may still come.
+/// Returns true if iptables rejected the rule as invalid (exit code 2), and not for lack of a chain, set, kernel module or permission,
+/// which may still come.
 fn is_impossible(said: &Output) -> bool {
     let misses = ["exist", "load", "No chain", "ermission", "root", "initialize"];
     said.code == 2 && !misses.iter().any(|words| said.errors().contains(words))
@@ -251,11 +254,13 @@ fn left_empty(args: &Args, rule: &[String]) -> Vec<&'static str> {
     given.into_iter().filter(|(_, empty)| *empty).map(|(name, _)| name).collect()
 }
 
-fn all_of(args: &Args) -> String {
+/// Returns ` of PROTOCOL` for a warning's text, or nothing if the task names no protocol.
+fn protocol_suffix(args: &Args) -> String {
     args.protocol.as_ref().map(|protocol| format!(" of {protocol}")).unwrap_or_default()
 }
 
-fn own_chain(args: &Args, program: &str, chain: &str, host: &mut Host) -> Result<(), ModuleError> {
+/// Creates or deletes the chain itself, as `state` says.
+fn converge_chain(args: &Args, program: &str, chain: &str, host: &mut Host) -> Result<(), ModuleError> {
     let there = Value::str("present");
     let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
     let name = format!("{program} -t {} {chain}", args.table.word());
@@ -290,6 +295,7 @@ fn flush(args: &Args, program: &str, host: &mut Host) -> Result<(), ModuleError>
     host.converge_setting(Setting { kind: "chain", name: name.trim(), field: "rules" }, &none, observe, act).map(|_| ())
 }
 
+/// Returns the list `name` of the `tcp_flags` argument as strings; empty if it is missing.
 fn listed(flags: &Map, name: &str) -> Vec<String> {
     flags.get(name).and_then(Value::as_list).unwrap_or_default().iter().map(ToString::to_string).collect()
 }
@@ -369,6 +375,7 @@ struct Rule {
 }
 
 impl Rule {
+    /// Appends `flag value` if there is a value. For a short flag, a leading `!` in the value negates it.
     fn option(&mut self, flag: &str, value: Option<&String>) {
         if let Some(value) = value {
             match value.strip_prefix('!') {
@@ -377,18 +384,22 @@ impl Rule {
             }
         }
     }
+    /// Appends `flag value` if there is a value, as `! flag value` if the value begins with `!`.
     fn negated(&mut self, flag: &str, value: Option<&String>) {
         match value.and_then(|v| v.strip_prefix('!')) {
             Some(rest) => self.words.extend(["!".into(), flag.into(), rest.trim().to_string()]),
             None => self.option(flag, value),
         }
     }
+    /// Appends `-m name` unless the rule already loads that match extension.
     fn matches(&mut self, name: &str) {
         let known = self.words.windows(2).any(|w| w[0] == "-m" && w[1] == name);
         if !known {
             self.words.extend(["-m".to_string(), name.to_string()]);
         }
     }
+    /// Appends the match extension `name` and `flag` with the comma-joined values, if there are any. Uses `--state` instead of conntrack if
+    /// the rule has `-m state`.
     fn several(&mut self, flag: &str, name: &str, values: Option<&Vec<String>>) {
         if let Some(values) = values.filter(|v| !v.is_empty()) {
             // The older `state` matches the same.
@@ -400,6 +411,7 @@ impl Rule {
             }
         }
     }
+    /// Appends `-m iprange` and `flag value` if there is a value.
     fn range(&mut self, flag: &str, value: Option<&String>) {
         if value.is_some() {
             self.matches("iprange");

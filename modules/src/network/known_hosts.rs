@@ -75,14 +75,14 @@ impl<'a> Known<'a> {
         STANDARD.decode(salt).is_ok_and(|salt| STANDARD.encode(digest::hmac_sha1(&salt, name.as_bytes())) == hash)
     }
 
-    /// Its line with other names.
+    /// Returns `line`, from which this entry was parsed, with its host field replaced by `names`.
     fn renamed(&self, line: &str, names: &str) -> String {
         let marker = self.marker.and_then(|marker| Some(line.find(marker)? + marker.len())).unwrap_or_default();
         let (before, rest) = line.split_at(marker);
         format!("{before}{}", rest.replacen(self.hosts, names, 1))
     }
 
-    /// The names of the line without this one; what only says whom the line is not for does not count as one.
+    /// Returns the entry's host field without `name`; empty if it is hashed or only negated patterns remain.
     fn others(&self, name: &str) -> String {
         let others: Vec<&str> = self.hosts.split(',').filter(|host| !self.is_hashed() && !host.eq_ignore_ascii_case(name)).collect();
         if others.iter().all(|host| host.starts_with('!')) { String::new() } else { others.join(",") }
@@ -111,10 +111,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let before = read_text(host, &args.path, &args.path, "utf-8")?;
     let mut lines = Lines::read(before.as_deref().unwrap_or_default());
     if given.is_empty() {
-        leave(&mut lines, &name, |_| true)?;
+        remove_host(&mut lines, &name, |_| true)?;
     }
     for line in given {
-        settle(args, &name, line, &mut lines)?;
+        converge_key(args, &name, line, &mut lines)?;
     }
     let after = lines.whole();
     if before.as_deref().unwrap_or_default() != after {
@@ -139,27 +139,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.describe(&args.path, outcome)
 }
 
-/// Makes the file have one line of the host, or not have it.
-fn settle(args: &Args, name: &str, line: &str, lines: &mut Lines) -> Result<(), ModuleError> {
+/// Adds one key line of the host, replacing an outdated key of the same type, or removes it for `state: absent`.
+fn converge_key(args: &Args, name: &str, line: &str, lines: &mut Lines) -> Result<(), ModuleError> {
     let Some(entry) = Known::parse(line) else { return Ok(()) };
     // A host has one key of each type, but may have several authorities and revoked keys.
     let same_place =
         |there: &Known<'_>| (there.marker, there.kind) == (entry.marker, entry.kind) && (there.marker.is_none() || there.key == entry.key);
     let same = |there: &Known<'_>| same_place(there) && there.key == entry.key;
     if args.state == State::Absent {
-        return leave(lines, name, same);
+        return remove_host(lines, name, same);
     }
     let (mut found, hashed) = (false, args.hash_host || entry.is_hashed());
-    leave(lines, name, |there| {
+    remove_host(lines, name, |there| {
         let is_it = same(there) && there.is_hashed() == hashed && !found;
         found |= is_it;
         !is_it && same_place(there)
     })?;
-    if found { Ok(()) } else { lines.push(&written(args, name, line, &entry)) }
+    if found { Ok(()) } else { lines.push(&line_to_add(args, name, line, &entry)) }
 }
 
-/// Takes the host out of the lines of which this is true; what other names a line has stay with its key.
-fn leave(lines: &mut Lines, name: &str, mut goes: impl FnMut(&Known<'_>) -> bool) -> Result<(), ModuleError> {
+/// Removes the host from each of its lines for which `goes` returns true. A line that names other hosts too stays for them.
+fn remove_host(lines: &mut Lines, name: &str, mut goes: impl FnMut(&Known<'_>) -> bool) -> Result<(), ModuleError> {
     let mut at = 0;
     while let Some(line) = lines.text(at) {
         let there = Known::parse(line).filter(|there| there.is_of(name) && goes(there));
@@ -176,8 +176,8 @@ fn leave(lines: &mut Lines, name: &str, mut goes: impl FnMut(&Known<'_>) -> bool
     Ok(())
 }
 
-/// The line to add.
-fn written(args: &Args, name: &str, line: &str, entry: &Known<'_>) -> String {
+/// Returns the line to add, with the host name hashed if `hash_host` asks for that.
+fn line_to_add(args: &Args, name: &str, line: &str, entry: &Known<'_>) -> String {
     if !args.hash_host || entry.is_hashed() {
         return line.to_string();
     }
@@ -199,7 +199,7 @@ mod tests {
         for _ in 0..5000 {
             let text = chance.text(&["@x", " ", "a", ",", "!", "b", "|1|", "|", "ssh-rsa", "\n", "#", "*", "\u{e9}", "\t", "\r\n"], 14);
             let mut lines = Lines::read(&text);
-            leave(&mut lines, "a", |_| true).unwrap();
+            remove_host(&mut lines, "a", |_| true).unwrap();
             assert!(!lines.texts().any(|line| Known::parse(line).is_some_and(|there| there.is_of("a"))), "{text:?}");
             let others = |text: &str| text.lines().filter(|line| Known::parse(line).is_none_or(|there| !there.is_of("a"))).count();
             assert!(others(&lines.whole()) >= others(&text), "{text:?}");

@@ -134,7 +134,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         (State::Present, there) => present(args, there, host)?,
         (State::Up | State::Down, None) => return Err(host.premature(Failure::new(format!("there is no connection {name}")))),
-        (State::Up | State::Down, Some(there)) => turn(own, there, host)?,
+        (State::Up | State::Down, Some(there)) => set_up_or_down(own, there, host)?,
     }
     Ok(outcome)
 }
@@ -158,7 +158,8 @@ fn look(name: &str, host: &mut Host) -> Result<Option<Properties>, ModuleError> 
     }
 }
 
-fn turn(own: &Own, mut there: Properties, host: &mut Host) -> Result<(), ModuleError> {
+/// Brings the connection up or down, as `state` says, unless it is so already. `there` holds its current properties.
+fn set_up_or_down(own: &Own, mut there: Properties, host: &mut Host) -> Result<(), ModuleError> {
     let (name, up) = (own.conn_name.as_str(), own.state == State::Up);
     let is_up = there.get("GENERAL.STATE").is_some_and(|state| state == "activated");
     if is_up == up {
@@ -170,10 +171,12 @@ fn turn(own: &Own, mut there: Properties, host: &mut Host) -> Result<(), ModuleE
     host.make_so(change, known(&there), |host| host.carry_out_quietly(&[nmcli(["con", word(up), "id", name])]))
 }
 
+/// Converts properties to the map that a plan remembers of the connection for later tasks.
 fn known(properties: &Properties) -> Value {
     Value::map(properties.iter().map(|(key, value)| (key, Value::str(value))))
 }
 
+/// Creates the connection or modifies the properties that differ from `there`, then verifies them. Secrets go through stdin.
 fn present(args: &Args, there: Option<Properties>, host: &mut Host) -> Result<(), ModuleError> {
     let (own, name) = (&args.own, args.own.conn_name.as_str());
     let wanted = wanted(args, there.as_ref());
@@ -245,7 +248,7 @@ fn nm_type(kind: Kind) -> &'static str {
     }
 }
 
-/// What holds a connection's properties besides `connection`, `ipv4` and `ipv6`.
+/// Returns the name of the type's own group of properties, besides `connection`, `ipv4` and `ipv6`, e.g. `802-11-wireless`.
 fn setting(kind: Kind) -> &'static str {
     match kind {
         Kind::Wifi => "802-11-wireless",
@@ -342,6 +345,7 @@ fn wanted(args: &Args, there: Option<&Properties>) -> Properties {
     all
 }
 
+/// Formats a value for nmcli: booleans as `yes` or `no`, lists comma-separated.
 fn text(value: &Value) -> String {
     match value.reveal() {
         Value::Bool(on) => flag(*on),
@@ -350,7 +354,7 @@ fn text(value: &Value) -> String {
     }
 }
 
-/// What a VPN is told stands in one property, its secrets in another.
+/// Converts the `vpn` argument into properties: most keys go into `vpn.data`, passwords into `vpn.secrets`.
 fn vpn_properties(vpn: &Map) -> Properties {
     let (mut data, mut secrets, mut all) = (Vec::new(), Vec::new(), Properties::new());
     for (key, value) in vpn {
@@ -366,7 +370,7 @@ fn vpn_properties(vpn: &Map) -> Properties {
     all
 }
 
-/// `10.2.0.0/16 10.1.1.9 100 mtu=1400 onlink=true`.
+/// Formats an item of `routes4_extended` or `routes6_extended` for nmcli: `10.2.0.0/16 10.1.1.9 100 mtu=1400 onlink=true`.
 fn route(route: &Map) -> String {
     let plain = ["ip", "next_hop", "metric"];
     let head = plain.iter().filter_map(|name| route.get(*name)).map(ToString::to_string);
@@ -375,7 +379,7 @@ fn route(route: &Map) -> String {
     head.chain(more).collect::<Vec<_>>().join(" ")
 }
 
-/// A value in one form, however nmcli and people write it.
+/// Normalises a property's value into a list of items, so that nmcli's spelling and the task's compare equal.
 fn plain(property: &str, text: &str) -> Vec<String> {
     let word = |word: &str| {
         let word = word.to_lowercase();

@@ -129,7 +129,7 @@ fn openings(ports: &str, protocol: Option<&str>) -> Vec<Opening> {
     each.flat_map(|port| protocols.iter().filter_map(move |protocol| Opening::parse(&format!("{port}/{protocol}"), None).ok())).collect()
 }
 
-/// Does what each run does anew.
+/// Runs a ufw command (`reset`, `reload`) unconditionally and records it as a change.
 fn act(state: Option<State>, argv: &[&str], host: &mut Host) -> Result<(), ModuleError> {
     let change = Change::new(Action::Update, "firewall", "ufw").field("state", Value::Null, state.map_or("", State::word));
     host.carry_out(change, &[Command::new(argv.iter().copied())]).map(|_| ())
@@ -140,6 +140,7 @@ fn status(host: &mut Host) -> Result<String, ModuleError> {
     Ok(host.query(&command)?.require("cannot read the firewall's status")?.text())
 }
 
+/// Enables or disables the firewall unless it is so already.
 fn run(on: bool, host: &mut Host) -> Result<(), ModuleError> {
     let word = |on: bool| Value::str(if on { "enabled" } else { "disabled" });
     let observe = |host: &mut Host| Ok(word(status(host)?.contains("Status: active")));
@@ -207,7 +208,8 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
     host.converge_setting(Setting { kind: "firewall rule", name: &name, field: "state" }, &wanted, observe, act).map(|_| ())
 }
 
-/// The place of a new rule among those that `ufw status numbered` prints; none behind the last one. Rules for IPv4 come first.
+/// Converts a relative `insert` into an absolute rule number, by the output of `ufw status numbered`, in which IPv4 rules come first.
+/// `None` if that is past the last rule.
 fn place(insert: i64, relative: Relative, numbered: &str) -> Option<i64> {
     let rules = numbered.lines().filter(|line| line.trim_start().starts_with('['));
     let (of_6, of_4): (Vec<&str>, Vec<&str>) = rules.partition(|line| line.contains("(v6)") || line.contains("::"));

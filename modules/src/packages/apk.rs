@@ -72,7 +72,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     Ok(said(host, Outcome::new(), output))
 }
 
-/// The packages in apk's list of what is wanted and in another one.
+/// Returns the explicitly installed packages: those in `/etc/apk/world` and in the world file `other`.
 fn wanted(other: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let mut all = Vec::new();
     for list in [WORLD, other] {

@@ -82,7 +82,7 @@ module! {
 }
 
 pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    check(args)?;
+    validate_args(args)?;
     let options = options(args);
     let names: Vec<String> = args.name.iter().flatten().map(|n| n.trim().to_string()).filter(|n| !n.is_empty()).collect();
     let all = args.state == State::Latest && names.iter().any(|n| n == "*");
@@ -134,7 +134,8 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     Ok(said(host, outcome, output))
 }
 
-/// What apt says it is about to do: from the first list of packages to their count.
+/// Extracts apt's summary for the diff from its stdout: from the first "The following …" line to the count of packages. `None` if there is
+/// none.
 fn prepared(said: &str) -> Option<String> {
     let lines = said.lines().skip_while(|line| !line.starts_with("The following "));
     let mut kept: Vec<&str> = Vec::new();
@@ -147,7 +148,8 @@ fn prepared(said: &str) -> Option<String> {
     None
 }
 
-fn check(args: &Args) -> Result<(), ModuleError> {
+/// Refuses more than one of `deb`, `name` and `upgrade`.
+fn validate_args(args: &Args) -> Result<(), ModuleError> {
     let given = [("deb", args.deb.is_some()), ("package", args.name.is_some()), ("upgrade", args.upgrade != UpgradeOf::No)];
     if given.iter().filter(|(_, given)| *given).count() > 1 {
         return Err(ModuleError::failed("parameters are mutually exclusive: deb|package|upgrade"));
@@ -180,7 +182,7 @@ fn options(args: &Args) -> AptOptions {
     }
 }
 
-/// Adds what the package manager said, if it ran.
+/// Adds the package manager's stdout and stderr to the result if it ran. In a plan with package changes, marks them as unknown.
 pub(crate) fn said(host: &Host, outcome: Outcome, output: Option<Output>) -> Outcome {
     let Some(output) = output else {
         // A plan does not run what an apply would quote.

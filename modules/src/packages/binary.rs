@@ -68,11 +68,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let checksum = Checksum::parse(args.checksum.as_deref().unwrap_or_default())?;
     let mut desired = args.desired();
     desired.mode = Some(desired.mode.unwrap_or(Mode::Bits(0o755)));
-    let previous = said_version(args, host, &path)?;
+    let previous = installed_version(args, host, &path)?;
     let mut outcome = Outcome::new().with("path", path.display().to_string()).with("previous_version", previous.clone());
     if args.version.is_some() && previous == args.version {
         host.files().converge(&path, &desired)?;
-        return finished(args, host, &path, outcome);
+        return final_outcome(args, host, &path, outcome);
     }
     let bytes = bytes(args, host)?;
     if let Some(checksum) = &checksum {
@@ -90,17 +90,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             path.display()
         ));
     }
-    finished(args, host, &path, outcome)
+    final_outcome(args, host, &path, outcome)
 }
 
-fn finished(args: &Args, host: &mut Host, path: &Path, outcome: Outcome) -> Result<Outcome, ModuleError> {
+/// Completes the result with the installed file's SHA-256, the wanted `version` and the file's attributes.
+fn final_outcome(args: &Args, host: &mut Host, path: &Path, outcome: Outcome) -> Result<Outcome, ModuleError> {
     // Large programs take a while.
     let digest = if host.unseen { None } else { host.files().digest(path, "sha256")? };
     host.describe(path, outcome.with("checksum", digest).with("version", args.version.clone()))
 }
 
-/// The version that the installed program says; `None` without one, or if nobody asks.
-fn said_version(args: &Args, host: &mut Host, path: &Path) -> Result<Option<String>, ModuleError> {
+/// Runs the installed program and parses its version from the output. `None` if the task gives no `version`, or the program is missing,
+/// does not start or prints none.
+fn installed_version(args: &Args, host: &mut Host, path: &Path) -> Result<Option<String>, ModuleError> {
     let Some(version) = &args.version else {
         return Ok(None);
     };
@@ -128,10 +130,12 @@ fn said_version(args: &Args, host: &mut Host, path: &Path) -> Result<Option<Stri
     Ok(found.map(|version| version.as_str().trim().to_string()))
 }
 
+/// Returns the URL or file name that stands for the source in messages; a password in it is not yet redacted.
 fn source(args: &Args) -> &str {
     args.url.as_deref().or(args.src.as_deref()).or(args.source_name.as_deref()).unwrap_or("the program")
 }
 
+/// Returns the source's content: sent by the controller, downloaded from `url`, or read from `src` on the host.
 fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
     match (&args.blob, &args.url, &args.src) {
         (_, Some(_), Some(_)) => Err(ModuleError::failed("`src` and `url` exclude each other: give one of them")),
@@ -165,11 +169,12 @@ fn program(args: &Args, host: &mut Host, bytes: LargeContent, path: &Path) -> Re
             Err(Failure::new(format!("{what} is not an archive, so it has no members")).hint("leave out `member`").into())
         }
         Unpacked::File(program) => Ok(program),
-        Unpacked::Archive(archive) => chosen(args, archive, path, &what),
+        Unpacked::Archive(archive) => select_member(args, archive, path, &what),
     }
 }
 
-fn chosen(args: &Args, archive: Archive, path: &Path, what: &str) -> Result<LargeContent, ModuleError> {
+/// Returns the content of the archive's file that matches `member`, or else has the program's name. Fails unless there is exactly one.
+fn select_member(args: &Args, archive: Archive, path: &Path, what: &str) -> Result<LargeContent, ModuleError> {
     let name = args.name.clone().or_else(|| path.file_name().map(|name| name.to_string_lossy().into_owned())).unwrap_or_default();
     let fits = |member: &Member| match &args.member {
         Some(pattern) => wildcard::matches(pattern.trim_start_matches("./"), &member.path.display().to_string()),

@@ -124,7 +124,7 @@ fn check(args: &Args) -> Result<(), ModuleError> {
     }
 }
 
-/// The program that does it: the host may have other package managers too.
+/// Returns dnf if the host has it, else yum, whatever other package managers it has; fails if it has neither.
 fn manager(host: &Host) -> Result<Manager, ModuleError> {
     let found = [Manager::Dnf, Manager::Yum].into_iter().find(|manager| host.has_program(manager.name()));
     found.ok_or_else(|| {

@@ -32,18 +32,20 @@ fn manager(module: &str) -> Option<Manager> {
     }
 }
 
-/// The packages that a task wants installed, and how.
+/// Returns the other arguments and the package names of a task that installs system packages; `None` for any other task.
 fn asked(request: &Request) -> Option<(Map, Vec<String>)> {
-    manager(&request.module).and_then(|_| named(request))
+    manager(&request.module).and_then(|_| split_install_args(request))
 }
 
-/// The libraries of Python or Node.js that a task wants installed, and how.
+/// Returns the other arguments and the package names of a `pip` or `npm` install that can be batched; `None` for any other task.
 fn libraries(request: &Request) -> Option<(Map, Vec<String>)> {
     let stands_alone = ["requirements", "editable", "version", "ci"].iter().any(|name| request.args.contains_key(&Value::str(name)));
-    if matches!(&*request.module, "pip" | "npm") && !stands_alone { named(request) } else { None }
+    if matches!(&*request.module, "pip" | "npm") && !stands_alone { split_install_args(request) } else { None }
 }
 
-fn named(request: &Request) -> Option<(Map, Vec<String>)> {
+/// Splits a task's arguments into those that affect how it installs, and the package names. `None` unless its state is `present` and it has
+/// neither `undo` nor `only`.
+fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
     let is_plain = request.undo.is_none() && request.only.is_none();
     let (mut how, mut names) = (request.args.clone(), Vec::new());
     for key in ["name", "package", "pkg"] {

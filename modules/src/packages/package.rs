@@ -58,6 +58,7 @@ fn declared() -> &'static [Argument] {
     &ALL
 }
 
+/// Merges the declared arguments of all package managers' modules into one list, with `use` added and none required.
 fn together() -> Vec<Argument> {
     let mut all = vec![Argument {
         name: "use",
@@ -95,6 +96,7 @@ fn together() -> Vec<Argument> {
     all
 }
 
+/// Refuses unknown arguments, and a task that gives nothing but `use` and `state`.
 fn check(given: &Map) -> Result<(), ArgumentError> {
     args::refuse_unknown("package", given, declared())?;
     let does = given.keys().any(|name| !matches!(name.as_str(), Some("use" | "state")));

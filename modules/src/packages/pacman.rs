@@ -91,7 +91,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     Ok(said(host, Outcome::new(), output))
 }
 
-/// The packages that are kept for their own sake.
+/// Returns the explicitly installed packages (`pacman -Qqe`).
 fn explicit(program: &Program, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let output = host.query(&Command::new([program.executable.as_deref().unwrap_or("pacman"), "-Qqe"]))?;
     Ok(output.text().lines().map(String::from).collect())

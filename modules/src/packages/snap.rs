@@ -45,7 +45,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let listed = host.query(&Command::new(["snap", "list"]))?.require("snap cannot list what is installed")?.text();
     let (mut installed, mut removed, mut options) = (Vec::new(), Vec::new(), Vec::new());
     for given in &args.name {
-        let name = plain(given);
+        let name = snap_name(given);
         let before = match host.remembered(KIND, name) {
             Some(planned) => planned,
             None => parse(&listed, name),
@@ -81,8 +81,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(if options.is_empty() { outcome } else { outcome.with("options_changed", options) })
 }
 
-/// A snap's name; files are called `NAME_REVISION.snap`.
-fn plain(given: &str) -> &str {
+/// Returns the snap's name, taking it from the file name if `given` is a path like `NAME_REVISION.snap`.
+fn snap_name(given: &str) -> &str {
     let file = given.strip_suffix(".snap").map(|path| path.rsplit('/').next().unwrap_or(path));
     file.map_or(given, |file| file.split('_').next().unwrap_or(file))
 }
@@ -96,13 +96,14 @@ fn parse(listed: &str, name: &str) -> Value {
     state(words.get(3).copied().unwrap_or_default(), !disabled)
 }
 
+/// Builds the map of an installed snap's `channel` and `state`, `enabled` or `disabled`.
 fn state(channel: &str, enabled: bool) -> Value {
     Value::map([("channel", Value::str(channel)), ("state", Value::str(if enabled { "enabled" } else { "disabled" }))])
 }
 
-/// What is to be done with a snap, and how it is then.
+/// Returns the `snap` command that brings one snap into the wanted state, and its state afterwards; `None` if nothing is to do.
 fn step(args: &Args, given: &str, before: &Value) -> Result<Option<(Command, Value)>, ModuleError> {
-    let name = plain(given);
+    let name = snap_name(given);
     let channel = args.channel.as_ref().map(|channel| if channel.contains('/') { channel.clone() } else { format!("latest/{channel}") });
     let is = |field: &str| before.get(field).and_then(Value::as_str).unwrap_or_default();
     let mut argv = vec!["snap".to_string()];
@@ -137,7 +138,7 @@ fn step(args: &Args, given: &str, before: &Value) -> Result<Option<(Command, Val
     Ok(Some((Command::new(argv), after)))
 }
 
-/// Gives a snap the settings that it does not have; which these were.
+/// Sets those of `options` that the snap does not have yet, and returns them as `snap:key=value`.
 fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let mut wanted = Vec::new();
     for option in &args.options {
@@ -174,7 +175,7 @@ fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, 
     Ok(missing.iter().map(|(key, value)| format!("{name}:{key}={value}")).collect())
 }
 
-/// A setting as one writes it.
+/// Formats a setting's value as in `snap set`: a string without quotes, anything else as JSON.
 fn words(json: &Json) -> String {
     json.as_str().map_or_else(|| json.to_string(), str::to_string)
 }
@@ -210,7 +211,7 @@ code         5c3e652f   152    latest/stable    vscode✓     classic
             (json!({"name": "/root/hello-world_29.snap"}), ""),
         ] {
             let args = Args::parse("snap", Value::from_json(&given).as_map().unwrap()).unwrap();
-            let step = step(&args, &args.name[0], &parse(LISTED, plain(&args.name[0]))).unwrap();
+            let step = step(&args, &args.name[0], &parse(LISTED, snap_name(&args.name[0]))).unwrap();
             assert_eq!(step.map(|(command, _)| command.line()).unwrap_or_default(), told, "{given}");
         }
         let args = Args::parse("snap", Value::from_json(&json!({"name": "none", "state": "enabled"})).as_map().unwrap()).unwrap();

@@ -78,7 +78,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-/// Whether a switch is on after the next boot. Lines: `NAME   (off  ,   on)  What it allows`.
+/// Returns a boolean's persistent value from `semanage boolean -l`, whose lines are `NAME   (off  ,   on)  What it allows`; `None` if it is
+/// not listed.
 fn kept(list: &str, name: &str) -> Option<bool> {
     let line = list.lines().find(|line| line.split_whitespace().next() == Some(name))?;
     let (_, then) = line.split_once('(')?.1.split_once(')')?.0.split_once(',')?;

@@ -69,17 +69,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("setype", args.setype.clone()).with("substitute", args.substitute.clone()).with("state", args.state.word()))
 }
 
-fn listed(host: &mut Host) -> Result<String, ModuleError> {
+/// Returns the output of `semanage fcontext -l` for the locally customised rules.
+fn list_local_rules(host: &mut Host) -> Result<String, ModuleError> {
     Ok(host.query(&Command::new(["semanage", "fcontext", "-l", "-n", "-C"]))?.require("semanage cannot list the contexts")?.text())
 }
 
+/// Builds one `semanage fcontext` command with these arguments, adding `-N` unless `reload` is set.
 fn semanage<'w>(args: &Args, words: impl IntoIterator<Item = &'w str>) -> Vec<Command> {
     let quiet = (!args.reload).then_some("-N");
     vec![Command::new(["semanage", "fcontext"].into_iter().chain(quiet).chain(words))]
 }
 
+/// Adds, modifies or deletes the file context rule for `target` and `ftype`.
 fn context(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
-    let before = context_of(&listed(host)?, &args.target, args.ftype);
+    let before = context_of(&list_local_rules(host)?, &args.target, args.ftype);
     let part = |at: usize| before.as_ref().and_then(|context| context.splitn(4, ':').nth(at)).map(str::to_string);
     let user = args.seuser.clone().or(part(0)).unwrap_or_else(|| "system_u".into());
     let range = args.selevel.clone().or(part(3)).unwrap_or_else(|| "s0".into());
@@ -87,7 +90,7 @@ fn context(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
         (Some(setype), State::Present) => Value::from(format!("{user}:object_r:{setype}:{range}")),
         _ => Value::Null,
     };
-    let observe = |host: &mut Host| Ok(context_of(&listed(host)?, &args.target, args.ftype).map_or(Value::Null, Value::from));
+    let observe = |host: &mut Host| Ok(context_of(&list_local_rules(host)?, &args.target, args.ftype).map_or(Value::Null, Value::from));
     let act = |before: &Value| {
         let verb = match (args.state, before) {
             (State::Absent, _) => "-d",
@@ -102,9 +105,10 @@ fn context(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     host.converge_setting(Setting { kind: "SELinux file context", name: &name, field: "context" }, &wanted, observe, act).map(drop)
 }
 
+/// Adds, modifies or deletes the rule that labels `target` like `substitute`.
 fn equivalence(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     let wanted = args.substitute.as_ref().filter(|_| args.state == State::Present).map_or(Value::Null, Value::str);
-    let observe = |host: &mut Host| Ok(equal_to(&listed(host)?, &args.target).map_or(Value::Null, Value::from));
+    let observe = |host: &mut Host| Ok(equal_to(&list_local_rules(host)?, &args.target).map_or(Value::Null, Value::from));
     let act = |before: &Value| match (&wanted, before) {
         (Value::Null, Value::Str(old)) => semanage(args, ["-d", "-e", old, &args.target]),
         (new, Value::Null) => semanage(args, ["-a", "-e", &new.to_string(), &args.target]),
@@ -128,7 +132,7 @@ fn words(kind: Kind) -> &'static str {
     }
 }
 
-/// Lines `TARGET   KIND   USER:ROLE:TYPE:RANGE`.
+/// Finds the context of `target` and `kind` in semanage's lines `TARGET   KIND   USER:ROLE:TYPE:RANGE`.
 fn context_of(text: &str, target: &str, kind: Kind) -> Option<String> {
     text.lines().find_map(|line| {
         let rest = line.strip_prefix(target)?.strip_prefix(' ')?.trim_start().strip_prefix(words(kind))?;
@@ -136,7 +140,7 @@ fn context_of(text: &str, target: &str, kind: Kind) -> Option<String> {
     })
 }
 
-/// Lines `TARGET = PATH`.
+/// Finds the path that `target` is equivalent to in semanage's lines `TARGET = PATH`.
 fn equal_to(text: &str, target: &str) -> Option<String> {
     text.lines().find_map(|line| Some(line.strip_prefix(target)?.trim_start().strip_prefix("= ")?.trim().to_string()))
 }

@@ -116,6 +116,7 @@ fn ends_early(job: &str) -> bool {
     job.match_indices('%').any(|(at, _)| !job[..at].ends_with('\\'))
 }
 
+/// Refuses missing or conflicting options.
 fn check(args: &Args) -> Result<(), ModuleError> {
     let refuse = |message: &str| Err(Failure::new(message).into());
     let timed = [&args.minute, &args.hour, &args.day, &args.month, &args.weekday].iter().any(|field| *field != "*");
@@ -146,7 +147,7 @@ fn variable_name(line: &str) -> Option<&str> {
     word.then_some(name)
 }
 
-/// The crontab with what the task declares; its other lines keep their every byte.
+/// Returns the crontab with the task's job or variable set or removed; its other lines keep their every byte.
 fn edited(before: &str, args: &Args) -> Result<String, ModuleError> {
     let mut lines = Lines::read_strictly(before);
     match args.job.as_deref().filter(|_| args.state == State::Present) {
@@ -175,7 +176,8 @@ fn set_variable(lines: &mut Lines, args: &Args, value: &str) -> Result<(), Modul
     lines.insert(at, &line)
 }
 
-/// Gives the entry of this name its line, or takes it away.
+/// Sets the line below the comment `#Ansible: NAME`, appending both if missing, or removes both if `entry` is `None`. Duplicates are
+/// removed.
 fn set_job(lines: &mut Lines, name: &str, mut entry: Option<String>) -> Result<(), ModuleError> {
     let mut at = 0;
     while at < lines.len() {

@@ -58,6 +58,7 @@ fn declared() -> &'static [Argument] {
     &ALL
 }
 
+/// Validates the arguments without a host; `name` is required unless the task has `daemon_reload` or `daemon_reexec`.
 fn check(given: &Map) -> Result<(), ArgumentError> {
     let declared = declared();
     args::refuse_unknown("service", given, declared)?;
@@ -93,6 +94,7 @@ fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
+/// Brings the service into the wanted state through OpenRC or sysvinit scripts.
 fn by_scripts(init: Init, args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let service = Service {
         init,

@@ -56,7 +56,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let own = |words: &[&str]| command(args, &program, server.as_deref(), words);
     let status = |host: &mut Host| -> Result<Vec<(String, String)>, ModuleError> {
         let output = host.query(&own(&["status"]))?;
-        let found = parse(&output.text());
+        let found = parse_status(&output.text());
         Ok(found.into_iter().filter(|(name, _)| means(&args.name, name)).collect())
     };
     let setting = Setting { kind: "program", name: &args.name, field: "state" };
@@ -73,7 +73,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host.converge_setting(setting, &wanted, observe, act)?;
         }
         State::Started | State::Stopped => {
-            known(args, host, status)?;
+            require_program(args, host, status)?;
             let on = args.state == State::Started;
             let word = |on: bool| Value::str(if on { "started" } else { "stopped" });
             let runs = |state: &str| matches!(state, "RUNNING" | "STARTING");
@@ -84,12 +84,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host.converge_setting(setting, &word(on), observe, act)?;
         }
         State::Restarted => {
-            known(args, host, status)?;
+            require_program(args, host, status)?;
             host.execute(&own(&["update", args.name.trim_end_matches(':')]))?;
             host.execute(&own(&["restart", &args.name]))?.map(|o| o.require("supervisorctl restart failed")).transpose()?;
         }
         State::Signalled => {
-            known(args, host, status)?;
+            require_program(args, host, status)?;
             let signal = args.signal.as_deref().unwrap_or_default();
             host.execute(&own(&["signal", signal, &args.name]))?.map(|o| o.require("supervisorctl signal failed")).transpose()?;
         }
@@ -97,7 +97,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("name", args.name.as_str()).with("state", args.state.word()))
 }
 
-fn known(
+/// Fails unless `status` lists the task's program or group; returns `ModuleError::Unknown` if an earlier task of the plan may still add it.
+fn require_program(
     args: &Args,
     host: &mut Host,
     status: impl Fn(&mut Host) -> Result<Vec<(String, String)>, ModuleError>,
@@ -122,14 +123,14 @@ fn server(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let usual = CONFIGS.iter().map(PathBuf::from).filter(|_| args.config.is_none());
     for path in args.config.iter().cloned().chain(usual) {
         if let Some(bytes) = host.files().read(&path)? {
-            return Ok(address(&String::from_utf8_lossy(&bytes)));
+            return Ok(parse_server_url(&String::from_utf8_lossy(&bytes)));
         }
     }
     Ok(None)
 }
 
-/// `serverurl` of `[supervisorctl]`.
-fn address(text: &str) -> Option<String> {
+/// Returns `serverurl` from the section `[supervisorctl]` of a configuration's text.
+fn parse_server_url(text: &str) -> Option<String> {
     let mut inside = false;
     for line in text.lines().map(str::trim) {
         if line.starts_with('[') {
@@ -174,8 +175,8 @@ fn means(wanted: &str, name: &str) -> bool {
     }
 }
 
-/// Lines `NAME  STATE  …`.
-fn parse(text: &str) -> Vec<(String, String)> {
+/// Parses the lines `NAME  STATE  …` of `supervisorctl status` into names and states.
+fn parse_status(text: &str) -> Vec<(String, String)> {
     const STATES: [&str; 8] = ["STOPPED", "STARTING", "RUNNING", "BACKOFF", "STOPPING", "EXITED", "FATAL", "UNKNOWN"];
     let line = |line: &str| {
         let mut words = line.split_whitespace();
@@ -227,14 +228,14 @@ mod tests {
     #[test]
     fn the_address_is_that_of_its_section() {
         let text = "[supervisord]\nserverurl=no\n[supervisorctl]\nserverurl = unix:///run/s.sock ; where\n";
-        assert_eq!(address(text).as_deref(), Some("unix:///run/s.sock"));
-        assert_eq!(address("[supervisord]\nserverurl=no"), None);
+        assert_eq!(parse_server_url(text).as_deref(), Some("unix:///run/s.sock"));
+        assert_eq!(parse_server_url("[supervisord]\nserverurl=no"), None);
     }
 
     #[test]
     fn what_status_prints() {
         let found =
-            parse("web:a   RUNNING   pid 1, uptime 0:01\nweb:b   STOPPED   Not started\njob   FATAL   Exited\nunix:///x no such file\n");
+            parse_status("web:a   RUNNING   pid 1, uptime 0:01\nweb:b   STOPPED   Not started\njob   FATAL   Exited\nunix:///x no such file\n");
         assert_eq!(found.len(), 3);
         let names = |wanted: &str| found.iter().filter(|(n, _)| means(wanted, n)).map(|(n, _)| n.as_str()).collect::<Vec<_>>();
         assert_eq!((names("web:"), names("job"), names("all").len(), names("web").len()), (vec!["web:a", "web:b"], vec!["job"], 3, 0));

@@ -16,6 +16,7 @@ choices! {
 }
 
 impl State {
+    /// Converts the `state` argument into the host layer's `Run`.
     pub(crate) fn run(self) -> Run {
         match self {
             State::Started => Run::Started,
@@ -105,7 +106,8 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
 const OFFLINE: &str =
     "Target is a chroot or systemd is offline. This can lead to false positives or prevent the init system tools from working.";
 
-/// The unit that a task names. One to be enabled may be told by the path of its file, which is linked to where systemd looks for it.
+/// Returns the full name of the unit that the task names. If a unit to be enabled is given by the path of its file, also links that file
+/// into `/etc/systemd/system`.
 fn unit(name: &str, args: &Args, host: &mut Host) -> Result<String, ModuleError> {
     let file = Path::new(name);
     let told_by_path = file.is_absolute() && args.enabled == Some(true) && args.scope.scope() == Scope::System;

@@ -101,6 +101,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("status", unit.to_value()))
 }
 
+/// Returns the directory for the unit file: `path`, or the default of the scope.
 fn folder(args: &Args, host: &Host) -> PathBuf {
     let default = match args.scope {
         ManagerOf::System => "/etc/systemd/system",
@@ -110,7 +111,8 @@ fn folder(args: &Args, host: &Host) -> PathBuf {
     host.expand_home(args.path.as_deref().unwrap_or(default))
 }
 
-/// What changed since the unit started, if anything.
+/// Returns a path that changed since the unit started: its file, a drop-in, its program or a watched path. `None` means that no restart is
+/// needed.
 fn stale(args: &Args, unit: &Unit, written: bool, file: PathBuf, scope: Scope, host: &mut Host) -> Result<Option<PathBuf>, ModuleError> {
     if written {
         return Ok(Some(file));
@@ -122,6 +124,7 @@ fn stale(args: &Args, unit: &Unit, written: bool, file: PathBuf, scope: Scope, h
     host.units(scope).newer_than_start(unit, &paths)
 }
 
+/// Stops and disables the unit, deletes its file and has systemd forget it.
 fn remove(name: &str, scope: Scope, file: PathBuf, host: &mut Host) -> Result<Outcome, ModuleError> {
     let known = host.units(scope).observe(name)?.exists();
     if known {
@@ -153,6 +156,7 @@ fn text(args: &Args) -> Result<String, ModuleError> {
     }
 }
 
+/// Renders one section of a unit file. A list repeats its key, and a multi-line value is continued with backslashes.
 fn section(name: &str, entries: &Map) -> Result<String, ModuleError> {
     let mut text = format!("[{name}]\n");
     for (key, value) in entries {

@@ -34,7 +34,7 @@ module! {
     examples: [r#"{"name": "apache2", "state": "started", "enabled": true}"#],
 }
 
-/// What was done about each of the two things that can be asked for.
+/// Builds the result `status`: `changed`, `rc`, `stdout` and `stderr`, once under `enabled` and once under the name of the wanted state.
 fn status(args: &Args, host: &Host) -> Value {
     let is_changed = |enabled: bool| host.changes().iter().flat_map(|c| &c.fields).any(|field| (field.name == "enabled") == enabled);
     let part = |changed: bool| {

@@ -100,6 +100,8 @@ fn remove(path: &Path, host: &mut Host) -> Result<(), ModuleError> {
     host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() }).map(drop)
 }
 
+/// Builds the `deploy_helper` fact: the project's paths and the previous and new release. An unnamed release is a timestamp, unknown in a
+/// plan.
 fn facts(args: &Args, releases: &Path, current: &Path, previous: Option<&Path>, host: &mut Host) -> Value {
     let text = |path: &Path| Value::from(path.display().to_string());
     let (release, place) = match &args.release {

@@ -109,17 +109,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 impl Git<'_> {
+    /// Builds a git command with the task's umask, SSH options and credentials. It runs in the checkout if `inside` is true.
     fn words<'w>(&self, inside: bool, words: impl IntoIterator<Item = &'w str>) -> Command {
         let program = self.args.executable.as_deref().unwrap_or("git");
         let (options, mut environment) = self.address.asked();
         let umask = self.args.umask.iter().flat_map(|umask| ["sh", "-c", "umask \"$0\" && exec \"$@\"", umask]).map(str::to_string);
         let argv = umask.chain([program.to_string()]).chain(options).chain(words.into_iter().map(str::to_string));
         environment.extend([("GIT_TERMINAL_PROMPT".to_string(), "0".to_string()), ("LC_ALL".into(), "C".into())]);
-        environment.push(("GIT_SSH_COMMAND".into(), self.ssh()));
+        environment.push(("GIT_SSH_COMMAND".into(), self.ssh_command()));
         Command { cwd: inside.then(|| self.dest.clone()), environment, ..Command::new(argv) }
     }
 
-    fn ssh(&self) -> String {
+    /// Returns the value of `GIT_SSH_COMMAND` for the task's host key, key file and SSH options.
+    fn ssh_command(&self) -> String {
         let mut line = "ssh -o BatchMode=yes".to_string();
         match (self.args.accept_hostkey, self.args.accept_newhostkey) {
             (true, _) => line.push_str(" -o StrictHostKeyChecking=no"),
@@ -135,12 +137,13 @@ impl Git<'_> {
         line
     }
 
-    /// Asks about the checkout; changes nothing.
+    /// Runs a read-only git command in the checkout and returns its output, whatever the exit code. Fails on "dubious ownership".
     fn ask(&self, host: &mut Host, words: &[&str]) -> Result<Output, ModuleError> {
         self.answered(host.query(&self.words(true, words.iter().copied()))?)
     }
 
-    /// Tells what to do where git does not work in a repository because of whose it is: every other answer would be wrong as well.
+    /// Fails with a hint if git reported "dubious ownership", as every other answer would be wrong as well; else returns the output
+    /// unchanged.
     fn answered(&self, output: Output) -> Result<Output, ModuleError> {
         let said = output.errors();
         let Some((_, after)) = said.split_once("detected dubious ownership in repository at '") else { return Ok(output) };
@@ -151,11 +154,11 @@ impl Git<'_> {
         Err(failure.hint(format!("run the task as its owner (`become_user`), or have this user trust it: `{trust}`")).into())
     }
 
-    /// Where nothing is yet.
+    /// Clones the repository where no checkout exists yet; with `clone: false` only looks the version up.
     fn fresh(&self, host: &mut Host) -> Result<Outcome, ModuleError> {
         let args = self.args;
         let names = match self.remote(host, false) {
-            Err(ModuleError::Unknown(why)) if args.clone && args.dest.is_some() && !host.is_live() => return self.foreseen(host, &why),
+            Err(ModuleError::Unknown(why)) if args.clone && args.dest.is_some() && !host.is_live() => return self.plan_clone(host, &why),
             names => names?,
         };
         let (after, is_branch) = self.wanted(&names)?;
@@ -211,8 +214,8 @@ impl Git<'_> {
         Ok(self.outcome(None, Some(after)))
     }
 
-    /// In a plan that cannot ask the repository yet, because of `why`: that there will be a checkout.
-    fn foreseen(&self, host: &mut Host, why: &str) -> Result<Outcome, ModuleError> {
+    /// Plans the clone if the remote cannot be queried yet, because of `why`. The commit is unknown unless `version` is a full hash.
+    fn plan_clone(&self, host: &mut Host, why: &str) -> Result<Outcome, ModuleError> {
         let version = &self.args.version;
         let is_commit = version.len() == 40 && version.bytes().all(|byte| byte.is_ascii_hexdigit());
         let after = if is_commit { Value::str(version) } else { Value::unknown(why) };
@@ -226,7 +229,7 @@ impl Git<'_> {
         host.files().names(&self.dest).ok().flatten().is_some_and(|names| !names.is_empty())
     }
 
-    /// The commit that is checked out, by its full name; what was asked for in a plan.
+    /// Returns the full hash of HEAD after a checkout; in a plan or a bare repository, `after` unchanged.
     fn reached(&self, host: &mut Host, after: String) -> Result<String, ModuleError> {
         match host.is_live() && !self.args.bare {
             true => Ok(self.ask(host, &["rev-parse", "HEAD"])?.success_text().unwrap_or(after)),
@@ -234,7 +237,7 @@ impl Git<'_> {
         }
     }
 
-    /// Where a checkout is.
+    /// Brings an existing checkout, whose HEAD is `before`, to the wanted version. Refuses to lose local work unless `force` is set.
     fn update(&self, host: &mut Host, before: Option<String>) -> Result<Outcome, ModuleError> {
         let args = self.args;
         let status = self.ask(host, &["status", "--porcelain", "--untracked-files=no"])?;
@@ -281,13 +284,13 @@ impl Git<'_> {
         Ok(self.outcome(before, Some(after)).with("remote_url_changed", moved))
     }
 
-    /// Whether the repository is known here by another address than the one that was given, and by which.
+    /// Returns whether the checkout's remote URL differs from `repo`, and that URL if one is configured.
     fn moved(&self, host: &mut Host) -> Result<(bool, Option<String>), ModuleError> {
         let url = self.ask(host, &["config", "--get", &format!("remote.{}.url", self.args.remote)])?.success_text();
         Ok((url.as_deref() != Some(self.args.repo.as_str()), url))
     }
 
-    /// Adds that to a change.
+    /// Adds the change of the remote URL to `change` if `moved` is true, with credentials redacted.
     fn tell_move(&self, change: Change, moved: bool, url: Option<&str>) -> Change {
         if !moved {
             return change;
@@ -299,10 +302,10 @@ impl Git<'_> {
         }
     }
 
-    /// What this checkout alone has and would lose, in words for the plan.
+    /// Returns the untracked files and unpushed commits that moving to `after` would destroy, as labelled lists for the plan.
     ///
     /// # Errors
-    /// Names it, unless `force` gives it up.
+    /// There are any and `force` is not set.
     fn lost(
         &self,
         host: &mut Host,
@@ -327,7 +330,7 @@ impl Git<'_> {
         Ok(all.into_iter().filter(|(_, lost)| !lost.is_empty()).collect())
     }
 
-    /// Has the checkout know the repository by the address that was given.
+    /// Returns the commands that point the remote at `repo`; `how` is `add` or `set-url`. Credentials stay off the command line.
     fn move_to_repo(&self, how: &str) -> Vec<Command> {
         let set = |url: &str| self.words(true, ["remote", how, self.args.remote.as_str(), url]);
         if !self.address.has_login() {
@@ -336,7 +339,7 @@ impl Git<'_> {
         credentials::written(&self.args.repo, set, self.words(true, ["config", "--edit"])).to_vec()
     }
 
-    /// Fetches and checks out.
+    /// Returns the commands that fetch, check out the version and hard-reset to `commit`.
     fn to_version(&self, names: &[(String, String)], is_branch: bool, commit: &str) -> Vec<Command> {
         let args = self.args;
         let depth = args.depth.map(|depth| format!("--depth={depth}"));
@@ -357,7 +360,7 @@ impl Git<'_> {
         steps
     }
 
-    /// Gives submodules their addresses. Those that are relative come of the remote's: without the login that stands in it.
+    /// Returns the commands that sync the submodules' URLs. Relative ones are resolved against the remote's URL without its credentials.
     fn addressed(&self) -> Vec<Command> {
         if !self.address.has_login() {
             return vec![self.words(true, ["submodule", "sync", "--recursive"])];
@@ -370,6 +373,8 @@ impl Git<'_> {
         ]
     }
 
+    /// Initialises and updates submodules that are not at their recorded commit, or all with `track_submodules`. Does nothing unless
+    /// `recursive` is set.
     fn submodules(&self, host: &mut Host) -> Result<(), ModuleError> {
         let args = self.args;
         let listed = self.dest.join(".gitmodules");
@@ -414,10 +419,12 @@ impl Git<'_> {
         host.carry_out(change, &[self.words(true, words)])
     }
 
+    /// Returns the checkout's path as text.
     fn shown(&self) -> String {
         self.dest.display().to_string()
     }
 
+    /// Builds the result with the commits `before` and `after`; an abbreviated `after` is reported as unknown.
     fn outcome(&self, before: Option<String>, after: Option<String>) -> Outcome {
         // Only the server knows the whole name of a commit that a plan has by its beginning.
         let is_short = |name: &String| name.len() < 40 && name.chars().all(|c| c.is_ascii_hexdigit());

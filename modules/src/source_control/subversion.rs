@@ -109,7 +109,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("before", Value::Null).with("after", after.shown()))
 }
 
-/// A copy has no revision to compare: what is there already is written again.
+/// Runs `svn export`. An export has no revision to compare, so an existing `dest` (`there`) is overwritten with `force` and is an error
+/// without.
 fn export(args: &Args, host: &mut Host, dest: &str, there: bool) -> Result<Outcome, ModuleError> {
     let mut words = vec!["export", "-r", &args.revision];
     words.extend(args.force.then_some("--force"));
@@ -131,7 +132,7 @@ fn export(args: &Args, host: &mut Host, dest: &str, there: bool) -> Result<Outco
     Ok(Outcome::new())
 }
 
-/// Where a checkout is.
+/// Updates or switches an existing checkout to the revision. Local changes are reverted with `force` and are an error without.
 fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Outcome, ModuleError> {
     let place = target(dest);
     let status = host.query(&svn(args, ["status", "--quiet", "--ignore-externals", &place]))?.require("cannot look at the checkout")?;
@@ -165,18 +166,19 @@ fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Out
     Ok(Outcome::new().with("before", before.shown()).with("after", after.shown()))
 }
 
-/// A folder as most commands take it: what follows an `@` in a name would be a revision, unless another `@` ends it.
+/// Appends `@` to a path whose last component contains one, which svn would otherwise read as a peg revision.
 fn target(folder: &str) -> String {
     if folder.rsplit('/').next().is_some_and(|name| name.contains('@')) { format!("{folder}@") } else { folder.to_string() }
 }
 
-/// What the repository has at the revision.
+/// Runs `svn info` on the repository URL at the task's revision.
 fn remote(args: &Args, host: &mut Host, url: &str) -> Result<Info, ModuleError> {
     let output = host.query(&svn(args, ["info", "-r", &args.revision, url]))?;
     let text = output.require(&format!("cannot ask the repository {url}"))?.text();
     Info::parse(&text).ok_or_else(|| ModuleError::failed(format!("`svn info` says nothing of {url}: {text}")))
 }
 
+/// Runs the given `svn info` command and parses its output; `None` if it fails, as it does outside a checkout.
 fn info(host: &mut Host, command: &Command) -> Result<Option<Info>, ModuleError> {
     let output = host.query(command)?;
     Ok(Info::parse(&output.text()).filter(|_| output.success()))

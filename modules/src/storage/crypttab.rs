@@ -47,7 +47,7 @@ impl Line {
         let (name, device) = (words.next()?, words.next()?);
         Some(Line([name, device, words.next().unwrap_or_else(|| "none".into()), words.next().unwrap_or_default()]))
     }
-    /// The line; crypttab(5) knows no way to write a blank within a field.
+    /// Formats the crypttab line. Fails if a field contains a blank, for which crypttab(5) has no escape.
     fn written(&self) -> Result<String, ModuleError> {
         let Line([name, device, password, options]) = self;
         let mut fields = vec![name, device];
@@ -111,6 +111,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.describe(&path, outcome)
 }
 
+/// Returns the name of a `name=value` option.
 fn key(option: &str) -> &str {
     option.split('=').next().unwrap_or(option)
 }
@@ -119,7 +120,7 @@ fn options(text: &str) -> impl Iterator<Item = &str> {
     text.split(',').map(str::trim).filter(|option| !option.is_empty() && *option != "none")
 }
 
-/// Options with others in the place of those of the same names, or at their end.
+/// Merges the comma-separated options `given` into `there`, replacing those of the same name and appending the others.
 fn with(there: &str, given: &str) -> String {
     let mut all: Vec<&str> = options(there).collect();
     for option in options(given) {
@@ -131,6 +132,7 @@ fn with(there: &str, given: &str) -> String {
     all.join(",")
 }
 
+/// Removes the options named in `given` from the comma-separated list `there`, whatever their values.
 fn without(there: &str, given: &str) -> String {
     options(there).filter(|known| !options(given).any(|option| key(option) == key(known))).collect::<Vec<_>>().join(",")
 }

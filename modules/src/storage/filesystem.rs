@@ -92,13 +92,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new())
 }
 
-/// Takes every signature from a device.
+/// Builds the `wipefs` command that erases every signature on a device, partition tables included.
 pub(crate) fn wipe(device: &str) -> Command {
     // Without `--force` it leaves tables of partitions; that nothing uses the device is seen to before.
     Command::new(["wipefs", "--all", "--force", "--", device])
 }
 
-/// Removes the file system that is shown, and not a table of partitions.
+/// Implements `state: absent`: wipes the file system's signatures but leaves a partition table. Refuses a device that is in use.
 fn absent(args: &Args, setting: Setting<'_>, host: &mut Host) -> Result<Outcome, ModuleError> {
     let observe = |host: &mut Host| {
         let found = host.signatures(&args.dev)?;
@@ -128,6 +128,7 @@ fn look(device: &str, host: &mut Host) -> Result<Value, ModuleError> {
     })
 }
 
+/// Builds the `mkfs`, `mkswap` or `pvcreate` command for the type `kind`; `replace` adds its force flag.
 fn make(args: &Args, kind: &str, replace: bool) -> Result<Command, ModuleError> {
     let (program, force, uuid): (&[&str], &str, &str) = match kind {
         "ext2" | "ext3" | "ext4" | "ext4dev" => (&["mkfs", "-t", kind], "-F", "-U"),

@@ -100,6 +100,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome(args, &line, backup, host))
 }
 
+/// Builds the fstab entry from the task's arguments, adding `noauto` if `boot` is false.
 fn line(args: &Args) -> Line {
     let mut options = args.opts.clone().filter(|o| !o.is_empty()).unwrap_or_else(|| "defaults".into());
     if !args.boot && !options.split(',').any(|o| o == "noauto") {

@@ -111,7 +111,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host.require_unused(&partition)?;
         }
         let words = vec!["rm".to_string(), number.to_string()];
-        state_of(args, number, &Value::Null, &words, false, &mut script, host)?;
+        converge_partition(args, number, &Value::Null, &words, false, &mut script, host)?;
     } else if let Some(number) = args.number.filter(|_| args.state == State::Present) {
         present(args, number, &mut script, host)?;
     }
@@ -123,6 +123,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("disk", disk).with("partitions", partitions).with("partition_info", info).with("script", script))
 }
 
+/// Implements `state: present`: creates the partition table and the partition as needed, then sets end, name and flags. Appends the parted
+/// commands used to `script`.
 fn present(args: &Args, number: u64, script: &mut Vec<String>, host: &mut Host) -> Result<(), ModuleError> {
     // Before a new table takes all partitions away.
     for (name, place) in [("part_start", &args.part_start), ("part_end", &args.part_end)] {
@@ -153,7 +155,7 @@ fn present(args: &Args, number: u64, script: &mut Vec<String>, host: &mut Host) 
     words.extend(args.fs_type.clone());
     words.extend([args.part_start.clone(), args.part_end.clone()]);
     words.retain(|word| !word.is_empty());
-    let made = state_of(args, number, &Value::str("present"), &words, settled.differed, script, host)?;
+    let made = converge_partition(args, number, &Value::str("present"), &words, settled.differed, script, host)?;
     let name = format!("{} {number}", args.device);
     let of = |host: &mut Host| {
         Ok::<_, ModuleError>(Disk::read(&args.device, "B", host)?.partitions.into_iter().find(|part| part.number == number))
@@ -191,7 +193,8 @@ fn present(args: &Args, number: u64, script: &mut Vec<String>, host: &mut Host) 
     Ok(())
 }
 
-/// A new table is to be made: sees to it that nothing is lost but what the plan shows.
+/// Checks that a new partition table may be written: fails if the disk is in use, or not empty without `force`. Records what will be lost
+/// as changes.
 fn make_room(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     host.require_unused(&args.device)?;
     let mut disk = Disk::read(&args.device, "B", host)?;
@@ -274,8 +277,9 @@ fn set_flags(
     Ok(())
 }
 
-/// Makes a partition be there or not; whether it differed. In a table that was just made there is none.
-fn state_of(
+/// Runs the parted command `words` unless the partition's existence matches `wanted`, and returns true if it differed. `emptied` says that
+/// the table was just made and has no partitions.
+fn converge_partition(
     args: &Args,
     number: u64,
     wanted: &Value,
@@ -384,6 +388,7 @@ impl Disk {
         })
     }
 
+    /// Returns the results `disk` and `partitions`, labelled with `unit`.
     fn values(&self, unit: &str) -> (Value, Value) {
         let unit = unit.to_lowercase();
         let disk = Value::map([

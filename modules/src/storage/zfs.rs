@@ -122,7 +122,7 @@ fn mount_point(name: &str, wanted: &Properties, host: &mut Host) -> Result<Optio
     Ok(above.map(|above| format!("{}/{own}", above.trim_end_matches('/'))))
 }
 
-/// Its properties, numbers in bytes; `None` where it is not there.
+/// Reads all properties of a dataset, with sizes in bytes; `None` if it does not exist.
 fn look(name: &str, host: &mut Host) -> Result<Option<Properties>, ModuleError> {
     let output = host.query(&Command::new(["zfs", "get", "-H", "-p", "-o", "property,value", "all", name]))?;
     if !output.success() {
@@ -132,6 +132,7 @@ fn look(name: &str, host: &mut Host) -> Result<Option<Properties>, ModuleError> 
     Ok(Some(output.text().lines().filter_map(|line| line.split_once('\t')).map(|(key, value)| (key.into(), value.into())).collect()))
 }
 
+/// Builds the `zfs create`, `clone` or `snapshot` command with the wanted properties.
 fn create(args: &Args, wanted: &Properties) -> Command {
     let verb = match &args.origin {
         Some(_) => "clone",
@@ -152,6 +153,7 @@ fn create(args: &Args, wanted: &Properties) -> Command {
     Command::new(argv)
 }
 
+/// Formats a property's value for zfs: booleans as `on` or `off`.
 fn text(value: &Value) -> String {
     match value.reveal() {
         Value::Bool(on) => if *on { "on" } else { "off" }.to_string(),
@@ -159,7 +161,7 @@ fn text(value: &Value) -> String {
     }
 }
 
-/// A value in one form: `10M` and its bytes are the same, and so are the words for none.
+/// Normalises a property's value for comparison: sizes like `10M` become bytes, and `-` and `0` become `none`.
 fn plain(text: &str) -> String {
     let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     let power = match text[end..].trim_end_matches(['B', 'b', 'i']).to_uppercase().as_str() {

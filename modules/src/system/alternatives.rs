@@ -135,7 +135,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("msg", said.join(" ")))
 }
 
-/// Lets preference choose; says so where it did not.
+/// Puts the link group into auto mode, where priority decides. Returns the message for the result, empty if nothing changed.
 fn automatic(args: &Args, program: &str, host: &mut Host) -> Result<String, ModuleError> {
     let observe = |host: &mut Host| Ok(Group::read(program, &args.name, host)?.status.into());
     let act = |_: &Value| vec![Command::new([program, "--auto", &args.name])];
@@ -144,7 +144,7 @@ fn automatic(args: &Args, program: &str, host: &mut Host) -> Result<String, Modu
     Ok(if settled.differed { format!("Set alternative to auto for '{}'.", args.name) } else { String::new() })
 }
 
-/// Installs a path, also anew with other links; `now` is the priority that it has.
+/// Builds the `--install` command for a path with its slave links. The priority is the task's, else the current one `now`, else 50.
 fn install(args: &Args, program: &str, path: &str, link: &str, now: Option<i64>, followers: &[Follower]) -> Command {
     let priority = args.priority.or(now).unwrap_or(50).to_string();
     let mut argv: Vec<String> = [program, "--install", link, &args.name, path, &priority].map(String::from).to_vec();
@@ -184,7 +184,7 @@ struct Group {
 }
 
 impl Group {
-    /// What follows one of the programs.
+    /// Returns the slave links of the alternative `path`.
     fn followers(&self, path: &str) -> Vec<Follower> {
         let at = self.paths.iter().position(|(known, _)| known == path);
         let link = |name: &str| self.links.iter().find(|(known, _)| known == name).map(|(_, link)| link.clone()).unwrap_or_default();
@@ -192,6 +192,8 @@ impl Group {
         own.map(|(_, name, path)| Follower { name: name.clone(), path: path.clone(), link: link(name) }).collect()
     }
 
+    /// Reads a link group from `update-alternatives --query`, or on Red Hat's family from `alternatives --display`. An unknown name gives
+    /// an empty group.
     fn read(program: &str, name: &str, host: &mut Host) -> Result<Group, ModuleError> {
         if program == "alternatives" {
             let shown =
@@ -204,6 +206,7 @@ impl Group {
         Ok(if output.success() { Group::parse(&output.text()) } else { Group::default() })
     }
 
+    /// Parses the output of `update-alternatives --query`.
     fn parse(text: &str) -> Group {
         let mut group = Group::default();
         for line in text.lines() {
@@ -230,7 +233,7 @@ impl Group {
         group
     }
 
-    /// The same on hosts of Red Hat's family: of what `--display` prints, and of the file that has the links.
+    /// Parses a link group on Red Hat's family, from the output of `alternatives --display` and its state file in `/var/lib/alternatives`.
     fn shown(text: &str, file: &str) -> Group {
         let mut group = Group::default();
         for line in text.lines() {

@@ -88,7 +88,7 @@ fn plain(name: &str) -> String {
     }
 }
 
-/// Asks for the line in the file, or comments it out.
+/// Uncomments or appends the locale's line in locale.gen if `present` is true; else comments it out.
 fn edit(lines: &mut Lines, line: &str, present: bool) -> Result<(), ModuleError> {
     let bare = |text: &str| text.trim().trim_start_matches('#').trim() == line;
     let asks = |text: &str| bare(text) && !text.trim_start().starts_with('#');

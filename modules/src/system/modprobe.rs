@@ -78,6 +78,7 @@ fn built_in(host: &mut Host, name: &str) -> Result<bool, ModuleError> {
     Ok(String::from_utf8_lossy(&list).lines().any(is))
 }
 
+/// Writes or removes the module's files in `/etc/modules-load.d` and `/etc/modprobe.d`, as `persistent` says.
 fn persist(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     let Args { name, params, persistent, .. } = args;
     let load = PathBuf::from(format!("/etc/modules-load.d/{name}.conf"));

@@ -128,6 +128,7 @@ impl Defaults<'_> {
         Ok(Some((kind, value)))
     }
 
+    /// Builds the `defaults write` command for the value, or `defaults delete` for `state: absent`.
     fn write(&self, value: &Value) -> Command {
         if self.args.state == State::Absent {
             return Command::new(self.command("delete"));
@@ -166,7 +167,7 @@ fn stored(kind: Type) -> &'static str {
     }
 }
 
-/// A value as the type has it.
+/// Converts the task's value to the declared type; fails if it does not fit.
 fn typed(kind: Type, value: &Value) -> Result<Value, ModuleError> {
     let wrong = || ModuleError::failed(format!("`value` is not of type {}: {value}", stored(kind)));
     let text = value.to_string();

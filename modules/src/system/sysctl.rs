@@ -82,8 +82,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("name", args.name.as_str()).with("value", args.value.clone()))
 }
 
-/// Brings the usual file among those that count at the next boot: systemd's reader knows folders alone (sysctl.d(5)), and since Debian 13
-/// no package has the link any more that led from there to the file.
+/// Symlinks `file` into `folder` (sysctl.d) if systemd's `reader` exists and no link leads there yet, so that it applies at boot. That
+/// reader knows folders alone (sysctl.d(5)), and since Debian 13 no package ships the link.
 fn read_at_boot(host: &mut Host, file: &Path, folder: &Path, reader: &Path) -> Result<(), ModuleError> {
     let reads = host.files().stat_followed(reader)?.is_some();
     let Some(names) = host.files().list(folder)?.filter(|_| reads) else { return Ok(()) };
@@ -104,7 +104,7 @@ fn words(value: &str) -> String {
     value.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// A value as it is written: truth values are numbers to the kernel.
+/// Normalises a value for the kernel: boolean words become `1` or `0`, and whitespace is collapsed.
 fn number(value: &str) -> String {
     match value.trim().to_ascii_lowercase().as_str() {
         "true" | "yes" | "on" | "y" | "t" => "1".to_string(),
@@ -143,7 +143,8 @@ fn edit(mut lines: Lines, name: &str, value: Option<&str>) -> Result<Lines, Modu
     Ok(lines)
 }
 
-/// Makes the kernel have a parameter's value; recorded only if `record`, as otherwise the file's change stands for it.
+/// Sets a parameter in the running kernel if it differs. That is recorded as a change only if `record`, as otherwise the file's change
+/// stands for it; `lenient` skips a parameter that cannot be read.
 fn converge_parameter(host: &mut Host, name: &str, value: &str, record: bool, lenient: bool) -> Result<(), ModuleError> {
     let now = host.query(&Command::new(["sysctl", "-n", "--", name]))?;
     if now.success() && words(&now.text()) == value {

@@ -44,7 +44,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-/// Sets the zone; the one before, where that was another.
+/// Sets the time zone in `/etc/localtime`, and in `/etc/timezone` if that exists. Returns the previous zone if the link changed.
 fn zone(name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let target = Path::new(ZONES).join(name);
     let proper = !name.is_empty() && !name.starts_with('/') && !name.split('/').any(|part| matches!(part, ".." | "." | ""));
@@ -75,7 +75,7 @@ fn zone(name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
     Ok(differs.then(|| before.to_string()))
 }
 
-/// The third line of /etc/adjtime; without the file it is UTC.
+/// Sets the hardware clock's mode, `UTC` or `LOCAL`, in the third line of `/etc/adjtime`; a missing file means UTC.
 fn hardware(clock: Clock, host: &mut Host) -> Result<(), ModuleError> {
     let file = Path::new("/etc/adjtime");
     let before = host.files().read(file)?.map(|b| String::from_utf8_lossy(&b).into_owned());

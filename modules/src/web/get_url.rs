@@ -116,8 +116,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let answer = match host.fetch(&asked) {
         // Where nothing is yet, there will be a file, whatever the server sends.
-        Err(ModuleError::Unknown(_)) if there.is_none() && !host.is_live() => return foreseen(args, host, into, outcome),
-        answer => answer.map_err(|halt| with_place(halt, args))?,
+        Err(ModuleError::Unknown(_)) if there.is_none() && !host.is_live() => return plan_download(args, host, into, outcome),
+        answer => answer.map_err(|halt| with_url_and_dest(halt, args))?,
     };
     if answer.status == Some(304) {
         return kept(args, host, outcome.with("msg", "HTTP Error 304: Not Modified").with("status_code", 304), began);
@@ -129,11 +129,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         wanted.require(&answer.body, &args.url).map_err(|failure| host.premature(failure))?;
     }
     let dest = if into { args.dest.join(file_name(&answer)) } else { args.dest.clone() };
-    place(args, host, answer, dest, outcome, began)
+    save_download(args, host, answer, dest, outcome, began)
 }
 
-/// In a plan that cannot ask the server yet: that there will be a file.
-fn foreseen(args: &Args, host: &mut Host, into: bool, outcome: Outcome) -> Result<Outcome, ModuleError> {
+/// For a plan that cannot reach the server yet: records that the file will be created, with unknown checksums and size. `into` says that
+/// `dest` is a directory.
+fn plan_download(args: &Args, host: &mut Host, into: bool, outcome: Outcome) -> Result<Outcome, ModuleError> {
     let name = file_name(&Response { url: args.url.clone(), ..Response::default() });
     let dest = if into { args.dest.join(name) } else { args.dest.clone() };
     host.foresee_file(&dest, args.desired(), &format!("the answer of {}", without_password(&args.url)))?;
@@ -142,7 +143,8 @@ fn foreseen(args: &Args, host: &mut Host, into: bool, outcome: Outcome) -> Resul
     Ok(open.into_iter().fold(outcome, |outcome, (name, value)| outcome.with(name, value)))
 }
 
-fn with_place(halt: ModuleError, args: &Args) -> ModuleError {
+/// Adds `url`, without its password, and `dest` to a failure's result.
+fn with_url_and_dest(halt: ModuleError, args: &Args) -> ModuleError {
     match halt {
         ModuleError::Failed(failure) => {
             failure.with("url", without_password(&args.url)).with("dest", args.dest.display().to_string()).into()
@@ -151,6 +153,7 @@ fn with_place(halt: ModuleError, args: &Args) -> ModuleError {
     }
 }
 
+/// Returns the failure for a response with an unsuccessful HTTP status.
 fn refused(args: &Args, answer: &Response) -> Failure {
     let status = answer.status.unwrap_or_default();
     Failure::new(format!("Request failed: {} answered {status} {}", without_password(&args.url), answer.reason))
@@ -160,6 +163,7 @@ fn refused(args: &Args, answer: &Response) -> Failure {
         .with("dest", args.dest.display().to_string())
 }
 
+/// Returns true if `dest` is an existing directory. Fails if the directory that the file should go into is missing.
 fn into_directory(args: &Args, host: &mut Host) -> Result<bool, ModuleError> {
     if let Some(stat) = host.files().stat_followed(&args.dest)? {
         return Ok(stat.kind == FileKind::Directory);
@@ -176,14 +180,15 @@ fn into_directory(args: &Args, host: &mut Host) -> Result<bool, ModuleError> {
     Ok(false)
 }
 
-/// Ends without a download: only attributes may differ.
+/// Finishes the task without a download: only sets the attributes of the existing file, and builds the result.
 fn kept(args: &Args, host: &mut Host, outcome: Outcome, began: Instant) -> Result<Outcome, ModuleError> {
     host.files().converge(&args.dest, &args.desired())?;
     let outcome = outcome.with("dest", args.dest.display().to_string()).with("elapsed", began.elapsed().as_secs());
     host.describe(&args.dest, outcome)
 }
 
-fn place(args: &Args, host: &mut Host, answer: Response, dest: PathBuf, outcome: Outcome, began: Instant) -> Result<Outcome, ModuleError> {
+/// Writes the response body to `dest` and adds status, checksums and file attributes to the result.
+fn save_download(args: &Args, host: &mut Host, answer: Response, dest: PathBuf, outcome: Outcome, began: Instant) -> Result<Outcome, ModuleError> {
     let before = match host.files().stat_followed(&dest)? {
         Some(_) => host.files().digest(&dest, "sha1")?,
         None => None,
@@ -250,6 +255,7 @@ impl Checksum {
         Ok(Some(Checksum { algorithm: algorithm.to_lowercase(), hex }))
     }
 
+    /// Returns the checksum that the task requires, if any. For `ALGORITHM:URL`, downloads that list and looks up the file's digest in it.
     fn wanted(args: &Args, host: &mut Host) -> Result<Option<Checksum>, ModuleError> {
         if !args.sha256sum.is_empty() {
             host.warn("`sha256sum` is gone from Ansible: write `checksum: sha256:…`".to_string());
@@ -272,7 +278,7 @@ impl Checksum {
         }
     }
 
-    /// The digest's algorithm and value.
+    /// Fails unless the bytes have this digest; `what` names their source in the message.
     pub(crate) fn require(&self, bytes: &[u8], what: &str) -> Result<(), Failure> {
         let found = digest::hex(&self.algorithm, bytes).unwrap_or_default();
         if found == self.hex {

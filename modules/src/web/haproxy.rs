@@ -93,7 +93,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let before = Value::list(servers.iter().map(Server::shown));
     let (mut said, mut answers) = (Vec::new(), Vec::new());
     for server in servers {
-        let line = one(args, &server, host)?;
+        let line = converge_server(args, &server, host)?;
         said.extend(line.as_ref().map(|(line, _)| Value::str(line)));
         answers.extend(line.map(|(_, answer)| Value::from(answer)));
     }
@@ -101,6 +101,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("command", said).with("output", answers).with("state_before", before).with("state_after", after))
 }
 
+/// Sends one command line to HAProxy's admin socket and returns the reply.
 fn ask(args: &Args, line: &str, host: &mut Host) -> Result<String, ModuleError> {
     host.ask_socket(&args.socket, line, TIMEOUT).map_err(|why| {
         let failure = Failure::new(format!("HAProxy does not answer on {}: {why}", args.socket.display()));
@@ -137,8 +138,8 @@ fn parse(text: &str) -> Vec<Server> {
     lines.filter_map(row).collect()
 }
 
-/// Brings one server to its state; what was said to HAProxy, and what it answered.
-fn one(args: &Args, server: &Server, host: &mut Host) -> Result<Option<(String, String)>, ModuleError> {
+/// Brings one server to the wanted state, checks and weight. Returns the command line and HAProxy's reply; `None` if nothing had to change.
+fn converge_server(args: &Args, server: &Server, host: &mut Host) -> Result<Option<(String, String)>, ModuleError> {
     let name = &server.name;
     let weight = match &args.weight {
         Some(given) => Some(absolute(given, &ask(args, &format!("get weight {name}"), host)?)?),
@@ -188,7 +189,8 @@ fn one(args: &Args, server: &Server, host: &mut Host) -> Result<Option<(String, 
     Ok(Some((line, answer)))
 }
 
-/// Which of its checks, `agent` and `health`, are to be turned on or off: with the server, or where they are not as it is.
+/// Returns which requested checks, `agent` and `health`, have to be switched: all if the server's state changes (`turns`), else those that
+/// disagree with it. None for `drain`.
 fn checks(args: &Args, name: &str, turns: bool, host: &mut Host) -> Result<Vec<&'static str>, ModuleError> {
     let mut checks = vec![("agent", "srv_agent_state", args.agent), ("health", "srv_check_state", args.health)];
     checks.retain(|(_, _, asked)| *asked && args.state != State::Drain);
@@ -211,7 +213,7 @@ fn is_checked(table: &str, name: &str, column: &str) -> Option<bool> {
     (flags & 2 != 0).then_some(flags & 4 != 0)
 }
 
-/// All that HAProxy is to be told of a server.
+/// Builds the `;`-separated socket commands that switch a server's checks, its state if `turns` is true, and its weight.
 fn line(args: &Args, name: &str, turns: bool, checks: &[&str], weight: Option<&str>) -> String {
     let verb = if args.state == State::Enabled { "enable" } else { "disable" };
     let mut words: Vec<String> = checks.iter().map(|check| format!("{verb} {check} {name}")).collect();
@@ -226,6 +228,7 @@ fn line(args: &Args, name: &str, turns: bool, checks: &[&str], weight: Option<&s
     words.join("; ")
 }
 
+/// Polls until `good` holds for the server, for `wait_retries` times `wait_interval`; then fails with the message `otherwise`.
 fn wait(args: &Args, name: &str, host: &mut Host, otherwise: &str, good: impl Fn(&Server) -> bool) -> Result<(), ModuleError> {
     let interval = Duration::from_secs(args.wait_interval);
     let patience = Patience { delay: Duration::ZERO, timeout: interval * u32::try_from(args.wait_retries).unwrap_or(u32::MAX), interval };
@@ -233,7 +236,8 @@ fn wait(args: &Args, name: &str, host: &mut Host, otherwise: &str, good: impl Fn
     found.map(drop).ok_or_else(|| ModuleError::failed(format!("{name} {otherwise} after {} looks", args.wait_retries)))
 }
 
-/// A weight as a number; HAProxy says `5 (initial 10)` of the server.
+/// Converts a weight given as a percentage into a number, by the initial weight in HAProxy's reply `known`, such as `5 (initial 10)`. A
+/// plain number is returned as it is.
 fn absolute(given: &str, known: &str) -> Result<String, ModuleError> {
     let Some(share) = given.strip_suffix('%') else { return Ok(given.to_string()) };
     let initial = known.split_once("(initial ").and_then(|(_, rest)| rest.trim().trim_end_matches(')').parse::<u64>().ok());

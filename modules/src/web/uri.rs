@@ -120,7 +120,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         answer => answer.map_err(|halt| unanswered(halt, args))?,
     };
-    let outcome = described(args, &answer, began);
+    let outcome = response_outcome(args, &answer, began);
     let status = i64::from(answer.status.unwrap_or(200));
     if !args.status_code.contains(&status) {
         let wanted: Vec<String> = args.status_code.iter().map(ToString::to_string).collect();
@@ -135,14 +135,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             if let Some(body) = body { outcome.with("body", body) } else { outcome }
         }
     };
-    written(args, host, answer, outcome)
+    save_to_dest(args, host, answer, outcome)
 }
 
-/// What was asked: a task may ask another host than the one that it is for.
+/// Returns a hint that names the requested URL, without its password: a task may ask another host than the one that it is for.
 fn address(args: &Args) -> String {
     format!("the address was {}", without_password(&args.url))
 }
 
+/// Rewrites a connection failure as Ansible's "Status code was -1", adding `url` and `redirected` to its result.
 fn unanswered(halt: ModuleError, args: &Args) -> ModuleError {
     match halt {
         ModuleError::Failed(mut failure) => {
@@ -214,6 +215,7 @@ fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
 
 type Body = (Option<Vec<u8>>, Option<String>);
 
+/// Encodes `body` as `body_format` says. Returns the bytes and the content type, each if there is one.
 fn body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
     let Some(body) = &args.body else {
         return Ok((None, None));
@@ -233,7 +235,7 @@ fn body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
     })
 }
 
-/// Pairs as a form's text; lists repeat their name.
+/// Encodes a dictionary or a list of pairs as `application/x-www-form-urlencoded`; a list value repeats its name.
 fn form(body: &Value) -> Result<String, ModuleError> {
     let refused = || {
         let told = "failed to parse body as form_urlencoded: too many values to unpack";
@@ -257,7 +259,7 @@ fn form(body: &Value) -> Result<String, ModuleError> {
     Ok(flat.map(|(name, value)| format!("{}={}", quoted(name), quoted(&value))).collect::<Vec<_>>().join("&"))
 }
 
-/// Text as forms carry it: a blank is `+`, all but letters, digits and `_.-~` is `%XX`.
+/// Percent-encodes text for a form: a space becomes `+`, and all but letters, digits and `_.-~` becomes `%XX`.
 fn quoted(text: &str) -> String {
     let quote = |byte: u8| match byte {
         b' ' => "+".to_string(),
@@ -320,7 +322,8 @@ fn file_of(part: &Value, path: &str, host: &mut Host) -> Result<Vec<u8>, ModuleE
     }
 }
 
-/// A file as it is sent, and the name of that way.
+/// Encodes a file for a multipart body: Base64, or for `7or8bit` with CR LF line endings. Returns the `Content-Transfer-Encoding` and the
+/// bytes.
 fn encoded(file: Vec<u8>, how: Option<&str>) -> (&'static str, Vec<u8>) {
     if how == Some("7or8bit") {
         let name = if file.is_ascii() { "7bit" } else { "8bit" };
@@ -336,8 +339,9 @@ fn encoded(file: Vec<u8>, how: Option<&str>) -> (&'static str, Vec<u8>) {
     ("base64", base64::engine::general_purpose::STANDARD.encode(file).into_bytes())
 }
 
-/// What every answer returns, whether it is a success or not.
-fn described(args: &Args, answer: &Response, began: Instant) -> Outcome {
+/// Builds the result that every response gives, successful or not: headers, status, URL, cookies, parsed `json` and, if asked for,
+/// `content`.
+fn response_outcome(args: &Args, answer: &Response, began: Instant) -> Outcome {
     let mut outcome = Outcome::new();
     for (name, _) in &answer.headers {
         let value = answer.header(name).unwrap_or_default();
@@ -372,7 +376,8 @@ fn cookies(answer: &Response) -> Vec<(String, String)> {
     set.filter_map(|(_, value)| pair(value)).collect()
 }
 
-fn written(args: &Args, host: &mut Host, answer: Response, outcome: Outcome) -> Result<Outcome, ModuleError> {
+/// Saves the response body to `dest` and adds the file's details to the result. Does nothing without `dest` or on status 304.
+fn save_to_dest(args: &Args, host: &mut Host, answer: Response, outcome: Outcome) -> Result<Outcome, ModuleError> {
     let Some(dest) = args.dest.as_ref().filter(|_| answer.status != Some(304)) else {
         return Ok(outcome);
     };

@@ -70,12 +70,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("name", name).with("state", args.state.word()))
 }
 
+/// Builds the map by which the wanted and the current policy are compared.
 fn policy(pattern: &str, apply_to: &str, priority: &str, definition: Value) -> Value {
     let texts = [("pattern", pattern), ("apply_to", apply_to), ("priority", priority)];
     Value::map(texts.map(|(key, value)| (key, Value::str(value))).into_iter().chain([("tags", definition)]))
 }
 
-/// A policy as the broker lists it; its definition may be JSON within JSON.
+/// Converts a policy as the broker lists it into the map that `policy` builds; its definition may be JSON within JSON.
 fn seen(item: &Value) -> Value {
     let definition = match item.get("definition") {
         Some(Value::Str(inner)) => serde_json::from_str(inner).map_or_else(|_| Value::str(inner), |json| Value::from_json(&json)),

@@ -91,7 +91,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = Outcome::new().with("user", name).with("state", args.state.word());
     let there = match host.remembered(KIND, &shown_name) {
         Some(known) => serde_json::from_value(known.to_json()).ok(),
-        None => look(broker, name, host)?,
+        None => read_account(broker, name, host)?,
     };
     host.declare(KIND, &shown_name, args.state == State::Absent);
     if args.state == State::Absent {
@@ -152,7 +152,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         broker.tell(&orders, host)?;
         let renewed = orders.iter().any(|order| matches!(order, Order::SetPassword(..))) && broker.is_login(name);
         let now = if renewed { broker.with_password(password) } else { broker.clone() };
-        match look(&now, name, host)? {
+        match read_account(&now, name, host)? {
             Some(now) if now == wanted => Ok(()),
             now => Err(Failure::new(format!("the user {name} did not converge: the broker has {now:?}, not {wanted:?}")).into()),
         }
@@ -160,11 +160,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
+/// Serialises anything into a `Value`, by way of JSON.
 fn shown(value: &impl Serialize) -> Value {
     serde_json::to_value(value).map(|json| Value::from_json(&json)).unwrap_or_default()
 }
 
-fn look(broker: &Broker, name: &str, host: &mut Host) -> Result<Option<Account>, ModuleError> {
+/// Reads a user's tags, permissions and topic permissions from the broker; `None` if there is no such user.
+fn read_account(broker: &Broker, name: &str, host: &mut Host) -> Result<Option<Account>, ModuleError> {
     let users = broker.list(Listing::Users, host)?;
     // The program and the interface have two words for it.
     let Some(user) = users.iter().find(|user| ["user", "name"].iter().any(|key| text(user, key) == name)) else { return Ok(None) };
@@ -179,6 +181,7 @@ fn look(broker: &Broker, name: &str, host: &mut Host) -> Result<Option<Account>,
     Ok(Some(account))
 }
 
+/// Returns the account as the task wants it, keeping from `before` the permissions that the task does not replace.
 fn wanted(args: &Args, before: &Account) -> Result<Account, ModuleError> {
     let given = |map: &Map, field: &str, otherwise: &str| map.get(field).map_or_else(|| otherwise.to_string(), ToString::to_string);
     let mut wanted = Account { tags: args.tags.iter().filter(|tag| !tag.is_empty()).cloned().collect(), ..before.clone() };
@@ -205,7 +208,7 @@ fn wanted(args: &Args, before: &Account) -> Result<Account, ModuleError> {
     Ok(wanted)
 }
 
-/// What makes the tags and permissions of a user those that are wanted.
+/// Returns the broker commands that change a user's tags and permissions from `before` to `wanted`.
 fn grants<'a>(name: &'a str, before: &'a Account, wanted: &'a Account) -> Vec<Order<'a>> {
     let mut orders = Vec::new();
     if before.tags != wanted.tags {

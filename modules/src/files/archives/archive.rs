@@ -79,10 +79,10 @@ pub enum Unpacked {
     File(LargeContent),
 }
 
-/// Unpacks bytes: their beginning tells how, not their name.
+/// Decompresses and parses an archive or a single file, detecting the format by magic bytes, not by name. `what` names it in errors.
 ///
 /// # Errors
-/// When they are damaged, lead out of their folder or need a program that the host lacks.
+/// The data is damaged, a member's path escapes the destination, or the host lacks a needed program.
 pub fn unpack(bytes: LargeContent, what: &str, host: &mut Host) -> Result<Unpacked, ModuleError> {
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"PK\x05\x06") {
         return Ok(Unpacked::Archive(Archive { handler: "ZipArchive", members: zip(bytes, what)? }));
@@ -103,6 +103,7 @@ pub fn unpack(bytes: LargeContent, what: &str, host: &mut Host) -> Result<Unpack
     Ok(Unpacked::File(plain))
 }
 
+/// Reads a stream to its end, cutting it off at `LIMIT` bytes.
 fn whole(reader: impl Read) -> std::io::Result<LargeContent> {
     LargeContent::read(reader.take(LIMIT))
 }
@@ -129,7 +130,7 @@ fn is_tar(bytes: &[u8]) -> bool {
     header[0] != 0 && stored == Some(sum)
 }
 
-/// A member's path beneath where it is unpacked.
+/// Makes a member's path relative by dropping a leading `/` and any `.`; fails if it contains `..`.
 fn inside(path: &Path, what: &str) -> Result<PathBuf, ModuleError> {
     let mut out = PathBuf::new();
     for part in path.components() {
@@ -144,6 +145,7 @@ fn inside(path: &Path, what: &str) -> Result<PathBuf, ModuleError> {
     Ok(out)
 }
 
+/// Parses an uncompressed tar archive into its members, skipping devices and FIFOs and refusing path traversal.
 fn tar(bytes: &LargeContent, what: &str) -> Result<Vec<Member>, ModuleError> {
     let damaged = |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
     let mut members = Vec::new();
@@ -180,9 +182,10 @@ fn tar(bytes: &LargeContent, what: &str) -> Result<Vec<Member>, ModuleError> {
         };
         members.push(Member { path, kind, mode, owner: Some(owner), modified });
     }
-    guarded(members, what)
+    check_symlinks(members, what)
 }
 
+/// Extracts the members of a zip archive, refusing path traversal.
 fn zip(bytes: LargeContent, what: &str) -> Result<Vec<Member>, ModuleError> {
     let damaged = |e: zip::result::ZipError| ModuleError::failed(format!("{what} cannot be unpacked: {e}"));
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes.clone())).map_err(damaged)?;
@@ -212,7 +215,7 @@ fn zip(bytes: LargeContent, what: &str) -> Result<Vec<Member>, ModuleError> {
             *content = all.part(part);
         }
     }
-    guarded(members, what)
+    check_symlinks(members, what)
 }
 
 /// The name of a member: text where the archive says so or Windows packed it, else the bytes that it had on Unix.
@@ -227,8 +230,9 @@ fn name_in<R: Read>(file: &zip::read::ZipFile<'_, R>, archive: &[u8]) -> zip::re
     }
 }
 
-/// Refuses archives that reach through a link which they bring along.
-fn guarded(mut members: Vec<Member>, what: &str) -> Result<Vec<Member>, ModuleError> {
+/// Refuses an archive whose members reach through one of its own symlinks. Returns the members, with hard links to symlinks turned into
+/// symlinks.
+fn check_symlinks(mut members: Vec<Member>, what: &str) -> Result<Vec<Member>, ModuleError> {
     let target = |member: &Member| if let Kind::Link(target) = &member.kind { Some((member.path.clone(), target.clone())) } else { None };
     let links: BTreeMap<PathBuf, PathBuf> = members.iter().filter_map(target).collect();
     for member in &mut members {
@@ -281,7 +285,7 @@ mod tests {
         }
         assert_eq!(inside(Path::new("/./a/b"), "x").unwrap(), Path::new("a/b"));
         let member = |path: &str, kind| Member { path: path.into(), kind, mode: 0o644, owner: None, modified: None };
-        let after_link = |path: &str, kind| guarded(vec![member("l", Kind::Link("/etc".into())), member(path, kind)], "x");
+        let after_link = |path: &str, kind| check_symlinks(vec![member("l", Kind::Link("/etc".into())), member(path, kind)], "x");
         for (path, kind) in [("l/x", Kind::Directory), ("l", Kind::Directory), ("h", Kind::Hard("l/shadow".into()))] {
             assert!(after_link(path, kind).is_err(), "{path}");
         }

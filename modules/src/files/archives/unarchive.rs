@@ -78,20 +78,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("tar, plain or packed with gzip, xz, zstd or bzip2, and zip can be unpacked")
             .into());
     };
-    let members: Vec<Member> = archive.members.into_iter().filter(|member| wanted(args, member)).collect();
+    let members: Vec<Member> = archive.members.into_iter().filter(|member| is_selected(args, member)).collect();
     let names: Vec<Value> = members.iter().map(|member| Value::str(name(member))).collect();
     for member in members {
         if member.kind == Kind::Directory && archive.handler != "ZipArchive" {
-            clear(args, host, &member, strip)?;
+            remove_blocking_link(args, host, &member, strip)?;
         }
-        place(args, host, member, strip)?;
+        extract_member(args, host, member, strip)?;
     }
     let outcome = Outcome::new().with("handler", archive.handler).with("dest", args.dest.display().to_string()).with("src", what);
     let outcome = if args.list_files { outcome.with("files", Value::list(names)) } else { outcome };
     host.describe(&args.dest, outcome)
 }
 
-/// How many leading parts of every name go, from the options of tar.
+/// Parses `--strip-components=N` from `extra_opts`, 0 if absent. Ignores a few harmless tar options and refuses all others.
 fn strip(options: &[String]) -> Result<usize, ModuleError> {
     let mut strip = 0;
     let mut rest = options.iter().flat_map(|option| option.split_whitespace());
@@ -116,6 +116,7 @@ fn source(args: &Args) -> &str {
     args.src.as_deref().or(args.source_name.as_deref()).unwrap_or("the archive")
 }
 
+/// Returns the archive's content: sent by the controller, downloaded from a URL, or read from a path on the host.
 fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
     if let Some(hash) = &args.blob {
         return host.content(hash);
@@ -139,12 +140,14 @@ fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
     host.files().bulk(Path::new(src))?.ok_or_else(missing)
 }
 
+/// Returns a member's path as the result `files` lists it, with a trailing slash for a directory.
 fn name(member: &Member) -> String {
     let slash = if member.kind == Kind::Directory { "/" } else { "" };
     format!("{}{slash}", member.path.display())
 }
 
-fn wanted(args: &Args, member: &Member) -> bool {
+/// Returns true if the member passes the `include` and `exclude` patterns.
+fn is_selected(args: &Args, member: &Member) -> bool {
     let name = member.path.display().to_string();
     // A pattern speaks of what is beneath a directory too.
     let ancestors = || member.path.ancestors().map(|path| path.display().to_string()).filter(|path| !path.is_empty());
@@ -163,13 +166,14 @@ fn wanted(args: &Args, member: &Member) -> bool {
     !name.is_empty() && (args.include.is_empty() || args.include.iter().any(speaks)) && !args.exclude.iter().any(anywhere)
 }
 
+/// Drops the first `strip` components of a path; `None` if nothing is left.
 fn stripped(path: &Path, strip: usize) -> Option<PathBuf> {
     let rest: PathBuf = path.components().skip(strip).collect();
     (!rest.as_os_str().is_empty()).then_some(rest)
 }
 
-/// Takes away the link that stands where a folder is to be, as tar does; unzip unpacks into the folder that it leads to.
-fn clear(args: &Args, host: &mut Host, member: &Member, strip: usize) -> Result<(), ModuleError> {
+/// Removes a symlink that stands where this directory member goes, as tar does; unzip unpacks into the link's target instead.
+fn remove_blocking_link(args: &Args, host: &mut Host, member: &Member, strip: usize) -> Result<(), ModuleError> {
     let Some(path) = stripped(&member.path, strip).map(|path| args.dest.join(path)) else { return Ok(()) };
     if host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Link) {
         host.files().converge(&path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
@@ -177,7 +181,9 @@ fn clear(args: &Args, host: &mut Host, member: &Member, strip: usize) -> Result<
     Ok(())
 }
 
-fn place(args: &Args, host: &mut Host, member: Member, strip: usize) -> Result<(), ModuleError> {
+/// Writes one member beneath `dest` with its mode and owner, creating missing parents. Skips it if `strip` leaves no name or `keep_newer`
+/// protects the file.
+fn extract_member(args: &Args, host: &mut Host, member: Member, strip: usize) -> Result<(), ModuleError> {
     let Some(path) = stripped(&member.path, strip) else {
         return Ok(());
     };
@@ -192,7 +198,7 @@ fn place(args: &Args, host: &mut Host, member: Member, strip: usize) -> Result<(
     // Only the folders of a zip may be where links lead.
     let mut desired = Desired { follow: member.kind == Kind::Directory, packed: true, ..args.desired() };
     if let Some(owner) = member.owner.as_ref().filter(|_| rustix::process::geteuid().is_root()) {
-        own(host, &mut desired, owner)?;
+        inherit_owner(host, &mut desired, owner)?;
     }
     if !matches!(member.kind, Kind::Link(_)) {
         // What a symbolic mode leaves open is as in the archive.
@@ -225,8 +231,8 @@ fn place(args: &Args, host: &mut Host, member: Member, strip: usize) -> Result<(
     Ok(())
 }
 
-/// Root gives files to who owns them in the archive, by name where the host has it; the task's word is above that.
-fn own(host: &mut Host, desired: &mut Desired, owner: &Owner) -> Result<(), ModuleError> {
+/// Fills in the owner and group that the task left unset from the archive: by name if the host knows it, else by id.
+fn inherit_owner(host: &mut Host, desired: &mut Desired, owner: &Owner) -> Result<(), ModuleError> {
     if desired.owner.is_none() {
         let known = !owner.user.is_empty() && host.names().user_id(&owner.user)?.is_some();
         desired.owner = Some(if known { owner.user.clone() } else { owner.uid.to_string() });

@@ -34,12 +34,13 @@ enum ItemKind {
     As(PathBuf),
 }
 
-fn leads_out(path: &Path) -> ModuleError {
+/// Returns the error for a path that escapes the copied tree.
+fn path_escape_error(path: &Path) -> ModuleError {
     ModuleError::failed(format!("the path {:?} in a copied tree leads out of it", path.display().to_string()))
 }
 
 impl Item {
-    /// Reads what the program sent before listings, as ledgers still have it; a path that leaves the tree is refused.
+    /// Parses an entry of `_tree`, the format before listings that ledgers still hold. Refuses a path that escapes the tree.
     pub(super) fn sent(item: &Map) -> Result<Item, ModuleError> {
         let text = |key: &str| item.get(key).and_then(Value::as_str);
         // What is no text comes as Base64 beside it.
@@ -49,7 +50,7 @@ impl Item {
         };
         let path = named("path").unwrap_or_default();
         if !stays_beneath(&path) {
-            return Err(leads_out(&path));
+            return Err(path_escape_error(&path));
         }
         let entry = match (text("kind"), text("blob"), named("target")) {
             (Some("directory"), ..) => ItemKind::Directory,
@@ -62,11 +63,11 @@ impl Item {
         Ok(Item { path, entry, mode, brief: None })
     }
 
-    /// Reads one of a listing.
+    /// Converts an entry of a `Listing`. Refuses a path that escapes the tree.
     fn listed(listed: Listed<'_>) -> Result<Item, ModuleError> {
         let Listed { path, mode, kind } = listed;
         if !stays_beneath(&path) {
-            return Err(leads_out(&path));
+            return Err(path_escape_error(&path));
         }
         let entry = match kind {
             ListedKind::Directory => ItemKind::Directory,
@@ -77,7 +78,7 @@ impl Item {
     }
 }
 
-/// Puts the things in a folder of the controller where they go.
+/// Copies a directory of the controller, described by `listing`, to `dest` and returns the task's result.
 pub(super) fn put_listed(args: &Args, host: &mut Host, listing: &Listing) -> Result<Outcome, ModuleError> {
     host.files().converge(&args.dest, &directories(args))?;
     host.pass_through(|host| put_each(args, host, listing))?;
@@ -85,9 +86,10 @@ pub(super) fn put_listed(args: &Args, host: &mut Host, listing: &Listing) -> Res
     let mut files = listing.entries().flatten().filter(|listed| matches!(listed.kind, ListedKind::File { .. }));
     let only = files.next().filter(|_| files.next().is_none()).map(|file| args.dest.join(&file.path));
     let written = only.filter(|_| host.changed()).unwrap_or_else(|| args.dest.clone());
-    placed(args, host, &written)
+    copy_outcome(args, host, &written)
 }
 
+/// Copies every entry of the listing. Beyond `SHOWN_FILES` or `SHOWN_BYTES`, changes may show a digest instead of the content.
 fn put_each(args: &Args, host: &mut Host, listing: &Listing) -> Result<(), ModuleError> {
     let (mut entries, mut files, mut bytes) = (listing.entries(), 0, 0);
     loop {
@@ -111,6 +113,7 @@ fn put_each(args: &Args, host: &mut Host, listing: &Listing) -> Result<(), Modul
     Ok(())
 }
 
+/// Creates `dest`, copies all `items` into it and returns the task's result.
 pub(super) fn put_all(args: &Args, host: &mut Host, dest: &Path, items: Vec<Item>) -> Result<Outcome, ModuleError> {
     host.files().converge(dest, &directories(args))?;
     host.pass_through(|host| {
@@ -120,13 +123,15 @@ pub(super) fn put_all(args: &Args, host: &mut Host, dest: &Path, items: Vec<Item
             Ok::<_, ModuleError>(())
         })
     })?;
-    placed(args, host, dest)
+    copy_outcome(args, host, dest)
 }
 
-fn placed(args: &Args, host: &mut Host, dest: &Path) -> Result<Outcome, ModuleError> {
+/// Builds the task's result: `dest`, `src` and the file attributes of `dest`.
+fn copy_outcome(args: &Args, host: &mut Host, dest: &Path) -> Result<Outcome, ModuleError> {
     host.describe(dest, Outcome::new().with("dest", dest.display().to_string()).with("src", args.src.clone()))
 }
 
+/// Creates or updates one directory, symlink or file beneath `dest`. Without `force`, an existing one is left alone.
 fn put(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<(), ModuleError> {
     let path = dest.join(&item.path);
     if !args.force && host.files().stat(&path)?.is_some() {
@@ -148,6 +153,7 @@ fn put(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<(), Modu
     host.edit(&path, content, desired, args.backup, args.validate.as_deref()).map(|_| ())
 }
 
+/// Appends all directories, symlinks and files under `base/beneath` to `items`, recursively, with paths relative to `base`.
 pub(super) fn walk(host: &mut Host, base: &Path, beneath: &Path, follow: bool, items: &mut Vec<Item>) -> Result<(), ModuleError> {
     for name in host.files().names(&base.join(beneath))?.unwrap_or_default() {
         let relative = beneath.join(name);

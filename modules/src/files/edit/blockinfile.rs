@@ -79,7 +79,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.in_words(|| format!("without the block between {:?} and its end", args.marker.replace("{mark}", &args.marker_begin)));
     }
     let own = Args { block: stored.among(&args.block), marker: stored.among(&args.marker), ..args.clone() };
-    let after = arranged(&own, before.as_deref().unwrap_or_default())?;
+    let after = apply_block(&own, before.as_deref().unwrap_or_default())?;
     let message = match &before {
         Some(before) if *before == after => "",
         None => "File created",
@@ -92,8 +92,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(host.with_copy(outcome, kept))
 }
 
-/// The text with the block where it belongs.
-fn arranged(args: &Args, before: &str) -> Result<String, ModuleError> {
+/// Returns the text with the marked block inserted or replaced, or removed if it is empty or `state` is `absent`.
+fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
     let mut lines = split(before);
     let marker = one(&args.marker)?;
     let marker = |mark: &str| Ok::<_, ModuleError>(marker.replace("{mark}", one(mark)?));
@@ -115,13 +115,13 @@ fn arranged(args: &Args, before: &str) -> Result<String, ModuleError> {
         }
         false => Vec::new(),
     };
-    let mut at = match framed(&lines, &begin, &end) {
+    let mut at = match find_block(&lines, &begin, &end) {
         Some((first, last)) => {
             lines.drain(first..=last);
             first
         }
         None if block.is_empty() => return Ok(before.to_string()),
-        None => spot(args, before, &lines)?,
+        None => insertion_index(args, before, &lines)?,
     };
     let is_blank = |line: &String| bare(line).is_empty();
     if at > 0 && !block.is_empty() && !lines[at - 1].ends_with('\n') {
@@ -139,16 +139,16 @@ fn arranged(args: &Args, before: &str) -> Result<String, ModuleError> {
     Ok(lines.concat())
 }
 
-/// The last block: a marker of its beginning, and the next one of an end. Markers the other way round frame nothing.
-fn framed(lines: &[String], begin: &str, end: &str) -> Option<(usize, usize)> {
+/// Returns the line indices of the begin and end markers of the last block. Markers in reverse order form no block.
+fn find_block(lines: &[String], begin: &str, end: &str) -> Option<(usize, usize)> {
     let last = lines.iter().rposition(|line| bare(line) == end)?;
     let first = lines[..last].iter().rposition(|line| bare(line) == begin)?;
     let next = lines[first..].iter().position(|line| bare(line) == end)?;
     Some((first, first + next))
 }
 
-/// Where a block goes that is not there yet, as an index into the lines.
-fn spot(args: &Args, text: &str, lines: &[String]) -> Result<usize, ModuleError> {
+/// Returns the line index at which a new block goes, by `insertafter` or `insertbefore`; the end if nothing matches.
+fn insertion_index(args: &Args, text: &str, lines: &[String]) -> Result<usize, ModuleError> {
     let (source, after) = match (&args.insertafter, &args.insertbefore) {
         (Some(after), _) if after != "EOF" => (after, true),
         (None, Some(before)) if before != "BOF" => (before, false),

@@ -62,7 +62,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
-fn kept_aside(args: &Args) -> PathBuf {
+/// Returns where this node's original genesis is saved: `own_copy`, or the file's path with `.own` appended.
+fn own_copy_path(args: &Args) -> PathBuf {
     args.own_copy.clone().unwrap_or_else(|| {
         let mut name = args.path.clone().into_os_string();
         name.push(".own");
@@ -72,7 +73,7 @@ fn kept_aside(args: &Args) -> PathBuf {
 
 /// Reads this node's part, from where it is kept aside or else from the file itself, which is then kept aside.
 fn own(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let aside = kept_aside(args);
+    let aside = own_copy_path(args);
     let (from, text) = match host.files().read(&aside)? {
         Some(text) => (&aside, text),
         None => match host.files().read(&args.path)? {
@@ -100,6 +101,7 @@ fn own(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("own_copy", aside.display().to_string()))
 }
 
+/// Implements `state: merged`: merges all `parts`, saves this node's original, and writes the genesis file.
 fn merged(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let parts = args.parts.as_deref().unwrap_or_default();
     if parts.is_empty() {
@@ -112,7 +114,7 @@ fn merged(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let parts = parts.iter().enumerate().map(|(i, part)| parse(part, i)).collect::<Result<Vec<_>, _>>()?;
     let (genesis, counts) = unite(args, parts)?;
-    let mut text = written(&genesis, args.indent)?;
+    let mut text = pretty_json(&genesis, args.indent)?;
     text.push('\n');
     keep_generated(args, host, &text)?;
     let desired = Desired { entry: Some(Entry::File(Content::of(text.clone().into_bytes()))), ..args.desired() };
@@ -127,7 +129,7 @@ fn merged(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Keeps what the node generated before the first merge, should `state: own` not have done so.
 fn keep_generated(args: &Args, host: &mut Host, merged: &str) -> Result<(), ModuleError> {
-    let aside = kept_aside(args);
+    let aside = own_copy_path(args);
     if host.files().stat(&aside)?.is_some() {
         return Ok(());
     }
@@ -140,6 +142,7 @@ fn keep_generated(args: &Args, host: &mut Host, merged: &str) -> Result<(), Modu
     }
 }
 
+/// Converts one item of `parts`, JSON text or a dictionary, into a JSON object. `number` is its index, for errors.
 fn parse(part: &Value, number: usize) -> Result<Json, ModuleError> {
     let json = match part.as_str() {
         Some(text) => {
@@ -153,7 +156,7 @@ fn parse(part: &Value, number: usize) -> Result<Json, ModuleError> {
     Err(ModuleError::failed(format!("part {} of `parts` must be a genesis, which is a dictionary, not a {}", number + 1, part.type_name())))
 }
 
-/// What `path` leads to.
+/// Looks up a dotted path in JSON; numbers index arrays.
 fn at<'a>(json: &'a Json, path: &str) -> Option<&'a Json> {
     path.split('.').try_fold(json, |json, name| match json {
         Json::Array(items) => items.get(name.parse::<usize>().ok()?),
@@ -171,7 +174,7 @@ fn spread(json: &Json, path: &str) -> Vec<String> {
     paths.filter(|path| at(json, path).is_some()).collect()
 }
 
-/// Sets what `path` leads to, making the dictionaries on the way.
+/// Sets the value at a dotted path, creating missing objects on the way.
 fn put(json: &mut Json, path: &str, value: Json) -> Result<(), ModuleError> {
     let mut current = json;
     for name in path.split('.') {
@@ -194,7 +197,7 @@ fn put(json: &mut Json, path: &str, value: Json) -> Result<(), ModuleError> {
     Ok(())
 }
 
-/// What a part has in a joined list or dictionary, each with what it is known by; `None` where it has neither there.
+/// Returns the items of the list or dictionary at `path`, each with its identity or name; `None` if the path is missing or null.
 fn members(part: &Json, path: &str, key: Option<&str>) -> Result<Option<Vec<(String, Json)>>, ModuleError> {
     match at(part, path) {
         Some(Json::Array(items)) => items.iter().map(|item| Ok((identity(item, key)?, item.clone()))).collect::<Result<_, _>>().map(Some),
@@ -280,7 +283,8 @@ fn unite(args: &Args, parts: Vec<Json>) -> Result<(Json, Vec<(String, usize)>), 
     Ok((genesis, counts))
 }
 
-fn written(json: &Json, indent: u64) -> Result<String, ModuleError> {
+/// Serialises JSON indented by `indent` spaces, 16 at most.
+fn pretty_json(json: &Json, indent: u64) -> Result<String, ModuleError> {
     let spaces = " ".repeat(usize::try_from(indent.min(16)).unwrap_or_default());
     let mut out = Vec::new();
     let formatter = serde_json::ser::PrettyFormatter::with_indent(spaces.as_bytes());

@@ -112,7 +112,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     // A mark of the byte order would hide the first section.
     let there = before.as_deref().unwrap_or_default();
     let (mark, there) = there.split_at(there.len() - there.trim_start_matches('\u{feff}').len());
-    let (entries, message) = edited(args, &had, read(there), &values)?;
+    let (entries, message) = apply_edit(args, &had, read(there), &values)?;
     let text: String = std::iter::once(mark).chain(entries.iter().flat_map(|entry| &entry.lines).map(String::as_str)).collect();
     let content = Content::of(host::files::encoding::restored(&text));
     let link = host.files().stat(&path)?.filter(|stat| stat.kind == FileKind::Link);
@@ -132,7 +132,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.describe(&path, outcome)
 }
 
-/// What a file is to be that takes the place of a link: to whom it was open, it stays.
+/// Returns the attributes for a file that replaces a symlink: mode, owner and group default to those of the link's target.
 fn in_place_of_link(desired: Desired, path: &Path, host: &mut Host) -> Result<Desired, ModuleError> {
     let desired = Desired { follow: false, ..desired };
     let Some(target) = host.files().stat_followed(path)? else { return Ok(desired) };
@@ -151,6 +151,7 @@ struct Had {
 }
 
 impl Had {
+    /// Parses one item of `section_has_values`.
     fn read(given: &Map) -> Result<Had, ModuleError> {
         let wrong = |why: String| ModuleError::failed(format!("section_has_values: {why}"));
         let of = |key: &str| given.get(key).filter(|value| !matches!(value, Value::Null));
@@ -160,6 +161,7 @@ impl Had {
         Ok(Had { option, values: values.unwrap_or_default() })
     }
 
+    /// Returns true if the entries set this option, not commented out, to each of its values; without values, to anything.
     fn is_in(&self, entries: &[Entry]) -> bool {
         let has = |wanted: Option<&str>| {
             let mut settings = entries.iter().filter_map(|entry| entry.option.as_ref());
@@ -169,7 +171,8 @@ impl Had {
     }
 }
 
-/// The entries from the first after the section's heading to the next heading.
+/// Returns the start and exclusive end of the body of the first section that has this name and all options of `had`. Without a section,
+/// that of the entries before the first heading.
 fn range(entries: &[Entry], section: Option<&str>, had: &[Had]) -> Option<(usize, usize)> {
     let to_next = |start: usize| {
         let end = entries[start..].iter().position(|entry| entry.heading().is_some()).map_or(entries.len(), |offset| start + offset);
@@ -180,7 +183,7 @@ fn range(entries: &[Entry], section: Option<&str>, had: &[Had]) -> Option<(usize
     starts.into_iter().find(|(start, end)| had.iter().all(|had| had.is_in(&entries[*start..*end])))
 }
 
-/// An option's line, in the way that the task writes them.
+/// Formats an option's line, honouring `no_extra_spaces`, with the line ending `end`. Refuses a name or value that would not parse back.
 fn line(args: &Args, name: &str, value: Option<&str>, end: &str) -> Result<Entry, ModuleError> {
     let begins = name.starts_with(['[', '#', ';']);
     if field(name, |c| c == '=')?.trim().is_empty() || begins {
@@ -196,7 +199,8 @@ fn line(args: &Args, name: &str, value: Option<&str>, end: &str) -> Result<Entry
 
 type Edited = (Vec<Entry>, &'static str);
 
-fn edited(args: &Args, had: &[Had], (mut entries, end): Edited, values: &[String]) -> Result<Edited, ModuleError> {
+/// Applies the task to the parsed entries, given with the file's line ending. Returns the new entries and the result's `msg`.
+fn apply_edit(args: &Args, had: &[Had], (mut entries, end): Edited, values: &[String]) -> Result<Edited, ModuleError> {
     let section = args.section.as_deref().filter(|section| !section.is_empty());
     if entries.is_empty() && args.state == State::Present {
         // As the original begins a file.
@@ -290,7 +294,7 @@ fn finish(entry: &mut Entry, end: &str) {
     }
 }
 
-/// Adds a section's heading at the end.
+/// Appends a section's heading to the entries; `end` is the line ending.
 fn open(entries: &mut Vec<Entry>, section: &str, end: &str) -> Result<(), ModuleError> {
     let heading = format!("[{}]{end}", field(section, |c| c == ']')?);
     entries.last_mut().into_iter().for_each(|last| finish(last, end));

@@ -83,12 +83,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             if args.backrefs {
                 host.in_words(|| format!("{} becomes {:?}", args.sought(), args.line.as_deref().unwrap_or_default()));
             }
-            let (after, message) = present(args, lines)?;
+            let (after, message) = ensure_line(args, lines)?;
             (after, message.to_string(), None)
         }
         (State::Absent, _) => {
             host.in_words(|| format!("without {}", args.sought()));
-            let (after, found) = absent(args, &lines)?;
+            let (after, found) = remove_lines(args, &lines)?;
             (after, if found > 0 { format!("{found} line(s) removed") } else { String::new() }, Some(found))
         }
     };
@@ -145,6 +145,7 @@ pub(crate) struct EncodedText<'a> {
 }
 
 impl<'a> EncodedText<'a> {
+    /// Reads a file and decodes it from `encoding`; a missing file has no `text`. `shown` is the path in messages.
     pub(crate) fn read(host: &mut Host, path: &Path, shown: &'a Path, encoding: &'a str) -> Result<EncodedText<'a>, ModuleError> {
         let stored = read_text(host, path, shown, encoding)?;
         let text = match &stored {
@@ -157,12 +158,12 @@ impl<'a> EncodedText<'a> {
         Ok(EncodedText { stored, text, shown, encoding })
     }
 
-    /// A text of the task, as it stands among that of the file.
+    /// Converts text from the task's arguments to the representation used for the file's text, so that the two can be compared and joined.
     pub(crate) fn among(&self, given: &str) -> String {
         if encoding::is_utf8(self.encoding) { encoding::lossless(given.as_bytes()) } else { given.to_owned() }
     }
 
-    /// What is to be in the file for this text.
+    /// Encodes the edited text in the file's encoding; returns the original bytes if the text is unchanged.
     pub(crate) fn bytes(&self, after: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         match &self.stored {
             // Encoding it anew might write another byte order.
@@ -209,7 +210,7 @@ pub(crate) fn split(text: &str) -> Vec<String> {
     text.split_inclusive('\n').map(str::to_string).collect()
 }
 
-/// A line as patterns see it: `$` means its end, however that is written.
+/// Normalises a line's CR LF ending to LF, so that `$` in a pattern matches at its end.
 pub(crate) fn plain(line: &str) -> Cow<'_, str> {
     if line.ends_with("\r\n") { format!("{}\n", bare(line)).into() } else { line.into() }
 }
@@ -218,23 +219,23 @@ fn compile(source: &str) -> Result<Pattern, ModuleError> {
     Pattern::new(source, Flags::default()).map_err(ModuleError::failed)
 }
 
-/// The lines of the argument, most often one; the line break at its very end begins no further one.
+/// Splits the `line` argument into lines, most often one; a trailing newline adds no empty line.
 fn wanted(text: &str) -> Vec<&str> {
     text.strip_suffix('\n').unwrap_or(text).split('\n').collect()
 }
 
-/// Whether the lines stand there one after the other.
-fn stand(lines: &[String], at: usize, wanted: &[&str]) -> bool {
+/// Returns true if the `wanted` lines occur consecutively from index `at`, ignoring line endings.
+fn lines_match_at(lines: &[String], at: usize, wanted: &[&str]) -> bool {
     lines.get(at..at + wanted.len()).is_some_and(|there| there.iter().zip(wanted).all(|(line, text)| bare(line) == bare_value(text)))
 }
 
-/// A line of the argument, which may say itself that it ends in CR LF.
+/// Strips the trailing CR from a line of the `line` argument, which may itself end in CR LF.
 fn bare_value(text: &str) -> &str {
     text.strip_suffix('\r').unwrap_or(text)
 }
 
-/// Lines as they are written where lines end so.
-fn ended(wanted: &[&str], end: &str) -> Vec<String> {
+/// Appends the line ending `end` to each line; one that already ends in CR gets only LF.
+fn with_line_endings(wanted: &[&str], end: &str) -> Vec<String> {
     wanted.iter().map(|text| if text.ends_with('\r') { format!("{text}\n") } else { format!("{text}{end}") }).collect()
 }
 
@@ -248,7 +249,8 @@ enum Spot {
     Nowhere,
 }
 
-fn present(args: &Args, mut lines: Vec<String>) -> Result<(Vec<String>, &'static str), ModuleError> {
+/// Replaces or inserts the line for `state: present`. Returns the new lines and the result's `msg`, empty if nothing changed.
+fn ensure_line(args: &Args, mut lines: Vec<String>) -> Result<(Vec<String>, &'static str), ModuleError> {
     let text = args.line.clone().unwrap_or_default();
     let own = wanted(&text);
     let end = end_of(&lines.concat());
@@ -258,7 +260,7 @@ fn present(args: &Args, mut lines: Vec<String>) -> Result<(Vec<String>, &'static
             let filled = filled.as_deref().map(wanted);
             let wanted = filled.as_ref().unwrap_or(&own);
             let there = &lines[at][bare(&lines[at]).len()..];
-            let new = ended(wanted, if there.is_empty() { end } else { there });
+            let new = with_line_endings(wanted, if there.is_empty() { end } else { there });
             // Of several lines the one that was found may be any.
             let stands = |from: usize| lines.get(from..from + new.len()) == Some(&new);
             if (at.saturating_sub(new.len() - 1)..=at).any(stands) {
@@ -272,7 +274,7 @@ fn present(args: &Args, mut lines: Vec<String>) -> Result<(Vec<String>, &'static
             // A line that already stands where it would go is not repeated.
             let neighbour = if args.insertafter.is_some() && at < lines.len() { at } else { at.saturating_sub(own.len()) };
             let searched = args.regexp.is_some() || args.search_string.is_some();
-            if stand(&lines, neighbour, &own) && (args.insertafter.is_some() || !searched) {
+            if lines_match_at(&lines, neighbour, &own) && (args.insertafter.is_some() || !searched) {
                 return Ok((lines, ""));
             }
             at
@@ -285,7 +287,7 @@ fn present(args: &Args, mut lines: Vec<String>) -> Result<(Vec<String>, &'static
     {
         last.push_str(end);
     }
-    lines.splice(at..at, ended(&own, end));
+    lines.splice(at..at, with_line_endings(&own, end));
     Ok((lines, "line added"))
 }
 
@@ -316,7 +318,7 @@ fn find(args: &Args, lines: &[String], line: &str) -> Result<(Spot, Option<Strin
     let own = wanted(line);
     let (mut exact, mut near) = (None, None);
     for (at, current) in numbered() {
-        if stand(lines, at, &own) {
+        if lines_match_at(lines, at, &own) {
             exact = Some(at);
         } else if anchor.as_ref().is_some_and(|anchor| anchor.found(&plain(current))) {
             near = Some(at + step);
@@ -328,7 +330,8 @@ fn find(args: &Args, lines: &[String], line: &str) -> Result<(Spot, Option<Strin
     Ok((exact.map(Spot::At).or(near.map(Spot::Before)).unwrap_or(Spot::Nowhere), None))
 }
 
-fn absent(args: &Args, lines: &[String]) -> Result<(Vec<String>, usize), ModuleError> {
+/// Removes the matching lines for `state: absent`. Returns the remaining lines and how many were removed.
+fn remove_lines(args: &Args, lines: &[String]) -> Result<(Vec<String>, usize), ModuleError> {
     let pattern = args.regexp.as_deref().map(compile).transpose()?;
     let own = args.line.as_deref().map(wanted).unwrap_or_default();
     let (mut kept, mut at) = (Vec::new(), 0);
@@ -336,7 +339,7 @@ fn absent(args: &Args, lines: &[String]) -> Result<(Vec<String>, usize), ModuleE
         let goes = match (&pattern, &args.search_string) {
             (Some(pattern), _) => usize::from(pattern.found(&plain(current))),
             (None, Some(text)) => usize::from(current.contains(text.as_str())),
-            (None, None) if stand(lines, at, &own) => own.len(),
+            (None, None) if lines_match_at(lines, at, &own) => own.len(),
             (None, None) => 0,
         };
         kept.extend((goes == 0).then(|| current.clone()));

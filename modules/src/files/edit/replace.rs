@@ -88,6 +88,7 @@ fn bounds(args: &Args) -> Option<String> {
     }
 }
 
+/// Returns the byte range between `after` and `before`, or the whole text if neither is given; `None` if they do not match.
 fn section(args: &Args, text: &str) -> Result<Option<(usize, usize)>, ModuleError> {
     let Some(source) = bounds(args) else {
         return Ok(Some((0, text.len())));

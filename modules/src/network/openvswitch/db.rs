@@ -61,13 +61,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new())
 }
 
-/// A text as `ovs-vsctl` reads it back unchanged: in quotes where it holds what separates words.
+/// Quotes a text for `ovs-vsctl` unless it has only safe characters.
 fn word(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "_-./+%@".contains(c);
     if !text.is_empty() && text.chars().all(plain) { text.to_string() } else { Value::str(text).to_json().to_string() }
 }
 
-/// What `ovs-vsctl` shows, without the quotes; an empty set is nothing.
+/// Parses a value that `ovs-vsctl get` prints: unquotes strings, and returns null for no output, an empty set or an empty map.
 fn plain(text: &str) -> Value {
     match text {
         "" | "[]" | "{}" => Value::Null,

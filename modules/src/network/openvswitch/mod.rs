@@ -22,7 +22,7 @@ impl Switch<'_> {
         Command::new(head.into_iter().chain(socket).chain(words.into_iter().map(Into::into)))
     }
 
-    /// Asks; changes nothing.
+    /// Runs a read-only `ovs-vsctl` command and returns its output, whatever the exit code.
     fn ask(&self, host: &mut Host, words: &[&str]) -> Result<Output, ModuleError> {
         if !host.has_program("ovs-vsctl") {
             return Err(host.missing_program("ovs-vsctl", "install the package `openvswitch-switch` or `openvswitch`"));
@@ -30,7 +30,7 @@ impl Switch<'_> {
         host.query(&self.command(words.iter().copied()))
     }
 
-    /// What it answers to a question that it has to understand.
+    /// Runs a read-only `ovs-vsctl` command and returns its stdout. If it fails, the error begins with `doing`.
     fn answer(&self, host: &mut Host, words: &[&str], doing: &str) -> Result<String, ModuleError> {
         let output = self.ask(host, words)?;
         if !output.success() {

@@ -12,7 +12,7 @@ choices! { pub enum State { Present = "present", Absent = "absent", Latest = "la
 choices! { pub enum Method { System = "system", User = "user" } }
 
 impl Method {
-    /// What there is for the whole host is not what there is for a user.
+    /// Picks the resource kind for this scope: `whole` for a system-wide installation, `own` for a user's.
     fn kind(self, whole: &'static str, own: &'static str) -> &'static str {
         if self == Method::System { whole } else { own }
     }
@@ -100,6 +100,7 @@ struct Reference {
 }
 
 impl Reference {
+    /// Parses a name of the task into id and branch; for a URL, downloads the `flatpakref` file and reads them from it.
     fn of(name: &str, args: &Args, host: &mut Host) -> Result<Reference, ModuleError> {
         if !name.starts_with("http://") && !name.starts_with("https://") {
             let mut parts = name.split('/');
@@ -121,7 +122,7 @@ impl Reference {
         Ok(Reference { id, branch, label, told: name.to_string(), is_address: true })
     }
 
-    /// Whether a line of a list, `ID BRANCH`, is about it.
+    /// Returns true if an `ID BRANCH` line of flatpak's listing has this id and, if one is given, this branch.
     fn is(&self, line: &str) -> bool {
         let mut words = line.split_whitespace();
         words.next() == Some(self.id.as_str()) && self.branch.as_ref().is_none_or(|branch| words.next() == Some(branch))
@@ -138,7 +139,7 @@ fn command(args: &Args, verb: &str, what: &Reference) -> Command {
     Command::new(argv)
 }
 
-/// Lines of `ID BRANCH`.
+/// Runs a listing subcommand of flatpak, such as `list`, and returns its `ID BRANCH` lines.
 fn listed(args: &Args, verb: &[&str], host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let method = format!("--{}", args.method.word());
     let argv = [args.executable.as_str()].into_iter().chain(verb.iter().copied()).chain([&method, "--columns=application,branch"]);

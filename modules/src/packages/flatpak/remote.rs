@@ -42,7 +42,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let kind = args.method.kind("flatpak remote", "user's flatpak remote");
     let before = match host.remembered(kind, &args.name) {
         Some(planned) => planned,
-        None => observed(args, host)?,
+        None => remote_state(args, host)?,
     };
     let word = |enabled: bool| Value::str(if enabled { "enabled" } else { "disabled" });
     let present = args.state == State::Present;
@@ -78,8 +78,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("command", lines))
 }
 
-/// `enabled`, `disabled` or null.
-fn observed(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
+/// Returns the remote's current state: `enabled`, `disabled`, or null if it does not exist.
+fn remote_state(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     let method = format!("--{}", args.method.word());
     let argv = [args.executable.as_str(), "remotes", &method, "--show-disabled", "--columns=name,options"];
     let text = host.query(&Command::new(argv))?.require("flatpak cannot list its remotes")?.text();

@@ -69,7 +69,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(told(changed, unchanged))
 }
 
-/// Options are written without their dashes in most playbooks.
+/// Prefixes an option with `--` unless it begins with a dash: most playbooks write options without them.
 pub(super) fn dashed(option: &str) -> String {
     if option.starts_with('-') { option.to_owned() } else { format!("--{option}") }
 }

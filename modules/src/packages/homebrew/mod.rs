@@ -49,18 +49,19 @@ impl Brew {
         }
     }
 
-    /// A call that only looks: it fetches no newer lists.
+    /// Builds a `brew` command for a query, with auto-update turned off.
     fn look(&self, words: &[&str]) -> Command {
         let mut command = self.act(words);
         command.environment.push(("HOMEBREW_NO_AUTO_UPDATE".into(), "1".into()));
         command
     }
 
+    /// Builds a `brew` command with these arguments.
     fn act(&self, words: &[&str]) -> Command {
         Command::new([self.program.as_str()].into_iter().chain(words.iter().copied()))
     }
 
-    /// What is known of a package; `None` if there is none of this name.
+    /// Returns what `brew info` says of a package; `None` if there is none of this name. `kind` is `--cask` or `--formula`.
     fn known(&self, kind: &str, name: &str, host: &mut Host) -> Result<Option<Known>, ModuleError> {
         let output = host.query(&self.look(&["info", "--json=v2", kind, name]))?;
         if !output.success() && String::from_utf8_lossy(&output.stderr).contains("No available ") {
@@ -70,8 +71,8 @@ impl Brew {
         let all: Json = serde_json::from_slice(&output.stdout).map_err(|e| ModuleError::failed(format!("brew wrote no JSON: {e}")))?;
         let first = |list: &str| all.get(list).and_then(|list| list.get(0)).cloned();
         Ok(match kind {
-            "--cask" => first("casks").map(|cask| of_cask(&cask)),
-            _ => first("formulae").map(|formula| of_formula(&formula)),
+            "--cask" => first("casks").map(|cask| parse_cask(&cask)),
+            _ => first("formulae").map(|formula| parse_formula(&formula)),
         })
     }
 
@@ -114,6 +115,7 @@ impl Brew {
         Ok(true)
     }
 
+    /// Links an installed formula if `wanted` is true, else unlinks it. Returns true if something changed.
     fn link(&self, name: &str, wanted: bool, is_there: bool, known: &Known, host: &mut Host) -> Result<bool, ModuleError> {
         if !is_there {
             return Err(Failure::new(format!("{name} is not installed")).hint("`state: present` installs it").into());
@@ -167,11 +169,13 @@ struct Options<'a> {
     upgrade: &'a [String],
 }
 
+/// Returns the string at a JSON pointer.
 fn text(json: &Json, path: &str) -> Option<String> {
     json.pointer(path).and_then(Json::as_str).map(str::to_owned)
 }
 
-fn of_formula(formula: &Json) -> Known {
+/// Reads the state of a formula from its entry in `brew info --json=v2`.
+fn parse_formula(formula: &Json) -> Known {
     let kept = formula.get("installed").and_then(Json::as_array).and_then(|all| all.last()).and_then(|last| text(last, "/version"));
     let linked = text(formula, "/linked_keg");
     // A formula that was changed without a new version of its program has a revision.
@@ -185,7 +189,8 @@ fn of_formula(formula: &Json) -> Known {
     }
 }
 
-fn of_cask(cask: &Json) -> Known {
+/// Reads the state of a cask from its entry in `brew info --json=v2`.
+fn parse_cask(cask: &Json) -> Known {
     Known {
         installed: text(cask, "/installed"),
         newest: text(cask, "/version").unwrap_or_default(),

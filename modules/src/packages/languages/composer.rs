@@ -115,7 +115,7 @@ fn steps(text: &str) -> Vec<String> {
     lines.filter(|line| !line.starts_with("Locking ")).map(str::to_string).collect()
 }
 
-/// Composer tells of its work on standard error.
+/// Returns stdout followed by stderr, where Composer reports its work.
 fn said(output: &Output) -> String {
     output.text() + &output.errors()
 }
@@ -124,6 +124,7 @@ fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
+/// Returns the start of the command line that runs Composer, through the task's `php` if one is given.
 fn program(args: &Args) -> Vec<String> {
     let composer = args.composer_executable.as_ref().map_or_else(|| "composer".to_string(), |path| path.display().to_string());
     match &args.executable {
@@ -142,7 +143,7 @@ fn program(args: &Args) -> Vec<String> {
     }
 }
 
-/// The options that Composer has for the command.
+/// Asks `composer help` for the names of the options that the task's command accepts.
 fn options(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let argv = program(args).into_iter().chain(["help", &args.command, "--format=json", "--no-interaction"].map(str::to_string));
     let output = host.query(&Command::new(argv))?.require(&format!("Composer has no command `{}`", args.command))?;
@@ -151,6 +152,8 @@ fn options(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     Ok(json["definition"]["options"].as_object().into_iter().flatten().map(|(name, _)| name.clone()).collect())
 }
 
+/// Builds the Composer command with the task's flags, as far as they are among `known`, and the arguments `words`. With `look` it is a dry
+/// run.
 fn command(args: &Args, words: &[String], known: &[String], look: bool) -> Command {
     let mut argv = program(args);
     argv.extend(args.global_command.then(|| "global".to_string()));

@@ -95,6 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
+/// Returns the start of a command line: `gem VERB`, with `--norc` if the task asks for it.
 fn program(args: &Args, verb: &str) -> Vec<String> {
     let program = args.executable.as_ref().map_or_else(|| "gem".to_string(), |path| path.display().to_string());
     let norc = args.norc.then(|| "--norc".to_string());
@@ -107,7 +108,7 @@ fn installed(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let argv = program(args, "list").into_iter().chain(["--local".to_string()]);
     let output =
         host.query_once(&Command { environment: home(args), ..Command::new(argv) })?.require("gem cannot list what is installed")?;
-    Ok(parse(&output.text(), &args.name))
+    Ok(parse_versions(&output.text(), &args.name))
 }
 
 /// The newest version that there is.
@@ -117,11 +118,11 @@ fn newest(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     argv.extend(args.repository.iter().flat_map(|source| ["--source".to_string(), source.clone()]));
     argv.extend(args.pre_release.then(|| "--prerelease".to_string()));
     let output = host.query_once(&Command::new(argv))?.require("gem cannot ask for the newest version")?;
-    Ok(parse(&output.text(), &args.name).into_iter().next())
+    Ok(parse_versions(&output.text(), &args.name).into_iter().next())
 }
 
-/// `NAME (1.2.0 ruby, default: 1.1.0)`.
-fn parse(text: &str, name: &str) -> Vec<String> {
+/// Returns the versions of the gem `name` from its line in `gem list`: `NAME (1.2.0 ruby, default: 1.1.0)`.
+fn parse_versions(text: &str, name: &str) -> Vec<String> {
     let line = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(" (")?.strip_suffix(')'));
     let version = |part: &str| part.trim().trim_start_matches("default: ").split(' ').next().unwrap_or_default().to_string();
     line.into_iter().flat_map(|versions| versions.split(',')).map(version).collect()
@@ -132,7 +133,7 @@ fn install(args: &Args) -> Command {
     argv.extend(args.version.iter().flat_map(|version| ["--version".to_string(), version.clone()]));
     argv.extend(args.repository.iter().flat_map(|source| ["--source".to_string(), source.clone()]));
     argv.push(if args.user_install { "--user-install".into() } else { "--no-user-install".into() });
-    argv.extend(folders(args));
+    argv.extend(folder_options(args));
     for (on, option) in [
         (!args.include_dependencies, "--ignore-dependencies"),
         (args.pre_release, "--pre"),
@@ -152,7 +153,7 @@ fn install(args: &Args) -> Command {
 
 fn uninstall(args: &Args) -> Command {
     let mut argv = program(args, "uninstall");
-    argv.extend(folders(args));
+    argv.extend(folder_options(args));
     match &args.version {
         Some(version) => argv.extend(["--version".to_string(), version.clone()]),
         None => argv.push("--all".into()),
@@ -163,13 +164,13 @@ fn uninstall(args: &Args) -> Command {
     Command { environment: home(args), ..Command::new(argv) }
 }
 
-/// Where libraries and their programs are, if the task says so.
-fn folders(args: &Args) -> impl Iterator<Item = String> {
+/// Returns the options `--install-dir` and `--bindir` with their values, as far as the task gives them.
+fn folder_options(args: &Args) -> impl Iterator<Item = String> {
     let given = [("--install-dir", &args.install_dir), ("--bindir", &args.bindir)];
     given.into_iter().filter_map(|(option, folder)| Some([option.to_string(), folder.as_ref()?.display().to_string()])).flatten()
 }
 
-/// Tells gem the folder where it looks for what is installed.
+/// Returns the environment that sets `GEM_HOME` to `install_dir`; empty if that is not given.
 fn home(args: &Args) -> Vec<(String, String)> {
     args.install_dir.iter().map(|folder| ("GEM_HOME".to_string(), folder.display().to_string())).collect()
 }
@@ -184,7 +185,7 @@ mod tests {
     fn versions_of_a_listing() {
         let text = "\n*** LOCAL GEMS ***\n\njson (2.7.1, default: 2.6.1)\njson-jwt (1.0)\nnokogiri (1.16.0 x86_64-linux)\n";
         for (name, versions) in [("json", "2.7.1 2.6.1"), ("nokogiri", "1.16.0"), ("jso", "")] {
-            assert_eq!(parse(text, name).join(" "), versions, "{name}");
+            assert_eq!(parse_versions(text, name).join(" "), versions, "{name}");
         }
     }
 

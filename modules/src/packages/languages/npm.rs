@@ -219,7 +219,7 @@ fn command(args: &Args, program: &str, verb: &[&str], what: &[String]) -> Comman
     Command { cwd, ..Command::new(argv) }
 }
 
-/// Libraries with their versions; none for those that are asked for and missing.
+/// Returns the top-level packages of `npm list` with their versions; a required one that is missing or invalid has no version.
 fn listed(args: &Args, program: &str, host: &mut Host) -> Result<Vec<(String, Option<String>)>, ModuleError> {
     if let Some(path) = &args.path
         && host.files().stat_followed(path)?.is_none()
@@ -231,10 +231,11 @@ fn listed(args: &Args, program: &str, host: &mut Host) -> Result<Vec<(String, Op
     }
     let list = Args { ignore_scripts: false, unsafe_perm: false, no_optional: false, no_bin_links: false, force: false, ..args.clone() };
     let output = host.query_once(&command(&list, program, &["list"], &["--json".into(), "--long".into(), "--depth=0".into()]))?;
-    Ok(parse(&output.text()))
+    Ok(parse_list(&output.text()))
 }
 
-fn parse(text: &str) -> Vec<(String, Option<String>)> {
+/// Parses `npm list --json` into names and versions; a missing or invalid package has no version.
+fn parse_list(text: &str) -> Vec<(String, Option<String>)> {
     let json: Json = serde_json::from_str(text).unwrap_or_default();
     let all = json["dependencies"].as_object().into_iter().flatten();
     all.map(|(name, one)| {
@@ -244,6 +245,7 @@ fn parse(text: &str) -> Vec<(String, Option<String>)> {
     .collect()
 }
 
+/// Returns the packages that `npm outdated` lists, each with its latest version.
 fn outdated(args: &Args, program: &str, host: &mut Host) -> Result<Vec<(String, String)>, ModuleError> {
     let list = Args { ignore_scripts: false, unsafe_perm: false, no_optional: false, no_bin_links: false, force: false, ..args.clone() };
     let output = host.query_once(&command(&list, program, &["outdated"], &["--json".into()]))?;
@@ -262,7 +264,7 @@ mod tests {
         assert_eq!(split("@scope/a@2"), ("@scope/a", Some("2")));
         assert_eq!(split("@scope/a"), ("@scope/a", None));
         let text = r#"{"dependencies": {"a": {"version": "1.0.0"}, "b": {"required": "^1", "missing": true}}}"#;
-        assert_eq!(parse(text), [("a".to_string(), Some("1.0.0".to_string())), ("b".to_string(), None)]);
-        assert_eq!(parse("{}"), []);
+        assert_eq!(parse_list(text), [("a".to_string(), Some("1.0.0".to_string())), ("b".to_string(), None)]);
+        assert_eq!(parse_list("{}"), []);
     }
 }

@@ -121,6 +121,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
+/// Refuses options that conflict.
 fn check(args: &Args) -> Result<(), ModuleError> {
     if args.name.is_some() && args.requirements.is_some() {
         return Err(ModuleError::failed("parameters are mutually exclusive: name|requirements"));
@@ -166,7 +167,8 @@ fn make_environment(args: &Args, folder: &Path, host: &mut Host) -> Result<(), M
     host.converge_setting(setting, &there, observe, |_| vec![command]).map(drop)
 }
 
-/// The pip that does it, with its arguments.
+/// Returns the command line that runs pip: that of the virtualenv, `executable`, `pip3`, `pip` or `python3 -m pip`, in that order of
+/// preference.
 fn pip(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     if let Some(folder) = &args.virtualenv {
         return Ok(vec![folder.join("bin/pip").display().to_string()]);
@@ -226,6 +228,7 @@ impl Spec {
         Spec { written: text.into(), name: Some(normal(name)).filter(|n| !n.is_empty()), versions }
     }
 
+    /// Returns true if `version` satisfies all the requirement's version specifiers.
     fn accepts(&self, version: &str) -> bool {
         self.versions.iter().all(|(sign, wanted)| {
             // A local label, as in `1.0+cpu`, counts only where one is asked for (PEP 440).
@@ -279,6 +282,7 @@ fn compare(a: &str, b: &str) -> Ordering {
     na.cmp(&nb).then_with(|| rank(&ra).cmp(&rank(&rb))).then_with(|| ra.cmp(&rb))
 }
 
+/// Parses `name` into requirements; `version` is applied if there is just one.
 fn specs(args: &Args) -> Vec<Spec> {
     let mut specs = named(args.name.iter().flatten());
     if let (Some(version), [only]) = (&args.version, specs.as_mut_slice()) {
@@ -288,11 +292,12 @@ fn specs(args: &Args) -> Vec<Spec> {
     specs
 }
 
-/// What a task has written, by which it is told from others.
+/// Returns the requirements as the task wrote them; they identify the task when installs are batched.
 fn written(specs: &[Spec]) -> Vec<String> {
     specs.iter().map(|spec| spec.written.clone()).collect()
 }
 
+/// Parses requirement strings, rejoining one like `a>=1,<2` that was split at its comma.
 fn named<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Spec> {
     let mut specs: Vec<Spec> = Vec::new();
     for name in names.filter(|n| !n.trim().is_empty()) {
@@ -305,7 +310,8 @@ fn named<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Spec> {
     specs
 }
 
-/// The lines of a file of requirements that name packages; others count as never met.
+/// Reads a requirements file on the host, skipping comments and `--` options. Lines that name no package (URLs, paths, `-e`) never count as
+/// satisfied.
 fn required(args: &Args, file: &str, host: &mut Host) -> Result<Vec<Spec>, ModuleError> {
     let path = args.chdir.as_deref().unwrap_or(Path::new("/")).join(file);
     let Some(content) = host.files().read(&path)? else {
@@ -330,7 +336,8 @@ fn parse_freeze(text: &str) -> BTreeMap<String, String> {
     text.lines().filter_map(|l| l.trim().split_once("==")).map(|(n, v)| (normal(n), v.to_string())).collect()
 }
 
-/// What differs: each package's version before and after.
+/// Returns the packages that have to change, each as (pip command and package name, version before, version after); null means not
+/// installed.
 fn steps(
     args: &Args,
     specs: &[Spec],
@@ -377,6 +384,7 @@ fn steps(
     Ok(steps)
 }
 
+/// Splits `extra_args` into words as a shell would.
 fn extra(args: &Args) -> Result<Vec<String>, ModuleError> {
     let words = shell_words::split(args.extra_args.as_deref().unwrap_or_default());
     words.map_err(|why| ModuleError::failed(format!("cannot split `extra_args`: {why}")))
@@ -423,7 +431,7 @@ fn command(args: &Args, pip: &[String], specs: &[Spec]) -> Result<Command, Modul
 const AS_MODULE: &str = "import sys; sys.path[:] = filter(None, sys.path); import runpy; \
                       runpy.run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)";
 
-/// `python3 -m pip` and the like without the current folder's modules.
+/// Rewrites a `python -m MODULE` command line so that the current directory is not on `sys.path`; returns others unchanged.
 fn elsewhere(mut argv: Vec<String>) -> Vec<String> {
     let is_python = argv.first().is_some_and(|program| program.rsplit('/').next().is_some_and(|name| name.starts_with("python")));
     if is_python && argv.get(1).is_some_and(|word| word == "-m") {
@@ -432,7 +440,7 @@ fn elsewhere(mut argv: Vec<String>) -> Vec<String> {
     argv
 }
 
-/// A program that makes files with the task's umask, in its folder.
+/// Builds a command that runs `argv` in `chdir` with the task's `umask`.
 fn under_umask(args: &Args, argv: Vec<String>) -> Command {
     let command = Command { cwd: args.chdir.clone(), ..Command::new(elsewhere(argv)) };
     match &args.umask {
@@ -444,6 +452,7 @@ fn under_umask(args: &Args, argv: Vec<String>) -> Command {
     }
 }
 
+/// Checks after pip has run that each named package is installed in an acceptable version, or gone for `state: absent`.
 fn verify(args: &Args, specs: &[Spec], pip: &[String], host: &mut Host) -> Result<(), ModuleError> {
     let now = installed(pip, host)?.unwrap_or_default();
     let wrong = |spec: &&Spec| {

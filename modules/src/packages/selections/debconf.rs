@@ -55,7 +55,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let before = answers(host, &args.name)?;
     if kind == Kind::Password {
         password(args, question, &value, host)?;
-        return told(args, question, Value::str(&value).into_secret(), before, host);
+        return answer_outcome(args, question, Value::str(&value).into_secret(), before, host);
     }
     let setting = Setting { kind: "answer", name: question, field: if kind == Kind::Seen { "seen" } else { "value" } };
     let (package, asked) = (args.name.clone(), question.clone());
@@ -67,11 +67,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let wanted = Value::str(plain(kind, listed, &value));
     let set = |_: &Value| vec![selection(args, question, kind, &value)];
     host.converge_setting(setting, &wanted, observe, set)?;
-    told(args, question, Value::str(&value), before, host)
+    answer_outcome(args, question, Value::str(&value), before, host)
 }
 
-/// The new answer and what was before it; where nothing changed, all answers of the package.
-fn told(args: &Args, question: &str, value: Value, mut before: Map, host: &mut Host) -> Result<Outcome, ModuleError> {
+/// Builds the result: the new answer as `current` and the old as `previous`; if nothing changed, all answers of the package as `current`.
+fn answer_outcome(args: &Args, question: &str, value: Value, mut before: Map, host: &mut Host) -> Result<Outcome, ModuleError> {
     let outcome = Outcome::new().with("msg", "");
     if !host.changed() {
         return Ok(outcome.with("current", answers(host, &args.name)?));
@@ -84,7 +84,8 @@ fn told(args: &Args, question: &str, value: Value, mut before: Map, host: &mut H
     Ok(outcome.with("current", Value::map([(question, value)])).with("previous", before))
 }
 
-/// A password is kept apart, and debconf shows it to root alone: it is set whenever it differs, and never shown.
+/// Sets a password answer if it differs, never showing it. It is read by `debconf-communicate`, since debconf keeps passwords apart, for
+/// root alone.
 fn password(args: &Args, question: &str, value: &str, host: &mut Host) -> Result<(), ModuleError> {
     let setting = Setting { kind: "answer", name: question, field: "value" };
     let (package, asked) = (args.name.clone(), question.to_string());
@@ -101,6 +102,7 @@ fn password(args: &Args, question: &str, value: &str, host: &mut Host) -> Result
     Ok(())
 }
 
+/// Converts `value` to debconf's text: a multiselect list comma-separated, a boolean as `true` or `false`.
 fn text(kind: Kind, value: &Value) -> Result<String, ModuleError> {
     match (kind, value.reveal()) {
         (Kind::Multiselect, Value::List(items)) if mixed(items) => {
@@ -112,11 +114,12 @@ fn text(kind: Kind, value: &Value) -> Result<String, ModuleError> {
     }
 }
 
+/// Returns true if some items are strings and some are not.
 fn mixed(items: &[Value]) -> bool {
     items.iter().any(|item| item.as_str().is_some()) && items.iter().any(|item| item.as_str().is_none())
 }
 
-/// How answers compare: truth values whatever their case, and several choices whatever their order if they were given as a list.
+/// Normalises an answer for comparison: lower-cases a boolean, and sorts a multiselect if the task gave it as a list (`listed`).
 fn plain(kind: Kind, listed: bool, value: &str) -> String {
     match kind {
         Kind::Boolean => value.to_lowercase(),
@@ -129,6 +132,7 @@ fn plain(kind: Kind, listed: bool, value: &str) -> String {
     }
 }
 
+/// Builds the `debconf-set-selections` command that sets one answer.
 fn selection(args: &Args, question: &str, kind: Kind, value: &str) -> Command {
     let unseen = args.unseen.then(|| "-u".to_string());
     let line = format!("{} {question} {} {value}\n", args.name, kind.word());
@@ -136,6 +140,7 @@ fn selection(args: &Args, question: &str, kind: Kind, value: &str) -> Command {
     Command { stdin: Some(line.into_bytes()), ..Command::new(std::iter::once("debconf-set-selections".to_string()).chain(unseen)) }
 }
 
+/// Returns true if the question's `seen` flag is set in debconf.
 fn seen(host: &mut Host, question: &str) -> Result<bool, ModuleError> {
     let stdin = Some(format!("FGET {question} seen\n").into_bytes());
     let output = host.query(&Command { stdin, ..Command::new(["debconf-communicate"]) })?;

@@ -108,6 +108,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
+/// Returns the path's current diversion, or the one that the plan has already decided on; `None` if it is not diverted.
 fn look(path: &str, host: &mut Host) -> Result<Option<Diversion>, ModuleError> {
     if let Some(known) = host.remembered("diversion", path) {
         return Ok(known.as_str().and_then(|text| text.split_once('\n')).map(|(d, h)| Diversion { divert: d.into(), holder: h.into() }));
@@ -132,7 +133,7 @@ fn step(args: &Args, path: &str, diversion: &Diversion, add: bool, host: &mut Ho
     Ok(steps)
 }
 
-/// Whether there is a file that moves; its new place must be free, or be given up.
+/// Returns true if a file exists at `from` and `to` is another path. Fails if `to` exists too, unless `force` is set.
 fn moves(args: &Args, from: &str, to: &str, host: &mut Host) -> Result<bool, ModuleError> {
     if from == to || host.files().stat(Path::new(from))?.is_none() {
         return Ok(false);
@@ -143,6 +144,7 @@ fn moves(args: &Args, from: &str, to: &str, host: &mut Host) -> Result<bool, Mod
     Ok(true)
 }
 
+/// Builds the `dpkg-divert` command that adds or removes the diversion.
 fn diverted(path: &str, diversion: &Diversion, add: bool, rename: bool) -> Command {
     let mut argv: Vec<String> = vec!["dpkg-divert".into(), if rename { "--rename" } else { "--no-rename" }.into()];
     match diversion.holder.as_str() {

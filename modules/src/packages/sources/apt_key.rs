@@ -66,9 +66,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         for ring in &rings {
             remove(host, ring, id)?;
         }
-    } else if !(id.is_some() && held(host, &rings, id)?) {
+    } else if !(id.is_some() && has_key(host, &rings, id)?) {
         given = match add(args, host, &mut rings) {
-            Err(ModuleError::Unknown(why)) if !host.is_live() => return foreseen(args, host, &rings, why),
+            Err(ModuleError::Unknown(why)) if !host.is_live() => return plan_unknown_keys(args, host, &rings, why),
             given => given?,
         };
     }
@@ -80,8 +80,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("id", id.unwrap_or(&plain)).with("fp", plain.as_str()).with("key_id", last(16)).with("short_id", last(8)))
 }
 
-/// In a plan that cannot fetch the keys yet: that there will be a ring with them, if it is certain which.
-fn foreseen(args: &Args, host: &mut Host, rings: &[PathBuf], why: String) -> Result<Outcome, ModuleError> {
+/// For a plan that cannot fetch the keys yet: shows the keyring as written, with unknown results. Returns `ModuleError::Unknown` if it is
+/// not certain which keyring that is.
+fn plan_unknown_keys(args: &Args, host: &mut Host, rings: &[PathBuf], why: String) -> Result<Outcome, ModuleError> {
     let Some(ring) = rings.first().filter(|ring| args.keyring.is_some() || *ring == Path::new(TRUSTED)) else {
         return Err(ModuleError::Unknown(why));
     };
@@ -102,13 +103,15 @@ fn rings(args: &Args, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
     Ok(rings)
 }
 
-/// Whether apt trusts the keys in the one file for all: it has the setting `Dir::Etc::trusted` then, which went with apt 2.9.24 (its NEWS).
+/// Returns true if apt still trusts `/etc/apt/trusted.gpg`, or cannot be asked. It then has the setting `Dir::Etc::trusted`, which went
+/// with apt 2.9.24 (its NEWS).
 fn trusts_one(host: &mut Host) -> bool {
     let ask = Command::new(["apt-config", "shell", "found", "Dir::Etc::trusted"]);
     // Where there is no apt, nobody can tell.
     host.query(&ask).map_or(true, |output| !output.success() || !output.text().trim().is_empty())
 }
 
+/// Returns the OpenPGP keys in a keyring file; none if it is missing or cannot be parsed.
 fn read(host: &mut Host, ring: &Path) -> Result<Vec<Key>, ModuleError> {
     Ok(host.files().read(ring)?.and_then(|content| keys(&content)).unwrap_or_default())
 }
@@ -121,7 +124,8 @@ fn fingerprints(host: &mut Host, rings: &[PathBuf]) -> Result<Vec<String>, Modul
     Ok(all)
 }
 
-fn held(host: &mut Host, rings: &[PathBuf], id: Option<&str>) -> Result<bool, ModuleError> {
+/// Returns true if one of the keyrings holds the key `id`.
+fn has_key(host: &mut Host, rings: &[PathBuf], id: Option<&str>) -> Result<bool, ModuleError> {
     for ring in rings {
         if read(host, ring)?.iter().any(|key| id.is_some_and(|id| key.is(id))) {
             return Ok(true);
@@ -130,7 +134,8 @@ fn held(host: &mut Host, rings: &[PathBuf], id: Option<&str>) -> Result<bool, Mo
     Ok(false)
 }
 
-/// Puts the keys that are not trusted yet into the first keyring; the fingerprint of the first one given.
+/// Adds the task's keys that no keyring has yet to `keyring` or `trusted.gpg`, else to a new file that it prepends to `rings`. Returns the
+/// fingerprint of the first key given.
 fn add(args: &Args, host: &mut Host, rings: &mut Vec<PathBuf>) -> Result<Option<String>, ModuleError> {
     let content = source(args, host)?;
     let new = keys(&content).ok_or_else(|| Failure::new("the data given holds no key of OpenPGP").hint("is the address right?"))?;
@@ -154,6 +159,7 @@ fn add(args: &Args, host: &mut Host, rings: &mut Vec<PathBuf>) -> Result<Option<
     Ok(first)
 }
 
+/// Removes the key `id` from a keyring, and deletes the file if no key is left.
 fn remove(host: &mut Host, ring: &Path, id: &str) -> Result<(), ModuleError> {
     let all = read(host, ring)?;
     let left: Vec<Key> = all.iter().filter(|key| !key.is(id)).cloned().collect();
@@ -173,6 +179,7 @@ fn write(host: &mut Host, ring: &Path, packets: Vec<u8>) -> Result<(), ModuleErr
     Ok(())
 }
 
+/// Returns the key material from `data`, `file`, `url` or `keyserver`.
 fn source(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     if let Some(data) = &args.data {
         return Ok(data.clone().into_bytes());
@@ -190,7 +197,7 @@ fn source(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     }
 }
 
-/// Where a server of keys answers over HTTP what it has under an id.
+/// Returns the HTTPS URL at which a keyserver serves the key `id`.
 pub(crate) fn lookup(server: &str, id: &str) -> String {
     let host = server.split("://").last().unwrap_or(server).trim_end_matches('/').split(':').next().unwrap_or(server);
     format!("https://{host}/pks/lookup?op=get&options=mr&search=0x{}", plain_id(id))

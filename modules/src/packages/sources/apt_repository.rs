@@ -56,7 +56,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let repo = one(&args.repo)?;
     let (line, default) = match repo.strip_prefix("ppa:") {
-        Some(ppa) => personal(args, ppa, host)?,
+        Some(ppa) => resolve_ppa(args, ppa, host)?,
         None => (repo.to_string(), file_name(repo)),
     };
     let Some(source) = Source::parse(&line) else {
@@ -94,6 +94,7 @@ struct Source {
 }
 
 impl Source {
+    /// Parses a `deb` or `deb-src` line of sources.list, also if commented out; `None` for any other line.
     fn parse(text: &str) -> Option<Source> {
         let text = text.trim();
         let (enabled, text) = match text.strip_prefix('#') {
@@ -114,17 +115,20 @@ impl Source {
         known.then(|| Source { enabled, line, comment: comment.trim().to_string() })
     }
 
+    /// Formats the source as an enabled line of sources.list, with its comment.
     fn written(&self) -> String {
         if self.comment.is_empty() { self.line.clone() } else { format!("{} # {}", self.line, self.comment) }
     }
 }
 
+/// Returns `/etc/apt/sources.list` and the `.list` files in sources.list.d.
 fn files(host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
     let names = host.files().list(Path::new(FOLDER))?.unwrap_or_default();
     let lists = names.into_iter().filter(|n| n.ends_with(".list")).map(|n| Path::new(FOLDER).join(n));
     Ok(std::iter::once(PathBuf::from(MAIN)).chain(lists).collect())
 }
 
+/// Reads a file as lossy UTF-8; empty if it is missing.
 fn text(host: &mut Host, file: &Path) -> Result<String, ModuleError> {
     let bytes = host.files().read(file)?.unwrap_or_default();
     Ok(String::from_utf8_lossy(&bytes).into_owned())
@@ -151,6 +155,8 @@ fn restore(host: &mut Host, before: &[(PathBuf, Vec<u8>)], made: &[String]) -> R
     Ok(())
 }
 
+/// Enables the source: uncomments it where it is commented out, else appends it to the file `own`. Returns the file written; nothing if it
+/// was enabled already.
 fn add(args: &Args, host: &mut Host, source: &Source, files: &[PathBuf], own: &Path) -> Result<Vec<String>, ModuleError> {
     let mut disabled = None;
     for file in files {
@@ -181,6 +187,7 @@ fn add(args: &Args, host: &mut Host, source: &Source, files: &[PathBuf], own: &P
     Ok(vec![file.display().to_string()])
 }
 
+/// Removes the source's enabled lines from all files, and deletes a file left empty, except sources.list. Returns the files deleted.
 fn remove(host: &mut Host, source: &Source, files: &[PathBuf]) -> Result<Vec<String>, ModuleError> {
     let mut removed = Vec::new();
     for file in files {
@@ -208,8 +215,8 @@ fn file_name(line: &str) -> String {
     bare.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect()
 }
 
-/// A PPA's source line and file name; its key is put among those that apt trusts.
-fn personal(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, String), ModuleError> {
+/// Returns a PPA's source line and default file name. For `state: present`, downloads and installs its signing key if that is missing.
+fn resolve_ppa(args: &Args, ppa: &str, host: &mut Host) -> Result<(String, String), ModuleError> {
     let (owner, name) = ppa.split_once('/').unwrap_or((ppa, "ppa"));
     let codename = match &args.codename {
         Some(codename) => word(codename)?.to_string(),

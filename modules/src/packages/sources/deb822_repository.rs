@@ -110,7 +110,8 @@ fn slug(name: &str) -> String {
     lower.chars().filter(|c| c.is_alphanumeric() || "._-".contains(*c)).collect()
 }
 
-/// What `Signed-By` says, and the file that holds the key where it was fetched.
+/// Resolves `signed_by` into the value of `Signed-By` and the key file, if any. A URL is downloaded into `/etc/apt/keyrings`; an armored
+/// block is inlined.
 fn key(args: &Args, given: &str, slug: &str, host: &mut Host) -> Result<(Option<String>, Option<PathBuf>), ModuleError> {
     if given.contains("-----BEGIN PGP") {
         // A block within a field: lines are indented, and an empty one is a dot.

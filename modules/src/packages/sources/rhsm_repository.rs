@@ -74,6 +74,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("repositories", Value::list(told)))
 }
 
+/// Lists the subscription's repositories, each enabled or not as the plan so far would leave it.
 fn list(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
     let environment = vec![("LC_ALL".to_string(), "C".to_string())];
     let output = host.query(&Command { environment, ..Command::new(["subscription-manager", "repos", "--list"]) })?;

@@ -108,7 +108,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("name", wanted.alias.as_str()))
 }
 
-/// What the task asks for.
+/// Builds the repository that the task asks for; if `repo` names a `.repo` file, reads or downloads it for alias and URL.
 fn wanted(args: &Args, host: &mut Host) -> Result<Repository, ModuleError> {
     let mut wanted = Repository {
         alias: args.name.clone().unwrap_or_default(),
@@ -154,11 +154,12 @@ fn known(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
     if output.code == 6 {
         return Ok(Vec::new());
     }
-    listed(&output.require("zypper repos failed")?.text())
+    parse_repos(&output.require("zypper repos failed")?.text())
         .map_err(|why| ModuleError::failed(format!("what zypper says cannot be read: {why}")))
 }
 
-fn listed(text: &str) -> Result<Vec<Repository>, String> {
+/// Parses the output of `zypper --xmlout repos`.
+fn parse_repos(text: &str) -> Result<Vec<Repository>, String> {
     let tree = Tree::parse(text, Reading::default())?;
     let is = |id: &Id, name: &str| tree.name(*id).is_some_and(|own| own.local == name);
     let repositories = (0..tree.nodes.len()).filter(|id| is(id, "repo"));
@@ -179,7 +180,7 @@ fn listed(text: &str) -> Result<Vec<Repository>, String> {
         .collect())
 }
 
-/// What is compared and shown: of what the task leaves open, nothing.
+/// Returns the repository's settings as a map to compare and show; description and priority only if the task gives them.
 fn shown(one: &Repository, args: &Args) -> Value {
     let mut pairs = vec![
         ("alias", Value::str(&one.alias)),
@@ -193,7 +194,8 @@ fn shown(one: &Repository, args: &Args) -> Value {
     Value::map(pairs)
 }
 
-/// What brings the host there: the repository is made anew, as zypper cannot change all of one.
+/// Returns the commands that remove the matching repositories `there` and, unless `state` is `absent`, add the wanted one: zypper cannot
+/// modify every setting in place.
 fn steps(args: &Args, wanted: &Repository, there: &[&Repository]) -> Vec<Command> {
     let zypper = |words: Vec<&str>| Command::new(["zypper", "--quiet", "--non-interactive"].into_iter().chain(words));
     let mut steps: Vec<Command> = there.iter().map(|one| zypper(vec!["removerepo", &one.alias])).collect();
@@ -224,20 +226,20 @@ mod tests {
 
     #[test]
     fn what_zypper_prints() {
-        let known = listed(REPOS).unwrap();
+        let known = parse_repos(REPOS).unwrap();
         assert_eq!(known.len(), 2);
         let oss = &known[0];
         assert_eq!((oss.alias.as_str(), oss.url.as_str()), ("repo-oss", "http://download.opensuse.org/tumbleweed/repo/oss"));
         assert_eq!((oss.description.as_str(), oss.priority, oss.enabled, oss.refresh, oss.checked), ("Main & more", 99, true, true, true));
         assert_eq!((known[1].priority, known[1].enabled, known[1].refresh, known[1].checked), (50, false, false, false));
-        assert!(listed("nonsense").is_err());
+        assert!(parse_repos("nonsense").is_err());
     }
 
     #[test]
     fn repositories_are_compared_by_what_is_asked_for_and_made_anew() {
         let of = |given: serde_json::Value| Args::parse("zypper_repository", Value::from_json(&given).as_map().unwrap()).unwrap();
         let mut bench = Bench::new();
-        let known = listed(REPOS).unwrap();
+        let known = parse_repos(REPOS).unwrap();
         let mut same = |given: serde_json::Value, at: usize| {
             let args = of(given);
             let wanted = wanted(&args, &mut bench.host).unwrap();

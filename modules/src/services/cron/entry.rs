@@ -28,12 +28,13 @@ const FIELDS: [Field; 5] = [
 const LONGEST: usize = 998;
 
 impl Field {
-    /// Whether cron reads it: `*`, numbers, ranges, steps of both, and lists of these.
+    /// Returns true if the text is valid for this time field: `*`, numbers, ranges, steps of both, and lists of these.
     fn reads(&self, text: &str) -> bool {
         !text.is_empty() && text.split(',').all(|part| self.part(part).is_some())
     }
 
-    /// A part of it; whether there is any time in it.
+    /// Checks one comma-separated item of the field: `None` if it is invalid, `Some(false)` for a reversed range, which never matches, else
+    /// `Some(true)`.
     fn part(&self, part: &str) -> Option<bool> {
         let (span, step) = part.split_once('/').map_or((part, None), |(span, step)| (span, Some(step)));
         if let Some(step) = step {
@@ -47,6 +48,7 @@ impl Field {
         }
     }
 
+    /// Parses a number or the name of a month or weekday; `None` if it is invalid or outside the field's range.
     fn number(&self, text: &str) -> Option<u32> {
         let word = self.3.iter().position(|word| word.eq_ignore_ascii_case(text)).map(|at| at as u32 + self.1);
         let digits = text.chars().all(|c| c.is_ascii_digit());
@@ -117,7 +119,7 @@ pub(super) fn check_user(file: &Path, user: &str, host: &mut Host) -> Result<(),
     })
 }
 
-/// What cron has against a file's name, by which it passes over the file without a word.
+/// Returns a warning if cron would silently ignore this file of `/etc/cron.d` because of its name.
 pub(super) fn passes_over(file: &Path, host: &Host) -> Option<String> {
     let name = file.file_name().filter(|_| file.parent() == Some(Path::new(FOLDER)))?.to_string_lossy().into_owned();
     let proper = match host.has_program("crond") {
@@ -130,7 +132,7 @@ pub(super) fn passes_over(file: &Path, host: &Host) -> Option<String> {
     (!proper).then(|| format!("nothing in {} will run: {why}", file.display()))
 }
 
-/// The line of a variable, in the quotes that its value leaves free.
+/// Formats a crontab line `NAME="value"`, in single quotes if the value holds double ones. Fails if it holds both kinds or a line break.
 pub(super) fn variable(name: &str, value: &str) -> Result<String, ModuleError> {
     lines::one(value)?;
     match (value.contains('"'), value.contains('\'')) {

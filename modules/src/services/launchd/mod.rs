@@ -55,13 +55,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program("launchctl", "only macOS has it"));
     }
     let plist = find(args, host)?;
-    let described = describe(args, &plist, host)?;
+    let described = update_plist(args, &plist, host)?;
     let setting = Setting { kind: "service", name: &args.name, field: "state" };
     let previous = Job::find(&args.name, host)?;
     let before = host.setting(setting, |_| Ok(previous.state()))?;
     let steps = steps(args, before.as_str().unwrap_or_default(), described, &plist.display().to_string());
     if let Some(wanted) = steps.wanted.clone() {
-        act(args, host, &before, &wanted, &steps.commands)?;
+        run_launchctl(args, host, &before, &wanted, &steps.commands)?;
     }
     let foreseen = !host.is_live() && steps.wanted.is_some();
     let current = if foreseen { steps.wanted.unwrap_or_default() } else { before.clone() };
@@ -88,7 +88,8 @@ struct Steps {
     commands: Vec<[String; 2]>,
 }
 
-/// What leads from a state to the one that the task wants; `anew` where the file of the service differs from what launchd read.
+/// Returns the `launchctl` commands that lead from the state `before` to the wanted one, and the resulting state. `anew` says that the
+/// plist changed and has to be reloaded.
 fn steps(args: &Args, before: &str, anew: bool, file: &str) -> Steps {
     let (loaded, runs) = (before != "unloaded", before == "started");
     let (wanted, reads, does) = match args.state {
@@ -112,8 +113,8 @@ fn steps(args: &Args, before: &str, anew: bool, file: &str) -> Steps {
     Steps { wanted: Some(wanted), commands }
 }
 
-/// Has launchctl do that, or in a plan remembers it.
-fn act(args: &Args, host: &mut Host, before: &Value, wanted: &Value, commands: &[[String; 2]]) -> Result<(), ModuleError> {
+/// Runs the `launchctl` commands and records the change of state; a plan only records it.
+fn run_launchctl(args: &Args, host: &mut Host, before: &Value, wanted: &Value, commands: &[[String; 2]]) -> Result<(), ModuleError> {
     let Some((last, first)) = commands.split_last() else { return Ok(()) };
     let command = |[verb, what]: &[String; 2]| Command::new(["launchctl", verb, what]);
     let doing = |[verb, what]: &[String; 2]| format!("`launchctl {verb} {what}` failed");
@@ -131,7 +132,7 @@ fn act(args: &Args, host: &mut Host, before: &Value, wanted: &Value, commands: &
     Ok(())
 }
 
-/// The file that describes the service.
+/// Returns the path of the service's plist, searching `FOLDERS` in order; fails if there is none.
 fn find(args: &Args, host: &mut Host) -> Result<PathBuf, ModuleError> {
     let name = args.plist.clone().unwrap_or_else(|| format!("{}.plist", args.name));
     for folder in FOLDERS {
@@ -144,8 +145,8 @@ fn find(args: &Args, host: &mut Host) -> Result<PathBuf, ModuleError> {
     Err(failure.hint(format!("it is looked for in {}", FOLDERS.join(", "))).into())
 }
 
-/// Writes into that file what the task says of it. Returns true if it differed.
-fn describe(args: &Args, plist: &Path, host: &mut Host) -> Result<bool, ModuleError> {
+/// Sets `RunAtLoad` and `KeepAlive` in the plist as `enabled` and `force_stop` ask. Returns true if the file changed.
+fn update_plist(args: &Args, plist: &Path, host: &mut Host) -> Result<bool, ModuleError> {
     let keeps = args.state == Some(State::Stopped);
     if args.enabled.is_none() && !keeps {
         return Ok(false);
@@ -179,6 +180,7 @@ struct Job {
 }
 
 impl Job {
+    /// Looks up the service in `launchctl list`; one that is not listed is returned as not loaded.
     fn find(name: &str, host: &mut Host) -> Result<Job, ModuleError> {
         let listed = host.query(&Command::new(["launchctl", "list"]))?.require("launchctl cannot list the services")?.text();
         // Lines of three columns: the process or `-`, how it ended the last time, the label.

@@ -5,7 +5,8 @@ use std::ops::Range;
 /// Keys, each with the place of its value in the text.
 type Members<'a> = Vec<(&'a str, Range<usize>)>;
 
-/// The text with `key` set in its outermost dictionary, everything else as it was; `None` where it is no such text.
+/// Returns the XML plist with the boolean `key` of its top-level dictionary set to `on` and all else untouched; `None` if the text is no
+/// such plist.
 pub(super) fn with(text: &str, key: &str, on: bool) -> Option<String> {
     let (members, end) = members(text)?;
     let value = if on { "<true/>" } else { "<false/>" };
@@ -18,7 +19,7 @@ pub(super) fn with(text: &str, key: &str, on: bool) -> Option<String> {
     Some(format!("{}{indent}\t<key>{key}</key>\n{indent}\t{value}\n{}", &text[..before], &text[before..]))
 }
 
-/// Whether `key` is set in the outermost dictionary, and to anything but no.
+/// Returns true if the plist's top-level dictionary has `key` with any value but `<false/>`.
 pub(super) fn has(text: &str, key: &str) -> bool {
     let members = members(text).unwrap_or_default().0;
     members.into_iter().any(|(name, place)| name == key && !text[place].starts_with("<false"))

@@ -10,13 +10,15 @@ use protocol::value::Value;
 const NAMED: usize = 10;
 
 impl Git<'_> {
-    /// The commits and names that the repository itself has beneath these.
+    /// Lists the local refs under the prefixes `below`, as (ref name, object hash).
     fn names_here(&self, host: &mut Host, below: &[&str]) -> Result<Vec<(String, String)>, ModuleError> {
         let words = ["for-each-ref", "--format=%(objectname) %(refname)"].iter().chain(below).copied().collect::<Vec<_>>();
         let said = self.ask(host, &words)?.require(&format!("cannot list the branches of {}", self.shown()))?.text();
         Ok(said.lines().filter_map(|line| line.split_once(' ')).map(|(commit, name)| (name.to_owned(), commit.to_owned())).collect())
     }
 
+    /// Fetches the remote's branches and tags into an existing bare repository whose HEAD is `before`. Refuses to lose commits unless
+    /// `force` is set.
     pub(super) fn update_bare(&self, host: &mut Host, before: Option<String>) -> Result<Outcome, ModuleError> {
         let (moved, url) = self.moved(host)?;
         let names = self.remote(host, true)?;
@@ -49,7 +51,7 @@ impl Git<'_> {
         fetched.extend(self.args.refspec.as_deref());
         steps.push(self.fetched(&fetched));
         // What the server has now is not only here, should it be gone there the next time.
-        steps.push(self.fetched(&[&self.tracking()]));
+        steps.push(self.fetched(&[&self.tracking_refspec()]));
         host.carry_out(change, &steps)?;
         self.verify(host, true)?;
         self.archive(host, after.as_deref().unwrap_or("HEAD"), true)?;
@@ -57,10 +59,12 @@ impl Git<'_> {
         Ok(self.outcome(before, now).with("remote_url_changed", moved))
     }
 
-    fn tracking(&self) -> String {
+    /// Returns the refspec that fetches all branches into remote-tracking refs.
+    fn tracking_refspec(&self) -> String {
         format!("+refs/heads/*:refs/remotes/{}/*", self.args.remote)
     }
 
+    /// Builds a forced `git fetch` of these refspecs from the repository's URL.
     fn fetched(&self, what: &[&str]) -> Command {
         let depth = self.args.depth.map(|depth| format!("--depth={depth}"));
         let words = ["fetch", "--force"].into_iter().chain(depth.as_deref()).chain([self.address.url.as_str()]);
@@ -85,10 +89,10 @@ impl Git<'_> {
             return Ok(Vec::new());
         }
         // Whether they are part of what the server has shows only once that is here: a plan does not fetch it.
-        if !host.is_live() && names.iter().any(|(_, commit)| !self.has(host, commit)) {
+        if !host.is_live() && names.iter().any(|(_, commit)| !self.has_commit(host, commit)) {
             return Ok(Vec::new());
         }
-        host.carry_out_quietly(&[self.fetched(&[&self.tracking()])])?;
+        host.carry_out_quietly(&[self.fetched(&[&self.tracking_refspec()])])?;
         let there: String = names.iter().chain(&had).map(|(_, commit)| format!("^{commit}\n")).collect();
         let most = format!("--max-count={}", NAMED + 1);
         let words = ["log", "--ignore-missing", "--stdin", "--format=%h %s", &most].into_iter().chain(replaced);
@@ -102,7 +106,8 @@ impl Git<'_> {
         Ok(lost)
     }
 
-    fn has(&self, host: &mut Host, commit: &str) -> bool {
+    /// Returns true if the local repository has this object.
+    fn has_commit(&self, host: &mut Host, commit: &str) -> bool {
         self.ask(host, &["cat-file", "-e", commit]).is_ok_and(|output| output.success())
     }
 }

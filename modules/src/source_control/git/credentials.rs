@@ -19,6 +19,7 @@ pub(super) struct Address {
 }
 
 impl Address {
+    /// Splits an HTTP(S) repository URL into its credentials and the URL without the password; other addresses stay as they are.
     pub(super) fn of(repo: &str) -> Address {
         let login = login_in(repo).filter(|_| repo.starts_with("http"));
         Address { url: if login.is_some() { without_password(repo) } else { repo.to_string() }, login }
@@ -28,7 +29,8 @@ impl Address {
         self.login.is_some()
     }
 
-    /// Options that have git ask for the login, and the variables that hold it.
+    /// Returns the `-c credential.…helper` options and the environment variables that pass the credentials to git; both empty without
+    /// credentials.
     pub(super) fn asked(&self) -> (Vec<String>, Vec<(String, String)>) {
         let Some((user, password)) = &self.login else { return Default::default() };
         let server = self.url.match_indices('/').nth(2).map_or(self.url.as_str(), |(end, _)| &self.url[..end]);
@@ -39,13 +41,14 @@ impl Address {
     }
 }
 
-/// Sets a value: `set` makes the step that would, given the value, and `edit` is `git config --edit` for the same file.
+/// Returns two commands that write a secret into git's config without it appearing on a command line. `set` builds the command that stores
+/// a placeholder; `edit`, a `git config --edit` of the same file, replaces it.
 pub(crate) fn written(value: &str, set: impl FnOnce(&str) -> Command, edit: Command) -> [Command; 2] {
     let own = [("GIT_EDITOR".to_string(), EDITOR.to_string()), ("ENGINE_GIT_VALUE".to_string(), quoted(value))];
     [set(HELD), Command { environment: edit.environment.iter().cloned().chain(own).collect(), ..edit }]
 }
 
-/// A value as git's files hold it.
+/// Escapes and, if needed, quotes a value for a git config file.
 fn quoted(value: &str) -> String {
     let escaped = value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n").replace('\t', "\\t");
     let plain = value.trim() == value && !value.contains([';', '#']);

@@ -5,8 +5,8 @@ use host::Host;
 use protocol::outcome::{Failure, ModuleError};
 
 impl Git<'_> {
-    /// Refuses a version that nobody has signed whom the task trusts: each time, since a checkout stays where it was refused. A plan
-    /// cannot look at what it would only fetch.
+    /// With `verify_commit`, fails unless the tag or HEAD has a valid GPG signature, by a key of `gpg_allowlist` if given. It checks on
+    /// every run, since a refused checkout stays in place; a plan skips a version that has to be `fetched`.
     pub(super) fn verify(&self, host: &mut Host, fetched: bool) -> Result<(), ModuleError> {
         let args = self.args;
         if !args.verify_commit || (fetched && !host.is_live()) {

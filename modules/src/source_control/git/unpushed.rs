@@ -25,6 +25,7 @@ struct Difference {
 const NOTHING: &str = "000000";
 const SUBMODULE: &str = "160000";
 
+/// Parses the output of `git diff-tree --raw -z`.
 fn differences(raw: &[u8]) -> Vec<Difference> {
     let mut parts = raw.split(|byte| *byte == 0);
     let mut found = Vec::new();
@@ -115,7 +116,8 @@ impl Git<'_> {
         Ok(shortened(lost.iter().map(|path| shown_path(path)).collect()))
     }
 
-    /// What lies where a file of the next version, or a folder on the way to it, is to be, and is no part of this one.
+    /// Returns an untracked path that blocks the next version's file `path`: a non-directory among its parents, or a file inside a
+    /// directory at `path`. `goes` holds the tracked paths that change; `folders` caches parents already checked.
     fn in_the_way(&self, host: &mut Host, path: &Path, folders: &mut HashSet<PathBuf>, goes: &HashSet<&Path>) -> Option<PathBuf> {
         let above: Vec<&Path> = path.ancestors().skip(1).filter(|above| !above.as_os_str().is_empty()).collect();
         for above in above.into_iter().rev() {
@@ -131,7 +133,7 @@ impl Git<'_> {
         if there.kind == FileKind::Directory { self.unknown_in(host, path, goes) } else { None }
     }
 
-    /// The first file in a folder that is no part of this version.
+    /// Returns the first file under `folder`, recursively, that is not among the tracked paths `goes`.
     fn unknown_in(&self, host: &mut Host, folder: &Path, goes: &HashSet<&Path>) -> Option<PathBuf> {
         for name in host.files().names(&self.dest.join(folder)).ok().flatten()? {
             let path = folder.join(name);
@@ -185,10 +187,12 @@ impl Git<'_> {
     }
 }
 
+/// Converts bytes from git's output into a path.
 fn path(bytes: &[u8]) -> PathBuf {
     PathBuf::from(OsStr::from_bytes(bytes))
 }
 
+/// Truncates a list to `NAMED` items, followed by `…` if it was longer.
 pub(super) fn shortened(mut all: Vec<String>) -> Vec<String> {
     if all.len() > NAMED {
         all.truncate(NAMED);

@@ -5,7 +5,7 @@ use host::Host;
 use protocol::outcome::{Failure, ModuleError};
 
 impl Git<'_> {
-    /// The names and commits that the repository has.
+    /// Runs `git ls-remote` and returns the remote's refs as (ref name, object hash). It runs in the checkout if `inside` is true.
     pub(super) fn remote(&self, host: &mut Host, inside: bool) -> Result<Vec<(String, String)>, ModuleError> {
         let output = host.query(&self.words(inside, ["ls-remote", "--", self.address.url.as_str()]))?;
         let output = match self.answered(output)?.require(&format!("cannot ask the repository {}", self.address.url)) {
@@ -17,7 +17,8 @@ impl Git<'_> {
         Ok(output.text().lines().filter_map(pair).collect())
     }
 
-    /// The commit of the version, and whether it is a branch.
+    /// Resolves `version` against the remote's refs `names`. Returns the commit, and whether the version is a branch or HEAD; a hash is
+    /// returned as given.
     pub(super) fn wanted(&self, names: &[(String, String)]) -> Result<(String, bool), ModuleError> {
         let version = self.args.version.as_str();
         let of = |name: String| names.iter().find(|(known, _)| *known == name).map(|(_, commit)| commit.clone());
@@ -44,7 +45,7 @@ impl Git<'_> {
         tag.or_else(|| is_commit.then(|| version.to_string())).map(|commit| (commit, false)).ok_or_else(|| self.unknown_version())
     }
 
-    /// The same where there is a checkout: it knows short names of commits, and what only it has a name for.
+    /// Resolves `version` like `wanted`, then falls back on the checkout for abbreviated hashes and local-only names.
     pub(super) fn wanted_here(&self, host: &mut Host, names: &[(String, String)]) -> Result<(String, bool), ModuleError> {
         let wanted = self.wanted(names);
         let version = self.args.version.as_str();
@@ -72,7 +73,8 @@ impl Git<'_> {
         usual.or(heads.first().copied()).map(str::to_string)
     }
 
-    /// The branch that the version means, if it is one.
+    /// Returns `version` as a branch name, or for `HEAD` the remote's default branch if one is found. It does not check that `version` is a
+    /// branch.
     pub(super) fn branch(&self, names: &[(String, String)]) -> Option<String> {
         if self.args.version == "HEAD" { Self::default_branch(names) } else { Some(self.args.version.clone()) }
     }

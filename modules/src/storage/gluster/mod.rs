@@ -7,12 +7,13 @@ use host::{Command, Host, Output};
 use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
 
-/// A call of `gluster` that asks nothing back.
+/// Builds a non-interactive `gluster` command.
 pub(crate) fn gluster<'a>(words: impl IntoIterator<Item = &'a str>) -> Command {
     Command::new(["gluster", "--mode=script"].into_iter().chain(words))
 }
 
-/// What `gluster` says; in a plan a daemon that does not answer may be started by then.
+/// Runs a read-only `gluster` command and returns its output. A missing program or unreachable daemon is an error, or unknown in a plan
+/// that may still start it.
 pub(crate) fn asked(command: &Command, host: &mut Host) -> Result<Output, ModuleError> {
     let output = host.query(command).map_err(|halt| match halt {
         ModuleError::Failed(failure) => host.premature(failure.hint("the package is glusterfs-server")),
@@ -25,7 +26,8 @@ pub(crate) fn asked(command: &Command, host: &mut Host) -> Result<Output, Module
     Ok(output)
 }
 
-/// In a plan: the host names or volumes that a daemon which is yet to be started will know, by its folder of `peers` or `vols`.
+/// Reads the peers' host names (`what` is `peers`) or the volumes' names (`vols`) from `/var/lib/glusterd`, for a plan in which the daemon
+/// is yet to be started.
 pub(crate) fn written(what: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let folder = Path::new("/var/lib/glusterd").join(what);
     let names = host.files().list(&folder)?.unwrap_or_default();
@@ -40,7 +42,7 @@ pub(crate) fn written(what: &str, host: &mut Host) -> Result<Vec<String>, Module
     Ok(found)
 }
 
-/// Runs `gluster`, as part of a recorded change.
+/// Runs a modifying `gluster` command as part of a change already recorded, and fails if it does; a plan runs nothing.
 pub(crate) fn told(words: &[&str], host: &mut Host) -> Result<(), ModuleError> {
     let command = gluster(words.iter().copied());
     match host.perform(&command)? {
@@ -49,7 +51,7 @@ pub(crate) fn told(words: &[&str], host: &mut Host) -> Result<(), ModuleError> {
     }
 }
 
-/// What stands between the tags of a name, in order.
+/// Returns the trimmed content of every XML element `<name>` in the text, in order.
 pub(crate) fn tagged<'a>(text: &'a str, name: &str) -> Vec<&'a str> {
     let (open, close) = (format!("<{name}>"), format!("</{name}>"));
     let parts = text.split(open.as_str()).skip(1);

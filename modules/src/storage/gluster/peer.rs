@@ -73,7 +73,8 @@ fn own_names(host: &mut Host) -> Result<Vec<String>, ModuleError> {
     Ok(names)
 }
 
-/// Whether one of these hosts has an address of this one: a pool knows who made it by another name than it was given.
+/// Returns true if `node` resolves to an address of one of `hosts`: a pool may know the peer that founded it by another name than the
+/// task's.
 fn is_among(node: &str, hosts: &[String], host: &mut Host) -> Result<bool, ModuleError> {
     if hosts.is_empty() {
         return Ok(false);

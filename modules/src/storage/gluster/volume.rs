@@ -100,9 +100,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }));
         }
     };
-    grow(args, &wanted, &there, host)?;
+    add_bricks(args, &wanted, &there, host)?;
     set_options(args, &there, host)?;
-    run(args, &there, host)?;
+    start_or_stop(args, &there, host)?;
     Ok(Outcome::new())
 }
 
@@ -134,7 +134,7 @@ fn parse(text: &str, name: &str) -> Option<Volume> {
     Some(Volume { started: tagged(volume, "statusStr").first() == Some(&"Started"), bricks: bricks.collect(), options: options.collect() })
 }
 
-/// All folders, `host:/path`: each path on every host, one path after the other.
+/// Returns the wanted bricks as `host:/path`: each path on every host of `cluster`, or on this host, one path after the other.
 fn bricks(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let mut hosts = args.cluster.clone();
     if hosts.is_empty() && !args.bricks.is_empty() {
@@ -175,7 +175,8 @@ fn create(args: &Args, bricks: &[String], host: &mut Host) -> Result<Volume, Mod
     Ok(Volume { started, bricks: bricks.to_vec(), options: Vec::new() })
 }
 
-fn grow(args: &Args, wanted: &[String], there: &Volume, host: &mut Host) -> Result<(), ModuleError> {
+/// Adds the wanted bricks that the volume lacks, and rebalances if asked to. Only warns of bricks that are not declared.
+fn add_bricks(args: &Args, wanted: &[String], there: &Volume, host: &mut Host) -> Result<(), ModuleError> {
     let name = args.name.as_str();
     let new: Vec<&String> = wanted.iter().filter(|brick| !there.bricks.contains(brick)).collect();
     let left: Vec<&str> = there.bricks.iter().filter(|brick| !wanted.is_empty() && !wanted.contains(brick)).map(String::as_str).collect();
@@ -274,7 +275,8 @@ fn bytes(size: &str) -> Option<u64> {
     Some((number * 1024_f64.powi(unit)) as u64)
 }
 
-fn run(args: &Args, there: &Volume, host: &mut Host) -> Result<(), ModuleError> {
+/// Starts or stops the volume for `state: started` or `stopped`, unless it is so already.
+fn start_or_stop(args: &Args, there: &Volume, host: &mut Host) -> Result<(), ModuleError> {
     let wanted = match args.state {
         State::Started => true,
         State::Stopped => false,

@@ -125,7 +125,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new())
 }
 
-/// Sees to it that devices may become physical volumes; those on which something is found, which is lost.
+/// Checks that the devices may become physical volumes. Returns those whose existing signatures `force` gives up, which have to be wiped
+/// first.
 fn claim<'a>(args: &Args, devices: impl Iterator<Item = &'a String>, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let mut lost = Vec::new();
     for device in devices {
@@ -146,13 +147,14 @@ fn claim<'a>(args: &Args, devices: impl Iterator<Item = &'a String>, host: &mut 
     Ok(lost)
 }
 
-/// The devices that LVM knows, each with its group or nothing.
+/// Lists all physical volumes as (device, volume group); the group is empty for one that belongs to none.
 fn members(host: &mut Host) -> Result<Vec<(String, String)>, ModuleError> {
     let rows = physical("vg_name", host)?;
     Ok(rows.into_iter().filter_map(|row| Some((row.first()?.clone(), row.get(1).cloned().unwrap_or_default()))).collect())
 }
 
-/// What brings a group to the devices wanted.
+/// Returns the commands that create, extend or reduce the group from the devices `there` to `wanted`. `known` are physical volumes already,
+/// `lost` are wiped first, and `sleeps` turns off a new group's autoactivation.
 fn steps(
     args: &Args,
     before: &Value,
@@ -190,7 +192,7 @@ fn steps(
     steps
 }
 
-/// Uses a device whole, where that gives more than a piece of space.
+/// Runs `pvresize` if the device has room for at least one more extent.
 fn grow(device: &str, host: &mut Host) -> Result<(), ModuleError> {
     let setting = Setting { kind: "physical volume", name: device, field: "size" };
     let row = |host: &mut Host| -> Result<Vec<String>, ModuleError> {
@@ -228,7 +230,7 @@ fn knows_autoactivation(host: &mut Host) -> Result<bool, ModuleError> {
     Ok(host.query(&Command::new(["vgcreate", "--help"]))?.text().contains("--setautoactivation"))
 }
 
-/// Whether a group's volumes become active by themselves at boot.
+/// Sets whether a group's volumes are activated automatically at boot.
 fn autoactivate(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleError> {
     let setting = Setting { kind: "volume group", name: vg, field: "active at boot" };
     let observe = |host: &mut Host| {

@@ -8,7 +8,8 @@ use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
 
-/// What a reporting tool says: a row for each thing, with the fields asked for; sizes are bytes.
+/// Runs `lvs`, `vgs` or `pvs` and returns its rows of `fields`, with sizes in bytes. `of` restricts it to one volume group; a missing group
+/// gives no rows.
 fn report(tool: &str, fields: &str, of: Option<&str>, host: &mut Host) -> Result<Vec<Vec<String>>, ModuleError> {
     if !host.has_program(tool) {
         return Err(host.missing_program(tool, "install the package `lvm2`"));
@@ -28,6 +29,7 @@ fn rows(text: &str) -> Vec<Vec<String>> {
     lines.map(|line| line.split(';').map(|field| field.trim().to_string()).collect()).collect()
 }
 
+/// Parses the field at index `at` as a number; 0 if it is missing or no number.
 fn number(row: &[String], at: usize) -> u64 {
     row.get(at).and_then(|field| field.parse().ok()).unwrap_or(0)
 }
@@ -49,7 +51,8 @@ impl Group {
     }
 }
 
-/// A device under one name, whatever link the task or LVM calls it by.
+/// Resolves a device path or symlink to its canonical name, for comparison. Fails if it does not exist; one that the plan will create is
+/// returned as given.
 pub(crate) fn device(name: &str, host: &mut Host) -> Result<String, ModuleError> {
     if host.is_planned_device(name) {
         return Ok(name.to_string());
@@ -78,6 +81,7 @@ fn physical(fields: &str, host: &mut Host) -> Result<Vec<Vec<String>>, ModuleErr
     Ok(rows)
 }
 
+/// Splits a string of extra command-line options at whitespace.
 fn options(text: Option<&str>) -> impl Iterator<Item = String> {
     text.unwrap_or_default().split_whitespace().map(str::to_string)
 }

@@ -77,6 +77,7 @@ struct Volume {
     thin: bool,
 }
 
+/// Reads a logical volume's size and state from `lvs`; `None` if it does not exist.
 fn volume(vg: &str, name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
     let rows = report("lvs", "lv_name,lv_size,lv_attr,pool_lv", Some(vg), host)?;
     let row = rows.iter().find(|row| row.first().is_some_and(|own| own.trim_matches(['[', ']']) == name));
@@ -168,7 +169,8 @@ fn devices(names: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError
     names.iter().map(|name| one(name, host)).collect()
 }
 
-/// The size as it is; as `wanted` where what differs is only how the tools round it.
+/// Returns the volume's size in bytes, or null if it does not exist. `wanted` is (size, tolerance): a size within the tolerance is reported
+/// as that size.
 fn observed(vg: &str, name: &str, wanted: Option<(u64, u64)>, host: &mut Host) -> Result<Value, ModuleError> {
     let size = volume(vg, name, host)?.map(|there| match wanted {
         Some((wanted, slack)) if there.size.abs_diff(wanted) <= slack => wanted,
@@ -204,12 +206,13 @@ fn create(
     let full = format!("{}/{name}", args.vg);
     let setting = Setting { kind: "logical volume", name: &full, field: "size" };
     let wanted = target.or(origin.map(|origin| origin.size)).unwrap_or(0);
-    let act = |_: &Value| vec![creation(args, name, target, thin_snapshot)];
+    let act = |_: &Value| vec![lvcreate_command(args, name, target, thin_snapshot)];
     let observe = |host: &mut Host| observed(&args.vg, name, Some((wanted, slack(args, group))), host);
     host.converge_setting(setting, &Value::from(wanted as i64), observe, act).map(|_| ())
 }
 
-fn creation(args: &Args, name: &str, target: Option<u64>, thin_snapshot: bool) -> Command {
+/// Builds the `lvcreate` command for a plain volume, thin volume, thin pool or snapshot of `target` bytes.
+fn lvcreate_command(args: &Args, name: &str, target: Option<u64>, thin_snapshot: bool) -> Command {
     let mut argv = vec!["lvcreate".to_string(), "--yes".to_string()];
     if !args.active {
         argv.push("-an".into());
@@ -319,7 +322,7 @@ impl Size {
         Ok(Size { sign, amount: Amount::Bytes(number * factor as f64) })
     }
 
-    /// The bytes that a volume should have; `None` where it is as it should be.
+    /// Returns the size in bytes that the volume should have, in whole extents; `None` if `N%FREE` would not enlarge it.
     fn target(&self, now: Option<u64>, group: &Group, origin: Option<u64>) -> Result<Option<u64>, String> {
         let extent = group.extent;
         let amount = match &self.amount {
@@ -386,7 +389,7 @@ mod tests {
     fn commands_that_make_volumes() {
         let line = |json: serde_json::Value, name: &str, thin: bool| {
             let args = Args::parse("lvol", Value::from_json(&json).as_map().unwrap()).unwrap();
-            creation(&args, name, (!thin).then_some(8 * MIB), thin).line()
+            lvcreate_command(&args, name, (!thin).then_some(8 * MIB), thin).line()
         };
         assert_eq!(
             line(json!({"vg": "v", "lv": "a", "opts": "-r 16", "pvs": ["/dev/b"]}), "a", false),

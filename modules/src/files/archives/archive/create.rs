@@ -114,6 +114,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 impl Sources {
+    /// Expands the task's path patterns and sorts the results into existing, missing and excluded paths. Fails if no path results, unless
+    /// the archive exists already.
     fn of(args: &Args, host: &mut Host) -> Result<Sources, ModuleError> {
         let mut sources = Sources { excluded: expanded(&args.exclude_path, host)?, ..Sources::default() };
         sources.expanded = expanded(&args.path, host)?;
@@ -139,7 +141,7 @@ impl Sources {
             if sources.excluded.contains(&path) {
                 continue;
             }
-            match host.files().stat(&bare(&path))? {
+            match host.files().stat(&without_trailing_slash(&path))? {
                 Some(_) => sources.targets.push(path),
                 None => sources.missing.push(path),
             }
@@ -188,7 +190,7 @@ impl Sources {
     /// Refuses to remove what the archive itself lies in, or what something is mounted in.
     fn require_removable(&self, dest: &Path, host: &mut Host) -> Result<(), ModuleError> {
         let dest = host.files().followed(dest)?;
-        for target in self.targets.iter().map(|target| bare(target)) {
+        for target in self.targets.iter().map(|target| without_trailing_slash(target)) {
             let at = match (target.parent(), target.file_name()) {
                 (Some(above), Some(name)) => host.files().followed(above)?.join(name),
                 _ => host.files().followed(&target)?,
@@ -218,8 +220,8 @@ struct Packed {
     left: HashSet<PathBuf>,
 }
 
-/// The path without slashes at its end: of a link itself, not of what it leads to.
-fn bare(path: &Path) -> PathBuf {
+/// Strips trailing slashes, so that the path names a symlink itself and not its target.
+fn without_trailing_slash(path: &Path) -> PathBuf {
     path.components().collect()
 }
 
@@ -227,6 +229,7 @@ fn is_pattern(path: &Path) -> bool {
     path.to_string_lossy().contains(['*', '?'])
 }
 
+/// Expands the glob patterns among `paths`; other paths are returned as they are.
 fn expanded(paths: &[PathBuf], host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
     let mut all = Vec::new();
     for path in paths {
@@ -238,7 +241,7 @@ fn expanded(paths: &[PathBuf], host: &mut Host) -> Result<Vec<PathBuf>, ModuleEr
     Ok(all)
 }
 
-/// The folder that all of them have in common.
+/// Returns the deepest parent directory that all `paths` share, with a trailing slash; empty if there is none.
 fn root(paths: &[PathBuf]) -> Vec<u8> {
     let folder = |path: &'_ PathBuf| {
         let bytes = path.as_os_str().as_bytes();
@@ -252,7 +255,7 @@ fn root(paths: &[PathBuf]) -> Vec<u8> {
     first[..end].to_vec()
 }
 
-/// All below a folder, its folders before what they hold.
+/// Lists all paths under a folder recursively, each folder before its content, without following symlinks.
 pub(super) fn below(folder: &Path, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
     let mut all = Vec::new();
     for name in host.files().names(folder)?.unwrap_or_default() {
@@ -266,7 +269,8 @@ pub(super) fn below(folder: &Path, host: &mut Host) -> Result<Vec<PathBuf>, Modu
     Ok(all)
 }
 
-/// One file, folder or link as it goes into the archive, or what a link leads to; `None` for sockets and devices.
+/// Reads `path` as the archive member `name`; with `follows`, a symlink to a file is dereferenced. `None` for sockets, devices and missing
+/// paths.
 fn member(follows: bool, path: &Path, name: &Path, host: &mut Host) -> Result<Option<Member>, ModuleError> {
     let stat = if follows { host.files().stat_followed(path)? } else { host.files().stat(path)? };
     // What a link to a folder leads to does not go with it, so the link does.
@@ -295,7 +299,7 @@ fn owner(stat: &Stat, host: &mut Host) -> Result<Owner, ModuleError> {
     })
 }
 
-/// The archive's content: what is there, if it holds the same.
+/// Returns the bytes that `dest` should have: its present ones if it already holds the same members, else a newly packed archive.
 fn packed(
     args: &Args,
     sources: &Sources,
@@ -328,6 +332,7 @@ fn packed(
     }
 }
 
+/// Returns true if the existing archive `old` holds exactly these members, in the wanted archive format.
 fn holds(args: &Args, sources: &Sources, members: &[&Member], old: &Unpacked) -> bool {
     let old = match old {
         Unpacked::File(content) => return sources.single && matches!(members, [Member { kind: Kind::File(own), .. }] if own == content),

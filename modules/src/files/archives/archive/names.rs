@@ -15,9 +15,11 @@ impl Numbers {
         let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         mixed ^ (mixed >> 31)
     }
+    /// Returns a pseudo-random number in `0..end`, or 0 if `end` is 0.
     fn below(&mut self, end: usize) -> usize {
         (self.next() % end.max(1) as u64) as usize
     }
+    /// Picks a pseudo-random item of `all`.
     fn of<T: Copy>(&mut self, all: &[T]) -> T {
         all[self.below(all.len())]
     }
@@ -65,6 +67,7 @@ fn odd_tar(numbers: &mut Numbers) -> Vec<u8> {
     bytes
 }
 
+/// Builds a random zip archive with hostile member names and symlinks that point outside it.
 fn odd_zip(numbers: &mut Numbers) -> Vec<u8> {
     let mut writer = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
     for at in 0..=numbers.below(4) {

@@ -80,7 +80,7 @@ pub(super) fn zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>, Modul
     Ok(writer.finish().map_err(broken)?.into_inner())
 }
 
-/// The bytes as a format has them: tar and zip as they are.
+/// Compresses the bytes with gzip, xz or bzip2; for the formats tar and zip, returns them unchanged.
 pub(super) fn compressed(format: Format, plain: LargeContent, host: &mut Host) -> Result<LargeContent, ModuleError> {
     let broken = |e: std::io::Error| ModuleError::failed(format!("cannot compress: {e}"));
     match format {

@@ -47,6 +47,7 @@ pub(super) fn packed(
     Ok(())
 }
 
+/// Returns true if the path is a member of the archive and, for a file, still has the size and mtime that were packed.
 fn is_as_packed(path: &Path, member: Option<&Member>, host: &mut Host) -> Result<bool, ModuleError> {
     let Some(member) = member else { return Ok(false) };
     Ok(match (&member.kind, host.files().stat_followed(path)?) {

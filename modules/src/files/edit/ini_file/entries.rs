@@ -22,7 +22,7 @@ pub(super) struct Setting {
 }
 
 impl Entry {
-    /// A line as it stands.
+    /// Makes an entry of a single line, parsing the option in it if there is one.
     pub(super) fn line(text: String) -> Entry {
         Entry { option: setting(&text), lines: vec![text] }
     }
@@ -42,13 +42,13 @@ impl Entry {
         self.lines.into_iter().skip(1).filter(|line| is_idle(line)).map(|line| Entry { lines: vec![line], option: None })
     }
 
-    /// How its first line ends.
+    /// Returns the line ending of the entry's first line; `None` if it has none.
     pub(super) fn end(&self) -> Option<&str> {
         self.lines.first().map(|line| &line[bare(line).len()..]).filter(|end| !end.is_empty())
     }
 }
 
-/// The entries of a text, and how its lines end.
+/// Parses INI text into entries, joining continuation lines. Returns them with the file's line ending.
 pub(super) fn read(text: &str) -> (Vec<Entry>, &'static str) {
     let mut entries: Vec<Entry> = Vec::new();
     let mut lines = text.split_inclusive('\n').peekable();
@@ -100,18 +100,22 @@ fn continues(first: &str, last: &str, next: &str) -> bool {
     indent(next) > indent(first) && (!own || open.ends_with(['=', ',']) || first != last && !has_value(first))
 }
 
+/// Returns false only if the line has a `=` with nothing after it.
 fn has_value(line: &str) -> bool {
     line.split_once('=').is_none_or(|(_, value)| !value.trim().is_empty())
 }
 
+/// Returns true if the line is blank or a comment.
 fn is_idle(line: &str) -> bool {
     line.trim().is_empty() || line.trim_start().starts_with(['#', ';'])
 }
 
+/// Returns the section's name if the line is a `[section]` heading.
 fn heading(line: &str) -> Option<&str> {
     line.trim().strip_prefix('[')?.split_once(']').map(|(name, _)| name.trim())
 }
 
+/// Parses `name = value` or a bare name, also if commented out; `None` for blank lines and headings.
 fn setting(line: &str) -> Option<Setting> {
     let text = line.trim();
     let plain = text.trim_start_matches(['#', ';']).trim_start();

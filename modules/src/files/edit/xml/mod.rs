@@ -162,7 +162,7 @@ fn refuse_contradictions(args: &Args) -> Result<(), ModuleError> {
     Ok(())
 }
 
-/// The file, if it is one, and the text.
+/// Returns the resolved path of the XML file and its text, decoded as it declares; for `xmlstring`, no path and that text.
 fn source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String), ModuleError> {
     let Some(path) = &args.path else {
         return Ok((None, args.xmlstring.clone().unwrap_or_default()));
@@ -184,7 +184,7 @@ fn source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String), Mod
     Ok((Some(real), text))
 }
 
-/// Does what the task says to the document, and says what to return.
+/// Runs the task's query or edit on the document. Returns the result and whether it was a query, an edit or only pretty-printing.
 fn run(args: &Args, expression: Option<&Expression>, editor: &mut Editor<'_>, outcome: Outcome) -> Result<(Outcome, Task), String> {
     let Some(expression) = expression else {
         return match args.pretty_print {
@@ -221,12 +221,14 @@ fn run(args: &Args, expression: Option<&Expression>, editor: &mut Editor<'_>, ou
     Ok((outcome, Task::Change))
 }
 
+/// Returns the XPath location of a matched node or attribute, for `print_match`.
 fn place(editor: &Editor<'_>, item: &Item) -> String {
     let attribute = item.attribute.and_then(|at| editor.tree.attributes(item.node).get(at));
     let attribute = attribute.map(|(name, _)| format!("/@{}", name.written())).unwrap_or_default();
     editor.tree.place(item.node) + &attribute
 }
 
+/// Adds the texts or attributes of the matched elements to the result as `matches`, with their `count`. Fails if none match.
 fn content(shown: Shown, editor: &Editor<'_>, expression: &Expression, outcome: Outcome) -> Result<Outcome, String> {
     let elements = editor.elements(expression)?;
     if elements.is_empty() {
@@ -247,6 +249,7 @@ fn content(shown: Shown, editor: &Editor<'_>, expression: &Expression, outcome: 
     Ok(outcome.with("count", count).with("msg", count).with("matches", matches))
 }
 
+/// Builds unattached elements from the values of `add_children` or `set_children`, read as `input_type` says.
 fn children_of(args: &Args, given: &[Value], editor: &mut Editor<'_>) -> Result<Vec<host::formats::xml::tree::Id>, String> {
     let one = |child: &Value| match args.input_type {
         Input::Yaml => editor.child(child),

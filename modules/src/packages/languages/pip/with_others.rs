@@ -11,7 +11,8 @@ fn is_new(spec: &Spec, before: &BTreeMap<String, String>) -> bool {
     spec.name.as_ref().is_some_and(|name| !before.contains_key(name))
 }
 
-/// Installs packages together with those of the tasks right behind this one. `None` where this task has to be alone.
+/// Installs this task's packages and those of the tasks queued right behind it in one pip run, and returns its output. `None` if the caller
+/// has to install its own alone.
 pub(super) fn install(
     args: &Args,
     own: &[Spec],
@@ -61,14 +62,14 @@ pub(super) fn install(
     let needs = parse_needs(&host.query(&Command::new(elsewhere(argv)))?.text());
     let has_come = |spec: &Spec| spec.name.as_ref().and_then(|name| now.get(name)).is_some_and(|version| spec.accepts(version));
     let mut brought = BTreeSet::new();
-    bring(own, &needs, &mut brought);
+    add_with_dependencies(own, &needs, &mut brought);
     let mut came = Vec::new();
     for specs in along {
         // What an earlier task has brought along is there already when it is this one's turn.
         if specs.iter().all(has_come) && specs.iter().filter_map(|spec| spec.name.as_ref()).any(|name| !brought.contains(name)) {
             came.push((written(&specs), output.text()));
         }
-        bring(&specs, &needs, &mut brought);
+        add_with_dependencies(&specs, &needs, &mut brought);
     }
     host.packages().keep_libraries(Some(came));
     Ok(own.iter().all(has_come).then_some(output))
@@ -87,8 +88,8 @@ fn parse_needs(text: &str) -> BTreeMap<String, Vec<String>> {
     needs
 }
 
-/// Adds packages with all that they need.
-fn bring(specs: &[Spec], needs: &BTreeMap<String, Vec<String>>, brought: &mut BTreeSet<String>) {
+/// Adds the names of `specs` and of their transitive dependencies, by `needs`, to `brought`.
+fn add_with_dependencies(specs: &[Spec], needs: &BTreeMap<String, Vec<String>>, brought: &mut BTreeSet<String>) {
     let mut wanted: Vec<String> = specs.iter().filter_map(|spec| spec.name.clone()).collect();
     while let Some(name) = wanted.pop() {
         if brought.insert(name.clone()) {
