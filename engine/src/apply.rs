@@ -76,7 +76,7 @@ impl Run {
         Ok(())
     }
 
-    /// The mistake of a `--start-at-task` that no task answers to, once all plays were looked at.
+    /// Returns an error if `--start-at-task` matched no task and the run was not stopped. Call it after all plays.
     pub fn unmatched_start(&self) -> Option<Diagnostic> {
         let name = crate::vars::lock(&self.start_at).clone().filter(|_| !self.stopped())?;
         let error = Diagnostic::input(format!("no task is called `{name}`, so nothing was run"));

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 /// Services limit how many questions one asker may have open.
 const MOST: usize = 16;
 
-/// Does the same for all items, several at a time. The results are in the order of the items.
+/// Calls `ask` for each item on several threads, and returns the results in the order of the items. After a failure no more calls start.
 ///
 /// # Errors
 /// The first failure in that order.

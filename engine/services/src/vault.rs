@@ -36,7 +36,7 @@ pub struct Session<'a> {
 }
 
 impl Session<'_> {
-    /// Logs in at a place below `auth/`, such as `approle/login`. Returns a token, and how long it is good.
+    /// Logs in at a path below `auth/`, such as `approle/login`. Returns the token and, if it expires, nine tenths of its lease duration.
     ///
     /// # Errors
     /// Nobody answers, or the vault refuses.
@@ -49,7 +49,7 @@ impl Session<'_> {
         Ok((token.to_owned(), seconds.map(|seconds| Duration::from_secs(seconds * 9 / 10))))
     }
 
-    /// What is at a path, with all that the vault says of it; nothing where there is nothing.
+    /// Reads a path and returns the whole JSON response, metadata included, or `None` if nothing is there.
     ///
     /// # Errors
     /// As [`Session::log_in`].
@@ -57,6 +57,8 @@ impl Session<'_> {
         self.ask("GET", path.trim_start_matches('/'), None)
     }
 
+    /// Sends an API request for a path below `/v1/` and returns the JSON response. Returns `None` for an empty body, or a 404 without
+    /// `data`.
     fn ask(&self, method: &str, path: &str, body: Option<Json>) -> Result<Option<Json>> {
         let given =
             [("X-Vault-Request", Some("true")), ("X-Vault-Token", self.token), ("X-Vault-Namespace", self.server.namespace.as_deref())];

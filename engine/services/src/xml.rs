@@ -11,6 +11,7 @@ pub struct Answer {
 }
 
 impl Answer {
+    /// Parses an XML response body.
     pub(crate) fn read(bytes: &[u8]) -> Result<Answer, String> {
         let text = std::str::from_utf8(bytes).map_err(|e| e.to_string())?;
         Tree::parse(text, Reading { no_blanks: true, no_cdata: true }).map(|tree| Answer { tree })
@@ -21,7 +22,7 @@ impl Answer {
         self.tree.root()
     }
 
-    /// The elements in another one, with their names.
+    /// Returns the child elements of `of`, with their local names.
     pub fn children(&self, of: Id) -> impl Iterator<Item = (&str, Id)> {
         self.tree.nodes[of].children.iter().filter_map(|id| Some((self.tree.name(*id)?.local.as_str(), *id)))
     }
@@ -31,12 +32,12 @@ impl Answer {
         self.children(of).find(|(known, _)| *known == name).map(|(_, id)| id)
     }
 
-    /// The element at the end of a way from the outermost one.
+    /// Returns the element reached by following these child names from the root element.
     pub fn at(&self, path: &[&str]) -> Option<Id> {
         path.iter().try_fold(self.root(), |at, name| self.child(at, name))
     }
 
-    /// The text at the end of that way, unless it is empty.
+    /// Returns the text of the element reached by following these child names from the root, or `None` if it is missing or empty.
     pub fn text(&self, path: &[&str]) -> Option<String> {
         Some(self.content(self.at(path)?)).filter(|text| !text.is_empty())
     }
@@ -46,7 +47,7 @@ impl Answer {
         self.tree.attributes(of).iter().find(|(known, _)| known.written() == name).map(|(_, value)| value.as_str())
     }
 
-    /// The type that an element says it has, without the prefix of its namespace.
+    /// Returns the `xsi:type` of an element, without its namespace prefix.
     pub(crate) fn stated_type(&self, of: Id) -> Option<&str> {
         let is_type = |name: &Name| name.local == "type" && name.space.as_deref() == Some(INSTANCE);
         let (_, kind) = self.tree.attributes(of).iter().find(|(name, _)| is_type(name))?;

@@ -30,7 +30,8 @@ use modules::value::Map;
 /// Actions that cannot run in the background, because the controller does a part of their work.
 const CARRIED_OUT_HERE: [&str; 6] = ["copy", "template", "unarchive", "script", "fetch", "raw"];
 
-/// Carries out the action of a task once: for the task, or for one item of its loop.
+/// Renders the arguments of a task, carries out its action once (for the task, or for one item of its loop), and redacts secrets in the
+/// result.
 pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
     let called = module_called(ctx, scope)?;
     let name = short_name(&called);
@@ -53,7 +54,7 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     }
 }
 
-/// Carries out the action or module of this name.
+/// Dispatches rendered arguments to the controller action, action plugin or module named `called`, and returns its result.
 pub(crate) async fn act(ctx: &TaskContext<'_>, scope: &HostScope, called: &str, args: Map) -> Result<ActionResult> {
     let name = short_name(called);
     if CARRIED_OUT_HERE.contains(&name) && ctx.number(ctx.task.background.as_ref(), "async", scope)?.is_some_and(|s| s > 0.0) {

@@ -118,8 +118,8 @@ impl<'a> TaskContext<'a> {
 }
 
 impl TaskContext<'_> {
-    /// Waits until all earlier steps of the host are over, and then starts the task for good. Returns false if it was prepared too early and
-    /// has to be rolled back.
+    /// Waits until all earlier steps of the host are over, then commits to the task and reports its start, once. Returns false if it was
+    /// prepared speculatively on assumptions that did not hold, and has to be prepared again.
     pub(crate) async fn start(&self) -> bool {
         let start = async || {
             self.slot.wait_for_earlier().await;
@@ -136,7 +136,8 @@ impl TaskContext<'_> {
         *self.started.get_or_init(start).await
     }
 
-    /// Returns true if a request that was made from this scope may be sent. If it may not, no later item of the loop may be sent either.
+    /// Returns true if the assumptions under which a request was speculatively rendered from this scope still hold. If not, later items of
+    /// the loop are held back too, and run one by one.
     pub(crate) fn may_send(&self, scope: &HostScope) -> bool {
         let is_final = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
         let may_send = is_final && (self.started.get() == Some(&true) || self.slot.is_valid(self.snapshot));
@@ -144,7 +145,8 @@ impl TaskContext<'_> {
         may_send
     }
 
-    /// Returns true if the task was prepared too early: what came of it counts for nothing, and it is done again.
+    /// Returns true if the task was prepared speculatively on assumptions that did not hold, or the host refused it: its result is
+    /// discarded and it runs again.
     pub(crate) fn is_void(&self, scope: &HostScope) -> bool {
         let is_final = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
         let may_count = self.started.get().copied().unwrap_or_else(|| self.slot.is_valid(self.snapshot));

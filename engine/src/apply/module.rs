@@ -56,14 +56,16 @@ struct Sketch {
     secret: bool,
 }
 
-/// In a plan, replaces unknown texts by ones with gaps. Returns `None` if other arguments are unknown too.
+/// In a plan, puts placeholders for the unknown parts of content, owner and password arguments. Returns `None` if other arguments are
+/// unknown too, during apply, and under `no_log`.
 fn with_gaps(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Option<Sketch> {
     let passwords = if shows_without_password(short_name(&ctx.task.action.module)) { &PASSWORDS[..] } else { &[] };
     let known = || with_gaps_for(ctx, scope, args, &[&TEXTS[..], &ACCOUNTS, passwords].concat());
     if ctx.run.live || scope.hidden { None } else { known() }
 }
 
-/// Replaces unknown values of these arguments by texts with gaps.
+/// Puts placeholders for the unknown parts of the arguments in `names`. Returns `None` if another argument is unknown, or one cannot be
+/// rendered in part.
 fn with_gaps_for(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, names: &[&str]) -> Option<Sketch> {
     let (mut args, mut secret) = (args.clone(), false);
     for (name, value) in args.iter_mut().filter(|(_, value)| value.first_unknown().is_some()) {
@@ -172,7 +174,7 @@ pub(crate) async fn on_target(ctx: &TaskContext<'_>, scope: &HostScope, target: 
     Ok(if ctx.run.live && !changes_host(ctx, scope)? { without_unknown(done) } else { done })
 }
 
-/// If a host that a task is delegated to cannot be reached, its name may be a typing error.
+/// Adds a spelling suggestion to an unreachable error if the `delegate_to` host is not in the inventory. Other errors pass unchanged.
 fn not_in_inventory(ctx: &TaskContext<'_>, target: &Target, error: Box<Diagnostic>) -> Box<Diagnostic> {
     let inventory = crate::vars::read(&ctx.run.fleet.inventory);
     match (&target.delegate, ctx.inherited.nearest("delegate_to")) {
@@ -225,7 +227,7 @@ pub(crate) fn change_by_name(module: &str, args: &Map) -> Change {
     Change::new(ChangeAction::Run, module, subject.map(|v| v.redacted().to_string()).unwrap_or_default())
 }
 
-/// Returns true if results name the arguments of their module.
+/// Returns true if results are to include `invocation`: by `ansible_inject_invocation`, by the setting, or from `-vvv` on.
 fn tells_invocation(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
     let given = match scope.lookup("ansible_inject_invocation") {
         Some(Binding::Value(value)) => Some(value),

@@ -57,6 +57,7 @@ pub(crate) struct TaskOutcome {
 pub(crate) const QUIET: &str = "_quiet";
 
 impl TaskOutcome {
+    /// Returns an outcome with this status and registered value, and no changes or messages.
     fn plain(status: Status, value: Value) -> TaskOutcome {
         TaskOutcome {
             status,
@@ -102,7 +103,8 @@ impl TaskOutcome {
         TaskOutcome { changed: Changed::Unknown, message: Some(why), ..TaskOutcome::plain(Status::Unknown, Value::unknown(register)) }
     }
 
-    /// The result of a task that is wrong itself.
+    /// Returns the outcome for an error in the task itself, such as a bad template or argument: a failure, or unknown if the error is of
+    /// the kind `Unknown`.
     pub(crate) fn broken(error: &Diagnostic) -> TaskOutcome {
         TaskOutcome::of(ActionResult::broken(error), "")
     }
@@ -127,7 +129,7 @@ impl TaskOutcome {
         let broken = ActionResult::broken(error);
         (self.status, self.broken) = (Status::Failed, true);
         if failed_before {
-            self.rename("exception", &format!("{keyword}_suppressed_exception"));
+            self.rename_entry("exception", &format!("{keyword}_suppressed_exception"));
         }
         let kind = if failed_before { "Module" } else { "Action" };
         let message = format!("Task failed: {kind} failed: A '{keyword}' expression failed: {}", error.words());
@@ -173,7 +175,8 @@ impl TaskOutcome {
         (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
     }
 
-    /// Makes a task's result of that of an action or module.
+    /// Converts an action's result to a task's outcome, adding `changed`, `failed`, `stdout_lines` and the like to the registered value.
+    /// `register` labels that value if it is wholly unknown.
     pub(crate) fn of(performed: ActionResult, register: &str) -> TaskOutcome {
         let ActionResult {
             status,
@@ -310,7 +313,8 @@ impl TaskOutcome {
         self.set_value("warnings", Value::list(self.warnings.iter().map(Value::str)));
     }
 
-    fn rename(&mut self, from: &str, to: &str) {
+    /// Renames an entry of the registered result, if it exists.
+    fn rename_entry(&mut self, from: &str, to: &str) {
         if let Some(map) = self.value.as_map() {
             let mut map = map.clone();
             if let Some(value) = map.shift_remove(from) {
@@ -332,7 +336,7 @@ impl TaskOutcome {
         (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
     }
 
-    /// Applies the verdict of `changed_when`, and notes it.
+    /// Applies the verdict of `changed_when`, and registers it as `changed_when_result`.
     pub(crate) fn judge_changed(&mut self, changed: Changed) {
         self.set_changed(changed);
         if let Some(verdict) = self.value.get("changed").cloned() {
@@ -368,10 +372,10 @@ impl TaskOutcome {
             self.status = Status::Ok;
             self.message = None;
             self.problem = None;
-            self.rename("exception", "failed_when_suppressed_exception");
+            self.rename_entry("exception", "failed_when_suppressed_exception");
         }
         if failed {
-            self.rename("exception", "failed_when_suppressed_exception");
+            self.rename_entry("exception", "failed_when_suppressed_exception");
             self.set_value("exception", "(traceback unavailable)".into());
         }
     }

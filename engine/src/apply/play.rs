@@ -40,6 +40,7 @@ struct SelectedPlay {
     scope: Arc<dyn Scope>,
 }
 
+/// Renders a play's name and host pattern, and selects and orders its hosts.
 fn prepare(run: &Run, used: &PlayUse, dir: &Path) -> Result<SelectedPlay> {
     let play = &used.play;
     let bare = HostScope::of_run(&run.fleet);
@@ -125,12 +126,13 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
     Ok(())
 }
 
+/// Renders a keyword of a play. Returns `None` if it is absent, null or `omit`.
 pub(crate) fn keyword(run: &Run, node: Option<&Node>, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
     let value = node.map(|n| run.templates.value(n, scope)).transpose()?;
     Ok(value.filter(|v| !matches!(v, Value::Null) && v.as_str() != Some(crate::template::OMIT)))
 }
 
-/// `max_fail_percentage`.
+/// Returns the play's `max_fail_percentage`, or `None` if it is unset or no number.
 fn most_failed(run: &Run, used: &PlayUse, scope: &Arc<dyn Scope>) -> Result<Option<f64>> {
     let value = keyword(run, used.play.max_fail_percentage.as_ref(), scope)?;
     Ok(value.and_then(|value| f64::from_value(&value).ok()))
@@ -210,8 +212,8 @@ fn compile(
     Ok((batch, unfolded.steps))
 }
 
-/// The steps from the task on that `--start-at-task` names. What the play itself begins with runs in any case: it gathers facts and checks
-/// variables.
+/// Drops the steps before the task that `--start-at-task` names, or all of them if it is not in this play. In the play that has it, the
+/// opening steps stay: they gather facts and check variables.
 fn started(run: &Run, steps: Vec<Arc<Step>>) -> Vec<Arc<Step>> {
     let mut wanted = lock(&run.start_at);
     let Some(name) = wanted.as_ref() else { return steps };

@@ -158,7 +158,7 @@ impl Run {
         Run::with(setup, MoreSettings::default())
     }
 
-    /// The same with further options.
+    /// Prepares a run as `new` does, with further options.
     pub fn with(setup: Setup, more: MoreSettings) -> Arc<Run> {
         crate::source::planned::forget();
         crate::transport::make_room(crate::vars::read(&setup.fleet.inventory).hosts.len());
@@ -251,11 +251,12 @@ impl Run {
         Ok(())
     }
 
+    /// Returns a new request ID, unique within the run.
     pub(crate) fn request_id(&self) -> u64 {
         self.requests.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// What the variables of the inventory read, computed again after each change of the inventory.
+    /// Returns which variables the inventory's variables refer to. It is cached until the inventory changes.
     pub(crate) fn dependencies(&self) -> Arc<Dependencies> {
         let generation = self.fleet.generation();
         let mut known = crate::vars::lock(&self.dependencies);
@@ -294,11 +295,13 @@ impl Run {
     }
 }
 
+/// Sends a diagnostic to the observer as a warning event.
 pub(crate) fn tell(observer: &dyn Observer, warning: Diagnostic) {
     observer.observe(&Event::Warning { text: warning.to_string(), problem: Some(Arc::new(warning)) });
 }
 
 impl InventoryAddition {
+    /// Applies this `add_host` or `group_by` to an inventory. Returns true if it added something new.
     pub(crate) fn put_into(&self, inventory: &mut crate::inventory::Inventory) -> bool {
         match self {
             InventoryAddition::Host(name, groups, vars) => inventory.add_host(name, groups, vars.clone()),
@@ -313,7 +316,7 @@ pub(crate) fn variables_of(used: &PlayUse) -> Vars {
 }
 
 impl Guard {
-    /// Sets the run that it watches.
+    /// Makes the run drop a host, as stale, as soon as that host deviates from this saved plan.
     pub fn watch(&self, run: &Arc<Run>) {
         let run = Arc::downgrade(run);
         self.on_deviation(move |host| {

@@ -37,7 +37,8 @@ pub(crate) async fn flushes(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>
     perform(run, batch, step, host, &slot, &snapshot).await.is_ok_and(|status| status == Some(Status::Ok))
 }
 
-/// Runs the task of a step on `host` and applies its result. Returns how it ended.
+/// Runs the task of a step on `host` and applies its result. Returns its status, `None` if nothing could run, or `RolledBack` if it was
+/// prepared speculatively and must run again.
 pub(crate) async fn perform(
     run: &Arc<Run>,
     batch: &Arc<Batch>,
@@ -207,6 +208,8 @@ impl TaskContext<'_> {
         TaskOutcome { hidden: outcome.hidden || scope.hidden, ..outcome }
     }
 
+    /// Runs the task once, subject to its `when`, and redacts secrets in the outcome's messages. An unknown outcome counts as unchanged if
+    /// the task is read-only or not selected by `--target`.
     async fn done(&self, scope: &HostScope) -> TaskOutcome {
         if let Some(error) = crate::graph::check::late_flags(self.task).or_else(|| empty_delegate(self, scope)) {
             return TaskOutcome::broken(&error);
@@ -246,6 +249,8 @@ impl TaskContext<'_> {
         modules::registry::only_reads(name) || controller_actions::has(name, Trait::OnlyLooks)
     }
 
+    /// Evaluates `when` and, if it holds, runs the task with its retries. If a plan cannot tell whether the task runs, the outcome is
+    /// unknown.
     async fn conditional(&self, scope: &HostScope) -> TaskOutcome {
         let is_meta = short_name(&self.task.action.module) == "meta";
         match self.holds(&self.inherited.when, &self.seeing_earlier_items(scope)) {

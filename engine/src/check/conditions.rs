@@ -38,7 +38,7 @@ impl Conditions {
         self.conditions.push(node.clone());
     }
 
-    /// Adds variables as they are written.
+    /// Records the types of these variables' literal values, except for nulls.
     pub(super) fn learn(&mut self, vars: &Vars) {
         // What is null by default says nothing of what will be there.
         vars.iter().filter(|(_, value)| !value.is_null()).for_each(|(name, value)| self.learn_one(name, kind_of(value)));
@@ -49,6 +49,7 @@ impl Conditions {
         self.learn_one(name, None);
     }
 
+    /// Records a variable's type. It becomes unknown (`None`) if two definitions disagree.
     fn learn_one(&mut self, name: &str, kind: Option<Kind>) {
         let known = self.kinds.entry(name.to_owned()).or_insert(kind);
         *known = known.filter(|known| Some(*known) == kind);
@@ -63,7 +64,7 @@ impl Conditions {
         }
     }
 
-    /// Conditions that are refused, with what to write in their place.
+    /// Returns a finding for each condition that is not boolean, which ansible-core refuses, with what to write in its place.
     pub(super) fn refused(&self, templates: &Templates) -> Vec<Finding> {
         let kind = |name: &str| self.kinds.get(name).copied().flatten();
         let found = self.conditions.iter().filter_map(|node| {

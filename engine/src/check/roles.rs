@@ -46,24 +46,24 @@ impl Walk<'_> {
         self.loader.document(file).map_or(true, |document| document.is_some_and(|document| document.as_list().is_some()))
     }
 
-    /// A role that a play lists, or on which another depends.
+    /// Checks a role that a play lists or another role depends on, with its keywords and arguments.
     pub(super) fn role_use(&mut self, used: &RoleUse, ground: &SearchPath, stage: &mut PlayScope) {
         let ground = &ground.within(&used.keywords);
         self.names.conditional = ground.conditional;
         self.keywords(&used.keywords);
         self.vars(&used.params);
         self.names.read_variables(&used.params, self.templates);
-        let Some(role) = self.named(&used.name, ground, stage) else { return };
+        let Some(role) = self.load_role(&used.name, ground, stage) else { return };
         self.role(&role, &RoleFiles { tasks: "main", handlers: "main" }, ground.conditional, stage);
         let given: Vec<&(String, Node)> = used.keywords.vars.iter().chain(&used.params).collect();
         self.specification(&role, "main", &given, used.name.place());
     }
 
-    /// `import_role` or `include_role`.
+    /// Checks the role of an `import_role` or `include_role` task, and its variables against the role's argument specs.
     pub(super) fn role_call(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
         let argument = |name: &str| task.action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node);
         let Some(name) = argument("name").or_else(|| argument("role")) else { return };
-        let Some(role) = self.named(name, ground, stage) else { return };
+        let Some(role) = self.load_role(name, ground, stage) else { return };
         let from = |name: &str| argument(name).map_or(Some("main"), |node| node.as_str().filter(|_| !has_template(node)));
         let (Some(tasks), Some(handlers)) = (from("tasks_from"), from("handlers_from")) else {
             stage.open = true;
@@ -83,7 +83,8 @@ impl Walk<'_> {
         self.specification(&role, tasks, &given, name.place());
     }
 
-    fn named(&mut self, name: &Node, ground: &SearchPath, stage: &mut PlayScope) -> Option<Arc<Role>> {
+    /// Loads the role that a node names. Returns `None`, with a finding, if the name is a template or loading fails.
+    fn load_role(&mut self, name: &Node, ground: &SearchPath, stage: &mut PlayScope) -> Option<Arc<Role>> {
         let text = with_folders(name.as_str().unwrap_or_default(), ground, stage);
         if text.contains("{{") {
             self.not_looked_at("role", name);
@@ -104,6 +105,7 @@ impl Walk<'_> {
         }
     }
 
+    /// Checks a role's variables and dependencies, once per play, and the files of handlers and tasks that `entry` names.
     fn role(&mut self, role: &Arc<Role>, entry: &RoleFiles<'_>, conditional: bool, stage: &mut PlayScope) {
         let first = stage.read.insert(role.path.clone());
         let ground = SearchPath {
@@ -140,7 +142,7 @@ impl Walk<'_> {
         }
     }
 
-    /// Options in argument specs are variables that users of the role give.
+    /// Records the options in a role's argument specs as variables that its users give, so that they do not count as undefined.
     fn declare(&mut self, role: &Role) {
         for (_, spec) in role.argument_specs.iter().filter_map(Node::as_map).flatten() {
             if let Some(options) = spec.get("options") {
@@ -162,15 +164,15 @@ impl Walk<'_> {
                     let error = error.at(value.place());
                     self.error(error.note(format!("role `{}` asks for it in its argument specs", role.name)));
                 }
-            } else if asked(option) && role.defaults.get(name).is_none() && role.vars.get(name).is_none() {
+            } else if is_required(option) && role.defaults.get(name).is_none() && role.vars.get(name).is_none() {
                 self.names.require(name, role, place);
             }
         }
     }
 }
 
-/// Returns true if an option is required.
-fn asked(option: &Node) -> bool {
+/// Returns true if an option is required and has no default.
+fn is_required(option: &Node) -> bool {
     let required = option.get("required").is_some_and(|node| matches!(node.data(), Data::Bool(true)));
     required && option.get("default").is_none()
 }

@@ -32,6 +32,7 @@ impl Walk<'_> {
         self.items(&items, &ground, stage);
     }
 
+    /// Checks a list of tasks and blocks, recursively.
     pub(super) fn items(&mut self, items: &[Item], ground: &SearchPath, stage: &mut PlayScope) {
         for item in items {
             match item {
@@ -49,6 +50,7 @@ impl Walk<'_> {
         }
     }
 
+    /// Checks one task: its module and arguments, its variables and notifications, and the files and roles that it refers to.
     fn task(&mut self, task: &Arc<Task>, ground: &SearchPath, stage: &mut PlayScope) {
         let ground = &ground.within(&task.keywords);
         let collections = library::searched_collections(ground.collections.as_ref());
@@ -137,6 +139,7 @@ impl Walk<'_> {
         }
     }
 
+    /// Records the literal handler names of a `notify` for `check_notified`, and the variables that its templates use.
     fn notify(&mut self, node: &Node, stage: &mut PlayScope) {
         self.names.read_node(node, self.templates);
         for one in node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec) {
@@ -194,6 +197,7 @@ impl Walk<'_> {
         }
     }
 
+    /// Records the variables that an `include_vars` task defines. If no file is found, any variable may be defined.
     fn include_vars(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
         if let Some(name) = argument(task, "name").and_then(Node::as_str) {
             return self.names.define(name);

@@ -143,11 +143,12 @@ impl VariableNames {
         }
     }
 
+    /// Records the first place where a filter or test is used.
     fn call(&mut self, kind: Kind, name: String, place: Place) {
         self.called.entry((kind, name)).or_insert(place);
     }
 
-    /// Unknown filters and tests, each where it is first used.
+    /// Returns a diagnostic for each filter or test that does not exist, at its first use.
     pub(super) fn not_there(&self) -> Vec<Diagnostic> {
         self.called.iter().filter_map(|((kind, name), place)| missing(*kind, name).map(|problem| problem.at(place))).collect()
     }

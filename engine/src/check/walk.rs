@@ -70,7 +70,7 @@ pub(super) struct SearchPath {
 }
 
 impl SearchPath {
-    /// The same search path within a block or task that has these keywords.
+    /// Returns this search path as it is inside a block or task with these keywords: its `when` and `collections` apply.
     pub(super) fn within(&self, keywords: &Keywords) -> SearchPath {
         let collections = keywords.other("collections").or(self.collections.as_ref()).cloned();
         SearchPath { conditional: self.conditional || !keywords.when.is_empty(), collections, ..self.clone() }
@@ -102,7 +102,7 @@ impl<'a> Walk<'a> {
         self.findings.push(Finding { weight: Severity::Warning, diagnostic });
     }
 
-    /// Reports a name that is only known at run time, so that nobody takes silence for approval.
+    /// Warns that a role or file was not checked because its name is a template, so that nobody takes silence for approval.
     pub(super) fn not_looked_at(&mut self, what: &str, name: &Node) {
         let text = format!("the {what} `{}` was not checked: its name is known only in a run", name.as_str().unwrap_or_default());
         self.warning(Diagnostic::input(text).at(name.place()));
@@ -135,6 +135,7 @@ impl<'a> Walk<'a> {
         }
     }
 
+    /// Checks a playbook once, with the playbooks that it imports and the `group_vars` and `host_vars` beside it.
     fn playbook(&mut self, path: &Path) {
         if !self.playbooks.insert(path.to_path_buf()) {
             return;
@@ -180,6 +181,7 @@ impl<'a> Walk<'a> {
         }
     }
 
+    /// Checks a play's keywords, variables, roles, tasks and handlers.
     fn play(&mut self, play: &Play, dir: &Path) {
         let mut stage = PlayScope { dir: dir.to_path_buf(), ..PlayScope::default() };
         let collections = play.keywords.other("collections").cloned();
@@ -212,6 +214,7 @@ impl<'a> Walk<'a> {
         self.items(items, ground, stage);
     }
 
+    /// Collects the names and `listen` topics of handlers into `stage`, and marks it as open if some are known only at run time.
     fn handler_names(&mut self, items: &[Item], ground: &SearchPath, stage: &mut PlayScope) {
         let mut open: Vec<&Item> = items.iter().collect();
         while let Some(item) = open.pop() {
@@ -233,6 +236,7 @@ impl<'a> Walk<'a> {
         }
     }
 
+    /// Collects the names of the handlers in the file that an `import_tasks` handler imports.
     fn imported_handlers(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
         let Some(file) = argument(task, "file").or(task.action.free_form.as_ref()) else { return };
         for path in self.matching(file, "handlers", ground, stage) {
@@ -314,13 +318,13 @@ impl<'a> Walk<'a> {
             let found = folders(ground, stage, kind).iter().map(|dir| dir.join(&text)).find(|path| path.exists());
             return found.into_iter().collect();
         }
-        let found = fixed_parts(&text).map(|parts| self.fitting(&parts, &folders_of(kind, ground, stage))).unwrap_or_default();
+        let found = fixed_parts(&text).map(|parts| self.files_matching(&parts, &folders_of(kind, ground, stage))).unwrap_or_default();
         self.names.open |= found.is_empty();
         found
     }
 
-    /// The matching files of the kind that is searched: variables or tasks.
-    fn fitting(&self, parts: &[String], dirs: &[PathBuf]) -> Vec<PathBuf> {
+    /// Returns the YAML and JSON files in `dirs` whose relative paths consist of `parts` with anything between them.
+    fn files_matching(&self, parts: &[String], dirs: &[PathBuf]) -> Vec<PathBuf> {
         let mut found: Vec<PathBuf> = Vec::new();
         for dir in dirs {
             let deep = parts.iter().any(|part| part.contains('/'));
@@ -332,7 +336,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// Replaces the folders in a text that are known before a run.
+/// Substitutes `{{ playbook_dir }}` and `{{ role_path }}` in a text, as these are known before a run.
 pub(super) fn with_folders(text: &str, ground: &SearchPath, stage: &PlayScope) -> String {
     let mut text = text.to_owned();
     let role = ground.role.as_ref().map(|role| role.path.display().to_string());
@@ -388,7 +392,7 @@ pub(super) fn missing(what: &str, node: &Node, dirs: &[PathBuf]) -> Diagnostic {
     near.into_iter().fold(error, |error, near| error.hint(format!("did you mean `{near}`?")))
 }
 
-/// The text around templates, or `None` if there is too little of it.
+/// Returns the literal pieces around each `{{ … }}` of a text, or `None` if they hold no letter or digit, or a `{{` is not closed.
 fn fixed_parts(text: &str) -> Option<Vec<String>> {
     let mut parts = Vec::new();
     let mut rest = text;
@@ -428,6 +432,7 @@ pub(super) fn files_below(dir: &Path) -> Vec<PathBuf> {
     found
 }
 
+/// Returns true if a file ends in `.yml`, `.yaml` or `.json` or has no extension, and is neither hidden nor a `~` backup.
 fn matches_ending(path: &Path) -> bool {
     let name = path.file_name().and_then(|name| name.to_str()).unwrap_or(".");
     let plain = !name.starts_with('.') && !name.ends_with('~');

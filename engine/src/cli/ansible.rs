@@ -16,7 +16,7 @@ use super::setup::config::Config;
 const USAGE: u8 = 2;
 /// The exit code for options that contradict each other.
 const OPTIONS: u8 = 5;
-/// `verbosity`, which `-v` adds to.
+/// Returns the `verbosity` setting, which `-v` adds to, or 0.
 fn configured_verbosity(config: &Config) -> u8 {
     config.text("ANSIBLE_VERBOSITY", "defaults", "verbosity").and_then(|text| text.trim().parse().ok()).unwrap_or_default()
 }

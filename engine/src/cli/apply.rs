@@ -161,11 +161,12 @@ impl Apply {
         done
     }
 
-    /// Whether it is to change anything.
+    /// Returns true unless `--check` makes this only a plan.
     pub(super) fn changes(&self) -> bool {
         !self.check
     }
 
+    /// Returns true if the user is to confirm the plan: there is a terminal, and no `--yes`.
     fn asks(&self) -> bool {
         !self.yes && Terminal::open().is_some()
     }
@@ -190,6 +191,8 @@ impl Apply {
         }
     }
 
+    /// Applies the saved plan at `path`, and nothing else: checks that it is not stale, asks, marks the file as used, and stops each host
+    /// that deviates from it.
     fn change_as_reviewed(&self, path: &Path) -> Done {
         for (option, given) in [("--prune", self.prune.asked().is_some()), ("--target", !self.target.target.is_empty())] {
             if given {
@@ -249,7 +252,8 @@ impl Apply {
         done
     }
 
-    /// Does the work; `shown` is the plan that somebody saw before.
+    /// Runs the apply, prints its summary and returns the exit code. `shown` is the plan that the user saw, `guard` holds the run to a
+    /// saved plan, and `prepare` is called before the run starts.
     fn change(
         &self,
         session: &Session,
@@ -310,10 +314,10 @@ impl Apply {
     }
 }
 
-/// Runs playbooks, removes what is no longer declared, and has the hosts write down what became of it.
+/// Runs playbooks, prunes what is no longer declared, checks that hosts still accept logins, and records the run in their ledgers.
 ///
 /// # Errors
-/// What is wrong with the input, and the hosts that it would have shut.
+/// Mistakes in the input, or the hosts that the run locked out or would have.
 pub(super) async fn carry_out(run: &Arc<Run>, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
     let done = run.playbooks(playbooks).await;
     if done.is_ok() {
@@ -328,10 +332,11 @@ pub(super) async fn carry_out(run: &Arc<Run>, playbooks: &[PathBuf]) -> Result<(
     done.and(open)
 }
 
-/// Ctrl-C once starts nothing further, twice ends what runs, as a signal to end does at once.
+/// Handles signals during an apply: a first Ctrl-C lets nothing further start; a second one, or SIGTERM, prints the summary and exits the
+/// process.
 async fn watch(run: Arc<Run>, live: Arc<Live>, interrupted: Arc<AtomicBool>) {
     let why = tokio::select! {
-        () = told_to_end() => "Ended by SIGTERM.\n",
+        () = wait_for_sigterm() => "Ended by SIGTERM.\n",
         () = pressed_twice(&run, &interrupted) => "",
     };
     // Whoever ends a run does not want another controller to take it up. The bus may be away.
@@ -342,6 +347,7 @@ async fn watch(run: Arc<Run>, live: Arc<Live>, interrupted: Arc<AtomicBool>) {
     std::process::exit(EXIT_INTERRUPTED.into());
 }
 
+/// Returns at the second Ctrl-C. The first sets `interrupted` and keeps the run from starting anything more.
 async fn pressed_twice(run: &Arc<Run>, interrupted: &AtomicBool) {
     if tokio::signal::ctrl_c().await.is_err() {
         return std::future::pending().await;
@@ -356,8 +362,8 @@ async fn pressed_twice(run: &Arc<Run>, interrupted: &AtomicBool) {
     }
 }
 
-/// Waits for the signal by which CI systems and service managers end a program.
-async fn told_to_end() {
+/// Waits for SIGTERM, by which CI systems and service managers end a program.
+async fn wait_for_sigterm() {
     match signal(SignalKind::terminate()) {
         Ok(mut signal) => drop(signal.recv().await),
         Err(_) => std::future::pending().await,
@@ -381,7 +387,7 @@ fn summary(run: &Run, live: &Live) -> String {
     format!("{}{left}{undone}{way}", live.finish(&counts))
 }
 
-/// Writes the page on an apply; only its owner may read it.
+/// Writes the HTML report of an apply, readable only by its owner.
 fn report(path: &Path, session: &Session, plan: &crate::plan::Plan, timeline: Timed) -> Result<(), Vec<Diagnostic>> {
     let playbooks: Vec<String> = session.playbooks.iter().map(|path| path.display().to_string()).collect();
     let about = format!(
@@ -396,7 +402,7 @@ fn report(path: &Path, session: &Session, plan: &crate::plan::Plan, timeline: Ti
         .map_err(|e| vec![Diagnostic::new(Kind::System, format!("cannot write the report `{}`", path.display())).note(e.to_string())])
 }
 
-/// Whether somebody says yes. Whoever cannot be asked has not agreed.
+/// Asks a question on the terminal, and returns true only for the answer `yes`. Returns false if there is no terminal.
 pub(super) fn confirmed(question: &str) -> bool {
     // A pipe may hold what is meant for other programs, so that it is not asked.
     let accepted = if std::io::stdin().is_terminal() { "Only `yes`" } else { "Only `yes`, typed here," };
@@ -404,7 +410,8 @@ pub(super) fn confirmed(question: &str) -> bool {
     answer.is_some_and(|line| line.trim() == "yes")
 }
 
-/// The same of a plan that was shown on standard output: where that is no terminal, its summary stands with the question.
+/// Asks the user to confirm a plan that was printed to stdout, repeating its summary if that is no terminal. Fails if the plan could not be
+/// printed.
 fn agreed(question: &str, plan: &crate::plan::Plan) -> Result<bool, Vec<Diagnostic>> {
     if let Some(why) = lost() {
         let error = Diagnostic::new(Kind::System, "the plan cannot be shown, so that nobody can agree to it").note(why);

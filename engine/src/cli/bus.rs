@@ -65,7 +65,7 @@ impl Worker {
     }
 }
 
-/// Serves on the bus until it is ended.
+/// Runs a worker on the message bus, for the hosts that `reach` describes, until it is ended.
 pub(super) fn work(place: Place, reach: Reach) -> Done {
     let address = BusAddress { servers: place.servers, folder: BusFolder::new(place.folder) };
     let name = place.name.unwrap_or_else(own_name);
@@ -97,6 +97,7 @@ impl Bus {
     }
 }
 
+/// Returns this machine's host name.
 fn own_name() -> String {
     rustix::system::uname().nodename().to_string_lossy().into_owned()
 }

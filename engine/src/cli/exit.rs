@@ -5,18 +5,18 @@ use crate::report::output::{print, tell};
 use crate::report::paint::Paint;
 use std::process::ExitCode;
 
-/// Tells what was wrong.
+/// Prints errors to stderr.
 pub(super) fn complain(errors: &[Diagnostic]) {
     tell(&crate::error::render_all(errors, Paint::stderr().colour));
 }
 
-/// What was asked for and could not be printed.
+/// Returns an error if writing to stdout has failed, so that the output is incomplete.
 pub(super) fn unprinted() -> Option<Diagnostic> {
     let why = crate::report::output::lost()?;
     Some(Diagnostic::new(Kind::System, "standard output cannot be written: what was asked for is not all there").note(why))
 }
 
-/// Prints what the options' parser has to say: help, or what is wrong with the command line.
+/// Prints clap's help or usage error, and returns the exit code: `usage` for an error, and success for help unless it could not be printed.
 pub(super) fn explained(error: &clap::Error, usage: u8) -> ExitCode {
     let (wrong, text) = (error.use_stderr(), error.render());
     let paint = if wrong { Paint::stderr() } else { Paint::stdout() };

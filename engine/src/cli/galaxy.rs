@@ -98,7 +98,7 @@ impl Galaxy {
 }
 
 impl RoleCommand {
-    /// `plain` is true if nobody said that roles are meant.
+    /// Runs a role subcommand. `plain` is true if the word `role` was left out; `install -r` then installs collections too.
     fn run(&self, plain: bool) -> Done {
         match self {
             RoleCommand::Install(command) => command.run(plain),

@@ -55,12 +55,13 @@ pub(in crate::cli) enum Known {
 }
 
 impl Known {
-    /// All of them by name.
+    /// Returns all built-in modules and documented controller actions, sorted by name.
     pub(in crate::cli) fn all() -> Vec<Known> {
         let mut all: Vec<Known> = MODULES.iter().map(Known::Module).chain(documented().map(Known::Action)).collect();
         all.sort_by_key(|known| known.name());
         all
     }
+    /// Looks up a controller action or, failing that, a module by its short or fully qualified name.
     pub(in crate::cli) fn named(name: &str) -> Option<Known> {
         let short = crate::playbook::short_name(name);
         controller_actions::find(short).map(Known::Action).or_else(|| find(short).map(Known::Module))
@@ -133,6 +134,7 @@ fn write(folder: &Path, named: &[Known], format: Format) -> Done {
     Ok(EXIT_DONE)
 }
 
+/// Formats one line per module: its name and the first sentence of its description.
 fn list(all: &[Known]) -> String {
     let width = all.iter().map(|known| known.name().len()).max().unwrap_or(0);
     all.iter().fold(String::new(), |mut out, known| {
@@ -141,6 +143,7 @@ fn list(all: &[Known]) -> String {
     })
 }
 
+/// Returns the error for a module name that does not exist, with a spelling suggestion.
 fn unknown(name: &str) -> Diagnostic {
     let known = MODULES.iter().map(|m| m.name).chain(documented().map(|a| a.name));
     let error = Diagnostic::input(format!("there is no module `{name}`")).nearest(name, known);
@@ -171,6 +174,7 @@ pub(in crate::cli) fn first_sentence(doc: &str) -> String {
     end.map_or(line, |at| &line[..=at]).to_string()
 }
 
+/// Formats a module's reference page as text: description, arguments and examples.
 fn reference(module: &Module) -> String {
     let mut out = format!("{}.{}\n\n{}\n\nArguments:\n", module.collection, module.name, module.doc.trim());
     describe((module.arguments)(), 2, &mut out);
@@ -187,7 +191,7 @@ fn reference(module: &Module) -> String {
     out
 }
 
-/// Arguments with what they mean, and below those that are dictionaries the options of these.
+/// Appends each public argument to `out` with its type, default, choices and description, and its suboptions indented below it.
 fn describe(arguments: &[Argument], indent: usize, out: &mut String) {
     for argument in arguments.iter().filter(|a| !a.name.starts_with('_')) {
         let mut notes = vec![argument.kind.to_string()];
@@ -211,7 +215,7 @@ fn describe(arguments: &[Argument], indent: usize, out: &mut String) {
     }
 }
 
-/// A default as a task would write it, from how the declaration does (`State::Present`, `"x".to_string()`).
+/// Converts the Rust source of a declared default (`State::Present`, `"x".to_string()`) to the text that a task would write.
 fn default(written: &str, choices: &[&str]) -> String {
     let plain = |word: &str| word.to_lowercase().replace(['-', '_', '.'], "");
     // A list of one shows as that one, as a task may write it too.

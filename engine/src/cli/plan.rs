@@ -81,7 +81,7 @@ enum Format {
 }
 
 impl ShowOptions {
-    /// Whether it is shown to people at a terminal.
+    /// Returns true if the format is the plain text for terminals.
     pub(super) fn is_text(&self) -> bool {
         self.format == Format::Text
     }
@@ -138,7 +138,8 @@ pub(super) fn planned(session: &Session, profile: &ProfileOptions) -> Result<(cr
     })
 }
 
-/// The same, with the plan shown by `show`.
+/// Plans the session's playbooks on the hosts' overlays, passes the plan to `show`, and prints what failed. Returns the plan that `show`
+/// returns, and the run.
 pub(super) fn observed(
     session: &Session,
     profile: &ProfileOptions,
@@ -173,7 +174,7 @@ pub(super) fn observed(
     }
 }
 
-/// The exit code that hosts' progress asks for.
+/// Returns the exit code for how hosts ended: a stale plan comes before a failure, and that before an unreachable host.
 pub(super) fn code(run: &Run) -> u8 {
     let counts = run.progress.counts();
     let unreachable = counts.iter().any(|(_, c, gone)| c.unreachable > 0 && *gone == Some(HostExit::Unreachable));

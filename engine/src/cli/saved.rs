@@ -52,7 +52,7 @@ impl Show {
 /// What is said of a plan whose digest is not its own.
 const EDITED: &str = "was changed after it was made: it is not what `engine plan` wrote, and `engine apply` refuses it";
 
-/// A new plan's key, and what seals with it.
+/// Generates a random hex key for a new plan, and returns it with the fingerprinter that uses it.
 pub(super) fn sealer() -> Result<(String, Arc<Fingerprinter>), Vec<Diagnostic>> {
     let mut key = [0; 16];
     let read = std::fs::File::open("/dev/urandom").and_then(|mut file| std::io::Read::read_exact(&mut file, &mut key));
@@ -61,12 +61,12 @@ pub(super) fn sealer() -> Result<(String, Arc<Fingerprinter>), Vec<Diagnostic>> 
     Ok((key.clone(), Arc::new(Fingerprinter::new(key).in_clone(Some(here())))))
 }
 
-/// Where this clone lies.
+/// Returns the path of the root of this clone of the project.
 fn here() -> String {
     place::root().display().to_string()
 }
 
-/// A plan as it is saved.
+/// Wraps a plan for saving, with its command line, its key and the inputs that were read so far.
 pub(super) fn of(plan: crate::plan::Plan, command: Command, key: &str) -> Saved {
     Saved {
         format: FORMAT.into(),
@@ -142,6 +142,8 @@ pub(super) fn tell_outside(command: &Command) {
     }
 }
 
+/// Converts one `-e` option for a saved plan: `@FILE` keeps its path, and of inline variables only the names and a keyed fingerprint are
+/// kept.
 fn extra(option: &str, sealer: Option<&Fingerprinter>) -> Result<Extra, Vec<Diagnostic>> {
     if let Some(file) = option.strip_prefix('@') {
         return Ok(Extra::File { file: format!("@{}", place::short(Path::new(file)).display()) });
@@ -233,7 +235,7 @@ pub(super) fn review(
     Ok(ReviewedPlan { session, stale: left_out, plan: planned, saved })
 }
 
-/// A job that applies a plan again of which all was done is told so, and has done what it was for.
+/// Turns the sole error that everything was applied already into a "Nothing to do" message and exit code 0. Other errors pass unchanged.
 pub(super) fn told_that_it_is_done(errors: Vec<Diagnostic>) -> Done {
     match errors.as_slice() {
         [only] if only.kind == Kind::Applied => {
@@ -272,7 +274,8 @@ pub(super) fn tell_deviations(host: &str, found: &[Deviation], summary: &str) {
     tell(&crate::error::render_all(&[error], Paint::stderr().colour));
 }
 
-/// The options of a saved plan; how to get onto the hosts may be said anew.
+/// Rebuilds the options of a saved plan. Login and vault options may be given anew; fails on options that select hosts or tasks, and on
+/// `-e` that differs.
 fn options(
     command: &Command,
     hosts: &InventoryOptions,

@@ -83,10 +83,10 @@ impl Serve {
                     TcpListener::bind(&self.listen).await.map_err(|e| failed(&format!("cannot listen at {}", self.listen), &e))?;
                 let address = listener.local_addr().map_err(|e| failed("cannot listen", &e))?;
                 tell(&format!("figures are at http://{address}/metrics\n"));
-                tokio::spawn(tell_figures(listener, server.clone()));
+                tokio::spawn(serve_metrics(listener, server.clone()));
             }
             let mut wished = [SignalKind::terminate(), SignalKind::interrupt()].map(signal);
-            let running: Vec<_> = jobs.into_iter().map(|job| tokio::spawn(again_and_again(server.clone(), job))).collect();
+            let running: Vec<_> = jobs.into_iter().map(|job| tokio::spawn(run_on_schedule(server.clone(), job))).collect();
             if let [Ok(terminate), Ok(interrupt)] = &mut wished {
                 tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
             }
@@ -103,7 +103,8 @@ fn failed(what: &str, error: &std::io::Error) -> Vec<Diagnostic> {
     vec![Diagnostic::new(Kind::System, what).note(error.to_string())]
 }
 
-async fn tell_figures(listener: TcpListener, server: Arc<Server>) {
+/// Accepts HTTP connections forever, and answers each with the Prometheus metrics or the health check.
+async fn serve_metrics(listener: TcpListener, server: Arc<Server>) {
     loop {
         match listener.accept().await {
             Ok((stream, _)) => drop(tokio::spawn(figures::answer(stream, {
@@ -116,8 +117,8 @@ async fn tell_figures(listener: TcpListener, server: Arc<Server>) {
     }
 }
 
-/// Does a job at once, and then at its interval. A time that passes while it runs is left out.
-async fn again_and_again(server: Arc<Server>, job: Job) {
+/// Runs a job at once and then at its interval, until this program is to end. Ticks that are missed while it runs are skipped.
+async fn run_on_schedule(server: Arc<Server>, job: Job) {
     let mut times = tokio::time::interval(job.every);
     times.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
     let mut ending = server.ending.clone();
@@ -135,7 +136,7 @@ impl Server {
         self.figures.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Does a job; its exit code is the highest of its commands.
+    /// Runs a job once and records its metrics. Returns the highest exit code of its commands.
     async fn once(&self, job: &Job) -> u8 {
         self.figures().begins(&job.name);
         let began = Instant::now();
@@ -155,12 +156,14 @@ impl Server {
         code
     }
 
-    /// Runs a command of this program. Of a look at drift it tells how much of each host differs.
+    /// Runs a command of this program in the jobs' folder. Returns its exit code and, for `drift` without `--format`, the number of drifted
+    /// resources by host.
     async fn command(&self, job: &str, words: &[String]) -> (u8, Option<BTreeMap<String, usize>>) {
         self.command_in(&self.folder, job, words).await
     }
 
-    /// The same in another folder than that of the jobs.
+    /// Runs a command of this program as a child process in `folder`, and prints its output under the job's name. Returns its exit code
+    /// and, for `drift` without `--format`, the number of drifted resources by host.
     async fn command_in(&self, folder: &Path, job: &str, words: &[String]) -> (u8, Option<BTreeMap<String, usize>>) {
         let counts = words[0] == "drift" && !words.iter().any(|word| word.starts_with("--format"));
         let mut command = tokio::process::Command::new(&self.program);
@@ -195,7 +198,8 @@ impl Server {
         (code, drifted)
     }
 
-    /// Applies each saved plan of a folder, and puts it into a folder that tells what became of it. What waits for a host that is away stays.
+    /// Applies each saved plan of a folder and moves it to `applied`, `stale` or `failed`; one with an unreachable host stays. Returns the
+    /// highest exit code.
     async fn plans(&self, job: &str, folder: &Path) -> u8 {
         let folder = self.folder.join(folder);
         let found = std::fs::read_dir(&folder).map(|entries| entries.flatten().map(|entry| entry.path()).collect::<Vec<_>>());
@@ -232,13 +236,14 @@ impl Server {
     }
 }
 
+/// Prints a line of a job's output to stderr after the job's name, if `shown`.
 fn said(job: &str, line: &str, shown: bool) {
     if shown {
         tell(&format!("{job}: {line}\n"));
     }
 }
 
-/// Reads what a command prints, line by line.
+/// Calls `each` for every line of a child's output as it arrives, and returns the whole text.
 async fn lines(from: Option<impl AsyncRead + Unpin>, each: impl Fn(&str)) -> String {
     let Some(from) = from else { return String::new() };
     let (mut reader, mut all, mut line) = (BufReader::new(from), String::new(), Vec::new());

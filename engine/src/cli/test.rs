@@ -81,6 +81,7 @@ impl Test {
         Ok(EXIT_DONE)
     }
 
+    /// Returns true if `--yes` is given or the user confirms that these hosts may be disturbed. Fails if there is no terminal to ask on.
     fn is_meant(&self, hosts: &[String]) -> Result<bool, Vec<Diagnostic>> {
         if self.yes {
             return Ok(true);
@@ -96,13 +97,14 @@ impl Test {
 }
 
 impl Trial<'_> {
-    /// The same hosts for another run, with what the first has shown of the way to them.
+    /// Opens a new session for the same hosts and playbooks, with `become` if the first apply used it.
     fn again(&self) -> Result<Session, Vec<Diagnostic>> {
         Session::open(&self.test.hosts, &self.test.playbook, &self.connection, true)
     }
 
+    /// Applies the playbooks. The verdict is a summary of the changes, or else the failures.
     fn applies(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
-        let (plan, run, failures) = carried_out(&self.session)?;
+        let (plan, run, failures) = apply_quietly(&self.session)?;
         // Whoever a playbook becomes keeps a ledger of his own.
         self.connection.becomes |= run.became_somebody();
         Ok(match code(&run) {
@@ -111,12 +113,14 @@ impl Trial<'_> {
         })
     }
 
+    /// Checks idempotence: a new plan must succeed and have no changes.
     fn is_settled(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
         let (plan, run) = observed(&self.again()?, &ProfileOptions::default(), Ok)?;
         let settled = code(&run) == EXIT_DONE && !plan.totals().any();
         Ok(if settled { Ok(String::new()) } else { Err(text::render(&plan, Paint::stdout())) })
     }
 
+    /// Disturbs managed resources on the hosts, then checks that drift names them all and that an apply repairs them.
     fn is_mended(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
         let session = self.again()?;
         let run = session.run(true, Arc::new(Observers(Vec::new())))?;
@@ -131,7 +135,7 @@ impl Trial<'_> {
         if !missed.is_empty() {
             return Ok(Err(format!("drift does not name:\n  {}", missed.join("\n  "))));
         }
-        let (_, run, failures) = carried_out(&self.again()?)?;
+        let (_, run, failures) = apply_quietly(&self.again()?)?;
         if code(&run) != EXIT_DONE {
             return Ok(Err(failures));
         }
@@ -145,6 +149,7 @@ impl Trial<'_> {
         Ok(Ok(format!(" ({count} resources{troubles})")))
     }
 
+    /// Returns the drift of the project on the hosts, as a plan.
     fn drift(&self) -> Result<Plan, Vec<Diagnostic>> {
         let recorder = Arc::new(Recorder::default());
         let session = self.again()?;
@@ -156,14 +161,14 @@ impl Trial<'_> {
         Ok(recorder.plan())
     }
 
-    /// Applies a playbook for the same project that declares nothing.
+    /// Checks that what was made can be removed, by applying an empty playbook for the same project with pruning.
     fn is_removed(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
         let nothing = (PathBuf::from("nothing.yaml"), "- hosts: all\n  gather_facts: false\n  tasks: []\n".to_owned());
         let project = self.session.project().map(str::to_owned);
         let mut session = Session::of_text(&self.test.hosts, &PlaybookOptions::default(), &self.connection, true, nothing)?;
         session.is_for(project);
         session.prune(Some(Prune { most: Some(usize::MAX), packages: false, reviewed: None }))?;
-        let (plan, run, failures) = carried_out(&session)?;
+        let (plan, run, failures) = apply_quietly(&session)?;
         if code(&run) != EXIT_DONE {
             return Ok(Err(failures));
         }
@@ -172,8 +177,8 @@ impl Trial<'_> {
     }
 }
 
-/// Applies all of a session quietly; what became of it, and what failed.
-fn carried_out(session: &Session) -> Result<(Plan, Arc<Run>, String), Vec<Diagnostic>> {
+/// Applies a session's playbooks quietly. Returns the recorded changes, the run, and the text of its failures.
+fn apply_quietly(session: &Session) -> Result<(Plan, Arc<Run>, String), Vec<Diagnostic>> {
     let (recorder, live) = (Arc::new(Recorder::default()), Arc::new(Live::new(session.verbosity, true)));
     let observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), live.clone()];
     let run = session.run(true, Arc::new(Observers(observers)))?;

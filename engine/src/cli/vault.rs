@@ -87,6 +87,7 @@ impl Sealing {
     }
 }
 
+/// Returns the password to encrypt with: that of the vault ID `id`, or without one the only password there is.
 fn chosen<'a>(vault: &'a Secrets, id: Option<&str>) -> Result<&'a Secret> {
     let ids = || vault.secrets().iter().map(|s| s.id.as_str());
     let Some(id) = id.or_else(|| ids().next().filter(|_| vault.secrets().len() == 1)) else {
@@ -108,6 +109,7 @@ fn opening(options: &VaultOptions) -> Result<Arc<Secrets>, Vec<Diagnostic>> {
     VaultOptions { ask: true, ..options.clone() }.open(&Config::read())
 }
 
+/// Prompts twice for a new vault password. Fails if it is empty or the two entries differ.
 fn new_password() -> Result<Vec<u8>> {
     let password = ask("New vault password: ")?;
     if password.is_empty() {
@@ -124,6 +126,7 @@ fn named(files: &[PathBuf]) -> Vec<PathBuf> {
     if files.is_empty() { vec![PathBuf::from("-")] } else { files.to_vec() }
 }
 
+/// Reads a file, or stdin if the path is `-`.
 fn read(path: &Path) -> Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let read = match path == Path::new("-") {
@@ -134,7 +137,8 @@ fn read(path: &Path) -> Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// The text of an encrypted file, and its start for messages.
+/// Reads a vault-encrypted file without decrypting it. Returns its text and its first position, for error messages; fails if it is not
+/// encrypted.
 fn encrypted(path: &Path) -> Result<(String, Place)> {
     let bytes = read(path)?;
     if !crate::vault::is_encrypted(&bytes) {
@@ -145,8 +149,8 @@ fn encrypted(path: &Path) -> Result<(String, Place)> {
     Ok((text, Place { source, line: 1, column: 1, length: 0 }))
 }
 
-/// Puts a file in another's place at once. What is decrypted is its owner's alone, as is a new file; others keep their mode. `-` is standard
-/// output.
+/// Replaces a file atomically, or writes to stdout if the path is `-`. Decrypted content and new files are readable only by their owner;
+/// other files keep their mode.
 fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     let written = match path == Path::new("-") {
         true => {
@@ -158,6 +162,8 @@ fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     written.map_err(|e| Box::new(Diagnostic::new(Kind::System, format!("cannot write `{}`", path.display())).note(e.to_string())))
 }
 
+/// Replaces a file atomically through a temporary file, following symbolic links. Only encrypted content keeps the old mode. Devices and
+/// pipes are written to directly.
 fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     // A link stays one; what it points to is replaced.
     let path = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());

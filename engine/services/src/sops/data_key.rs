@@ -10,10 +10,11 @@ use serde_json::json;
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-/// The key that the values of a file are encrypted with.
+/// Decrypts the data key that the values of a file are encrypted with. Tries the age, PGP and AWS KMS entries of the file's SOPS metadata
+/// `about`, in that order.
 ///
 /// # Errors
-/// None of the keys here opens it.
+/// No available key decrypts it, or it is split by `shamir_threshold`.
 pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
     let entries = |kind: &str| about.get(kind).and_then(Value::as_list).unwrap_or_default().to_vec();
     let message = |entry: &Value| entry.get("enc").map(ToString::to_string).unwrap_or_default();
@@ -32,13 +33,13 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
         tried.push(format!("{have}; it wants one of {}", names.join(", ")));
     }
     for entry in &pgp {
-        match gpg(&message(entry), around) {
+        match decrypt_with_gpg(&message(entry), around) {
             Ok(key) => return Ok(key),
             Err(why) => tried.push(format!("PGP {}: {why}", entry.get("fp").map(ToString::to_string).unwrap_or_default())),
         }
     }
     for entry in &entries("kms") {
-        match of_aws(entry, around) {
+        match decrypt_with_kms(entry, around) {
             Ok(key) => return Ok(key),
             Err(failure) => tried.push(failure.to_string()),
         }
@@ -51,10 +52,10 @@ pub(super) fn data_key(about: &Value, around: &Environment) -> Result<Vec<u8>> {
     Err(Box::new(failure.hint("set SOPS_AGE_KEY_FILE, or import the PGP key into gpg")))
 }
 
-/// What the key management of AWS makes of an entry.
+/// Decrypts the data key in a `kms` entry with AWS KMS.
 ///
 /// Source: <https://docs.aws.amazon.com/kms/latest/APIReference/API_Decrypt.html>.
-fn of_aws(entry: &Value, around: &Environment) -> Result<Vec<u8>> {
+fn decrypt_with_kms(entry: &Value, around: &Environment) -> Result<Vec<u8>> {
     let text = |name: &str| entry.get(name).map(ToString::to_string).filter(|text| !text.is_empty());
     let arn = text("arn").unwrap_or_default();
     let region = arn.split(':').nth(3).unwrap_or_default();
@@ -68,7 +69,7 @@ fn of_aws(entry: &Value, around: &Environment) -> Result<Vec<u8>> {
     BASE64_STANDARD.decode(plain).map_err(|e| Box::new(Failure::new(format!("AWS KMS gives no key for {arn}")).note(e.to_string())))
 }
 
-/// All age keys, from where SOPS looks for them.
+/// Collects the private age keys from where SOPS looks for them: the `SOPS_AGE_KEY…` variables and the default `keys.txt`.
 fn identities(around: &Environment) -> Result<Vec<Identity>> {
     let mut identities = Identity::all(around.get("SOPS_AGE_KEY").unwrap_or_default());
     if let Some(line) = around.get("SOPS_AGE_KEY_CMD") {
@@ -92,8 +93,8 @@ fn identities(around: &Environment) -> Result<Vec<Identity>> {
     Ok(identities)
 }
 
-/// What the user's `gpg` makes of a message. It may ask for a passphrase in its own way.
-fn gpg(message: &str, around: &Environment) -> Result<Vec<u8>, String> {
+/// Decrypts a PGP message with the user's `gpg`, which may ask for a passphrase in its own way.
+fn decrypt_with_gpg(message: &str, around: &Environment) -> Result<Vec<u8>, String> {
     let program = around.get("SOPS_GPG_EXEC").unwrap_or("gpg");
     let mut command = Command::new(program);
     command.args(["--no-tty", "--quiet", "--decrypt"]).envs(around.pairs());

@@ -65,6 +65,7 @@ fn aliases(option: &Value) -> Vec<String> {
     option.get("aliases").and_then(Value::as_list).unwrap_or_default().iter().map(Value::to_string).collect()
 }
 
+/// Returns true if the option's spec sets the key `name`, such as `required`, to a true value.
 fn flag(option: &Value, name: &str) -> bool {
     option.get(name).is_some_and(|v| bool::from_value(v).unwrap_or(false))
 }
@@ -77,6 +78,7 @@ struct Level<'a> {
 }
 
 impl Level<'_> {
+    /// Returns the suffix ` found in a -> b` that names the parent options in an error message; empty at the top level.
     fn found_in(&self) -> String {
         if self.path.is_empty() { String::new() } else { format!(" found in {}", self.path.join(" -> ")) }
     }
@@ -102,7 +104,7 @@ impl Level<'_> {
         }
     }
 
-    /// The options among which the last of these paths was searched.
+    /// Returns the spec of the options at the nesting level of the last of these dotted paths, to list what is supported there.
     fn deepest(&self, paths: &BTreeSet<String>) -> Map {
         let mut options = self.options.clone();
         let path = paths.iter().next_back().cloned().unwrap_or_default();
@@ -115,6 +117,8 @@ impl Level<'_> {
         options
     }
 
+    /// Applies aliases and defaults to `given`, then checks required options, types, choices and suboptions. Adds the dotted paths of
+    /// unknown options to `unsupported`.
     fn check_all(&self, given: &mut Map, errors: &mut Vec<String>, unsupported: &mut BTreeSet<String>) {
         self.rename_aliases(given);
         for name in given.keys().map(Value::to_string) {
@@ -140,6 +144,7 @@ impl Level<'_> {
         self.check_inner(given, errors, unsupported);
     }
 
+    /// Copies each value given under an alias to the option's own name. The alias entry stays.
     fn rename_aliases(&self, given: &mut Map) {
         for (name, option) in self.options {
             for alias in aliases(option) {
@@ -158,6 +163,7 @@ impl Level<'_> {
         }
     }
 
+    /// Converts each given value to its option's type in place, and adds an error for each that cannot be converted.
     fn check_types(&self, given: &mut Map, errors: &mut Vec<String>) {
         for (name, option) in self.options {
             let Some(value) = given.get(name).cloned() else { continue };
@@ -183,6 +189,7 @@ impl Level<'_> {
         }
     }
 
+    /// Returns the list with its items converted to the type `wanted`. An item that cannot be converted stays as it is and adds an error.
     fn check_elements(&self, name: &Value, wanted: &str, items: &[Value], errors: &mut Vec<String>) -> Value {
         let mut converted = Vec::new();
         for item in items {

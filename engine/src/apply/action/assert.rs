@@ -19,7 +19,7 @@ const ARGUMENTS: [&str; 5] = ["that", "fail_msg", "msg", "success_msg", "quiet"]
 /// Checks the conditions in `that`, up to the first that does not hold.
 pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
     let given = defaults(ctx, scope, &ctx.task.action.module)?;
-    let mut args = computed(scope, &given, &ctx.task.action.place)?;
+    let mut args = arguments_as_nodes(scope, &given, &ctx.task.action.place)?;
     for template in &ctx.task.action.templates {
         args.extend(in_one_template(ctx, template, scope)?);
     }
@@ -91,7 +91,7 @@ fn conditions(ctx: &TaskContext<'_>, that: &Node, scope: &HostScope) -> Result<V
     }
 }
 
-/// Arguments that stand in one template, e.g. `assert: "{{ checks }}"`.
+/// Returns the arguments that are given as a single template, e.g. `assert: "{{ checks }}"`.
 fn in_one_template(ctx: &TaskContext<'_>, template: &Node, scope: &HostScope) -> Result<Vars> {
     let named = |node: &Node| -> Vars {
         node.as_map().unwrap_or_default().iter().map(|(key, value)| (key.raw().to_string(), value.clone())).collect()
@@ -103,11 +103,11 @@ fn in_one_template(ctx: &TaskContext<'_>, template: &Node, scope: &HostScope) ->
     }
     let value = ctx.run.templates.value(template, &scope.shared())?;
     let Value::Map(pairs) = value.reveal() else { return Err(not_a_dictionary(&value, template.place(), &ctx.task.action.module)) };
-    computed(scope, pairs, template.place())
+    arguments_as_nodes(scope, pairs, template.place())
 }
 
-/// Arguments of which the values are computed already.
-fn computed(scope: &HostScope, pairs: &Map, place: &Place) -> Result<Vars> {
+/// Turns arguments that are rendered already back into YAML nodes. Fails if `that` holds text that the user did not write.
+fn arguments_as_nodes(scope: &HostScope, pairs: &Map, place: &Place) -> Result<Vars> {
     let argument = |(name, value): (&Value, &Value)| match name.as_str() {
         Some("that") => Ok((name.to_string(), condition(scope, value, place)?)),
         _ => Ok((name.to_string(), data(value, place))),
@@ -130,6 +130,7 @@ fn condition(scope: &HostScope, value: &Value, place: &Place) -> Result<Node> {
     }
 }
 
+/// Wraps a value in a scalar YAML node at `place`. Anything but null, a boolean or an integer becomes a string.
 fn data(value: &Value, place: &Place) -> Node {
     let data = match value.reveal() {
         Value::Null => Data::Null,

@@ -74,8 +74,8 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
     Ok(ActionResult { learner: FactOwner::Nobody, ..ActionResult::ok(returns) })
 }
 
-/// Why a text is not taken as an expression: it may come from a host, and data is never code.
-/// Without `written`, it comes from `module_defaults` or out of a dictionary.
+/// Returns why the text of `var` must not be evaluated as an expression, or `None` if it may be: it may come from a host, and data is never
+/// code. Without `written`, the text comes from `module_defaults` or out of a dictionary.
 fn distrusted(scope: &HostScope, written: Option<&Node>, text: &str) -> Option<&'static str> {
     const COMPUTED: &str = "a text that was computed is not taken as an expression";
     let Some(written) = written else { return (!scope.is_written(text) && text != OMIT).then_some(COMPUTED) };
@@ -89,7 +89,7 @@ fn distrusted(scope: &HostScope, written: Option<&Node>, text: &str) -> Option<&
     }
 }
 
-/// The value of an expression. Where a part of it is not defined, the error stands in its place.
+/// Evaluates the expression of `debug: var=…`. An undefined part is replaced by its error text, which is also added to `troubles`.
 fn variable(ctx: &TaskContext<'_>, scope: &HostScope, expression: &str, troubles: &mut Vec<String>) -> Result<Value> {
     let node = match scope.lookup(expression) {
         Some(Binding::Value(value)) => return Ok(value),
@@ -99,18 +99,19 @@ fn variable(ctx: &TaskContext<'_>, scope: &HostScope, expression: &str, troubles
             Node::new(place, Data::Str(format!("{{{{ {expression} }}}}").into()))
         }
     };
-    forgiving(ctx, &node, scope, troubles).map_err(|error| Box::new(error.said_while("Error while resolving `var` expression")))
+    render_leniently(ctx, &node, scope, troubles).map_err(|error| Box::new(error.said_while("Error while resolving `var` expression")))
 }
 
-/// Renders a value part by part, so that an error in one part does not hide the others.
-fn forgiving(ctx: &TaskContext<'_>, node: &Node, scope: &HostScope, troubles: &mut Vec<String>) -> Result<Value> {
+/// Renders a value part by part, so that one undefined part does not hide the others: its error text replaces it and is added to
+/// `troubles`.
+fn render_leniently(ctx: &TaskContext<'_>, node: &Node, scope: &HostScope, troubles: &mut Vec<String>) -> Result<Value> {
     match node.data() {
         Data::List(items) => {
-            let items = items.iter().map(|item| forgiving(ctx, item, scope, troubles));
+            let items = items.iter().map(|item| render_leniently(ctx, item, scope, troubles));
             Ok(Value::list(items.collect::<Result<Vec<Value>>>()?))
         }
         Data::Map(pairs) => {
-            let pair = |(key, value): &(Node, Node)| Ok((forgiving(ctx, key, scope, troubles)?, forgiving(ctx, value, scope, troubles)?));
+            let pair = |(key, value): &(Node, Node)| Ok((render_leniently(ctx, key, scope, troubles)?, render_leniently(ctx, value, scope, troubles)?));
             Ok(pairs.iter().map(pair).collect::<Result<Map>>()?.into())
         }
         _ => match ctx.run.templates.value(node, &scope.shared()) {

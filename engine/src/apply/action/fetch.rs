@@ -26,6 +26,8 @@ use std::path::{Component, Path, PathBuf};
 /// How many bytes one request asks for.
 const PIECE: u64 = 8 << 20;
 
+/// Runs `fetch`: copies a file from the host to the controller in chunks, unless the local copy has the same checksum. A plan writes
+/// nothing.
 pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<ActionResult> {
     let needed = |name: &str| {
         let error = || Diagnostic::input(format!("`fetch` needs the argument `{name}`")).at(&ctx.task.action.place);
@@ -60,11 +62,11 @@ pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
     if first.status == Status::Failed {
         return Ok(not_fetched(first, &source, flag(args, "fail_on_missing", true)));
     }
-    let path = match goes_to(ctx, args, &source, &dest) {
+    let path = match destination(ctx, args, &source, &dest) {
         Ok(path) => path,
         Err(message) => return Ok(ActionResult::failed(message)),
     };
-    let (Some(mut piece), Some(checksum)) = (bytes(&first), first.returns.get("checksum").and_then(Value::as_str)) else {
+    let (Some(mut piece), Some(checksum)) = (decoded_content(&first), first.returns.get("checksum").and_then(Value::as_str)) else {
         if first.status == Status::Unknown {
             planned::leave_open(&path, &format!("the task `{}`", ctx.name.name));
         }
@@ -89,7 +91,7 @@ pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
             |e: io::Error| Box::new(Diagnostic::new(Kind::System, format!("cannot write `{}`", path.display())).note(e.to_string()));
         // A symbolic link is kept, and the file behind it is written.
         let place = path.canonicalize().unwrap_or_else(|_| path.clone());
-        let mut file = beside(&place).map_err(refused)?;
+        let mut file = temp_file_beside(&place).map_err(refused)?;
         // What follows is likely of the same kind.
         let (mut written, packs) = (0, is_packed(&first));
         loop {
@@ -99,7 +101,7 @@ pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
                 break;
             }
             let next = ask(written, packs).await?;
-            let Some(more) = bytes(&next) else { return Ok(next) };
+            let Some(more) = decoded_content(&next) else { return Ok(next) };
             piece = more;
         }
         // The file has to be as it was at the first look, even if it has changed since.
@@ -123,8 +125,8 @@ fn is_packed(answer: &ActionResult) -> bool {
     answer.returns.get("packed").is_some_and(|packed| *packed == Value::Bool(true))
 }
 
-/// The content in a response; of compressed content no more than was asked for.
-fn bytes(answer: &ActionResult) -> Option<Vec<u8>> {
+/// Returns the base64-decoded `content` of a `slurp` response. Compressed content is inflated, up to the size of one chunk.
+fn decoded_content(answer: &ActionResult) -> Option<Vec<u8>> {
     let content = answer.returns.get("content").and_then(Value::as_str).and_then(|text| STANDARD.decode(text).ok())?;
     if !is_packed(answer) {
         return Some(content);
@@ -134,8 +136,8 @@ fn bytes(answer: &ActionResult) -> Option<Vec<u8>> {
     Some(unpacked)
 }
 
-/// A temporary file beside another one, with its permissions or those of a new file.
-fn beside(path: &Path) -> io::Result<tempfile::NamedTempFile> {
+/// Creates a temporary file in the folder of `path`, and that folder if need be. It gets the permissions of `path`, or those of a new file.
+fn temp_file_beside(path: &Path) -> io::Result<tempfile::NamedTempFile> {
     let folder = path.parent().unwrap_or(Path::new("."));
     std::fs::create_dir_all(folder)?;
     let usual = std::fs::Permissions::from_mode(0o666);
@@ -154,8 +156,9 @@ async fn digests(path: &Path) -> Option<(String, String)> {
     Some(found.into())
 }
 
-/// The path that a file is copied to, or the reason why there is none.
-fn goes_to(ctx: &TaskContext<'_>, args: &Map, source: &str, dest: &str) -> std::result::Result<PathBuf, String> {
+/// Returns the path on the controller that a fetched file is written to, or a message if it is a directory or lies outside the host's
+/// folder.
+fn destination(ctx: &TaskContext<'_>, args: &Map, source: &str, dest: &str) -> std::result::Result<PathBuf, String> {
     let base = ctx.batch.instance.dir.join(dest);
     if !flag(args, "flat", false) {
         let led_out = || format!("{source} would be written outside of {}: a host does not choose files of this machine", base.display());
@@ -194,7 +197,8 @@ fn stays(folder: &Path, path: &Path) -> bool {
     path.ancestors().find_map(|part| part.canonicalize().ok()).is_none_or(|part| part.starts_with(real))
 }
 
-/// The result if the file could not be read: `fail_on_missing` may allow that.
+/// Adjusts the failed result of reading `source`. A missing file or a directory becomes a success unless `fails` (`fail_on_missing`) is
+/// set; other failures stay.
 fn not_fetched(mut done: ActionResult, source: &str, fails: bool) -> ActionResult {
     let said = done.message.clone().unwrap_or_default();
     let plain = if said.starts_with("File not found") {

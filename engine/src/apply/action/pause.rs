@@ -33,7 +33,7 @@ pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionRes
         }
         None if std::io::stdin().is_terminal() => {
             let text = prompt.unwrap_or_else(|| "Press Enter to continue".into());
-            answer = tokio::task::spawn_blocking(move || ask(&text)).await.unwrap_or_default();
+            answer = tokio::task::spawn_blocking(move || prompt_line(&text)).await.unwrap_or_default();
         }
         None => {
             let text = "`pause` waits for nobody: standard input is no terminal, so it goes on".to_string();
@@ -51,7 +51,8 @@ pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionRes
     Ok(ActionResult::ok(returns))
 }
 
-fn ask(text: &str) -> String {
+/// Shows a prompt and returns the line read from stdin, without its line ending.
+fn prompt_line(text: &str) -> String {
     crate::report::terminal::prompt(&format!("{}: ", crate::report::legible::lines(text)));
     let mut line = String::new();
     let _ = std::io::stdin().lock().read_line(&mut line);

@@ -70,7 +70,7 @@ async fn carry_out(ctx: &TaskContext<'_>, scope: &HostScope, plugin: Plugin, arg
     covered.done(parts.end(ctx, scope, &name, result))
 }
 
-/// What the plugin gets to know of its task and host.
+/// Builds the `task` and `play` dictionaries that tell a Python action plugin its arguments, connection and `become` settings.
 fn told(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, args: Map) -> Result<Vec<(String, Value)>> {
     let (target, checks) = (target(ctx, scope)?, !changes_host(ctx, scope)?);
     let background = ctx.number(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
@@ -109,6 +109,8 @@ fn told(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, args: Map) -> Resu
 }
 
 impl Parts {
+    /// Answers a request of the plugin: a query to the templating engine, or an action, module or command to run, whose changes it records.
+    /// Fails if the answer is known only after apply.
     async fn answer(&mut self, ctx: &TaskContext<'_>, scope: &HostScope, question: Question) -> Result<Option<Value>, String> {
         let Question::Work(work, args) = question else {
             let answer = ctx.run.templates.answer(question, &scope.shared()).map_err(|error| error.words().to_owned())?;
@@ -128,7 +130,8 @@ impl Parts {
         self.known(Some(value))
     }
 
-    /// Passes a value to the plugin if it is known, and remembers secrets.
+    /// Returns the value for the plugin and remembers it for redaction if it holds secrets. If it is known only after apply, marks the
+    /// task's result as unknown and fails.
     fn known(&mut self, value: Option<Value>) -> Result<Option<Value>, String> {
         let Some(value) = value else { return Ok(None) };
         if let Some(what) = value.first_unknown() {
@@ -139,6 +142,7 @@ impl Parts {
         Ok(Some(value))
     }
 
+    /// Runs the action, module or shell command that the plugin asks for.
     async fn work(&mut self, ctx: &TaskContext<'_>, scope: &HostScope, work: Work, mut args: Map) -> Result<ActionResult> {
         match work {
             Work::Action(name) => match library::action_among(&name, &ctx.inherited.collections()).filter(|_| !known_module(&name)) {
@@ -165,7 +169,8 @@ impl Parts {
         }
     }
 
-    /// The result of the task.
+    /// Builds the task's result from the plugin's return value and the changes recorded. It is unknown if the plugin needed something known
+    /// only after apply.
     fn end(self, ctx: &TaskContext<'_>, scope: &HostScope, name: &str, result: Result<Value>) -> Result<ActionResult> {
         let anything = || vec![Change::new(Action::Run, "action", name)];
         if let Some(why) = self.open {

@@ -35,6 +35,7 @@ struct Wanted {
 }
 
 impl Wanted {
+    /// Reads the arguments of `reboot`, with defaults for those that are missing.
     fn of(args: &Map) -> Wanted {
         let text = |name: &str| args.get(name).filter(|v| !matches!(v, Value::Null)).map(|v| v.reveal().to_string());
         let seconds = |names: [&str; 2]| {
@@ -55,7 +56,7 @@ impl Wanted {
         }
     }
 
-    /// The connection over which the program waits for the host.
+    /// Returns the connection used to poll the rebooting host: `usual`, with the task's `connect_timeout` as its SSH timeout.
     fn way(&self, usual: &Connection) -> Connection {
         let mut way = usual.clone();
         if let (Some(time), Some(ssh)) = (self.connect, way.kind.ssh_mut()) {
@@ -146,7 +147,7 @@ pub(crate) async fn reboot(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map)
     Ok(ActionResult { changed: Changed::Yes, changes: vec![change], delegate: target.delegate, ..ActionResult::ok(returns) })
 }
 
-/// Returns true if the host answers a command as expected before the time is over.
+/// Reconnects and runs `line` until it succeeds with stdout that `good` accepts. Returns false once `reboot_timeout` has passed.
 async fn answers(
     ctx: &TaskContext<'_>,
     target: &Target,
@@ -170,6 +171,7 @@ async fn answers(
     false
 }
 
+/// Returns a failed result with `rebooted: false`, and with `elapsed` if `started` is given.
 fn failed(message: &str, started: Option<Instant>) -> ActionResult {
     let mut returns = Map::default();
     returns.insert("rebooted".into(), false.into());

@@ -33,7 +33,7 @@ pub(crate) async fn synchronize(ctx: &TaskContext<'_>, scope: &HostScope, mut ar
         let pull = text(&args, "mode").as_deref() == Some("pull");
         let name = if pull { "dest" } else { "src" };
         if let Some(path) = text(&args, name) {
-            args.insert(name.into(), Value::from(found(scope, &path, pull)));
+            args.insert(name.into(), Value::from(controller_path(scope, &path, pull)));
         }
     }
     let mut near = near;
@@ -67,7 +67,7 @@ pub(crate) async fn synchronize(ctx: &TaskContext<'_>, scope: &HostScope, mut ar
     on_target(ctx, scope, &near, "synchronize", args).await
 }
 
-/// The rsync command for the other end, if another user runs it.
+/// Returns the command that runs the remote rsync as the `become` user, or `None` for methods other than `sudo` and `doas`.
 fn escalated(user: &Become) -> Option<String> {
     let exe = user.exe.clone().unwrap_or_else(|| user.method.clone());
     match user.method.as_str() {
@@ -77,8 +77,9 @@ fn escalated(user: &Become) -> Option<String> {
     }
 }
 
-/// The absolute path of a file of the controller. As for `copy`, the files of the role and of the playbook are searched first.
-fn found(scope: &HostScope, path: &str, written: bool) -> String {
+/// Makes a path on the controller absolute. As for `copy`, the files of the role and of the playbook are searched first, unless the path is
+/// a destination (`written`).
+fn controller_path(scope: &HostScope, path: &str, written: bool) -> String {
     let home = path.strip_prefix("~/").and_then(|rest| Some(Path::new(&std::env::var_os("HOME")?).join(rest)));
     if let Some(home) = home {
         return keep_slash(path, &home);
@@ -92,7 +93,7 @@ fn found(scope: &HostScope, path: &str, written: bool) -> String {
     full.map_or_else(|| path.to_string(), |full| keep_slash(path, &full))
 }
 
-/// Keeps a slash at the end, which means the content of the folder.
+/// Returns `full` with a trailing slash if `written` has one, which to rsync means the content of the folder.
 fn keep_slash(written: &str, full: &Path) -> String {
     let full = full.display().to_string();
     if written.ends_with('/') && !full.ends_with('/') { full + "/" } else { full }

@@ -33,8 +33,8 @@ impl TaskContext<'_> {
         !self.may_notify() || self.notified(&self.scope).is_ok_and(found)
     }
 
-    /// The handlers that the host has to write down before this task changes it, so that they still run if the connection breaks.
-    /// `is_written` says that the host also writes down the step of the task.
+    /// Returns the handlers that the host must record as pending before this task changes it, so that they still run if the connection
+    /// breaks. `is_written` says that the host also records the task's step in its journal.
     pub(crate) fn owed_handlers(&self, scope: &HostScope, is_written: bool) -> Vec<PendingHandler> {
         let changes_nothing = self.task.changed_when.as_ref().is_some_and(|node| matches!(node.data(), Data::Bool(false)));
         if !self.run.live || !self.run.settings.remembers || changes_nothing {

@@ -15,7 +15,7 @@ impl TaskContext<'_> {
         self.flag_or(keyword, false)
     }
 
-    /// Like [`flag`](Self::flag), for one item of a loop.
+    /// Returns the value of a boolean keyword in `scope`, such as that of a loop item, or false if it is not given.
     pub(crate) fn flag_in(&self, scope: &HostScope, keyword: &str) -> Result<bool> {
         self.flag_within(scope, keyword, false)
     }
@@ -25,6 +25,8 @@ impl TaskContext<'_> {
         self.flag_within(&self.scope, keyword, setting)
     }
 
+    /// Evaluates a boolean keyword in `scope`, with `setting` as the default. `ignore_errors` and `ignore_unreachable` count as true if
+    /// they are known only after apply.
     fn flag_within(&self, scope: &HostScope, keyword: &str, setting: bool) -> Result<bool> {
         let given = match self.given(keyword, scope) {
             // What a plan cannot know fails nothing.
@@ -61,7 +63,8 @@ impl TaskContext<'_> {
         })
     }
 
-    /// The innermost value of a keyword, and where it stands. A value of `omit` leaves it to the block around.
+    /// Returns the rendered innermost value of a keyword with its node, or `None` if it is unset or null. `omit` defers to the enclosing
+    /// block.
     pub(crate) fn given(&self, keyword: &str, scope: &HostScope) -> Result<Option<(Value, &Node)>> {
         for node in self.inherited.others.get(keyword).into_iter().flatten().rev() {
             let value = self.keyword(node, keyword, scope)?;
@@ -88,7 +91,8 @@ impl TaskContext<'_> {
         f64::from_value(&value).map(Some).map_err(|why| Box::new(unconvertible(name, "float", &value, &why).at(node.place())))
     }
 
-    /// Returns whether all conditions hold, and otherwise the first that does not.
+    /// Evaluates conditions that must all hold. Returns `False` with the text of the first false one, else `Unknown` with the text of the
+    /// first unknown one, else `True`.
     pub(crate) fn holds(&self, conditions: &[Node], scope: &HostScope) -> Result<(Condition, Option<String>)> {
         let shared = scope.shared();
         let mut open = None;

@@ -17,12 +17,14 @@ pub(crate) fn task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostSc
         && step.context.nearest("check_mode").is_none()
         && step.task().is_some_and(|own| Arc::ptr_eq(own, task));
     match is_same_for_all {
-        true => step.name.of(|| named(run, step, task, scope)).clone(),
-        false => named(run, step, task, scope),
+        true => step.name.of(|| build_task_name(run, step, task, scope)).clone(),
+        false => build_task_name(run, step, task, scope),
     }
 }
 
-fn named(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) -> Arc<TaskName> {
+/// Builds the description of a task that events carry: its rendered name (the module's if it has none) behind the role's, its location and
+/// its check mode.
+fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) -> Arc<TaskName> {
     let written = task.name.as_ref().map(|node| {
         let rendered = run.templates.value(node, &scope.shared()).ok().filter(|v| v.first_unknown().is_none());
         let rendered = rendered.map(|v| if v.as_str() == Some(crate::template::OMIT) { Value::str("") } else { v });
@@ -53,12 +55,12 @@ fn named(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) -> Arc<Tas
         handler: step.context.handler,
         checks: step.context.nearest("check_mode").map_or(!run.live, |node| run.says_yes(node, &scope.shared())),
         register: task.register.clone(),
-        task: is_open(run, step).then(|| task.clone()),
+        task: is_loggable(run, step).then(|| task.clone()),
     })
 }
 
-/// Returns true unless `no_log` holds for a step, or may hold.
-fn is_open(run: &Run, step: &Step) -> bool {
+/// Returns true if `no_log` is certainly off for a step.
+fn is_loggable(run: &Run, step: &Step) -> bool {
     match step.context.nearest("no_log") {
         Some(node) => matches!(node.data(), crate::yaml::Data::Bool(false)),
         None => !run.settings.no_log,

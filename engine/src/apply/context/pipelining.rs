@@ -105,13 +105,15 @@ impl TaskContext<'_> {
         }
     }
 
+    /// Returns true if the task may write files on the controller: its host is not remote, or its module may reach beyond its host.
     fn writes_controller_files(&self) -> bool {
         let name = short_name(&self.task.action.module);
         let writes_only_its_host = || modules::registry::find(name).is_some_and(|module| module.effects == Effects::Local);
         !self.slot.is_remote() || name != "template" && !writes_only_its_host()
     }
 
-    /// Lets the next step start when the result of this one is known before the earlier steps are over.
+    /// Lets the next step start speculatively with this task's outcome, if that is known, and no failure, before the earlier steps are
+    /// over.
     pub(crate) fn publish(&self, outcome: &TaskOutcome) {
         if self.may_speculate
             && !self.snapshot.is_next
@@ -124,7 +126,8 @@ impl TaskContext<'_> {
         }
     }
 
-    /// What later steps have to expect of this task; with its values, if the result is known already.
+    /// Returns the variables and facts that this task may set, for later steps that are prepared speculatively. With `outcome`, their
+    /// values are included.
     fn expected_effects(&self, outcome: Option<&TaskOutcome>) -> ExpectedEffects {
         let registered = self.task.register.iter().map(|name| (name.clone(), outcome.map(|outcome| self.registered(outcome, name))));
         let facts_set = outcome.into_iter().flat_map(|outcome| outcome.set.iter().map(|(name, value)| (name.clone(), Some(value.clone()))));

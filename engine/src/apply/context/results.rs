@@ -9,10 +9,10 @@ use modules::value::{Map, Value};
 use std::sync::Arc;
 
 impl TaskContext<'_> {
-    /// The result as the task registers it.
+    /// Returns the value to register under `name`: secret if the result is hidden, and with its unknown entries labelled by that name.
     pub(crate) fn registered(&self, outcome: &TaskOutcome, name: &str) -> Value {
         let known = self.run.live && self.run.settings.aims.is_empty();
-        let value = if known { outcome.value.clone() } else { owned(&outcome.value, name) };
+        let value = if known { outcome.value.clone() } else { with_labelled_unknowns(&outcome.value, name) };
         if outcome.hidden { value.into_secret() } else { value }
     }
 
@@ -35,7 +35,7 @@ impl TaskContext<'_> {
         if self.task.looped.is_some() { scope.with_results(self.own_results(None, None)) } else { scope.clone() }
     }
 
-    /// The results of the task so far, if its expressions read them.
+    /// Returns the task's results so far as `_task` exposes them, or `None` if none of its expressions read them.
     fn own_results(&self, latest: Option<Value>, whole: Option<Value>) -> Option<Arc<TaskResults>> {
         let items = self.task.looped.as_ref().map(|_| self.finished_items.clone());
         let results = || Arc::new(TaskResults { latest, items, whole, projections: self.task.projections.clone() });
@@ -81,15 +81,15 @@ impl TaskContext<'_> {
     }
 }
 
-/// A result whose unknown entries say whose they are: `r.stdout` and not `stdout`.
-fn owned(value: &Value, register: &str) -> Value {
+/// Prefixes the labels of a result's unknown values with the registered name: `r.stdout` and not `stdout`.
+fn with_labelled_unknowns(value: &Value, register: &str) -> Value {
     match value {
         Value::Unknown(what) if what.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') && **what != *register => {
             Value::unknown(format!("{register}.{what}"))
         }
-        Value::Map(map) => Value::from(map.iter().map(|(k, v)| (k.clone(), owned(v, register))).collect::<Map>()),
-        Value::List(list) => Value::list(list.iter().map(|v| owned(v, register))),
-        Value::Secret(_) if value.first_unknown().is_some() => owned(value.reveal(), register).into_secret(),
+        Value::Map(map) => Value::from(map.iter().map(|(k, v)| (k.clone(), with_labelled_unknowns(v, register))).collect::<Map>()),
+        Value::List(list) => Value::list(list.iter().map(|v| with_labelled_unknowns(v, register))),
+        Value::Secret(_) if value.first_unknown().is_some() => with_labelled_unknowns(value.reveal(), register).into_secret(),
         other => other.clone(),
     }
 }

@@ -11,19 +11,20 @@ use modules::change::{Change, Named};
 use modules::wire::Response;
 
 impl TaskContext<'_> {
-    /// The resources of the task's host that the run is limited to, or `None` if it is not.
+    /// Returns the resources of the task's host that `--target` limits the run to, or `None` if there is no limit, as for every handler.
     pub(crate) fn only(&self) -> Option<Vec<Named>> {
         // A handler reacts to a change that was asked for, so it always runs.
         if self.name.handler { None } else { only(self.run, self.host) }
     }
 
-    /// Like [`only`](Self::only), for the host that does the work of the task.
+    /// Returns the resources that `--target` selects on the host that runs the task, which may be a delegate, or `None` if there is no
+    /// limit.
     pub(crate) fn selected_on(&self, target: &Target) -> Option<Vec<Named>> {
         let own = self.only()?;
         Some(target.delegate.as_ref().map_or(own, |other| only(self.run, other).unwrap_or_default()))
     }
 
-    /// The result of a task that the host carried out only for selected resources.
+    /// Converts the response to a request limited by `--target`, and records which targets matched. If none did, the result has no changes.
     pub(crate) fn selected_result(&self, response: Response, target: &Target) -> ActionResult {
         let met = response.met.clone();
         let done = performed(response, target.delegate.clone());
@@ -34,12 +35,13 @@ impl TaskContext<'_> {
         done
     }
 
-    /// The result of an action of the controller that `--target` keeps from happening.
+    /// Strips the changes from a controller action's result if `--target` limits the host to certain resources.
     pub(crate) fn without_unselected(&self, done: ActionResult) -> ActionResult {
         if self.only().is_some() { ActionResult { changed: Changed::No, changes: Vec::new(), ..done } } else { done }
     }
 
-    /// Returns true if none of these changes belongs to a selected resource, so that it does not matter that they are uncertain.
+    /// Returns true if `--target` limits the host and none of these changes belongs to a selected resource, so that their being unknown
+    /// does not matter. Records the targets that match.
     pub(crate) fn is_unselected(&self, changes: &[Change]) -> bool {
         let Some(only) = self.only() else { return false };
         let met: Vec<Named> = only.into_iter().filter(|named| changes.iter().any(|change| named.is_called(&change.name))).collect();
@@ -48,7 +50,7 @@ impl TaskContext<'_> {
         none
     }
 
-    /// Fails a selected task that depends on tasks which this run leaves out.
+    /// Turns the unknown outcome of a task selected by `--target` into a failure during apply: it depends on tasks that the run leaves out.
     pub(crate) fn fail_if_out_of_reach(&self, done: TaskOutcome) -> TaskOutcome {
         let out = self.run.live && done.status == Status::Unknown && self.only().is_some() && !self.is_unselected(&done.changes);
         if !out {

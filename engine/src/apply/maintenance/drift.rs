@@ -59,7 +59,8 @@ impl Run {
         all.into_iter().map(|(host, kept)| (host, kept.map(|kept| kept.into_iter().map(|(ledger, _)| ledger).collect()))).collect()
     }
 
-    /// The same, each with the user to become for what it tells.
+    /// Reads the ledgers of hosts concurrently, each with the `become` user it was read as. Entries under a host's former name count as its
+    /// own. Warns of those, and where root's ledger was not read.
     pub(super) async fn ledgers_with_users(&self, hosts: &[String]) -> Vec<(String, Result<Vec<UserLedger>>)> {
         let one = |host: &String| {
             let host = host.clone();
@@ -91,6 +92,8 @@ impl Run {
         all
     }
 
+    /// Reads the ledger of the login user and, if it is another one, that of the `become` user. Failing to read the latter is an error only
+    /// if `become` was asked for.
     async fn ledgers_of(&self, host: &str) -> Result<Vec<UserLedger>> {
         let (connection, wanted) = self.way(host)?;
         let own = self.remotes.ledger(&connection, None).await?;
@@ -136,7 +139,7 @@ impl Run {
                         unseen.into_iter().sum()
                     }
                     Err(error) => {
-                        self.no_ledger(&host, &error);
+                        self.report_unread_ledger(&host, &error);
                         0
                     }
                 }
@@ -146,7 +149,8 @@ impl Run {
         (unseen, unanswered)
     }
 
-    fn no_ledger(&self, host: &str, error: &Diagnostic) {
+    /// Reports that a host's ledger could not be read, and marks the host as failed or unreachable.
+    fn report_unread_ledger(&self, host: &str, error: &Diagnostic) {
         let (name, module) = ("read the ledger".to_owned(), "ledger".to_owned());
         let name = TaskName {
             id: 0,
@@ -168,14 +172,15 @@ impl Run {
         self.progress.leave(host, gone);
         self.progress.count(host, |counts| if gone == HostExit::Failed { counts.failed += 1 } else { counts.unreachable += 1 });
         let hint = error.hints.first().cloned();
-        self.tell(Arc::new(name), host, TaskResult { problem, hint, ..TaskResult::plain(status, Some(error.summary.clone())) });
+        self.report_result(Arc::new(name), host, TaskResult { problem, hint, ..TaskResult::plain(status, Some(error.summary.clone())) });
     }
 
+    /// Plans each task of one ledger again and reports its lasting changes as drift. Returns how many tasks could not be compared.
     async fn drift_of(&self, host: &str, (kept, user): &UserLedger, project: Option<&str>, ignored: &[Named]) -> usize {
         let connection = match self.way(host) {
             Ok((connection, _)) => connection,
             Err(error) => {
-                self.no_ledger(host, &error);
+                self.report_unread_ledger(host, &error);
                 return 0;
             }
         };
@@ -196,7 +201,7 @@ impl Run {
                 Err(error) => {
                     self.progress.leave(host, HostExit::Unreachable);
                     self.progress.count(host, |counts| counts.unreachable += 1);
-                    self.tell(told.name(), host, TaskResult::plain(Status::Unreachable, Some(error.summary.clone())));
+                    self.report_result(told.name(), host, TaskResult::plain(Status::Unreachable, Some(error.summary.clone())));
                     return unseen;
                 }
             };
@@ -218,18 +223,20 @@ impl Run {
             }
             let changed = if changes.is_empty() { Changed::No } else { Changed::Yes };
             let result = TaskResult { changes, changed, elapsed: began.elapsed(), hint: done.hint, ..TaskResult::plain(status, message) };
-            self.tell(told.name(), host, result);
+            self.report_result(told.name(), host, result);
         }
         unseen
     }
 
-    fn tell(&self, task: Arc<TaskName>, host: &str, result: TaskResult) {
+    /// Emits the `TaskStarted` and `TaskDone` events for a result.
+    fn report_result(&self, task: Arc<TaskName>, host: &str, result: TaskResult) {
         self.observer.observe(&Event::TaskStarted { task: task.clone(), host: host.to_owned() });
         self.observer.observe(&Event::TaskDone { task, host: host.to_owned(), result: Arc::new(result) });
     }
 }
 
 impl LedgerTask<'_> {
+    /// Builds the request that plans this recorded task again, without changing the host.
     fn request(&self, id: u64, args: &Value) -> Request {
         Request {
             id,
@@ -243,7 +250,8 @@ impl LedgerTask<'_> {
         }
     }
 
-    /// The name of the task with who last applied it. Hosts with the same name are shown together.
+    /// Returns the task's name for events, with when and by whom it was last applied. The ID leaves the host out, so that equal tasks are
+    /// shown together.
     fn name(&self) -> Arc<TaskName> {
         let Task { name, module, place, identity, set, project, .. } = self.task;
         let by = self.ledger.runs.iter().find(|run| run.id == *set).map(|run| format!("applied {} by {}, ", run.began, run.by));
@@ -264,7 +272,7 @@ impl LedgerTask<'_> {
     }
 }
 
-/// A 32-bit ID for steps that stand in no playbook.
+/// Hashes a value to a 32-bit ID, for steps that stand in no playbook.
 pub(crate) fn number(of: &impl std::hash::Hash) -> u32 {
     use std::hash::{DefaultHasher, Hasher};
     let mut hasher = DefaultHasher::new();

@@ -50,7 +50,8 @@ impl Run {
         notes.tell(self);
     }
 
-    /// The undeclared tasks of a host, for each user who keeps a ledger there.
+    /// Returns the tasks in a host's ledgers, per user, that are no longer declared. Returns none, with a warning, if the run was
+    /// incomplete there or the query fails, which also fails the host.
     async fn undeclared(&self, host: &str, notes: &GroupedWarnings) -> Vec<UndeclaredTasks> {
         let Some(run) = self.ledger_run_of(host) else { return Vec::new() };
         let own = run.hosts.first();
@@ -82,6 +83,7 @@ impl Run {
         })
     }
 
+    /// Asks the host, as each user that may keep a ledger there, which recorded tasks `run` no longer declares.
     async fn ask_undeclared(&self, host: &str, run: &modules::ledger::Run, notes: &GroupedWarnings) -> Result<Vec<UndeclaredTasks>> {
         let (connection, user) = self.way(host)?;
         let mut ways = self.remotes.ways(host);
@@ -108,6 +110,8 @@ impl Run {
         Ok(all)
     }
 
+    /// Undoes the undeclared tasks of one ledger, newest first, except those that a condition or tag merely skipped. Fails the host instead
+    /// if more resources would go than `--prune-max` or the default limit allows.
     async fn prune_of(&self, found: &UndeclaredTasks, prune: &Prune, notes: &GroupedWarnings) {
         let UndeclaredTasks { host, said, .. } = found;
         let is_made = |resource: &&Resource| resource.made && !resource.absent;
@@ -132,7 +136,7 @@ impl Run {
             let summary = format!("{} of {} resources are no longer declared:\n{}", goes.len(), said.managed, names.join("\n"));
             let hint = format!("they go only with `--prune-max {}`; is it the right inventory and playbook?", goes.len());
             self.progress.leave(host, HostExit::Failed);
-            return self.tell_undone(name, host, TaskResult { hint: Some(hint), ..TaskResult::plain(Status::Failed, Some(summary)) });
+            return self.report_undone(name, host, TaskResult { hint: Some(hint), ..TaskResult::plain(Status::Failed, Some(summary)) });
         }
         let files: Vec<String> = goes.iter().filter(|resource| resource.kind == "file").map(|resource| resource.name.clone()).collect();
         for task in tasks.into_iter().rev() {
@@ -175,7 +179,7 @@ impl Run {
             Ok(response) => response,
             Err(error) => {
                 self.progress.leave(host, HostExit::Unreachable);
-                self.tell_undone(name, host, TaskResult::plain(Status::Unreachable, Some(error.summary.clone())));
+                self.report_undone(name, host, TaskResult::plain(Status::Unreachable, Some(error.summary.clone())));
                 return false;
             }
         };
@@ -194,12 +198,13 @@ impl Run {
             self.progress.leave(host, HostExit::Failed);
         }
         if failed || done.status == Status::Unknown || !done.changes.is_empty() {
-            self.tell_undone(name, host, done);
+            self.report_undone(name, host, done);
         }
         !failed
     }
 
-    fn tell_undone(&self, name: Arc<TaskName>, host: &str, mut done: TaskResult) {
+    /// Counts the result of a pruning step and emits its events, with the seals of its changes if the run makes any.
+    fn report_undone(&self, name: Arc<TaskName>, host: &str, mut done: TaskResult) {
         done.seals = self.settings.sealer.as_ref().map(|sealer| sealer.seals(&done.changes, false)).unwrap_or_default();
         statistics::count(self, host, &name.module, &done);
         self.observer.observe(&Event::TaskStarted { task: name.clone(), host: host.to_owned() });
@@ -207,7 +212,7 @@ impl Run {
     }
 }
 
-/// The resources that stay, grouped by reason.
+/// Returns one warning per reason for the undeclared resources that are not removed.
 fn told(kept: &[RetainedResource]) -> Vec<String> {
     let mut by_reason: IndexMap<&str, Vec<String>> = IndexMap::new();
     for RetainedResource { resource, why, .. } in kept {
@@ -221,6 +226,7 @@ fn told(kept: &[RetainedResource]) -> Vec<String> {
     by_reason.into_iter().map(told).collect()
 }
 
+/// Builds the name under which events show a pruning step.
 fn task_name(name: &str, module: &str, place: &str, identity: &str) -> Arc<TaskName> {
     let id = number(&(name, module, place, identity));
     let (path, place) = (format!("undeclared/{module} {identity}").into(), place.into());

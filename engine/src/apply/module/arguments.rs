@@ -86,7 +86,7 @@ fn unresolved(error: Diagnostic, module: &str, argument: &str) -> Diagnostic {
     unfinished(error.said_while(&format!("Error while resolving value for '{argument}'")), module)
 }
 
-/// Places an error about an argument where the task gives it.
+/// Converts an argument error to a diagnostic that points at that argument in the playbook, or else at the action.
 pub(crate) fn at_argument(ctx: &TaskContext<'_>, error: ArgumentError) -> Box<Diagnostic> {
     let node = error.argument.as_ref().and_then(|name| ctx.task.action.args.iter().find(|(k, _)| k == name));
     let place = node.map_or(&ctx.task.action.place, |(_, node)| node.place());

@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 /// How often a background task is polled unless `poll` says otherwise, in seconds.
 const POLL: f64 = 15.0;
 
-/// The time limit of a background task and its polling interval, or `None` for other tasks.
+/// Returns the task's `async` timeout and `poll` interval, both in seconds, or `None` if it does not run in the background.
 pub(crate) fn wanted(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<(u64, f64)>> {
     let seconds = ctx.number(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
     if seconds <= 0.0 {
@@ -65,9 +65,9 @@ pub(crate) async fn run(
     let mut done = wait(ctx, scope, target, (&id, end), (seconds, poll)).await?;
     if done.returns.get("finished").is_some_and(Value::truthy) {
         // A failure does no harm: it leaves one file behind.
-        let _ = ask(ctx, scope, target, (&id, None), "cleanup").await;
+        let _ = query_job(ctx, scope, target, (&id, None), "cleanup").await;
     }
-    tell(ctx, &id, Some(done.status));
+    report_job(ctx, &id, Some(done.status));
     done.delegate.clone_from(&target.delegate);
     Ok(done)
 }
@@ -83,13 +83,13 @@ async fn wait(
     let (began, limit) = (Instant::now(), Duration::from_secs(seconds));
     loop {
         tokio::time::sleep(Duration::from_secs_f64(poll).min(limit)).await;
-        match ask(ctx, scope, target, (id, end.clone()), "status").await {
+        match query_job(ctx, scope, target, (id, end.clone()), "status").await {
             Ok(response) => {
                 let done = performed(response, target.delegate.clone());
                 if done.status != Status::Ok || done.returns.get("finished").is_some_and(Value::truthy) {
                     return Ok(done);
                 }
-                tell(ctx, id, None);
+                report_job(ctx, id, None);
             }
             Err(error) if error.kind == Kind::Unreachable && began.elapsed() < limit => {
                 ctx.run.remotes.reset(&target.connection).await;
@@ -108,7 +108,9 @@ fn is_finished(response: &Response) -> bool {
     response.returns.get("finished").is_some_and(Value::truthy)
 }
 
-async fn ask(
+/// Calls `async_status` for a job in `mode` (`status` or `cleanup`), and redacts the job's secrets in the response. `end` is the journal
+/// entry for the job's result.
+async fn query_job(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
     target: &Target,
@@ -134,7 +136,7 @@ pub(crate) async fn status(ctx: &TaskContext<'_>, scope: &HostScope, args: Map) 
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
     let (id, mode) = (text("jid").unwrap_or_default(), text("mode").unwrap_or_else(|| "status".into()));
     let target = target(ctx, scope)?;
-    Ok(performed(ask(ctx, scope, &target, (&id, None), &mode).await?, target.delegate))
+    Ok(performed(query_job(ctx, scope, &target, (&id, None), &mode).await?, target.delegate))
 }
 
 /// The folder of the host that holds the results of jobs.
@@ -143,7 +145,7 @@ fn folder(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<String> {
     Ok(named.map_or_else(|| FOLDER.to_string(), |v| v.reveal().to_string()))
 }
 
-/// Tells callbacks, and who runs `ansible-playbook`, that a job goes on or is over.
-fn tell(ctx: &TaskContext<'_>, job: &str, status: Option<Status>) {
+/// Notifies callbacks and the output of `ansible-playbook` of a job's final `status`, or with `None` that it still runs.
+fn report_job(ctx: &TaskContext<'_>, job: &str, status: Option<Status>) {
     ctx.run.observer.notice(&Notice::Background { task: ctx.name.clone(), host: ctx.host.to_string(), job: job.to_owned(), status });
 }

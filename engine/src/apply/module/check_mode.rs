@@ -8,12 +8,13 @@ use crate::vars::HostScope;
 use modules::args::FromValue;
 use modules::value::{Map, Value};
 
-/// Returns true if the task is only checked and has to return complete results, for tasks that rely on them.
+/// Returns true if the task runs in Ansible's check mode, where results must hold no unknown values: it does not change its host, and the
+/// run is an apply or a `forgetful` plan.
 pub(crate) fn checks(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
     Ok((ctx.run.live || ctx.run.settings.forgetful) && !changes_host(ctx, scope)?)
 }
 
-/// The result of a command that was not run: as if it had printed nothing.
+/// Fills the unknown return values of a command that was not run, as if it had exited with 0 and printed nothing.
 pub(crate) fn without_output(returns: Map) -> Map {
     let silent = |name: &Value| match name.as_str().unwrap_or_default() {
         "rc" => Value::Int(0),

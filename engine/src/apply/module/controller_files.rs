@@ -21,7 +21,8 @@ fn is_here(target: &Target) -> bool {
     matches!(target.connection.kind, ConnectionKind::Local)
 }
 
-/// Marks the content of a path of the controller as unknown, or that of any path if none is given.
+/// Marks the content of a path of the controller as unknown to the plan, or that of any path if none is given. Does nothing unless `target`
+/// is the controller.
 pub(crate) fn leave_open(target: &Target, path: Option<&str>, what: &str) {
     match path {
         _ if !is_here(target) => {}
@@ -42,7 +43,8 @@ impl CommandWords {
     }
 }
 
-/// Remembers what a task of a plan would change on the controller.
+/// Records in the plan's overlay which files a task would change on the controller, so that later lookups and templates see them. Does
+/// nothing for other targets.
 pub(crate) async fn heed(ctx: &TaskContext<'_>, target: &Target, words: Option<CommandWords>, secret: bool, response: &Response) {
     if !is_here(target) {
         return;
@@ -76,7 +78,7 @@ fn makes_files(change: &Change) -> bool {
     change.action == Action::Run || change.starts() || matches!(change.kind.as_str(), "package" | "archive")
 }
 
-/// The planned content of a file, which the agent remembers.
+/// Reads a file's planned content from the agent's overlay. Returns `None` if it is unknown, unreadable or larger than `MOST`.
 async fn content(ctx: &TaskContext<'_>, target: &Target, path: &Path) -> Option<Vec<u8>> {
     let args = Map::from_iter([("src".into(), Value::str(path.to_str()?)), ("_most".into(), Value::Int(MOST + 1))]);
     let request = Request { id: ctx.run.request_id(), module: "slurp".into(), args, ..Request::default() };

@@ -9,7 +9,8 @@ use crate::vars::HostScope;
 use crate::yaml::Node;
 use modules::value::{GAP, Value};
 
-/// In a plan, the variables of which some values are known only after apply: marks stand for these. Nothing where more is unknown.
+/// In a plan, renders an `environment` dictionary with a placeholder for each value that is known only after apply. Returns `None` if
+/// `node` is no literal dictionary or a value fails to render.
 fn partly_known(ctx: &TaskContext<'_>, scope: &HostScope, node: &Node) -> Option<Value> {
     let pair = |(name, value): &(Node, Node)| {
         let value = ctx.run.templates.value(value, &scope.shared()).ok()?;

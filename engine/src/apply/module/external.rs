@@ -21,7 +21,8 @@ pub(crate) fn find(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Opti
     library::find_among(name, &folders, &ctx.task.path, &ctx.inherited.collections())
 }
 
-/// How a module takes its arguments. As in Ansible, its source tells.
+/// Detects from a module's source, as Ansible does, how it takes its arguments: `packed` (uses `module_utils`), `json` (binary or
+/// `WANT_JSON`), `inserted` (into its source) or `pairs` (`key=value`).
 fn kind(source: &[u8]) -> &'static str {
     let holds = |text: &str| source.windows(text.len()).any(|window| window == text.as_bytes());
     let imports = ["from ansible.module_utils", "import ansible.module_utils", "from ansible_collections.", "import ansible_collections."];
@@ -116,7 +117,7 @@ fn pack(package: Option<&Path>, module: &Path, source: &str) -> std::io::Result<
     let mut files = Files::new();
     match package {
         Some(package) => {
-            gather(&package.join("module_utils"), Path::new("ansible/module_utils"), &mut files)?;
+            add_python_files(&package.join("module_utils"), Path::new("ansible/module_utils"), &mut files)?;
             files.insert("ansible/release.py".into(), std::fs::read(package.join("release.py"))?);
         }
         None => files.extend(stand_ins::SOURCES.iter().filter(|(name, _)| name.starts_with("ansible")).map(|(name, text)| {
@@ -127,7 +128,7 @@ fn pack(package: Option<&Path>, module: &Path, source: &str) -> std::io::Result<
     }
     let beside = module.parent().and_then(Path::parent).map(|above| above.join("module_utils"));
     if let Some(beside) = beside.filter(|folder| folder.is_dir()) {
-        gather(&beside, Path::new("ansible/module_utils"), &mut files)?;
+        add_python_files(&beside, Path::new("ansible/module_utils"), &mut files)?;
     }
     let roots = library::collections(module);
     let mut pending = named_collections(source);
@@ -140,7 +141,7 @@ fn pack(package: Option<&Path>, module: &Path, source: &str) -> std::io::Result<
         let inner = Path::new("ansible_collections").join(&collection).join("plugins/module_utils");
         if let Some(root) = roots.iter().find(|root| root.join(&inner).is_dir()) {
             let before = files.len();
-            gather(&root.join(&inner), &inner, &mut files)?;
+            add_python_files(&root.join(&inner), &inner, &mut files)?;
             if files.len() > before {
                 let texts = files.iter().filter(|(name, _)| name.starts_with(&inner)).map(|(_, text)| String::from_utf8_lossy(text));
                 pending.extend(texts.flat_map(|text| named_collections(&text)));
@@ -165,12 +166,13 @@ fn own_collection(module: &Path) -> Option<PathBuf> {
     crate::playbook::library::collection_of(module).map(|(namespace, name)| Path::new(&namespace).join(name))
 }
 
-fn gather(folder: &Path, inner: &Path, files: &mut Files) -> std::io::Result<()> {
+/// Reads all `.py` files below `folder` into `files`, under the archive path `inner`.
+fn add_python_files(folder: &Path, inner: &Path, files: &mut Files) -> std::io::Result<()> {
     for entry in std::fs::read_dir(folder)? {
         let path = entry?.path();
         let name = inner.join(path.file_name().unwrap_or_default());
         if path.is_dir() {
-            gather(&path, &name, files)?;
+            add_python_files(&path, &name, files)?;
         } else if path.extension().is_some_and(|ending| ending == "py") {
             files.insert(name, std::fs::read(path)?);
         }
@@ -178,7 +180,7 @@ fn gather(folder: &Path, inner: &Path, files: &mut Files) -> std::io::Result<()>
     Ok(())
 }
 
-/// Adds an empty `__init__.py` to every folder that lacks one.
+/// Returns a reproducible ZIP archive of the files, with an empty `__init__.py` in every folder that lacks one.
 fn archive(files: &Files) -> std::io::Result<Vec<u8>> {
     // The same files have to give the same bytes, so that each host gets them only once.
     let options = zip::write::SimpleFileOptions::default().last_modified_time(zip::DateTime::default());

@@ -15,7 +15,8 @@ use sha2::{Digest, Sha256};
 /// Modules that only wait or look. A resumed run does them again.
 const NOT_KEPT: [&str; 2] = ["async_status", "wait_for"];
 
-/// The journal entry of a module call, if the host writes it down or may have done so in the run that is resumed.
+/// Builds the journal entry that identifies a module call for `--resume`, by a digest of the call and how often it has occurred. Returns
+/// `None` for calls that are not journalled.
 pub(crate) fn step(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map) -> Result<Option<Box<Step>>> {
     let (steps, resumed) = (&ctx.run.journal, ctx.run.journal.resumed.get());
     let Some(project) = ctx.run.settings.project.clone().filter(|_| ctx.run.live || resumed.is_some()) else { return Ok(None) };
@@ -36,7 +37,7 @@ pub(crate) fn step(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args:
     if secret && own.is_none() {
         return Ok(None);
     }
-    let digest = own.as_ref().map_or_else(|| Sha256::digest(&said).to_vec(), |own| keyed(own, &said));
+    let digest = own.as_ref().map_or_else(|| Sha256::digest(&said).to_vec(), |own| hmac_sha256(own, &said));
     let words: String = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
     let (count, beyond) = steps.with(ctx.host, |trail| {
         let count = trail.met.entry(words.clone()).or_default();
@@ -44,12 +45,12 @@ pub(crate) fn step(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args:
         (*count, trail.beyond)
     });
     let id = format!("{words}-{count}");
-    let key = own.map(|own| keyed(&own, &id)).unwrap_or_default();
+    let key = own.map(|own| hmac_sha256(&own, &id)).unwrap_or_default();
     let run = ctx.run.written_run().to_owned();
     Ok(Some(Box::new(Step { run, project, host: ctx.host.to_owned(), id, resumes: resumed.is_some() && !beyond, asks: false, key })))
 }
 
-/// The result of a step that was finished before the run broke off. Nothing is done on the host.
+/// Asks the host's journal for the result of a step that the resumed run had finished, or returns `None`. Nothing changes on the host.
 pub(crate) async fn resumed_result(ctx: &TaskContext<'_>, target: &Target, step: Option<&Step>) -> Option<Response> {
     let step = Some(Box::new(Step { asks: true, ..step.filter(|step| step.resumes)?.clone() }));
     let request = Request { id: ctx.run.request_id(), module: "ping".into(), step, ..Request::default() };
@@ -58,7 +59,7 @@ pub(crate) async fn resumed_result(ctx: &TaskContext<'_>, target: &Target, step:
     response.earlier.map(|_| response)
 }
 
-/// Has the host write down a step whose work the controller has done.
+/// Records in the host's journal a step whose work the controller has done. Errors are ignored.
 pub(crate) async fn write_down(ctx: &TaskContext<'_>, target: &Target, step: Option<Box<Step>>) {
     let Some(step) = step else { return };
     let step = Box::new(Step { resumes: false, ..*step });
@@ -69,7 +70,8 @@ pub(crate) async fn write_down(ctx: &TaskContext<'_>, target: &Target, step: Opt
     }
 }
 
-fn keyed(key: &[u8], text: &str) -> Vec<u8> {
+/// Returns the HMAC-SHA256 of a text.
+fn hmac_sha256(key: &[u8], text: &str) -> Vec<u8> {
     let mut mac = <Hmac<Sha256> as Mac>::new_from_slice(key).unwrap_or_else(|_| unreachable!("HMAC takes keys of any length"));
     mac.update(text.as_bytes());
     mac.finalize().into_bytes().to_vec()

@@ -18,7 +18,8 @@ use modules::wire::{Request, Response, Status, Step};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// The working folder of a task. On the controller it is that of the playbook, elsewhere that of the login.
+/// Returns the playbook's folder as the working directory if the task runs on the controller. Elsewhere returns `None`, for that of the
+/// login.
 pub(crate) fn folder(ctx: &TaskContext<'_>, target: &Target) -> Option<PathBuf> {
     let is_local = matches!(target.connection.kind, ConnectionKind::Local);
     // The folder is empty if the playbook was named without one.
@@ -36,7 +37,7 @@ pub(crate) async fn send(ctx: &TaskContext<'_>, scope: &HostScope, target: &Targ
 /// In these modules' paths, `~` is the home folder of the user whom the task runs as, whatever its `environment` says.
 const HOME_OF_USER: [&str; 5] = ["assemble", "copy", "fetch", "template", "unarchive"];
 
-/// Like [`send`], with a given journal entry.
+/// Sends a module call with the given journal entry (`None` for none), and returns the response with secrets redacted.
 pub(crate) async fn send_as(
     ctx: &TaskContext<'_>,
     scope: &HostScope,

@@ -18,7 +18,8 @@ const TRY: Duration = Duration::from_secs(20);
 /// How long the program waits for a host that undoes the change.
 const RETURN: Duration = Duration::from_secs(60);
 
-/// The guard of a task: from its own `revert_after`, from that of a block around it, or from the task that notified a handler.
+/// Returns the rollback timer of a task: from its own `revert_after`, from that of a block around it, or from the task that notified a
+/// handler. Returns `None` if it needs none.
 pub(crate) fn wanted(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<RollbackTimer>> {
     let Some((value, node)) = ctx.given("revert_after", scope)? else {
         let guard = ctx.handler.and_then(|number| ctx.run.progress.guard_of(ctx.host, number));
@@ -41,6 +42,7 @@ pub(crate) fn wanted(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<
     Ok(Some(RollbackTimer { id, seconds, again: ctx.name.handler }))
 }
 
+/// Parses a positive duration such as `60`, `60s`, `2m` or `2min` into seconds.
 fn seconds(text: &str) -> Option<u64> {
     let text = text.trim();
     let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
@@ -52,7 +54,8 @@ fn seconds(text: &str) -> Option<u64> {
     number.parse::<u64>().ok().filter(|n| *n > 0).map(|n| n * factor)
 }
 
-/// Sends a request with a guard, and cancels the guard if the host can still be reached.
+/// Sends a request under a rollback timer, and cancels the timer if a new connection to the host succeeds. Fails if the host has rolled the
+/// change back or stays unreachable.
 pub(crate) async fn run(ctx: &TaskContext<'_>, target: &Target, request: Request, guard: &RollbackTimer) -> Result<Response> {
     let (remotes, user) = (&ctx.run.remotes, target.user.as_ref());
     let patience = Duration::from_secs(guard.seconds);
@@ -75,7 +78,7 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, target: &Target, request: Request
             Ok(Err(_)) => break None,
             // Who gets in anew only has to wait for a slow change.
             Err(_) => match look(false).await {
-                Some(RollbackState::PutBack(what)) => return Err(put_back(ctx, guard, &what)),
+                Some(RollbackState::PutBack(what)) => return Err(rolled_back_error(ctx, guard, &what)),
                 Some(_) => {}
                 None => break None,
             },
@@ -86,7 +89,7 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, target: &Target, request: Request
     if let Some(response) = answer {
         while began.elapsed() < patience {
             match look(true).await {
-                Some(RollbackState::PutBack(what)) => return Err(put_back(ctx, guard, &what)),
+                Some(RollbackState::PutBack(what)) => return Err(rolled_back_error(ctx, guard, &what)),
                 Some(_) => return Ok(response),
                 None => tokio::time::sleep(PAUSE).await,
             }
@@ -98,7 +101,7 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, target: &Target, request: Request
     let _ = tokio::time::timeout(TRY, remotes.reset(&target.connection)).await;
     while began.elapsed() < patience + RETURN {
         match look(false).await {
-            Some(RollbackState::PutBack(what)) => return Err(put_back(ctx, guard, &what)),
+            Some(RollbackState::PutBack(what)) => return Err(rolled_back_error(ctx, guard, &what)),
             _ => tokio::time::sleep(PAUSE).await,
         }
     }
@@ -107,7 +110,8 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, target: &Target, request: Request
     Err(Box::new(error.hint("`guards` in /var/lib/engine on the host has what was kept, and the script `put-back`")))
 }
 
-fn put_back(ctx: &TaskContext<'_>, guard: &RollbackTimer, what: &[String]) -> Box<Diagnostic> {
+/// Returns the error for a host that could not be reached in time and rolled back `what`.
+fn rolled_back_error(ctx: &TaskContext<'_>, guard: &RollbackTimer, what: &[String]) -> Box<Diagnostic> {
     let summary = format!("{} could not be reached anew within {} s of the change, and put back what was there", ctx.host, guard.seconds);
     let error = what
         .iter()

@@ -9,6 +9,7 @@ use crate::transport::{Connection, ConnectionKind};
 use crate::vars::HostScope;
 use modules::value::{Map, Value};
 
+/// Resolves where a task runs: the connection to its host or its `delegate_to` host, and the `become` user.
 pub(crate) fn target(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Target> {
     let delegate = delegate(ctx, scope)?;
     let elsewhere = delegate.as_ref().map(|name| scope.elsewhere(name));

@@ -63,23 +63,24 @@ impl ActionResult {
         ActionResult { status: Status::Failed, message: Some(message.into()), ..ActionResult::ok(Map::default()) }
     }
 
-    /// Only apply will know the result.
+    /// Returns a result that is known only after apply, with the reason as its message.
     pub(crate) fn unknown(why: impl Into<String>) -> ActionResult {
         ActionResult { status: Status::Unknown, changed: Changed::Unknown, message: Some(why.into()), ..ActionResult::ok(Map::default()) }
     }
 
-    /// The task itself is wrong.
+    /// Returns the result for an error in the task itself, which `failed_when` cannot override. An error of the kind `Unknown` gives an
+    /// unknown result.
     pub(crate) fn broken(error: &Diagnostic) -> ActionResult {
         if error.kind == Kind::Unknown {
             return ActionResult::unknown(error.summary.clone());
         }
-        let message = format!("Task failed: {}", told(error));
+        let message = format!("Task failed: {}", error_message(error));
         let (hint, problem) = (error.hints.first().cloned(), Some(Arc::new(error.clone())));
         let returns = Map::from_iter([("exception".into(), error.render(false).into())]);
         ActionResult { broken: true, hint, problem, returns, ..ActionResult::failed(message) }
     }
 
-    /// The task was stopped because its time limit was reached.
+    /// Adds Ansible's `timedout` and `msg` return values to the result of a task that was stopped by its `timeout`.
     pub(crate) fn timed_out(mut self, limit: std::time::Duration) -> ActionResult {
         let seconds = limit.as_secs();
         let said = format!("Timed out after {seconds} second(s).");
@@ -93,19 +94,19 @@ impl ActionResult {
 
     /// The host could not be reached.
     pub(crate) fn unreachable(error: &Diagnostic) -> ActionResult {
-        ActionResult { status: Status::Unreachable, message: Some(told(error)), ..ActionResult::broken(error) }
+        ActionResult { status: Status::Unreachable, message: Some(error_message(error)), ..ActionResult::broken(error) }
     }
 }
 
-/// The message of an error in results.
-fn told(error: &Diagnostic) -> String {
+/// Returns an error's message for results: Ansible's wording if it has one, or else its summary and notes.
+fn error_message(error: &Diagnostic) -> String {
     match &error.said {
         Some(words) => words.clone(),
         None => error.notes.iter().fold(error.summary.clone(), |text, note| format!("{text}\n{note}")),
     }
 }
 
-/// Makes the result of the response of an agent.
+/// Converts an agent's response to an action result. `delegate` names the host that the task was delegated to.
 pub(crate) fn performed(response: Response, delegate: Option<String>) -> ActionResult {
     let earlier = response.earlier;
     let changed = match response.changes.as_slice() {

@@ -9,7 +9,7 @@ use std::sync::Mutex;
 /// Kept for the whole process: what is hidden once stays hidden.
 static LINES: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
-/// Hides the command line of a change, or its resource as messages name it: `the package nginx`.
+/// Registers a change's command line, or its resource as messages name it (`the package nginx`), for redaction in all later messages.
 pub(crate) fn hide(change: &Change) {
     if !change.name.is_empty() && change.name != COVER {
         let line = if change.action == Action::Run { change.name.clone() } else { format!("the {} {}", change.kind, change.name) };

@@ -13,7 +13,7 @@ use crate::vars::read;
 use std::sync::Arc;
 
 impl Batch {
-    /// The notified handlers of all hosts, as steps of the graph.
+    /// Returns the extension of the graph that runs the handlers on the hosts with notifications, or `None` if no host has any.
     pub(crate) async fn flush(self: &Arc<Batch>, run: &Arc<Run>, step: &Arc<Step>, all: &Hosts) -> Growth<Vertex, Edge> {
         let mut here = Vec::new();
         for host in all.iter().filter(|h| self.is_forced(run, h) || takes_part(run, step, h)) {

@@ -10,6 +10,7 @@ use crate::yaml::Node;
 use modules::value::Value;
 use std::sync::Arc;
 
+/// Renders a play's `hosts` to one host pattern; a list is joined with commas.
 pub(crate) fn pattern_text(run: &Run, hosts: &Node, scope: &Arc<dyn Scope>) -> Result<String> {
     let value = run.templates.value(hosts, scope)?;
     Ok(match value.as_list() {
@@ -18,6 +19,7 @@ pub(crate) fn pattern_text(run: &Run, hosts: &Node, scope: &Arc<dyn Scope>) -> R
     })
 }
 
+/// Returns the inventory hosts that match the pattern and `--limit`. `node` locates errors and warnings.
 pub(crate) fn select(run: &Run, pattern: &str, node: &Node) -> Result<Vec<String>> {
     let inventory = read(&run.fleet.inventory);
     let mut hosts = inventory.select(pattern).map_err(|e| e.at(node.place()))?;
@@ -58,6 +60,7 @@ pub(crate) fn empty(run: &Run, name: &str, pattern: &str, node: &Node) -> Diagno
     reasons.into_iter().flat_map(|reason| reason.hints).fold(warning.label(label), Diagnostic::hint)
 }
 
+/// Sorts or shuffles the hosts in place as the play's `order` keyword, `node`, says.
 pub(crate) fn order(hosts: &mut [String], node: Option<&Node>, run: &Run, scope: &Arc<dyn Scope>) -> Result<()> {
     let Some(node) = node else { return Ok(()) };
     match run.templates.value(node, scope)?.to_string().as_str() {
@@ -102,6 +105,7 @@ pub(crate) fn batches(run: &Run, serial: Option<&Node>, hosts: &[String], scope:
     Ok(out)
 }
 
+/// Parses one `serial` value: a number, or a percentage of `hosts` that gives at least 1. A result of 0 stands for all remaining hosts.
 pub(crate) fn batch_size(value: &Value, hosts: usize, node: &Node) -> Result<usize> {
     let text = value.reveal().to_string();
     let size = match text.trim().strip_suffix('%') {

@@ -22,7 +22,7 @@ pub(crate) fn unfold(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, hosts
             let Some(request) = requests.get(host).and_then(|wanted| wanted.iter().find(|request| request.number == number)) else {
                 continue;
             };
-            match groups[from..].iter_mut().find(|(other, _)| same(other, request)) {
+            match groups[from..].iter_mut().find(|(other, _)| is_same_include(other, request)) {
                 Some((_, members)) => members.push(host.clone()),
                 None => groups.push((request.clone(), vec![host.clone()])),
             }
@@ -47,6 +47,7 @@ pub(crate) fn unfold(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, hosts
     grow(run, batch, fragments, all)
 }
 
-fn same(a: &IncludeRequest, b: &IncludeRequest) -> bool {
+/// Returns true if two requests include the same file or role with the same local variables.
+fn is_same_include(a: &IncludeRequest, b: &IncludeRequest) -> bool {
     a.key == b.key && a.context.locals == b.context.locals
 }

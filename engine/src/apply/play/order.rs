@@ -10,7 +10,7 @@ use crate::graph::{Step, StepKind, dag};
 use crate::vars::{HostScope, lock};
 use std::sync::Arc;
 
-/// Adds steps after a node, before the nodes that wait for it.
+/// Returns the extension of the graph that inserts these steps after the current node, before the nodes that wait for it.
 pub(crate) fn grow(run: &Arc<Run>, batch: &Arc<Batch>, fragments: Vec<Fragment>, all: Hosts) -> Growth<Vertex, Edge> {
     fragments.iter().for_each(|(steps, _)| lock(&batch.outlook).take_in(steps));
     let (run, batch) = (run.clone(), batch.clone());

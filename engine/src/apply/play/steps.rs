@@ -15,6 +15,8 @@ use crate::graph::{Part, Step, StepKind};
 use crate::vars::{ExpectedEffects, read};
 use std::sync::Arc;
 
+/// Executes one node of a play's graph: a step, a barrier, an include or a flush of handlers. Returns the nodes to add to the graph, if
+/// any. `way` lets the host's next step start early.
 pub(crate) async fn visit(run: Arc<Run>, batch: Arc<Batch>, vertex: Vertex, way: Continuation) -> Growth<Vertex, Edge> {
     if run.stopped() {
         match &vertex {

@@ -34,7 +34,7 @@ pub(crate) struct AccessChanges {
 }
 
 impl AccessChanges {
-    /// Remembers a change over this login.
+    /// Records that a change which may lock out logins was made over this connection and `become` user, to be checked later.
     pub(crate) fn note(&self, connection: &Connection, user: Option<&Become>) {
         let mut all = lock(&self.unchecked);
         if !all.iter().any(|(known, by)| known == connection && by.as_ref() == user) {
@@ -42,6 +42,7 @@ impl AccessChanges {
         }
     }
 
+    /// Removes and returns all unchecked logins, grouped by host.
     fn take(&self) -> Vec<(String, Vec<Login>)> {
         let mut hosts: Vec<(String, Vec<Login>)> = Vec::new();
         for way in std::mem::take(&mut *lock(&self.unchecked)) {
@@ -53,18 +54,20 @@ impl AccessChanges {
         hosts
     }
 
+    /// Removes and returns the unchecked logins of one host.
     fn take_of(&self, host: &str) -> Vec<Login> {
         lock(&self.unchecked).extract_if(.., |(connection, _)| connection.host == host).collect()
     }
 }
 
 impl Run {
-    /// The ID under which a host keeps what it needs to undo such changes. Only SSH connections need one.
+    /// Returns the ID under which a host keeps rollback data for changes that may lock out logins, or `None` unless the connection is SSH.
     pub(crate) fn access(&self, connection: &Connection) -> Option<String> {
         connection.kind.ssh().map(|_| self.access_name())
     }
 
-    /// `raw` has run a line, of which the host keeps nothing. Devices without a shell, where no agent works, cannot be tried.
+    /// Schedules a login check if a `raw` command, for which the host keeps no rollback data, may affect SSH access. Devices without a
+    /// shell, where no agent works, are not checked.
     pub(in crate::apply) fn note_raw(&self, connection: &Connection, user: Option<&Become>, line: &str) {
         let has_shell = || user.is_some() || self.remotes.ways(&connection.host).iter().any(|(known, _)| known == connection);
         if self.access(connection).is_some() && modules::host::may_decide_access(line) && has_shell() {
@@ -72,11 +75,13 @@ impl Run {
         }
     }
 
+    /// Returns this run's ID for the rollback of changes that may lock out logins.
     fn access_name(&self) -> String {
         format!("{} access", self.started.id())
     }
 
-    /// Tries to log in to hosts again. Hosts that do not let anybody in undo the changes.
+    /// Checks over a new connection that each host whose access the run may have changed still accepts logins. A host that does not rolls
+    /// those changes back.
     ///
     /// # Errors
     /// The hosts that this run has locked, or would have locked.
@@ -89,8 +94,8 @@ impl Run {
         if shut.is_empty() { Ok(()) } else { Err(shut) }
     }
 
-    /// Where an error means that the connection to a host is lost, tries to log in anew. Otherwise the host soon puts back what decides who gets
-    /// in. The run may go on for hours elsewhere, so this does not wait for its end.
+    /// If the error means a lost connection during apply, starts a login check of that host in the background; without a new login the host
+    /// soon rolls back its access changes. The run may go on for hours elsewhere, so this does not wait for its end.
     pub(crate) fn check_lost(self: &Arc<Self>, host: &str, error: &Diagnostic) {
         if !self.live || error.kind != Kind::Unreachable {
             return;
@@ -131,6 +136,8 @@ impl Run {
         }
     }
 
+    /// Checks that a host still accepts new logins. If not, tries opening its firewall for SSH, then sshd's other ports, then rolls the
+    /// changes back. Returns an error if it was locked out, or `None`, perhaps with a warning.
     async fn check_logins(&self, host: &str, ways: &[Login]) -> Option<Diagnostic> {
         let why = match self.enter(ways, None).await {
             Ok(kept) if kept.is_empty() => return None,
@@ -176,7 +183,8 @@ impl Run {
         Some(self.shut(host, &kept, self.enter(ways, None).await.err().map(|_| why.summary.as_str())))
     }
 
-    /// Logs in again as every user who made a change. Returns what the host has undone meanwhile, or why it refuses.
+    /// Logs in over a new connection, on `port` if given, as every user who made a change, retrying for up to `PATIENCE`. Returns what the
+    /// host has rolled back meanwhile, or why it refuses.
     async fn enter(&self, ways: &[Login], port: Option<u16>) -> Result<Vec<String>, Box<Diagnostic>> {
         let mut connections: Vec<Connection> = Vec::new();
         // The run itself may have switched to another port or user.
@@ -211,6 +219,7 @@ impl Run {
         }
     }
 
+    /// Logs in over this connection as each user of `ways` and cancels the pending rollback. Returns what the host has rolled back already.
     async fn log_in_over(&self, connection: &Connection, ways: &[Login]) -> Result<Vec<String>, Box<Diagnostic>> {
         let (name, mut kept) = (self.access_name(), Vec::new());
         for (_, user) in ways {
@@ -249,6 +258,8 @@ impl Run {
         ports
     }
 
+    /// Marks a host that refused new logins as failed, and returns the error. `kept` lists what was rolled back; `still` is the reason if
+    /// it refuses even so.
     fn shut(&self, host: &str, kept: &[String], still: Option<&str>) -> Diagnostic {
         self.progress.count(host, |counts| counts.failed += 1);
         self.progress.leave(host, HostExit::Failed);

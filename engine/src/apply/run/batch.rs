@@ -93,6 +93,7 @@ impl Batch {
         self.play_ended.store(true, Ordering::Relaxed);
     }
 
+    /// Adds the host to the play's set of departed hosts if it has failed, become unreachable or otherwise left the run.
     pub(crate) fn note_gone(&self, run: &Run, host: &str) {
         if run.progress.gone(host).is_some() {
             write(&self.instance.gone).insert(host.to_string());

@@ -50,6 +50,7 @@ impl Confirmation {
     }
 }
 
+/// Prints a question and returns the line read from stdin, which is empty if there is none.
 fn ask(question: &str) -> String {
     print(question);
     let mut line = String::new();
@@ -59,7 +60,7 @@ fn ask(question: &str) -> String {
     line
 }
 
-/// Whether the task runs, and whether all others do so without a question.
+/// Parses an answer to `--step` into whether to run this task, and whether to run all later ones without asking.
 fn verdict(answer: &str) -> (bool, bool) {
     match answer.trim().to_lowercase().as_str() {
         "y" | "yes" => (true, false),

@@ -43,6 +43,7 @@ impl<'a> ConnectionOptions<'a> {
         ConnectionOptions { run, scope: target.as_told(), context, own: own.as_told() }
     }
 
+    /// Returns the value of the first of these connection variables that is set.
     fn variable(&self, names: &[&str]) -> Result<Option<Value>> {
         for name in names {
             if let Some(value) = variable(self.run, &self.scope, name)? {
@@ -52,6 +53,8 @@ impl<'a> ConnectionOptions<'a> {
         Ok(None)
     }
 
+    /// Renders the innermost value of a task keyword that is not `omit`. Returns `None` if it is unset or null, and fails if it is known
+    /// only after apply.
     fn keyword(&self, name: &str) -> Result<Option<Value>> {
         for node in self.context.others.get(name).into_iter().flatten().rev() {
             let value = self.run.templates.value(node, &self.own.shared())?;
@@ -66,6 +69,7 @@ impl<'a> ConnectionOptions<'a> {
         Ok(None)
     }
 
+    /// Returns as text the first of `variables` that is set, or else the task's `keyword`; an empty `keyword` means there is none.
     fn text(&self, variables: &[&str], keyword: &str) -> Result<Option<String>> {
         let value = match self.variable(variables)? {
             Some(value) => Some(value),
@@ -75,6 +79,7 @@ impl<'a> ConnectionOptions<'a> {
         Ok(value.map(|v| v.reveal().to_string()))
     }
 
+    /// Returns as a boolean the first of `variables` that is set, or else the task's `keyword`; an empty `keyword` means there is none.
     fn flag(&self, variables: &[&str], keyword: &str) -> Result<Option<bool>> {
         let value = match self.variable(variables)? {
             Some(value) => Some(value),
@@ -161,6 +166,8 @@ impl<'a> ConnectionOptions<'a> {
         )
     }
 
+    /// Resolves the SSH options for an address from the host's variables, the task's keywords and the settings, in that order of
+    /// precedence.
     fn ssh(&self, address: String, settings: &Settings) -> Result<Ssh> {
         let port = self.variable(&["ansible_ssh_port", "ansible_port"])?.map_or_else(|| self.keyword("port"), |v| Ok(Some(v)))?;
         let port = port.map(|v| u16::from_value(&v).map_err(|why| Box::new(Diagnostic::input(format!("`ansible_port` {why}")))));

@@ -22,13 +22,13 @@ impl GroupedWarnings {
         self.add_with_hints(host, text, Vec::new());
     }
 
-    /// The same with what helps.
+    /// Adds a warning about a host, with hints on how to fix it.
     pub(crate) fn add_with_hints(&self, host: &str, text: String, hints: Vec<String>) {
         let mut warnings = lock(&self.0);
         warnings.entry((text, hints)).or_default().insert(host.to_owned());
     }
 
-    /// Tells them all, and forgets them.
+    /// Emits each collected warning once, prefixed with its hosts, and clears the collection.
     pub(crate) fn tell(&self, run: &Run) {
         let warnings = std::mem::take(&mut *lock(&self.0));
         for ((text, hints), hosts) in warnings {
@@ -39,6 +39,7 @@ impl GroupedWarnings {
     }
 }
 
+/// Joins host names with commas, shortening a long list to the first `NAMED` and "and N more".
 fn named(hosts: &[String]) -> String {
     match hosts.len().checked_sub(NAMED) {
         None | Some(0 | 1) => hosts.join(", "),

@@ -72,7 +72,7 @@ pub(crate) struct Snapshot {
 }
 
 impl Snapshot {
-    /// Says that all earlier steps are over: what is read from now on is final.
+    /// Marks all earlier steps as over, so that variables read from here on count as final.
     pub(crate) fn settle(&self) {
         self.pending.iter().for_each(|pending| pending.settle());
     }
@@ -119,8 +119,9 @@ impl QueueSlot {
         }
     }
 
-    /// Takes stock for preparing the step. Waits for the earlier steps unless `may_speculate` holds and each of them has published its
-    /// effects. `is_final` says that what the step does now cannot be repeated: then it also waits for steps whose failure the host survives.
+    /// Returns the view of pending earlier steps against which this step is prepared. Waits for those steps unless `may_speculate` holds
+    /// and each has published its effects. `is_final` says that what the step does next cannot be repeated: then it also waits for steps
+    /// whose failure the host survives.
     pub(crate) async fn snapshot(&self, may_speculate: bool, is_final: bool) -> Snapshot {
         if !may_speculate || lock(&self.queue.state).must_wait(self.number, is_final) {
             self.wait_for_earlier().await;
@@ -186,7 +187,7 @@ impl QueueSlot {
         lock(&self.queue.state).is_remote
     }
 
-    /// The permit that lets the host work. All steps of the host share one of `forks`.
+    /// Acquires the host's permit from `forks`, which all of its steps in flight share. Returns `None` if the semaphore is closed.
     pub(crate) async fn permit(&self, forks: &Arc<Semaphore>) -> Option<Arc<OwnedSemaphorePermit>> {
         let mut shared = self.queue.permit.lock().await;
         if let Some(held) = shared.upgrade() {
@@ -210,6 +211,7 @@ impl Drop for QueueSlot {
 }
 
 impl QueueState {
+    /// Returns the steps in flight that precede step `number`.
     fn before(&self, number: u64) -> impl Iterator<Item = &InFlight> {
         self.in_flight.iter().take_while(move |step| step.number < number)
     }

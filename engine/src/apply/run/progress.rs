@@ -47,12 +47,12 @@ pub struct DeclaredTasks {
 impl DeclaredTasks {
     /// Adds a skipped task. A task without a name is known by its module within its file.
     pub fn pass(&mut self, task: &Task, name: &str, place: &str) {
-        let name = if task.name.is_some() { name.to_string() } else { within(name, place) };
+        let name = if task.name.is_some() { name.to_string() } else { name_in_file(name, place) };
         self.passed.extend([name, place.to_string()]);
         self.passed_more |= crate::playbook::short_name(&task.action.module).starts_with("include");
     }
 
-    /// Returns true if a task that has not run may still be declared.
+    /// Returns true if a recorded task that has not run may still be declared: it was skipped, or a skipped include may hold its file.
     pub fn may_hold(&self, name: &str, place: &str) -> bool {
         let own = name.rsplit(" : ").next().unwrap_or(name);
         let elsewhere = || !self.files.contains(file_of(place));
@@ -60,17 +60,19 @@ impl DeclaredTasks {
         passed(name)
             || passed(own)
             || passed(place)
-            || passed(&within(name, place))
-            || passed(&within(own, place))
+            || passed(&name_in_file(name, place))
+            || passed(&name_in_file(own, place))
             || self.passed_more && elsewhere()
     }
 }
 
+/// Returns the file of a `file:line` location.
 fn file_of(place: &str) -> &str {
     place.rsplit_once(':').map_or(place, |(file, _)| file)
 }
 
-fn within(name: &str, place: &str) -> String {
+/// Returns the key `NAME in FILE` by which a task without a name is known.
+fn name_in_file(name: &str, place: &str) -> String {
     format!("{name} in {}", file_of(place))
 }
 
@@ -117,7 +119,8 @@ impl Progress {
         }
     }
 
-    /// How long a task that is done has kept its host: one that began ahead of its turn has waited for others meanwhile.
+    /// Returns how long a task that just finished occupied its host: since `started`, or since the previous task ended if it began ahead of
+    /// its turn. Records now as that end.
     pub(crate) fn kept(&self, host: &str, started: Instant) -> Duration {
         let now = Instant::now();
         let last = self.with(host, |h| h.settled.replace(now));
@@ -183,6 +186,8 @@ impl Progress {
         })
     }
 
+    /// Marks the enclosing blocks as failed, innermost first, until one has a `rescue` (returns true) or an `always`. Without either, the
+    /// host leaves the play.
     fn propagate(host: &mut HostProgress, sections: &[Section]) -> bool {
         for section in sections.iter().rev() {
             let block = host.blocks.entry(section.block).or_default();
@@ -242,17 +247,17 @@ impl Progress {
         });
     }
 
-    /// Returns true if a plan cannot tell whether this handler runs. Forgets it.
+    /// Returns true if a plan cannot tell whether this handler is notified, and clears that mark.
     pub fn is_unsure(&self, host: &str, handler: usize) -> bool {
         self.with(host, |h| h.may_not_be_notified.remove(&handler))
     }
 
-    /// Guards handlers with the guard of the change that notified them.
+    /// Attaches to handlers the `revert_after` rollback timer of the change that notified them.
     pub fn guard(&self, host: &str, handlers: &[usize], guard: &Guard) {
         self.with(host, |h| h.guards.extend(handlers.iter().map(|handler| (*handler, guard.clone()))));
     }
 
-    /// The guard of a handler.
+    /// Returns the `revert_after` rollback timer attached to a handler, if any.
     pub fn guard_of(&self, host: &str, handler: usize) -> Option<Guard> {
         self.with(host, |h| h.guards.get(&handler).cloned())
     }
@@ -326,13 +331,15 @@ impl Progress {
         });
     }
 
-    /// Returns true if the host has already run a task of the same role, or of one that led to it.
+    /// Returns true if this use of a role is to be skipped as a duplicate: it, or a role that led to it, runs only once, and another use of
+    /// that has run on the host.
     pub fn has_run(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
         let mut repeated = std::iter::successors(role, |r| r.parent.as_ref()).filter(|r| r.once).peekable();
         repeated.peek().is_some()
             && self.with(host, |h| repeated.any(|role| h.ran.get(&Self::key(role)).is_some_and(|ran| !Arc::ptr_eq(ran, role))))
     }
 
+    /// Returns the address of a role's first use, which identifies all its uses with the same parameters.
     fn key(role: &Arc<RoleInstance>) -> usize {
         Arc::as_ptr(role.first.as_ref().unwrap_or(role)) as usize
     }
@@ -366,7 +373,7 @@ impl Progress {
         self.with(host, |h| h.current = None);
     }
 
-    /// What each host has not reached.
+    /// Returns the hosts with tasks or handlers left to run. The count of tasks is `usize::MAX` while one is still running.
     pub fn undone(&self) -> Vec<UnfinishedHost> {
         let all = lock(&self.hosts);
         let is_out = |h: &HostProgress| {
@@ -431,7 +438,7 @@ impl Progress {
         lock(&self.hosts).iter().map(|(name, h)| (name.clone(), h.counts, h.gone)).collect()
     }
 
-    /// The same of one host; `None` if it has no part in the run.
+    /// Returns one host's result counts and why it left the play, if it did; `None` if it has no part in the run.
     pub fn counts_of(&self, host: &str) -> Option<(Counts, Option<HostExit>)> {
         lock(&self.hosts).get(host).map(|h| (h.counts, h.gone))
     }

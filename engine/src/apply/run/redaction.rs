@@ -118,10 +118,12 @@ impl Redactor {
         Ok(done)
     }
 
+    /// Returns the text with the secrets redacted.
     fn text(&self, text: &str) -> String {
         self.secrets.text(text)
     }
 
+    /// Redacts the secrets in a change's name and fields. If one side of a field is secret, both become so.
     fn change(&self, change: &mut Change) {
         let name = if self.program && change.kind == "command" { COVER.into() } else { self.text(&change.name) };
         if name != change.name {
@@ -139,7 +141,7 @@ impl Redactor {
         }
     }
 
-    /// Marks names and values that contain a secret.
+    /// Marks the keys and values that contain a secret as secret, and all of a program's output if its command line or input is secret.
     pub(crate) fn map(&self, map: &mut Map) {
         let cover = |(name, value): (Value, Value)| {
             let said = self.program && name.as_str().is_some_and(|n| WORDS.contains(&n));
@@ -148,6 +150,7 @@ impl Redactor {
         *map = std::mem::take(map).into_iter().map(cover).collect();
     }
 
+    /// Returns the value with every string that contains a secret marked as secret, at any depth.
     fn value(&self, value: &Value) -> Value {
         match value {
             Value::Str(text) if self.secrets.repeats(text) => value.clone().into_secret(),

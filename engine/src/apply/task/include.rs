@@ -60,6 +60,7 @@ enum IncludeDecision {
     Unknown(String),
 }
 
+/// Decides what this host includes, for all items of the loop: the files or roles, or that the include is skipped or unknown to the plan.
 fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
     let Some(looped) = &ctx.task.looped else { return one(ctx, step, &ctx.scope, Map::default()) };
     let items = match ctx.items(looped) {
@@ -90,6 +91,7 @@ fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
     })
 }
 
+/// Evaluates the condition and arguments of an include for one loop item, or once if there is no loop.
 fn one(ctx: &TaskContext<'_>, step: &Step, scope: &HostScope, locals: Map) -> Result<IncludeDecision> {
     match ctx.holds(&ctx.inherited.when, scope)? {
         (Condition::True, _) => {}
@@ -107,7 +109,7 @@ fn one(ctx: &TaskContext<'_>, step: &Step, scope: &HostScope, locals: Map) -> Re
     }
 }
 
-/// The request for one include with these arguments.
+/// Resolves and loads the file or role that these arguments name, and returns the request to include it.
 pub(crate) fn wanted(ctx: &TaskContext<'_>, step: &Step, scope: &HostScope, locals: Map, args: &Map) -> Result<IncludeRequest> {
     let mut context = inherited_by_included(ctx, step, locals)?;
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
@@ -162,6 +164,7 @@ fn is_requested(ctx: &TaskContext<'_>, step: &Step, key: &str) -> bool {
     requests.get(&step.id).is_some_and(|hosts| hosts.values().flatten().any(|request| request.key == key))
 }
 
+/// Parses the arguments of `include_role`. `text` returns an argument as a string.
 fn role_call(ctx: &TaskContext<'_>, text: &dyn Fn(&str) -> Option<String>, args: &Map) -> Result<RoleCall> {
     let known = crate::playbook::controller_actions::ROLE;
     if let Some(wrong) = args.keys().map(Value::to_string).find(|k| !known.contains(&k.as_str())) {

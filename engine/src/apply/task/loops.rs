@@ -117,7 +117,7 @@ impl TaskContext<'_> {
     /// Runs the task once, or for each item of its loop.
     pub(crate) async fn looped(&self) -> TaskOutcome {
         let Some(looped) = &self.task.looped else { return self.once(&self.scope).await };
-        match self.each(looped).await {
+        match self.run_items(looped).await {
             Ok(outcome) => outcome,
             // If the condition does not hold, a loop without a valid list is no error.
             Err(error) => match self.holds(&self.inherited.when, &self.scope) {
@@ -127,7 +127,8 @@ impl TaskContext<'_> {
         }
     }
 
-    async fn each(&self, looped: &Loop) -> Result<TaskOutcome> {
+    /// Runs the task for each item of its loop, pipelined where that is safe, reports each item, and returns the combined outcome.
+    async fn run_items(&self, looped: &Loop) -> Result<TaskOutcome> {
         let items = match self.items(looped)? {
             Items::Known(items) => items,
             Items::Unknown(what) => {
@@ -214,7 +215,7 @@ impl TaskContext<'_> {
                 break;
             }
         }
-        Ok(whole(outcomes, forgiven))
+        Ok(combine_items(outcomes, forgiven))
     }
 
     /// Returns true if the loop ends after this item. A `break_when` that cannot be evaluated fails the item, and ends the loop too.
@@ -337,8 +338,9 @@ impl LoopControl {
     }
 }
 
-/// Combines the results of all items, whose errors may be forgiven.
-fn whole(outcomes: Vec<TaskOutcome>, forgiven: bool) -> TaskOutcome {
+/// Combines the outcomes of all items into that of the task. `forgiven` says that `ignore_errors` held for some item, which ignores all
+/// failures.
+fn combine_items(outcomes: Vec<TaskOutcome>, forgiven: bool) -> TaskOutcome {
     let any = |status: Status| outcomes.iter().any(|o| o.status == status);
     let ignored = match any(Status::Unreachable) {
         true => outcomes.iter().any(|o| o.status == Status::Unreachable && o.ignored),

@@ -17,7 +17,8 @@ use std::time::{Duration, Instant};
 const PATIENCE: Duration = Duration::from_secs(10);
 
 impl TaskContext<'_> {
-    /// Runs the task until its `until` holds.
+    /// Runs the task once or, with `until` or `retries`, until `until` holds (without it: until it succeeds) or the retries run out. A plan
+    /// retries only briefly, and only tasks that change nothing.
     pub(crate) async fn tries(&self, scope: &HostScope) -> Result<TaskOutcome> {
         let retries = self.number(self.task.retries.as_ref(), "retries", scope)?;
         let tries = match (&self.task.until, retries) {
@@ -83,6 +84,7 @@ impl TaskContext<'_> {
         }
     }
 
+    /// Runs the task's action once under its `timeout`. Errors become results.
     async fn attempt(&self, scope: &HostScope) -> ActionResult {
         let limit = match self.time_limit(scope) {
             Ok(limit) => limit,
@@ -96,12 +98,13 @@ impl TaskContext<'_> {
         };
         match (done, limit) {
             (Ok(Ok(done)), Some(limit)) if done.status == Status::Failed && started.elapsed() >= limit => done.timed_out(limit),
-            (Ok(done), _) => self.settled(done),
+            (Ok(done), _) => self.result_of(done),
             (Err(_), limit) => ActionResult::failed("").timed_out(limit.unwrap_or_default()),
         }
     }
 
-    fn settled(&self, done: Result<ActionResult>) -> ActionResult {
+    /// Adds `diff` to an action's result if that is asked for, or turns its error into an unreachable, failed or unknown result.
+    fn result_of(&self, done: Result<ActionResult>) -> ActionResult {
         match done {
             Ok(performed) => self.with_diff(performed),
             Err(error) if error.kind == Kind::Unreachable => ActionResult::unreachable(&error),

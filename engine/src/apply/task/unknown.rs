@@ -22,7 +22,8 @@ use std::sync::Arc;
 use tokio::sync::OnceCell;
 
 impl TaskContext<'_> {
-    /// The result of a task that may run or not.
+    /// Returns the unknown outcome of a task of which a plan cannot tell whether it runs, with the variables that it may set. Marks what it
+    /// may change on the host as unknown.
     pub(crate) async fn may_run(&self, scope: &HostScope, why: String) -> TaskOutcome {
         let mut outcome = TaskOutcome::unknown(self.register_name(), why);
         let module = short_name(&self.task.action.module);
@@ -131,7 +132,7 @@ impl TaskContext<'_> {
         }
     }
 
-    /// Marks variables as unknown that the host may have.
+    /// Marks these variables of the host as unknown to the plan, each with its origin, and returns them.
     pub(crate) fn leave_open(&self, may_set: Vec<(UncertainNames, String)>) -> Vec<(UncertainNames, String)> {
         for (names, whence) in &may_set {
             self.run.fleet.add_uncertain(self.host, names.clone(), whence.clone());

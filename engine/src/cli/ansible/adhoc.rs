@@ -110,7 +110,7 @@ impl Where {
         Session::of_text(&hosts, &playbook, &self.connection, self.diff, text)
     }
 
-    /// Runs the task, unless the hosts are only to be listed.
+    /// Runs the task and returns the finished run. With `--list-hosts`, prints the hosts instead and returns `None`.
     fn perform(&self, session: &Session, one_line: bool, tree: Option<&Path>) -> Result<Option<Arc<Run>>, Vec<Diagnostic>> {
         let mut observers: Vec<Arc<dyn Observer>> = vec![Arc::new(Minimal::new(self.one_line || one_line, self.diff))];
         if let Some(folder) = tree.filter(|_| !self.list_hosts) {
@@ -152,7 +152,8 @@ impl RunTask {
     }
 }
 
-/// A module's arguments as a shell has taken them apart: what stands in one word is one value, blanks and all.
+/// Turns command-line words into a module's arguments: a dictionary if all are `name=value`, where a value may hold blanks, and the module
+/// takes no free text; or else one text.
 fn arguments(module: &str, words: &[String]) -> Json {
     let pair = |word: &String| word.split_once('=').map(|(name, value)| (name.to_owned(), Json::from(value)));
     let pairs: Option<serde_json::Map<String, Json>> = words.iter().map(pair).collect();
@@ -169,13 +170,13 @@ impl AdHoc {
         AdHoc { at, module, args: args.to_owned(), playbook_dir, background: None, poll: 15, tree: None, flush_cache: false }
     }
 
-    /// The module that is meant.
+    /// Returns the module to run: that of `-m`, else the `module_name` setting, else `command`.
     fn module(&self, config: &Config) -> String {
         let configured = || config.text("", "defaults", "module_name").unwrap_or_else(|| "command".into());
         self.module.clone().unwrap_or_else(configured)
     }
 
-    /// Its arguments: those of `-a`, else `module_args`.
+    /// Returns the module's arguments: those of `-a`, else the `module_args` setting.
     fn args(&self, config: &Config) -> String {
         let configured = || config.text("ANSIBLE_MODULE_ARGS", "defaults", "module_args");
         Some(self.args.clone()).filter(|args| !args.is_empty()).or_else(configured).unwrap_or_default()
@@ -192,7 +193,7 @@ impl AdHoc {
         Ok(self.perform()?.map_or(0, |run| super::playbook::code(&run)))
     }
 
-    /// Runs the task, unless the hosts are only to be listed.
+    /// Runs the task and returns the finished run. With `--list-hosts`, prints the hosts instead and returns `None`.
     pub(super) fn perform(&self) -> Result<Option<Arc<Run>>, Vec<Diagnostic>> {
         let config = Config::read();
         let module = self.module(&config);
@@ -205,6 +206,7 @@ impl AdHoc {
         self.at.perform(&session, setting.as_deref() == Some("oneline"), self.tree.as_deref())
     }
 
+    /// Builds the playbook task, as JSON, for a module and its `-a` text, with `async` and `poll` if `-B` is given.
     fn task(&self, module: &str, args: &str) -> Json {
         let args: Json = match serde_json::from_str(args) {
             Ok(map @ Json::Object(_)) => map,

@@ -33,7 +33,8 @@ pub(crate) struct About {
     pub(crate) output: bool,
 }
 
-/// The events of a run with those who listen; nothing if nobody does.
+/// Sets up the callbacks and notifications that are configured or lie beside the playbook, and returns the event stream that feeds them, or
+/// `None` if there are none.
 pub(crate) fn events(config: &Config, about: &About) -> Option<JobEvents> {
     let mut all: Vec<Box<dyn Listener>> = JobEvents::runner().filter(|_| about.output).into_iter().collect();
     let output = config.text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback").filter(|_| about.output);
@@ -76,6 +77,7 @@ pub(crate) fn events(config: &Config, about: &About) -> Option<JobEvents> {
     JobEvents::heard_by(&about.playbook.display().to_string(), all)
 }
 
+/// Returns a callback's name without its collection.
 fn short(name: &str) -> &str {
     name.rsplit('.').next().unwrap_or(name)
 }
@@ -85,6 +87,7 @@ fn is_usual(name: &str) -> bool {
     name == short(name) || name.starts_with("ansible.") || name.starts_with("community.general.")
 }
 
+/// Returns true if the name is that of a stdout callback built into this program.
 pub(super) fn is_own_output(name: &str) -> bool {
     is_usual(name) && OWN_OUTPUTS.contains(&short(name))
 }
@@ -112,7 +115,8 @@ impl File {
     }
 }
 
-/// Callbacks beside the playbook and in configured folders. They run unless they want to be named, as in Ansible.
+/// Finds the Python callback plugins beside the playbook and in configured and default folders. As in Ansible, they run unless they ask to
+/// be enabled by name.
 fn files(config: &Config, playbook: &Path) -> Vec<File> {
     let mut folders = vec![playbook.parent().unwrap_or(Path::new("")).join("callback_plugins")];
     folders.extend(config.paths("ANSIBLE_CALLBACK_PLUGINS", "defaults", "callback_plugins"));
@@ -175,7 +179,8 @@ fn value(config: &Config, about: &Json) -> Json {
     from_environment.or_else(from_file).map_or_else(|| about["default"].clone(), Json::String)
 }
 
-/// A callback that this program has itself, with the options that its documentation names; none of them where it cannot work.
+/// Creates the built-in callback of this name with its documented options. Returns `None` if there is no such callback, and `Some(None)` if
+/// it cannot work as configured.
 fn own(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
     let is_on = |variable: &str, section: &str, key: &str, other: bool| config.flag(variable, section, key).unwrap_or(other);
     Some(match short(name) {

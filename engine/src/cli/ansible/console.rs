@@ -34,7 +34,7 @@ Each line is a module with its arguments, or a command:
   exit                   so does Ctrl-D
 ";
 
-/// The options of the command line.
+/// Parses the command line of `ansible-console`, whose pattern defaults to `all`.
 ///
 /// # Errors
 /// What is wrong with them, or help that was asked for.
@@ -72,7 +72,7 @@ impl ConsoleProgram {
                 Ok(1..) => {}
                 _ => return Ok(EXIT_DONE),
             }
-            match self.obey(line.trim()) {
+            match self.execute_line(line.trim()) {
                 Ok(Next::Line) => {}
                 Ok(Next::End) => return Ok(EXIT_DONE),
                 Err(errors) => errors.iter().for_each(|error| tell(&format!("[ERROR]: {}\n", super::program_name::told(error)))),
@@ -80,7 +80,8 @@ impl ConsoleProgram {
         }
     }
 
-    fn obey(&mut self, line: &str) -> Result<Next, Vec<Diagnostic>> {
+    /// Executes one typed line, a console command or a module call, and returns whether the console goes on.
+    fn execute_line(&mut self, line: &str) -> Result<Next, Vec<Diagnostic>> {
         let (word, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
         let rest = rest.trim();
         let wrong = |what: String| Err(vec![Diagnostic::input(what)]);
@@ -130,10 +131,12 @@ impl ConsoleProgram {
         Ok(Next::Line)
     }
 
+    /// Runs a module ad hoc on the selected hosts, and discards the exit code.
     fn task(&self, module: &str, args: &str) -> Result<(), Vec<Diagnostic>> {
         AdHoc::of(self.at.clone(), module, args, self.playbook_dir.clone()).run().map(drop)
     }
 
+    /// Returns the folder that stands for the playbook's.
     fn base(&self) -> PathBuf {
         crate::cli::setup::session::base_folder(self.playbook_dir.as_deref())
     }

@@ -86,7 +86,7 @@ impl DocProgram {
             return Ok(self.dump(&catalog));
         }
         if self.list || self.files {
-            self.tell_list(&catalog);
+            self.print_list(&catalog);
             return Ok(EXIT_DONE);
         }
         if self.names.is_empty() {
@@ -109,8 +109,8 @@ impl DocProgram {
         Ok(EXIT_DONE)
     }
 
-    /// What is there, as far as the names leave it over.
-    fn tell_list(&self, catalog: &Catalog) {
+    /// Prints the plugins of the chosen type with their summaries or files, filtered by the given namespaces, collections and search words.
+    fn print_list(&self, catalog: &Catalog) {
         let mut all = catalog.all(&self.kind);
         let is_place = |word: &String| all.keys().any(|name| catalog::is_within(name, word));
         let (places, words): (Vec<&String>, Vec<&String>) = self.names.iter().partition(|word| is_place(word));
@@ -136,6 +136,7 @@ impl DocProgram {
         print(&rows);
     }
 
+    /// Prints the list or the documentation of roles, for `--type role`, and returns the exit code.
     fn roles(&self, roles: &roles::Roles) -> u8 {
         if self.list || self.files {
             let all = roles.listed(&self.names);
@@ -161,7 +162,7 @@ impl DocProgram {
         EXIT_DONE
     }
 
-    /// Everything by kind, for programs that make pages of it.
+    /// Prints the documentation of all plugins by type as JSON, for `--metadata-dump`, and returns the exit code.
     fn dump(&self, catalog: &Catalog) -> u8 {
         let mut all = Map::new();
         for kind in KINDS.iter().filter(|kind| !matches!(**kind, "role" | "keyword")) {
@@ -183,6 +184,7 @@ pub(super) fn plugin_options(path: &Path) -> Json {
     catalog.documentation("callback", &entry)["doc"]["options"].clone()
 }
 
+/// Prints the error that no name was given, and returns its exit code.
 fn nothing_named() -> u8 {
     tell("[ERROR]: Missing name(s), incorrect options passed for detailed documentation.\n");
     OPTIONS

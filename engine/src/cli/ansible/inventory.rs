@@ -75,7 +75,7 @@ impl Listing {
         };
         let view = View { hosts, export: self.export };
         let text = match &self.host {
-            Some(host) => match self.one(&inventory, host)? {
+            Some(host) => match self.host_variables(&inventory, host)? {
                 Some(text) => text,
                 None => return Ok(refused("You must pass a single valid host to --host parameter")),
             },
@@ -106,8 +106,8 @@ impl Listing {
         Ok(0)
     }
 
-    /// The variables of a host; none if it is no host of the inventory.
-    fn one(&self, inventory: &Inventory, host: &str) -> Result<Option<String>, Vec<Diagnostic>> {
+    /// Returns the variables of a host as JSON or YAML text, or warns and returns `None` if it is neither in the inventory nor localhost.
+    fn host_variables(&self, inventory: &Inventory, host: &str) -> Result<Option<String>, Vec<Diagnostic>> {
         if !inventory.hosts.contains_key(host) && !LOCAL_NAMES.contains(&host) {
             tell(&format!("[WARNING]: Could not match supplied host pattern, ignoring: {host}\n"));
             return Ok(None);
@@ -118,6 +118,7 @@ impl Listing {
     }
 }
 
+/// Prints an error about the options to stderr, and returns its exit code.
 fn refused(text: &str) -> u8 {
     tell(&format!("[ERROR]: {text}\n"));
     super::OPTIONS
@@ -133,6 +134,7 @@ fn pretty(json: &Json) -> String {
     format!("{}\n", crate::report::legible::json(&String::from_utf8_lossy(&out)))
 }
 
+/// Returns the JSON with the keys of all objects sorted, at any depth.
 fn sorted(json: &Json) -> Json {
     match json {
         Json::Object(map) => {

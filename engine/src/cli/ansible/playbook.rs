@@ -57,7 +57,7 @@ const FAILED: u8 = 2;
 const UNREACHABLE: u8 = 4;
 const PARSE: u8 = 4;
 const ERROR: u8 = 1;
-/// Runs with that program's habits.
+/// Parses the command line as `ansible-playbook` does, runs it, and returns that program's exit code.
 pub(crate) fn main() -> ExitCode {
     match Options::try_parse() {
         Ok(options) => ExitCode::from(options.start()),
@@ -66,7 +66,7 @@ pub(crate) fn main() -> ExitCode {
 }
 
 impl Options {
-    /// Runs the playbooks and tells what is wrong; the exit code.
+    /// Runs the playbooks, prints any errors, and returns the exit code.
     pub(super) fn start(mut self) -> u8 {
         self.connection.verbose += super::configured_verbosity(&Config::read());
         if self.playbook.playbooks.is_empty() {
@@ -89,7 +89,7 @@ impl Options {
         }
     }
 
-    /// Whether it is to change anything; else what it prints is all there is.
+    /// Returns true unless `--check`, `--syntax-check` or a `--list-…` option makes the output the only result.
     fn changes(&self) -> bool {
         !(self.check || self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check)
     }
@@ -202,6 +202,7 @@ impl Options {
         }
     }
 
+    /// Prints each playbook's plays for `--list-hosts`, `--list-tasks` and `--list-tags`. For `--syntax-check` it only compiles them.
     fn list(&self, run: &Arc<Run>, session: &Session) -> Result<u8, Vec<Diagnostic>> {
         for path in &session.playbooks {
             print(&format!("\nplaybook: {}\n", path.display()));
@@ -247,7 +248,7 @@ fn is_missing(error: &Diagnostic) -> bool {
     error.summary.starts_with("playbook `") || words.iter().any(|words| error.words().contains(words))
 }
 
-/// The pattern of a play; a list is one, too.
+/// Returns a play's `hosts` as one unrendered pattern; a list is joined with commas.
 fn pattern(hosts: &crate::yaml::Node) -> String {
     let several = hosts.as_list().map(|all| all.iter().map(|one| one.raw().to_string()).collect::<Vec<_>>().join(","));
     several.unwrap_or_else(|| hosts.raw().to_string())

@@ -30,7 +30,8 @@ struct GalaxyProgram {
     verbose: u8,
 }
 
-/// Runs as the program whose name this one was called by; none if it is its own.
+/// Runs as the Ansible program that `argv[0]` names, and returns its exit code. Returns `None` under any other name, or when started as the
+/// agent.
 pub(crate) fn main() -> Option<ExitCode> {
     let mut words = std::env::args_os();
     let name = words.next().map(PathBuf::from)?;
@@ -40,25 +41,26 @@ pub(crate) fn main() -> Option<ExitCode> {
     }
     Some(match name.file_name()?.to_str()? {
         "ansible-playbook" => playbook::main(),
-        "ansible" => started(|options: adhoc::AdHoc| options.run()),
-        "ansible-config" => started(|program: settings::ConfigProgram| program.run()),
-        "ansible-console" => begun(console::options(), console::ConsoleProgram::run),
-        "ansible-doc" => started(|program: doc::DocProgram| program.run()),
-        "ansible-inventory" => started(|options: inventory::Listing| options.run()),
-        "ansible-galaxy" => started(|program: GalaxyProgram| program.galaxy.run()),
-        "ansible-pull" => begun(pull::options(), pull::PullProgram::run),
-        "ansible-vault" => started(|program: VaultProgram| program.vault.run()),
+        "ansible" => parse_and_run(|options: adhoc::AdHoc| options.run()),
+        "ansible-config" => parse_and_run(|program: settings::ConfigProgram| program.run()),
+        "ansible-console" => run_parsed(console::options(), console::ConsoleProgram::run),
+        "ansible-doc" => parse_and_run(|program: doc::DocProgram| program.run()),
+        "ansible-inventory" => parse_and_run(|options: inventory::Listing| options.run()),
+        "ansible-galaxy" => parse_and_run(|program: GalaxyProgram| program.galaxy.run()),
+        "ansible-pull" => run_parsed(pull::options(), pull::PullProgram::run),
+        "ansible-vault" => parse_and_run(|program: VaultProgram| program.vault.run()),
         _ => return None,
     })
 }
 
-/// Reads the options and runs; errors are told as Ansible does.
-fn started<T: Parser>(run: impl FnOnce(T) -> Result<u8, Vec<Diagnostic>>) -> ExitCode {
-    begun(T::try_parse(), run)
+/// Parses the command line and calls `run` with it. Prints errors as Ansible does, and returns the exit code.
+fn parse_and_run<T: Parser>(run: impl FnOnce(T) -> Result<u8, Vec<Diagnostic>>) -> ExitCode {
+    run_parsed(T::try_parse(), run)
 }
 
-/// The same with options that were read already.
-fn begun<T>(options: Result<T, clap::Error>, run: impl FnOnce(T) -> Result<u8, Vec<Diagnostic>>) -> ExitCode {
+/// Calls `run` with options that are parsed already, or prints clap's help or error. Prints errors as Ansible does, and returns the exit
+/// code.
+fn run_parsed<T>(options: Result<T, clap::Error>, run: impl FnOnce(T) -> Result<u8, Vec<Diagnostic>>) -> ExitCode {
     let options = match options {
         Ok(options) => options,
         Err(error) => return crate::cli::exit::explained(&error, USAGE),
@@ -77,7 +79,7 @@ fn begun<T>(options: Result<T, clap::Error>, run: impl FnOnce(T) -> Result<u8, V
     }
 }
 
-/// An error without a frame.
+/// Formats an error as plain text in Ansible's wording, with its location, notes and hints but no source excerpt.
 pub(super) fn told(error: &Diagnostic) -> String {
     let mut text = error.said.clone().unwrap_or_else(|| error.summary.clone());
     if let Some(place) = &error.place {

@@ -73,7 +73,7 @@ pub(crate) struct PullProgram {
     flush_cache: bool,
 }
 
-/// The options of the command line.
+/// Parses the command line of `ansible-pull`, where `-f` means `--force` and not `--forks`.
 ///
 /// # Errors
 /// What is wrong with them, or help that was asked for.
@@ -129,7 +129,7 @@ impl PullProgram {
         self.apply(&folder, &names)
     }
 
-    /// The module's arguments.
+    /// Returns the arguments for the version control module that checks `url` out into `folder`.
     fn arguments(&self, url: &str, folder: &Path) -> Json {
         let mut all = Map::from_iter([("repo".to_owned(), json!(url)), ("dest".to_owned(), json!(folder))]);
         let mut say = |name: &str, value: Json| _ = all.insert(name.to_owned(), value);
@@ -156,7 +156,7 @@ impl PullProgram {
 
     /// Applies the playbooks to this machine, which an inventory may list under several names.
     fn apply(self, folder: &Path, names: &[String]) -> Result<u8, Vec<Diagnostic>> {
-        let playbooks = found(&self.playbook.playbooks, folder, names)?;
+        let playbooks = find_playbooks(&self.playbook.playbooks, folder, names)?;
         let absolute = |source: &String| match std::path::absolute(source) {
             Ok(path) if path.exists() && !source.contains(',') => path.display().to_string(),
             // What the repository brings.
@@ -192,8 +192,8 @@ impl PullProgram {
     }
 }
 
-/// The playbooks that are named; else the one for this machine, else the one for all.
-fn found(named: &[PathBuf], folder: &Path, names: &[String]) -> Result<Vec<PathBuf>, Vec<Diagnostic>> {
+/// Returns the named playbooks in the checkout; if none are named, `HOSTNAME.yml` for one of `names`, or else `local.yml`.
+fn find_playbooks(named: &[PathBuf], folder: &Path, names: &[String]) -> Result<Vec<PathBuf>, Vec<Diagnostic>> {
     let none = |missing: &[PathBuf]| {
         let error = Diagnostic::new(Kind::Usage, "Could not find a playbook to run.");
         vec![error.note(format!("looked for {}", crate::source::listed(missing)))]

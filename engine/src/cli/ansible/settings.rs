@@ -122,7 +122,7 @@ fn settings() -> Vec<Setting> {
 const DEFAULT: &str = "default";
 
 impl Setting {
-    /// Its value, and where that comes from.
+    /// Returns the origin of the setting's value (an environment variable, the configuration file or `default`), and the value.
     fn value(&self, config: &Config) -> Result<(String, Value), Box<Diagnostic>> {
         if self.name == "CONFIG_FILE" {
             return Ok(config
@@ -146,7 +146,7 @@ impl Setting {
         }
     }
 
-    /// A text as its type takes it; relative paths count from `folder`.
+    /// Parses a text as this setting's type. Relative paths count from `folder`; `origin` is for the error message.
     fn typed(&self, text: &str, folder: &Path, origin: &str) -> Result<Value, Box<Diagnostic>> {
         let path = |text: &str| {
             let home = || std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
@@ -175,7 +175,7 @@ impl Setting {
         })
     }
 
-    /// What is known of it.
+    /// Returns the setting's default, environment variables, INI keys and type, as `ansible-config list` shows them.
     fn described(&self) -> Json {
         let places: Vec<Json> = self.places.iter().map(|(section, key)| json!({"section": section, "key": key})).collect();
         let variables: Vec<Json> = self.variables.iter().map(|name| json!({"name": name})).collect();
@@ -201,7 +201,7 @@ impl ConfigProgram {
             Command::Dump { only_changed, format, .. } => dump(&config, *only_changed, *format).map_err(|error| vec![*error])?,
             Command::List { format, .. } => {
                 let all: Map<String, Json> = settings().iter().map(|setting| (setting.name.to_owned(), setting.described())).collect();
-                structured(&Json::Object(all), *format);
+                print_structured(&Json::Object(all), *format);
             }
             Command::View { .. } => match config.file() {
                 Some(path) => crate::report::output::print_bytes(&std::fs::read(path).unwrap_or_default()),
@@ -218,7 +218,8 @@ impl ConfigProgram {
     }
 }
 
-fn structured(value: &Json, format: Format) {
+/// Prints a value as YAML for that format, and as JSON for any other.
+fn print_structured(value: &Json, format: Format) {
     match format {
         Format::Yaml => print(&serde_yaml::to_string(value).unwrap_or_default()),
         _ => print(&format!("{}\n", serde_json::to_string_pretty(value).unwrap_or_default())),
@@ -242,7 +243,7 @@ fn dump(config: &Config, only_changed: bool, format: Format) -> Result<(), Box<D
         return Ok(());
     }
     let rows = all.iter().map(|(name, origin, value)| json!({"name": name, "origin": origin, "value": value.to_json()}));
-    structured(&rows.chain([json!({"GALAXY_SERVERS": {}})]).collect(), format);
+    print_structured(&rows.chain([json!({"GALAXY_SERVERS": {}})]).collect(), format);
     Ok(())
 }
 
@@ -275,7 +276,7 @@ fn initial(disabled: bool) -> String {
     out
 }
 
-/// Tells what a configuration file says that is no setting, or that a setting cannot be.
+/// Returns errors for the unknown keys in known sections of the configuration file, and for values of the wrong type.
 fn validate(config: &Config) -> Result<u8, Vec<Diagnostic>> {
     let all = settings();
     let known: BTreeSet<(&str, &str)> = all.iter().flat_map(|setting| setting.places.iter().copied()).collect();

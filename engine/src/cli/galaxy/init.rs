@@ -89,7 +89,7 @@ const COLLECTION: [(&str, &str); 4] = [
 const COLLECTION_FOLDERS: [&str; 3] = ["docs", "plugins", "roles"];
 
 impl Place {
-    /// The folder to make.
+    /// Returns `path` below `--init-path`. Fails if it exists, unless `--force` is given.
     fn whole(&self, path: &Path) -> Result<PathBuf> {
         let whole = self.init_path.join(path);
         if whole.exists() && !self.force {
@@ -99,6 +99,7 @@ impl Place {
         Ok(whole)
     }
 
+    /// Creates these folders and files in `path` below `--init-path`, passing each file's text through `fill`.
     fn make(&self, path: &Path, files: &[(&str, &str)], folders: &[&str], fill: impl Fn(&str) -> String) -> Result<()> {
         let whole = self.whole(path)?;
         let write = || -> std::io::Result<()> {

@@ -88,6 +88,7 @@ pub(super) struct Collections {
 }
 
 impl Common {
+    /// Returns the installer options that these flags stand for.
     fn wishes(&self) -> Wishes {
         Wishes {
             servers: self.servers.clone(),
@@ -100,6 +101,8 @@ impl Common {
 }
 
 impl Roles {
+    /// Installs the roles. `plain` is true if the word `role` was left out: then the collections of a requirements file are installed too,
+    /// unless `--roles-path` is given.
     pub(super) fn run(&self, plain: bool) -> Done {
         let (mut wanted, lock) = wanted(Kind::Role, &self.names, self.file.as_deref())?;
         if !plain || self.roles_path.is_some() {
@@ -144,6 +147,8 @@ pub(super) fn wanted(kind: Kind, names: &[String], file: Option<&Path>) -> Resul
     Ok((names.iter().map(|name| of_word(kind, name)).collect::<Result<_, _>>()?, None))
 }
 
+/// Installs the requirements, prints the outcome, and updates the lock file if there is one. With `ignore_errors` each is installed on its
+/// own, and failures are warnings.
 fn install(wishes: &Wishes, wanted: Vec<Requirement>, lock: Option<&Path>, ignore_errors: bool) -> Done {
     let known = lock.map(Lock::read).transpose()?.flatten();
     let kinds = [Kind::Role, Kind::Collection].map(|kind| wanted.iter().any(|requirement| requirement.kind == kind));
@@ -158,7 +163,7 @@ fn install(wishes: &Wishes, wanted: Vec<Requirement>, lock: Option<&Path>, ignor
                 Err(errors) => return Err(errors),
             }
         }
-        print(&told(&all, kinds));
+        print(&install_report(&all, kinds));
         if let (Some(path), Some(known)) = (lock, known) {
             let mut after = Lock::of(all.iter().map(|done| &done.package));
             // A run for one kind says nothing of the other.
@@ -174,14 +179,16 @@ fn install(wishes: &Wishes, wanted: Vec<Requirement>, lock: Option<&Path>, ignor
     })
 }
 
+/// Resolves, downloads and installs these requirements together.
 fn one_part(installer: &Installer<'_>, wanted: &[Requirement]) -> Result<Vec<Put>, Vec<Diagnostic>> {
     let mut packages = installer.resolve(wanted)?;
     installer.load(&mut packages, wanted)?;
     installer.put(packages)
 }
 
-/// Says what was installed in the words that tools look for.
-fn told(all: &[Put], [roles, collections]: [bool; 2]) -> String {
+/// Formats what was installed in the words of `ansible-galaxy`, which tools look for. The flags say whether roles and collections were
+/// requested.
+fn install_report(all: &[Put], [roles, collections]: [bool; 2]) -> String {
     let mut text = String::new();
     let of = |kind: Kind| all.iter().filter(move |done| done.package.kind == kind);
     if roles {

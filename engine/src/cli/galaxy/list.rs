@@ -57,7 +57,7 @@ pub(super) struct Remove {
     roles_path: Option<PathBuf>,
 }
 
-/// Returns what is installed, folder by folder.
+/// Returns the installed roles or collections by folder, or only those called `name`. Fails if that one is not installed.
 fn found(kind: Kind, places: &Places, name: Option<&str>) -> Result<Vec<(PathBuf, Vec<Installed>)>, Vec<Diagnostic>> {
     let folders = if kind == Kind::Role { &places.roles } else { &places.collections };
     let inner = |folder: &PathBuf| {

@@ -106,6 +106,7 @@ pub(crate) struct SignatureOptions {
 }
 
 impl SignatureOptions {
+    /// Returns the signature policy from the options and the configuration, or `None` if there is no keyring or verification is disabled.
     fn policy(&self, config: &Config) -> Result<Option<SignaturePolicy>, Vec<Diagnostic>> {
         let configured = config.paths("ANSIBLE_GALAXY_GPG_KEYRING", "galaxy", "gpg_keyring").into_iter().next();
         let disabled =
@@ -272,7 +273,7 @@ impl Install {
     }
 }
 
-/// One line for what changed; none for what did not.
+/// Formats the line for a package that is new (`+`) or replaced (`~`); empty for one that is kept.
 fn change(package: &Package, outcome: &Outcome, paint: Paint) -> String {
     let (name, version) = (line(&package.locked.name), line(package.locked.version.as_deref().unwrap_or_default()));
     let what = package.kind.word();

@@ -77,7 +77,7 @@ pub(super) struct Import {
     servers: ServerOptions,
 }
 
-/// The first server: others are for installing.
+/// Returns the API client of the first configured Galaxy server; the others are only for installing.
 pub(super) fn first(servers: &ServerOptions) -> Result<Arc<Api>, Vec<Diagnostic>> {
     let all = servers.open(&Config::read())?;
     all.into_iter().next().ok_or_else(|| vec![Diagnostic::input("no galaxy server is configured")])

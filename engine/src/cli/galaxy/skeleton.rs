@@ -18,7 +18,7 @@ const IGNORED: [&str; 2] = ["^.git$", "^.*/.git_keep$"];
 pub(super) struct Variables(HashMap<String, Binding>);
 
 impl Variables {
-    /// Those that have a value without anybody's doing, then those of `-e`.
+    /// Combines the default variables `usual` with those of the `-e` options, which override them.
     pub(super) fn new(usual: &[(&str, Value)], extra: &[String]) -> Result<Variables> {
         let mut all: HashMap<String, Binding> =
             usual.iter().map(|(name, value)| ((*name).to_owned(), Binding::Value(value.clone()))).collect();
@@ -50,7 +50,7 @@ pub(super) struct Skeleton {
 }
 
 impl Skeleton {
-    /// The one that an option or the configuration names for `kind`, which is `role` or `collection`.
+    /// Returns the skeleton that an option or the configuration names for `kind` (`role` or `collection`), or `None` if neither does.
     pub(super) fn wanted(kind: &str, given: Option<&Path>) -> Result<Option<Skeleton>> {
         let config = Config::read();
         let (variable, key) = (format!("ANSIBLE_GALAXY_{}_SKELETON", kind.to_uppercase()), format!("{kind}_skeleton"));
@@ -73,16 +73,17 @@ impl Skeleton {
         Ok(Some(Skeleton { ignored: compiled.collect::<Result<_>>()?, folder }))
     }
 
-    /// Copies it to a folder.
+    /// Copies the skeleton to a folder, rendering its `*.j2` files with these variables.
     ///
     /// # Errors
     /// A template that cannot be rendered, or a file that cannot be read or written.
     pub(super) fn copy(&self, to: &Path, variables: Variables) -> Result<()> {
         let scope: Arc<dyn Scope> = Arc::new(variables);
-        self.folder_to(Path::new(""), to, &Templates::new(), &scope)
+        self.copy_folder(Path::new(""), to, &Templates::new(), &scope)
     }
 
-    fn folder_to(&self, inner: &Path, to: &Path, templates: &Templates, scope: &Arc<dyn Scope>) -> Result<()> {
+    /// Recursively copies the skeleton's subfolder `inner` to the same path below `to`, rendering templates and skipping ignored names.
+    fn copy_folder(&self, inner: &Path, to: &Path, templates: &Templates, scope: &Arc<dyn Scope>) -> Result<()> {
         let from = self.folder.join(inner);
         let failed = |error: std::io::Error| {
             Box::new(Diagnostic::input(format!("`{}` cannot be copied to `{}`: {error}", from.display(), to.display())))
@@ -102,8 +103,8 @@ impl Skeleton {
                 let link = || std::os::unix::fs::symlink(fs::read_link(&source)?, &target);
                 link().map_err(failed)?;
             } else if source.is_dir() {
-                self.folder_to(&path, to, templates, scope)?;
-            } else if let Some(target) = filled(&path).map(|plain| to.join(plain)) {
+                self.copy_folder(&path, to, templates, scope)?;
+            } else if let Some(target) = rendered_path(&path).map(|plain| to.join(plain)) {
                 let text = templates.file(&Source::read(&source)?, &[("keep_trailing_newline", "true".into())], scope);
                 let text = text.map_err(|error| error.note(format!("the skeleton has it in `{}`", source.display())))?;
                 fs::write(target, text.to_string()).map_err(failed)?;
@@ -115,15 +116,16 @@ impl Skeleton {
     }
 }
 
-/// The name of a template without its ending. Those in a role's `templates` belong to the role, and are copied as they are.
-fn filled(path: &Path) -> Option<PathBuf> {
+/// Returns the path without `.j2` if the file is to be rendered, or else `None`. Files in a role's `templates` belong to the role, and are
+/// copied as they are.
+fn rendered_path(path: &Path) -> Option<PathBuf> {
     let parts: Vec<_> = path.iter().collect();
     let is_of_role = parts.first().is_some_and(|part| *part == "templates")
         || parts.first().is_some_and(|part| *part == "roles") && parts.get(2).is_some_and(|part| *part == "templates");
     path.extension().filter(|ending| *ending == "j2" && !is_of_role).map(|_| path.with_extension(""))
 }
 
-/// The variables of roles' skeletons that are not given, as Ansible documents them.
+/// Returns the default variables for a role skeleton, as Ansible documents them.
 pub(super) fn of_role(name: &str, kind: &str) -> Vec<(&'static str, Value)> {
     let text = |text: &str| Value::str(text);
     vec![
@@ -142,7 +144,7 @@ pub(super) fn of_role(name: &str, kind: &str) -> Vec<(&'static str, Value)> {
     ]
 }
 
-/// Those of collections' skeletons.
+/// Returns the default variables for a collection skeleton.
 pub(super) fn of_collection(space: &str, name: &str) -> Vec<(&'static str, Value)> {
     let text = |text: &str| Value::str(text);
     vec![
@@ -169,7 +171,7 @@ mod tests {
 
     #[test]
     fn templates_of_a_role_stay_templates() {
-        let of = |path: &str| filled(Path::new(path)).map(|path| path.display().to_string());
+        let of = |path: &str| rendered_path(Path::new(path)).map(|path| path.display().to_string());
         assert_eq!(of("README.md.j2").as_deref(), Some("README.md"));
         assert_eq!(of("tests/templates/x.j2").as_deref(), Some("tests/templates/x"));
         assert_eq!([of("templates/a.conf.j2"), of("roles/web/templates/a.j2"), of("files/x")], [None, None, None]);

@@ -67,7 +67,8 @@ impl Verify {
         Ok(if is_whole { EXIT_DONE } else { EXIT_INPUT })
     }
 
-    /// Returns an installed collection, and its files that are others than they should be.
+    /// Returns an installed collection, and the paths of its files that differ from the server's archive. With `--offline` it is checked
+    /// against its own manifest instead, and the list is empty.
     fn changed(&self, name: &str, folders: &[PathBuf]) -> Result<(Installed, Vec<String>), Vec<Diagnostic>> {
         let inner =
             |folder: &PathBuf| if folder.ends_with("ansible_collections") { folder.clone() } else { folder.join("ansible_collections") };

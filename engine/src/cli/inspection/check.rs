@@ -65,14 +65,15 @@ impl Check {
             report.findings.insert(0, Finding { weight: Weight::Warning, diagnostic });
         }
         match self.format {
-            Format::Text => tell(&report),
+            Format::Text => print_report(&report),
             Format::Json => print_json(&as_json(&report)),
         }
         Ok(if report.count(Weight::Error) > 0 { EXIT_INPUT } else { EXIT_DONE })
     }
 }
 
-fn tell(report: &Report) {
+/// Prints the findings and a summary line to stdout.
+fn print_report(report: &Report) {
     let colour = Paint::stdout().colour;
     for finding in &report.findings {
         print(&match finding.weight {

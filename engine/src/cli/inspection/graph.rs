@@ -61,6 +61,7 @@ impl Graph {
         Ok(EXIT_DONE)
     }
 
+    /// Returns the format of `--format`, else the one that the output file's extension implies, else DOT.
     fn format(&self) -> Format {
         let ending = self.output.as_ref().and_then(|p| p.extension()).and_then(|e| e.to_str());
         self.format.unwrap_or(match ending {

@@ -54,13 +54,13 @@ pub(super) fn index<'a>(modules: impl Iterator<Item = (&'a str, String)>) -> Str
     })
 }
 
-/// Words as code, with commas between.
+/// Formats a JSON list of strings as Markdown code spans, separated by commas.
 fn words(list: &Value) -> String {
     let words = list.as_array().into_iter().flatten().filter_map(Value::as_str);
     words.map(|word| format!("`{}`", cell(word))).collect::<Vec<_>>().join(", ")
 }
 
-/// Text that breaks no table.
+/// Escapes a text for a Markdown table cell: joins its lines and escapes `|`.
 fn cell(text: &str) -> String {
     text.lines().map(str::trim).collect::<Vec<_>>().join(" ").replace('|', "\\|")
 }

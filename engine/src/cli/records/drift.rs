@@ -85,6 +85,7 @@ impl Drift {
         })
     }
 
+    /// Returns the rules of `--ignore`, and those read from `--ignore-file`.
     fn ignored(&self) -> Result<Vec<Named>, Vec<Diagnostic>> {
         let mut rules = self.ignore.clone();
         let Some(file) = &self.ignore_file else { return Ok(rules) };
@@ -121,7 +122,8 @@ fn without_unread(plan: &Plan, unanswered: &[UnknownDrift]) -> Plan {
     plan
 }
 
-/// The hosts of which nothing was compared, by why; a failure is told apart.
+/// Returns a paragraph that names the hosts to which nothing was ever applied, or an empty text. Other reasons for unknown drift are
+/// reported elsewhere.
 fn told(unanswered: &[UnknownDrift]) -> String {
     let mut out = String::new();
     // What was applied as root and not read is told by a warning, with what helps.
@@ -171,6 +173,7 @@ fn summary(plan: &Plan, unseen: usize, unanswered: &[UnknownDrift], shows_lines:
     told
 }
 
+/// Formats a count with its noun, in the plural unless it is 1.
 fn counted(count: usize, what: &str) -> String {
     format!("{count} {what}{}", if count == 1 { "" } else { "s" })
 }

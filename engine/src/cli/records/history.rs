@@ -74,7 +74,7 @@ fn runs<'a>(host: &str, kept: &'a [HostLedger]) -> Vec<(&'a Run, &'a HostRun)> {
     runs
 }
 
-/// Hosts with the same runs together.
+/// Formats the history of hosts as text, grouping hosts with the same runs. `all` adds the tasks that each run last applied.
 fn text(known: &[(String, Vec<HostLedger>)], paint: Paint, all: bool) -> String {
     let mut groups: IndexMap<String, Vec<&str>> = IndexMap::new();
     for (host, kept) in known {
@@ -83,7 +83,7 @@ fn text(known: &[(String, Vec<HostLedger>)], paint: Paint, all: bool) -> String 
     groups.iter().fold(String::new(), |out, (runs, hosts)| format!("{out}{}\n{runs}", paint.bold(&text::names(hosts))))
 }
 
-/// The runs of a host; with `all`, what each of them applied last.
+/// Formats a host's runs, one line each. `all` adds below each run the resources and tasks that it was the last to apply.
 fn of_host(host: &str, kept: &[HostLedger], paint: Paint, all: bool) -> String {
     let mut out = String::new();
     let rows = runs(host, kept);

@@ -35,13 +35,14 @@ struct JobFigures {
 type Samples = Vec<(String, f64)>;
 
 impl Figures {
+    /// Records that a job starts now.
     pub(super) fn begins(&mut self, job: &str) {
         let job = self.jobs.entry(job.to_owned()).or_default();
         job.running = true;
         job.began = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
     }
 
-    /// `drifted` tells what a look at drift has found.
+    /// Records a job's exit code and duration. `drifted` is the number of drifted resources by host, for a `drift` job.
     pub(super) fn ends(&mut self, job: &str, code: u8, took: Duration, drifted: Option<BTreeMap<String, usize>>) {
         let job = self.jobs.entry(job.to_owned()).or_default();
         *job.runs.entry(code).or_default() += 1;
@@ -49,7 +50,7 @@ impl Figures {
         job.drifted = drifted.unwrap_or_default();
     }
 
-    /// The text that Prometheus reads.
+    /// Renders all metrics in Prometheus's text exposition format.
     pub(super) fn text(&self) -> String {
         let mut out = String::new();
         let mut family = |name: &str, kind: &str, help: &str, samples: &dyn Fn(&JobFigures) -> Samples| {
@@ -77,7 +78,7 @@ impl Figures {
     }
 }
 
-/// A label's value as the format writes it.
+/// Escapes a label value for Prometheus's text format.
 fn escaped(text: &str) -> String {
     text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }

@@ -30,7 +30,7 @@ pub(super) enum Work {
 
 const KEYS: [&str; 5] = ["name", "every", "run", "plans", "take_over"];
 
-/// Reads the file.
+/// Reads and validates the YAML file that lists the jobs.
 ///
 /// # Errors
 /// It cannot be read, or a job in it says nothing that can be done.
@@ -59,6 +59,7 @@ pub(super) fn read(path: &Path) -> Result<Vec<Job>> {
     if jobs.is_empty() { Err(refuse(&node, "`jobs` lists none")) } else { Ok(jobs) }
 }
 
+/// Parses and validates one entry of `jobs`.
 fn job(entry: &Node) -> Result<Job> {
     let refuse = |node: &Node, why: String| Box::new(Diagnostic::input(why).at(node.place()));
     for (key, _) in entry.as_map().ok_or_else(|| refuse(entry, "a job is a dictionary".into()))? {
@@ -97,7 +98,7 @@ fn job(entry: &Node) -> Result<Job> {
     Ok(Job { name, every, work })
 }
 
-/// `90s`, `30m`, `12h` or `1d`; seconds where no letter follows.
+/// Parses `90s`, `30m`, `12h`, `1d` or a bare number of seconds. Returns `None` for anything else, for zero, and for more than 366 days.
 fn duration(text: &str) -> Option<Duration> {
     let text = text.trim();
     let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());

@@ -10,7 +10,8 @@ use crate::transport::bus::{Bus, LeftRun};
 use std::path::PathBuf;
 
 impl Server {
-    /// Takes up the runs of this repository that others have left, one after the other; `None` if there is nothing to tell of.
+    /// Resumes, one after the other, the runs of this repository whose controllers have died. Returns the highest exit code, or `None` if
+    /// there was no such run.
     pub(super) async fn take_over(&self, job: &str) -> Option<u8> {
         // A connection of its own for each look, whatever has become of the last one.
         let bus = Bus::new(self.bus.clone()?);
@@ -31,6 +32,8 @@ impl Server {
         highest
     }
 
+    /// Claims one abandoned run, resumes it in a child process and returns the exit code, or `EXIT_STALE` if this clone is at another
+    /// commit. Returns `None` if it is another project's or cannot be claimed.
     async fn take_up(&self, job: &str, left: &mut LeftRun) -> Option<u8> {
         let run = left.record.clone();
         let own = self.folder.canonicalize().unwrap_or_else(|_| self.folder.clone());

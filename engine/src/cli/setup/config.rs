@@ -27,7 +27,7 @@ impl Config {
         Config::of([named, here, home, system].into_iter().flatten().find(|p| p.is_file()))
     }
 
-    /// Reads this file, and the environment.
+    /// Reads this configuration file, if any, and applies its template, module, plugin and collection settings to the whole process.
     pub(crate) fn of(file: Option<PathBuf>) -> Config {
         let config = match file {
             Some(path) => {
@@ -108,7 +108,7 @@ impl Config {
         self.text("ANSIBLE_HASH_BEHAVIOUR", "defaults", "hash_behaviour").is_some_and(|t| t == "merge")
     }
 
-    /// `gathering`.
+    /// Returns the `gathering` setting, which is `implicit` by default.
     pub(crate) fn gathering(&self) -> Gathering {
         match self.text("ANSIBLE_GATHERING", "defaults", "gathering").as_deref() {
             Some("explicit") => Gathering::Explicit,
@@ -133,7 +133,7 @@ impl Config {
         })
     }
 
-    /// How inventories are read.
+    /// Returns the options for reading inventories, from the configuration.
     pub(crate) fn reading(&self, vault: &Arc<Vault>) -> Reading {
         Reading {
             vault: vault.clone(),
@@ -178,7 +178,7 @@ impl Config {
         texts.chain(extra.map(|flag| ("use_extra_vars".to_owned(), flag.into()))).collect()
     }
 
-    /// A path, relative ones from the configuration's folder.
+    /// Resolves a path from the configuration: `~/` is expanded, and a relative path counts from the configuration file's folder.
     pub(crate) fn path(&self, text: &str) -> PathBuf {
         match text.strip_prefix("~/") {
             Some(rest) => std::env::var_os("HOME").map_or_else(|| PathBuf::from(text), |h| Path::new(&h).join(rest)),
@@ -187,6 +187,7 @@ impl Config {
     }
 }
 
+/// Parses INI text into values by section and key.
 fn parse(text: &str) -> HashMap<(String, String), String> {
     let mut values = HashMap::new();
     let mut section = String::new();

@@ -192,17 +192,17 @@ pub(crate) struct PruneOptions {
 }
 
 impl PruneOptions {
-    /// What goes, if anything does.
+    /// Returns the pruning settings, or `None` without `--prune`.
     pub(crate) fn asked(&self) -> Option<Prune> {
         self.prune.then(|| Prune { most: self.prune_max, packages: self.prune_packages, reviewed: None })
     }
 
-    /// Those that a plan was saved with.
+    /// Returns the pruning options that a plan was saved with.
     pub(crate) fn of(command: &crate::plan::saved::Command) -> PruneOptions {
         PruneOptions { prune: command.prune, prune_max: command.prune_max, prune_packages: command.prune_packages }
     }
 
-    /// Writes them into what is saved of a command line.
+    /// Copies the pruning options into the command line of a saved plan.
     pub(crate) fn save(&self, command: &mut crate::plan::saved::Command) {
         (command.prune, command.prune_max, command.prune_packages) = (self.prune, self.prune_max, self.prune_packages);
     }
@@ -217,17 +217,17 @@ pub(crate) struct ProfileOptions {
 }
 
 impl ProfileOptions {
-    /// What hears the run for it, if it is asked for; times count from `since`.
+    /// Returns the observer that records timings, counted from `since`, or `None` without `--profile`.
     pub(crate) fn profiler(&self, since: std::time::Instant) -> Option<Arc<Profiler>> {
         self.profile.as_ref().map(|_| Arc::new(Profiler::new(since)))
     }
 
-    /// The same, unless what they ask for comes later.
+    /// Returns these options if `now` is true, and otherwise options without profiling.
     pub(crate) fn only_if(&self, now: bool) -> ProfileOptions {
         if now { self.clone() } else { ProfileOptions::default() }
     }
 
-    /// Tells what a profiler heard of a run.
+    /// Prints a run's profile to stderr, or writes it as a trace to the file of `--profile`. Does nothing without a profiler.
     ///
     /// # Errors
     /// When the file cannot be written.

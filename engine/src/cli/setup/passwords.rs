@@ -38,7 +38,7 @@ pub(crate) fn ask(prompt: &str) -> Result<String> {
     Ok(given)
 }
 
-/// Asks for anything; hidden or not while it is typed.
+/// Reads one line from stdin. On a terminal it shows the prompt first, and turns echo off if `hidden`.
 pub(crate) fn answer(prompt: &str, hidden: bool) -> Result<String> {
     TYPED.store(true, Ordering::Relaxed);
     let stdin = std::io::stdin();
@@ -73,7 +73,7 @@ pub(crate) struct Passwords {
 }
 
 impl Passwords {
-    /// From the files and questions that options and configuration name.
+    /// Reads the login and `become` passwords from files, or prompts for them, as the options and the configuration say.
     ///
     /// # Errors
     /// A file that cannot be read, a question without an answer.
@@ -83,14 +83,14 @@ impl Passwords {
             given.clone().or_else(|| config.text(variable, "defaults", key).map(|path| config.path(&path)))
         };
         let login = match file(&options.connection_password_file, "ANSIBLE_CONNECTION_PASSWORD_FILE", "connection_password_file") {
-            Some(path) => Some(held(&path)?),
+            Some(path) => Some(read_password_file(&path)?),
             None if asks(options.ask_pass, "ANSIBLE_ASK_PASS", "defaults", "ask_pass") => {
                 Some(ask("SSH password: ").map_err(|e| vec![*e])?)
             }
             None => None,
         };
         let escalation = match file(&options.become_password_file, "ANSIBLE_BECOME_PASSWORD_FILE", "become_password_file") {
-            Some(path) => Some(held(&path)?),
+            Some(path) => Some(read_password_file(&path)?),
             None if asks(options.ask_become_pass, "ANSIBLE_BECOME_ASK_PASS", "privilege_escalation", "become_ask_pass") => {
                 let prompt = if login.is_some() { "BECOME password[defaults to SSH password]: " } else { "BECOME password: " };
                 let given = ask(prompt).map_err(|e| vec![*e])?;
@@ -102,8 +102,8 @@ impl Passwords {
     }
 }
 
-/// The password that a file holds.
-fn held(path: &std::path::Path) -> std::result::Result<String, Vec<Diagnostic>> {
+/// Reads a password from a file, without trailing line endings.
+fn read_password_file(path: &std::path::Path) -> std::result::Result<String, Vec<Diagnostic>> {
     let text = std::fs::read_to_string(path).map_err(|e| vec![*crate::source::unreadable(path, &e)])?;
     Ok(text.trim_end_matches(['\r', '\n']).to_string())
 }

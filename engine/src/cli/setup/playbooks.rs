@@ -4,19 +4,19 @@ use crate::error::Diagnostic;
 use crate::playbook::playbook_file;
 use std::path::{Path, PathBuf};
 
-/// The files of playbooks, which may be named as those of collections.
+/// Resolves playbook arguments to files: a path that exists stays, and any other may name a playbook of a collection.
 pub(crate) fn found(playbooks: &[PathBuf]) -> Vec<PathBuf> {
     // What is there may be a folder, or a pipe.
     let file = |path: &PathBuf| if path.exists() { path.clone() } else { playbook_file(&path.to_string_lossy(), Path::new("")) };
     playbooks.iter().map(file).collect()
 }
 
-/// Whether something else than a file can be read there, e.g. `<(…)` of a shell.
+/// Returns true if the path exists and is no folder, as is the case for a pipe such as `<(…)` of a shell.
 pub(super) fn is_pipe(path: &Path) -> bool {
     path.exists() && !path.is_dir()
 }
 
-/// What is told of a playbook that is not there.
+/// Returns the error for a playbook that does not exist or is a folder, with a suggestion.
 pub(super) fn no_playbook(path: &Path) -> Diagnostic {
     let shown = path.display();
     if path.is_dir() {

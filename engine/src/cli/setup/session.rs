@@ -89,7 +89,7 @@ impl Session {
         Ok(session)
     }
 
-    /// For a playbook that no file holds: where it would stand, and its text.
+    /// Opens a session for a playbook held in memory, given as the path where it would stand and its text.
     pub(crate) fn of_text(
         hosts: &InventoryOptions,
         playbook: &PlaybookOptions,
@@ -102,11 +102,12 @@ impl Session {
         Ok(Session { text: Some((path, text)), ..session })
     }
 
-    /// For what needs no playbook.
+    /// Opens a session with only the inventory and connection settings, for commands that run no playbook.
     pub(crate) fn without_playbook(hosts: &InventoryOptions, connection: &ConnectionOptions) -> Result<Session, Vec<Diagnostic>> {
         Session::started(hosts, &PlaybookOptions::default(), connection, false, &Config::read())
     }
 
+    /// Builds a session: reads the vault passwords, the inventory and the settings, and prints their warnings. No project is set yet.
     fn started(
         hosts: &InventoryOptions,
         playbook: &PlaybookOptions,
@@ -186,7 +187,7 @@ impl Session {
         Ok(hosts)
     }
 
-    /// The same for commands that have nothing to say without a host.
+    /// Returns the hosts that a pattern and `--limit` select, and fails if there are none.
     ///
     /// # Errors
     /// The pattern is wrong, or there is no such host.
@@ -226,15 +227,15 @@ impl Session {
         self.settings.prompts.warns = false;
     }
 
-    /// What changes is sealed, for a plan that is saved or held to.
+    /// Has runs fingerprint their changes with this sealer, for a plan that is saved or a saved plan that is applied.
     pub(crate) fn seal(&mut self, sealer: Arc<Fingerprinter>) {
         self.settings.sealer = Some(sealer);
     }
 
-    /// What the project no longer declares goes.
+    /// Sets whether runs remove what the project no longer declares.
     ///
     /// # Errors
-    /// When not all that it declares is asked for: then what is missing may still be declared.
+    /// Pruning is asked for in a partial run, where what is left out may still be declared.
     pub(crate) fn prune(&mut self, prune: Option<Prune>) -> Result<(), Vec<Diagnostic>> {
         if prune.is_some() && !self.settings.whole {
             let error = Diagnostic::input("`--prune` needs the whole of a project");
@@ -245,17 +246,17 @@ impl Session {
         Ok(())
     }
 
-    /// What hosts call the project.
+    /// Returns the name under which the ledgers of hosts know the project.
     pub(crate) fn project(&self) -> Option<&str> {
         self.settings.project.as_deref()
     }
 
-    /// Hosts write down what they are told to be for this project.
+    /// Sets the project under which hosts record tasks in their ledgers; with `None` they record nothing.
     pub(crate) fn is_for(&mut self, project: Option<String>) {
         self.settings.project = project;
     }
 
-    /// Only these hosts, or resources of them.
+    /// Limits runs to the hosts, or resources of hosts, that these `--target` values name.
     ///
     /// # Errors
     /// When a target matches no host.
@@ -275,19 +276,19 @@ impl Session {
         Ok(())
     }
 
-    /// The last run of the project that broke off goes on.
+    /// Has the next run resume the project's last interrupted run.
     pub(crate) fn resume(&mut self) {
         self.settings.resumes = true;
     }
 
-    /// A run of a controller that is gone goes on.
+    /// Has the next run resume the run with this ID, whose controller is gone, and wait at least `TAKEOVER` for locked hosts.
     pub(crate) fn take_over(&mut self, run: &str) {
         self.more.takes_over = Some(run.to_owned());
         // The gone controller's workers may hold its hosts for a while.
         self.settings.lock_timeout = self.settings.lock_timeout.max(TAKEOVER);
     }
 
-    /// Should this machine fail, another controller may take up the run by the same command.
+    /// Records this process's command line and folder, so that another controller can take over the run if this machine fails.
     pub(crate) fn hand_over(&mut self) {
         let arguments = std::env::args_os().skip(1).map(|argument| argument.into_string().ok()).collect();
         let folder = std::env::current_dir().ok();
@@ -299,23 +300,24 @@ impl Session {
         self.remotes.bus().map(|bus| bus.take_gone().into_iter().collect()).unwrap_or_default()
     }
 
-    /// What is done was reviewed.
+    /// Tells runs which saved plan they apply, so that hosts can record it as used.
     pub(crate) fn applies(&mut self, plan: ReviewedPlan) {
         self.more.plan = Some(plan);
     }
 
-    /// How many seconds the run waits for hosts that others change.
+    /// Sets how many seconds a run waits for a host that another run has locked.
     pub(crate) fn wait_for_others(&mut self, seconds: u64) {
         self.settings.lock_timeout = std::time::Duration::from_secs(seconds);
     }
 
-    /// What is done is done once: hosts do not write down that they are to stay so.
+    /// Keeps hosts from recording tasks in their ledgers and from remembering pending handlers, for one-off runs.
     pub(crate) fn declare_nothing(&mut self) {
         self.settings.remembers = false;
         self.settings.project = None;
     }
 
-    /// Every task waits for all hosts, so that output comes task by task; checks are Ansible's.
+    /// Switches to Ansible's behaviour: hosts go through tasks in lockstep, check mode has no overlay, no ledger is kept, and prompted
+    /// values are not secret.
     pub(crate) fn familiar(&mut self) {
         self.settings.lockstep = true;
         self.settings.forgetful = true;
@@ -329,7 +331,8 @@ impl Session {
         self.more.steps = Some(Arc::default());
     }
 
-    /// Who hears of an apply by the configuration, beside its own output.
+    /// Returns the observer for the callbacks and notifications that are configured for an apply, beside its own output, or `None` if there
+    /// are none.
     pub(crate) fn listeners(&self) -> Option<Hearing> {
         let about = About {
             playbook: self.playbooks.first().cloned().unwrap_or_default(),
@@ -341,7 +344,7 @@ impl Session {
         events(&Config::read(), &about).map(Hearing::new)
     }
 
-    /// A run that is told to `observer`; `live` changes hosts.
+    /// Creates a run that reports to `observer`, without starting it: an apply if `live`, or else a plan.
     pub(crate) fn run(&self, live: bool, observer: Arc<dyn Observer>) -> Result<Arc<Run>, Vec<Diagnostic>> {
         let mut extra = modules::fast::IndexMap::default();
         for option in &self.playbook.extra_vars {
@@ -403,13 +406,14 @@ pub(crate) fn inventory_of(options: &InventoryOptions) -> Result<Inventory, Vec<
     inventory_with(options, &[])
 }
 
-/// The same, for inventories that are computed with extra variables.
+/// Reads only the inventory, with these `-e` options available to inventory plugins.
 pub(crate) fn inventory_with(options: &InventoryOptions, extra: &[String]) -> Result<Inventory, Vec<Diagnostic>> {
     let config = Config::read();
     let vault = options.vault.open(&config)?;
     Inventory::read_with(&inventory_sources(options, &config), &reading(options, extra, &config, &vault)?)
 }
 
+/// Returns the options for reading the inventory: those of the configuration, with the unrendered extra variables.
 fn reading(options: &InventoryOptions, extra: &[String], config: &Config, vault: &Arc<Vault>) -> Result<Reading, Vec<Diagnostic>> {
     let mut known = modules::value::Map::default();
     for option in extra {
@@ -451,7 +455,8 @@ fn with_configured_tags(playbook: &PlaybookOptions, config: &Config) -> Playbook
     }
 }
 
-/// A limit must leave a host; warnings for those of its parts that match none.
+/// Fails if `--limit` selects no host. Otherwise returns warnings for its parts that match none, unless `host_pattern_mismatch` ignores
+/// them or makes them errors.
 fn check_limit(inventory: &Inventory, limit: Option<&str>) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
     let Some(limit) = limit else { return Ok(Vec::new()) };
     let hosts = inventory.select(limit).map_err(|e| vec![*e])?;

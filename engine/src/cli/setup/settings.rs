@@ -11,7 +11,8 @@ use std::io::IsTerminal;
 /// How many hosts act at a time unless said otherwise.
 const FORKS: usize = 50;
 
-/// Reads the settings.
+/// Resolves the settings of a run from the command line, the environment and `ansible.cfg`, in that order of precedence. May prompt for
+/// passwords.
 ///
 /// # Errors
 /// Passwords and arguments of ssh that cannot be read.

@@ -60,7 +60,7 @@ impl Unheeded {
     }
 }
 
-/// One warning that names those that are set.
+/// Returns one warning that names the configured Ansible settings which have no effect here, or `None` if there are none.
 pub(super) fn warning(config: &Config) -> Option<Diagnostic> {
     let set: Vec<_> = UNHEEDED.iter().filter(|setting| setting.is_missed(config)).collect();
     let names: Vec<String> = set.iter().map(|setting| format!("`{}`", setting.key)).collect();

@@ -41,6 +41,7 @@ impl EncryptString {
         Ok(EXIT_DONE)
     }
 
+    /// Collects the values to encrypt, each with its variable name if it has one: from the prompt, then stdin, then the arguments.
     fn values(&self) -> Result<Vec<(Option<String>, Vec<u8>)>> {
         let mut values = Vec::new();
         let mut names = self.name.iter().cloned();
@@ -57,7 +58,7 @@ impl EncryptString {
     }
 }
 
-/// As a value in YAML, under its name if it has one.
+/// Encrypts a value and formats it as a YAML `!vault |` block, after `name:` if it has a name.
 fn tagged(name: Option<&str>, value: &[u8], secret: &Secret) -> Result<String> {
     let sealed = seal(value, secret)?;
     let name = name.map(|n| format!("{n}: ")).unwrap_or_default();

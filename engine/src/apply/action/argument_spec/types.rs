@@ -46,11 +46,13 @@ pub(crate) fn convert(wanted: &str, value: &Value) -> Result<Value, String> {
     }
 }
 
+/// Returns Ansible's error message for a value that is not a valid boolean.
 fn not_boolean(value: &Value) -> String {
     let known = "'y', 1, '0', 'on', 'false', 0, 'off', 'f', 'no', 'true', 't', 'n', 'yes', '1'";
     format!("The value '{value}' is not a valid boolean. Valid booleans include: {known}")
 }
 
+/// Converts a boolean, a whole float or a numeric string to an integer, or returns Ansible's error message.
 fn int(value: &Value) -> Result<Value, String> {
     let converted = match value.reveal() {
         Value::Int(_) => return Ok(value.clone()),
@@ -70,6 +72,7 @@ fn int(value: &Value) -> Result<Value, String> {
     converted.map(Value::Int).ok_or_else(|| format!("\"{shown}\" cannot be converted to an int"))
 }
 
+/// Converts a number, boolean or numeric string to a float.
 fn float(value: &Value) -> Option<Value> {
     match value.reveal() {
         Value::Float(_) => Some(value.clone()),
@@ -80,6 +83,7 @@ fn float(value: &Value) -> Option<Value> {
     }
 }
 
+/// Converts a value to a list: a string is split at commas, and a number becomes a list of one string.
 fn list(value: &Value) -> Option<Value> {
     match value.reveal() {
         Value::List(_) => Some(value.clone()),

@@ -47,7 +47,7 @@ pub(crate) fn set_fact(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) 
     Ok(performed)
 }
 
-/// Renders the names of the variables, which may be templates.
+/// Renders the names of the variables, which may be templates. The inner `Err` is the task's failed result for an invalid name.
 fn named(ctx: &TaskContext<'_>, scope: &HostScope, args: Map) -> Result<std::result::Result<Map, Box<ActionResult>>> {
     let mut named = Map::default();
     for (name, value) in args {

@@ -48,7 +48,7 @@ pub(crate) fn include_vars(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map)
     }
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
     let vars = named(ctx, text("name"), included);
-    let vars = if text("hash_behaviour").as_deref() == Some("merge") { over(scope, vars) } else { vars };
+    let vars = if text("hash_behaviour").as_deref() == Some("merge") { merged_with_existing(scope, vars) } else { vars };
     // A secret file hides the whole result, also the variables of other files.
     let hidden = vars.values().any(is_secret);
     let shown = vars.iter().map(|(k, v)| (Value::str(k), v.raw())).collect::<Map>().into();
@@ -63,7 +63,8 @@ pub(crate) fn include_vars(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map)
     Ok(ActionResult { learner: FactOwner::Nobody, ..ActionResult::ok(returns) })
 }
 
-/// The variables that the task would set, if a plan cannot tell whether it runs. If these are not known either, it may set any.
+/// Returns the names of the variables that the task would set, for a plan that cannot tell whether it runs. Returns `Any` if these are not
+/// known either.
 pub(crate) fn names(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec<UncertainNames> {
     let known = args.values().all(|value| value.first_unknown().is_none());
     match known.then(|| read(ctx, scope, args)) {
@@ -143,8 +144,8 @@ fn named(ctx: &TaskContext<'_>, name: Option<String>, included: Vars) -> IndexMa
     IndexMap::from_iter([(name, Node::new(ctx.task.action.place.clone(), Data::Map(pairs.collect())))])
 }
 
-/// Merges dictionaries with those that the host already has under the same names.
-fn over(scope: &HostScope, vars: IndexMap<String, Node>) -> IndexMap<String, Node> {
+/// Merges dictionaries with those that the host already has under the same names (`hash_behaviour: merge`).
+fn merged_with_existing(scope: &HostScope, vars: IndexMap<String, Node>) -> IndexMap<String, Node> {
     let merged = |(name, node): (String, Node)| {
         let below = scope.lookup(&name);
         match below.map(|below| merge::bindings(&below, Binding::Source(node.clone()))) {
@@ -166,6 +167,7 @@ fn failed(message: &str, problem: Diagnostic) -> ActionResult {
     ActionResult { returns, broken: false, ..broken }
 }
 
+/// Returns the failed result for a variables file that does not exist, with the folders that were searched.
 fn missing(ctx: &TaskContext<'_>, scope: &HostScope, file: &str) -> ActionResult {
     let action = &ctx.task.action;
     let named = action.args.iter().find(|(name, _)| name == "file").map(|(_, node)| node).or(action.free_form.as_ref());
@@ -207,7 +209,7 @@ fn folder(ctx: &TaskContext<'_>, scope: &HostScope, dir: &str, args: &Map) -> Re
     let depth = args.get("depth").and_then(|v| i64::from_value(v).ok()).unwrap_or(0);
     let skips_unknown = args.get("ignore_unknown_extensions").is_some_and(|v| bool::from_value(v).unwrap_or(false));
     let mut files = Vec::new();
-    collect(&root, 1, depth, &mut files)?;
+    collect_files(&root, 1, depth, &mut files)?;
     let name = |file: &PathBuf| file.file_name().unwrap_or_default().to_string_lossy().into_owned();
     files.retain(|file| {
         let matches = matching.as_ref().is_none_or(|m| m.is_match(&*name(file)).unwrap_or(false));
@@ -223,13 +225,15 @@ fn folder(ctx: &TaskContext<'_>, scope: &HostScope, dir: &str, args: &Map) -> Re
     Ok(Ok(files))
 }
 
-fn collect(dir: &Path, level: i64, depth: i64, into: &mut Vec<PathBuf>) -> Result<()> {
+/// Adds the sorted files of `dir`, then those of its subfolders, to `into`. `level` is that of `dir`, from 1; a `depth` of 0 means
+/// `DEPTH_LIMIT`.
+fn collect_files(dir: &Path, level: i64, depth: i64, into: &mut Vec<PathBuf>) -> Result<()> {
     let entries = std::fs::read_dir(dir).map_err(|e| Diagnostic::input(format!("cannot read {}", dir.display())).note(e.to_string()))?;
     let mut paths: Vec<PathBuf> = entries.flatten().map(|e| e.path()).collect();
     paths.sort();
     into.extend(paths.iter().filter(|p| p.is_file()).cloned());
     for sub in paths.iter().filter(|p| p.is_dir() && level < DEPTH_LIMIT && (depth == 0 || level < depth)) {
-        collect(sub, level + 1, depth, into)?;
+        collect_files(sub, level + 1, depth, into)?;
     }
     Ok(())
 }

@@ -39,6 +39,7 @@ pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResul
     Ok(ActionResult::ok(Map::from_iter([(Value::from("ansible_stats"), said)])))
 }
 
+/// Returns true if the text is a valid variable name: ASCII letters, digits and underscores, not starting with a digit.
 fn is_name(name: &str) -> bool {
     let mut letters = name.chars();
     let starts = letters.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_');

@@ -46,7 +46,7 @@ pub(crate) fn prepare(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, mut 
         "template" => return template(ctx, scope, args),
         "script" => script(ctx, scope, &mut args)?,
         "assemble" => return assemble(ctx, scope, args),
-        "uri" => parts(ctx, scope, &mut args)?,
+        "uri" => attach_form_files(ctx, scope, &mut args)?,
         "k8s" | "kubernetes" => {
             definitions(ctx, scope, &mut args)?;
             definition_file(ctx, scope, &mut args)?;
@@ -80,7 +80,7 @@ pub(crate) fn prepare(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, mut 
     Ok(ModuleCall::Ready { module: name.to_string(), args })
 }
 
-/// Checks the source and destination. The error comes in this program's words and in Ansible's.
+/// Returns an error if `src`, `dest` or `content` are missing or conflict, as this program's message and Ansible's.
 fn contradiction(name: &str, args: &Map) -> Option<(String, &'static str)> {
     let given = |key: &str| args.get(key).is_some_and(|v| !matches!(v.reveal(), Value::Null) && v.as_str() != Some(""));
     let content = args.get("content").is_some_and(|v| !matches!(v.reveal(), Value::Null));
@@ -102,13 +102,13 @@ fn contradiction(name: &str, args: &Map) -> Option<(String, &'static str)> {
     }
 }
 
-/// Adds what may be shown of a text with secrets.
+/// Adds the redacted rendering of a text with secrets as the argument `_covered`, if anything in it is redacted.
 fn show_covered(args: &mut Map, sketch: Option<String>) {
     let covered = sketch.filter(|text| text.contains(REDACTED));
     args.extend(covered.map(|text| (COVERED.into(), text.into())));
 }
 
-/// Marks the content as secret.
+/// Sets `_secret` in the arguments if the module is `copy`, so that its content is not shown.
 fn secret(name: &str, args: &mut Map) {
     if name == "copy" {
         args.insert("_secret".into(), Value::Bool(true));
@@ -142,8 +142,8 @@ fn find(ctx: &TaskContext<'_>, scope: &HostScope, kind: &str, name: &str) -> Res
     })
 }
 
-/// Adds the files that the parts of a form name.
-fn parts(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
+/// For a `form-multipart` body of `uri`, adds the content hash of each controller file that a part names by `filename`.
+fn attach_form_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
     if args.get("body_format").and_then(Value::as_str) != Some("form-multipart") {
         return Ok(());
     }
@@ -161,7 +161,7 @@ fn parts(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()>
     Ok(())
 }
 
-/// Adds a file or folder to the arguments. Returns true if any of it was encrypted.
+/// Replaces `src` by the content hash of a controller file, or the listing of a folder. Returns true if any of it was encrypted.
 fn attach(ctx: &TaskContext<'_>, args: &mut Map, written: &str, path: &Path) -> Result<bool> {
     let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));
     let mut keep = Uploads { ctx, decrypt, encrypted: false };
@@ -211,11 +211,13 @@ pub(super) struct Uploads<'a> {
 }
 
 impl Uploads<'_> {
+    /// Makes a file available for hosts to download, decrypted if need be, and returns its content hash.
     fn file(&mut self, path: &Path) -> Result<String> {
         self.sized(path, 0).map(|(hash, _)| hash)
     }
 
-    /// The hash of a file, and how many bytes hosts will get: `size`, if they get it as it is.
+    /// Makes a file available for hosts to download, decrypted if need be. Returns its content hash and length; `size` is the length on
+    /// disk.
     pub(super) fn sized(&mut self, path: &Path, size: u64) -> Result<(String, u64)> {
         let contents = self.ctx.run.remotes.contents();
         if let Ok(Some((content, secret))) = planned::content(path) {
@@ -242,7 +244,7 @@ fn starts_encrypted(path: &Path) -> bool {
     read.is_ok() && crate::vault::is_encrypted(&start)
 }
 
-/// `template`: rendered here, and sent as `copy`.
+/// Renders the `src` of `template` on the controller and returns the `copy` call that sends the result, or what is unknown to a plan.
 fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ModuleCall> {
     let Some(source) = args.shift_remove("src") else {
         return Err(Box::new(Diagnostic::input("`template` needs the argument `src`").at(&ctx.task.action.place)));
@@ -278,7 +280,8 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
     Ok(ModuleCall::Ready { module: "copy".into(), args })
 }
 
-/// Finds and renders a template of the controller. `args` may hold options of Jinja. In a plan, the text may have gaps for unknown values.
+/// Finds and renders a template of the controller, and removes Jinja's options from `args`. Returns its path, the result and, if that is
+/// unknown or secret and may be shown in part, a text with gaps and redactions.
 fn rendered(ctx: &TaskContext<'_>, scope: &HostScope, source: &str, args: &mut Map) -> Result<(PathBuf, Value, Option<String>)> {
     let path = find(ctx, scope, "templates", source)?;
     let text = ctx.run.templates.vault().source(&path)?;
@@ -382,7 +385,7 @@ fn template_options(ctx: &TaskContext<'_>, args: &mut Map) -> Result<Vec<(&'stat
     Ok(options)
 }
 
-/// `script`: the first word is a file of the controller, and the rest are its arguments.
+/// Prepares `script`: looks up the first word of its command line as a controller file, and adds that file's content hash to `args`.
 fn script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
     let line = args.shift_remove("_raw_params").or_else(|| args.shift_remove("cmd")).unwrap_or_else(|| Value::str(""));
     let (hidden, line) = (line.has_secret(), line.reveal().to_string());
@@ -400,7 +403,8 @@ fn script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()
     Ok(())
 }
 
-/// `assemble`: with `remote_src: false`, the fragments are files of the controller.
+/// Prepares `assemble`: with `remote_src: false` the fragments are files of the controller, whose content hashes are added to the
+/// arguments.
 fn assemble(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ModuleCall> {
     let remote = args.get("remote_src").is_none_or(|v| bool::from_value(v).unwrap_or(true));
     let Some(source) = args.get("src").filter(|_| !remote) else {
@@ -416,6 +420,7 @@ fn assemble(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
     Ok(ModuleCall::Ready { module: "assemble".into(), args })
 }
 
+/// Returns a boolean argument, or `default` if it is missing or no boolean.
 pub(crate) fn flag(args: &Map, name: &str, default: bool) -> bool {
     args.get(name).map_or(default, |v| bool::from_value(v).unwrap_or(default))
 }

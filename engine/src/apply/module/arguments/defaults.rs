@@ -18,7 +18,7 @@ const SHELL: &str = "/bin/sh";
 /// the defaults of the module that does the work, which a variable may choose, too.
 pub(crate) fn complete(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, mut args: Map) -> Result<Map> {
     if module == "shell" && !args.contains_key("executable") {
-        let shell = known(ctx, scope, "ansible_shell_executable")?.filter(|shell| shell.as_str() != Some(SHELL));
+        let shell = variable_value(ctx, scope, "ansible_shell_executable")?.filter(|shell| shell.as_str() != Some(SHELL));
         let shell = shell.or_else(|| ctx.run.more.shell.as_deref().map(Value::str));
         args.extend(shell.filter(|shell| shell.as_str() != Some(SHELL)).map(|shell| ("executable".into(), shell)));
     }
@@ -30,13 +30,13 @@ pub(crate) fn complete(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, m
     let own = args.get("use").filter(|v| !matches!(v, Value::Null) && v.as_str() != Some("auto")).cloned();
     let chosen = match (own, variable) {
         (Some(own), _) => Some(own),
-        (None, Some(variable)) => known(ctx, scope, variable)?,
+        (None, Some(variable)) => variable_value(ctx, scope, variable)?,
         (None, None) => None,
     };
     if let Some(chosen) = &chosen {
         args.insert("use".into(), chosen.clone());
     }
-    let Some(backing) = chosen.map_or_else(|| known(ctx, scope, fact), |chosen| Ok(Some(chosen)))? else { return Ok(args) };
+    let Some(backing) = chosen.map_or_else(|| variable_value(ctx, scope, fact), |chosen| Ok(Some(chosen)))? else { return Ok(args) };
     let mut all = Map::default();
     for name in names(crate::playbook::short_name(&backing.to_string())) {
         all.extend(defaults(ctx, scope, name)?);
@@ -53,7 +53,8 @@ fn names(module: &str) -> Vec<&str> {
     }
 }
 
-fn known(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Option<Value>> {
+/// Returns the rendered value of a variable, or `None` if it is not defined.
+fn variable_value(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Option<Value>> {
     match scope.lookup(name) {
         Some(Binding::Value(value)) => Ok(Some(value)),
         Some(Binding::Source(node)) => ctx.run.templates.value(&node, &scope.shared()).map(Some),

@@ -31,7 +31,8 @@ pub(super) fn listing(uploads: &mut Uploads<'_>, folder: &Path, prefix: &Path, f
     Ok(walk.listing.finish())
 }
 
-/// The files of a folder as `assemble` takes them.
+/// Makes the files below a folder available to hosts, and returns them as the list of `path` and `blob` (content hash) that `assemble`
+/// takes.
 pub(super) fn fragments(uploads: &mut Uploads<'_>, folder: &Path) -> Result<Value> {
     let listing = listing(uploads, folder, Path::new(""), true)?;
     let file = |listed: Listed<'_>| match listed.kind {
@@ -42,6 +43,7 @@ pub(super) fn fragments(uploads: &mut Uploads<'_>, folder: &Path) -> Result<Valu
 }
 
 impl Walk<'_, '_> {
+    /// Adds a folder and everything in it to the listing under the path `beneath`, files first.
     fn folder(&mut self, folder: &Path, beneath: &Path) -> Result<()> {
         let unread = |e: std::io::Error| unreadable(folder, &e);
         if !beneath.as_os_str().is_empty() {
@@ -79,13 +81,14 @@ impl Walk<'_, '_> {
         Ok(())
     }
 
-    /// The target of a link that stays a link.
+    /// Returns a symbolic link's target if it is to be copied as a link: links are not followed, or this one dangles or forms a cycle.
     fn kept_link(&self, path: &Path) -> Option<PathBuf> {
         let target = std::fs::read_link(path).ok()?;
         let is_kept = !self.follow || path.canonicalize().is_ok_and(|real| self.above.contains(&real)) || !path.exists();
         is_kept.then_some(target)
     }
 
+    /// Adds an entry to the listing, and fails if that exceeds `MOST` entries or `MOST_BYTES`.
     fn add(&mut self, listed: &Listed<'_>) -> Result<()> {
         self.listing.add(listed);
         let (count, bytes) = self.listing.size();

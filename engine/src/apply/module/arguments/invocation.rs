@@ -9,7 +9,7 @@ const FILES: [(&str, &str); 1] = [("copy", "content")];
 /// What results show instead of a secret value.
 const COVER: &str = "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER";
 
-/// All arguments of a module as they were given, or their defaults.
+/// Returns `invocation` for a result: each argument of the module as given or by default, with passwords and file content redacted.
 pub(crate) fn invocation(module: &Module, args: &Map) -> Value {
     // The command line is an argument without a name.
     let mut told: Map = args.get_key_value("_raw_params").map(|(name, line)| (name.clone(), line.clone())).into_iter().collect();
@@ -26,7 +26,7 @@ pub(crate) fn invocation(module: &Module, args: &Map) -> Value {
     Value::map([("module_args", Value::from(told))])
 }
 
-/// The value of a default in a module's declaration, if it is a literal.
+/// Parses the Rust source of a default in a module's declaration. Returns null unless it is a boolean, integer or string literal.
 fn written(default: &str) -> Value {
     let text = default.strip_suffix(".to_string()").unwrap_or(default);
     match (text, text.parse::<i64>()) {

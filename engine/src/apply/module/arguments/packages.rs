@@ -15,8 +15,8 @@ pub(crate) fn names(args: &Map) -> Vec<String> {
     ARGUMENTS.iter().filter_map(|name| args.get(*name)).flat_map(words).collect()
 }
 
-/// Marks new packages that the task does not name. If it names none of them, it may have used the name of a virtual package, and all of
-/// them count.
+/// Sets `needed` on newly installed packages that `names` does not list, as they are dependencies. If it lists none of them, the task may
+/// have named a virtual package, and none is marked.
 pub(crate) fn mark(changes: &mut [Change], names: &[String]) {
     let is_asked = |change: &Change| names.iter().any(|name| asks_for(name, &change.name));
     let is_package = |change: &Change| change.kind == "package" && change.action == Action::Create;

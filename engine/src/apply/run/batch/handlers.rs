@@ -40,8 +40,8 @@ impl Batch {
         }
     }
 
-    /// Has the host forget a handler that has run. In a resumed run, this waits until the host has reached new steps: before that, only an
-    /// earlier run of the handler was found, and it may have been notified again since.
+    /// Removes a handler that has run from the host's record of pending handlers. In a resumed run, this waits until the host has reached
+    /// new steps: before that, only an earlier run of the handler was found, and it may have been notified again since.
     pub(crate) async fn handled(&self, run: &Run, host: &str, number: usize) {
         let names = run.progress.settle(host, number);
         if run.live && run.settings.remembers && run.journal.is_beyond(host) {
@@ -49,14 +49,14 @@ impl Batch {
         }
     }
 
-    /// Has all hosts forget the handlers that have run.
+    /// Removes the handlers that have run from each host's record of pending handlers, at the end of the batch.
     pub(crate) async fn settle(&self, run: &Run) {
         for host in &self.instance.batch {
             self.settle_host(run, host, true).await;
         }
     }
 
-    /// Like [`settle`](Self::settle), for one host. `whole` says that the play is over for it.
+    /// Removes the handlers that have run from one host's record of pending handlers. `whole` says that the play is over for it.
     pub(crate) async fn settle_host(&self, run: &Run, host: &str, whole: bool) {
         if run.live && run.settings.remembers {
             // A host that failed may not have come to all the steps that notified them.

@@ -30,7 +30,8 @@ pub(crate) struct IncludeRequest {
 }
 
 impl IncludeRequest {
-    /// The file or role and the item, as results show them.
+    /// Returns the dictionary `{file, item}` by which results show this include. `item` is the loop label if there is one, and censored
+    /// under `no_log`.
     pub(crate) fn shown(&self) -> Value {
         let item = self.context.locals.get("ansible_loop_var").and_then(|name| self.context.locals.get(name));
         let hidden = Value::str("(censored due to no_log)");

@@ -12,6 +12,7 @@ use crate::yaml::Node;
 use std::path::Path;
 use std::sync::{Arc, Mutex, RwLock};
 
+/// Creates the state of a play for one batch of its hosts: asks its `vars_prompt` and reads its `vars_files`.
 pub(crate) fn instance(
     run: &Run,
     used: &PlayUse,

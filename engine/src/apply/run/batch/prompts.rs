@@ -28,7 +28,7 @@ pub struct Prompts {
 }
 
 impl Prompts {
-    /// Without any answer yet.
+    /// Creates prompts without cached answers. `ask` is `None` if the run is not interactive.
     pub fn new(ask: Option<Ask>) -> Prompts {
         Prompts { ask, warns: true, covers: true, answers: Arc::default() }
     }
@@ -45,7 +45,8 @@ impl std::fmt::Debug for Prompts {
     }
 }
 
-/// The answers: those that count as data, and those that may be templates.
+/// Resolves a play's `vars_prompt`, except for names that extra variables set. Returns the answers that are plain data, and those that are
+/// still to be rendered as templates.
 pub(crate) fn answers(run: &Run, used: &PlayUse, vars: &Vars) -> Result<(Map, Vars)> {
     let (mut data, mut sources) = (Map::default(), Vars::new());
     for prompt in &used.play.vars_prompt {
@@ -67,10 +68,12 @@ pub(crate) fn answers(run: &Run, used: &PlayUse, vars: &Vars) -> Result<(Map, Va
     Ok((data, sources))
 }
 
+/// Returns a boolean option of a prompt, or `usual` if it is missing or no boolean.
 fn flag(prompt: &Node, key: &str, usual: bool) -> bool {
     prompt.get(key).map_or(usual, |v| bool::from_value(&v.raw()).unwrap_or(usual))
 }
 
+/// Returns the value of one prompt: cached, typed in, or its default if nobody can be asked. With `encrypt` the value is hashed.
 fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
     let prompts = &run.settings.prompts;
     let key = format!("{} {name}", prompt.place());
@@ -90,7 +93,7 @@ fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
     let value = match prompts.ask {
         Some(ask) => {
             let text = default.as_ref().map_or(text.clone(), |d| format!("{text} [{}]", d.reveal()));
-            asked(ask, &text, private, flag(prompt, "confirm", false), default)?
+            read_answer(ask, &text, private, flag(prompt, "confirm", false), default)?
         }
         None => {
             if prompts.warns && lock(&prompts.answers).is_empty() {
@@ -109,7 +112,8 @@ fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
     Ok(value)
 }
 
-fn asked(ask: Ask, text: &str, hidden: bool, confirmed: bool, default: Option<Value>) -> Result<Value> {
+/// Asks a question, with `confirmed` twice until both entries match. An empty answer gives `default`, if there is one.
+fn read_answer(ask: Ask, text: &str, hidden: bool, confirmed: bool, default: Option<Value>) -> Result<Value> {
     loop {
         let answer = ask(&format!("{}: ", crate::report::legible::lines(text)), hidden)?;
         if confirmed && ask(&format!("confirm {text}: "), hidden)? != answer {

@@ -30,7 +30,8 @@ impl FormerNames {
     }
 }
 
-/// Renames a host in its ledgers if the inventory has given it another name since. Returns the earlier name and when it was last used.
+/// Renames a host in these in-memory ledgers if the inventory has given it another name since. Returns the earlier name and when it was
+/// last used.
 pub(crate) fn recognised(ledgers: &mut [&mut Ledger], host: &str, inventory: &Inventory) -> Option<(String, String)> {
     let (name, last) = earlier_name(ledgers, host, inventory)?;
     for ledger in ledgers {
@@ -74,6 +75,8 @@ impl Run {
         lock(&self.former_names.left).clone()
     }
 
+    /// For a host on which the run was complete, records the former names whose ledger entries it takes over and, without `--prune`, the
+    /// resources that are no longer declared.
     async fn recognise_on(&self, host: &str) {
         let own = |run: &ledger::Run| run.hosts.iter().any(|own| own.host == host && own.complete);
         let Some(run) = self.ledger_run_of(host).filter(own) else { return };
@@ -103,7 +106,8 @@ impl Run {
         }
     }
 
-    /// Asks every user that the run became on a host. If one cannot be asked, the next run will do so.
+    /// Returns what is no longer declared on a host, for every user that the run became there. A user who cannot be asked is left to the
+    /// next run.
     async fn undeclared_on(&self, host: &str, run: &ledger::Run) -> Vec<Undeclared> {
         let mut all: Vec<Undeclared> = Vec::new();
         for (connection, user) in self.remotes.ways(host) {

@@ -47,10 +47,12 @@ pub(crate) struct StepReservation<'a> {
 }
 
 impl StepReservation<'_> {
+    /// Returns a copy of the reserved step, if there is one.
     pub(crate) fn step(&self) -> Option<Box<Step>> {
         self.step.clone()
     }
 
+    /// Takes the step out, so that dropping the reservation does not release its number.
     pub(crate) fn take(&mut self) -> Option<Box<Step>> {
         self.step.take()
     }
@@ -63,6 +65,7 @@ impl Drop for StepReservation<'_> {
 }
 
 impl Journal {
+    /// Wraps a step in a reservation that releases its occurrence number on drop, unless it is taken.
     pub(crate) fn met(&self, step: Option<Box<Step>>) -> StepReservation<'_> {
         StepReservation { journal: self, step }
     }
@@ -90,19 +93,21 @@ impl Journal {
         self.with(host, |trail| trail.taken.truncate(taken));
     }
 
-    /// Gives back all but the first `but` steps of the current task, because their results are void.
+    /// Discards all but the first `but` finished steps of the current task and releases their occurrence numbers, because they will run
+    /// again.
     pub(crate) fn void(&self, host: &str, but: usize) {
         let void = self.with(host, |trail| trail.taken.split_off(but.min(trail.taken.len())));
         void.iter().for_each(|taken| self.forget(&taken.step));
     }
 
-    /// Gives back the number of a step that will occur again.
+    /// Decrements the occurrence count of a step, so that it gets the same ID when it runs again.
     fn forget(&self, step: &Step) {
         let words = step.id.rsplit_once('-').map_or("", |(words, _)| words);
         self.with(&step.host, |trail| trail.met.get_mut(words).into_iter().for_each(|count| *count -= 1));
     }
 
-    /// Notes the result of a step.
+    /// Records a step as finished in the current task. A step that is not read-only and that the resumed run had not finished ends the
+    /// replay on its host.
     pub(crate) fn heed(&self, step: Box<Step>, target: &Target, module: &str, response: &Response) {
         let reads = modules::registry::only_reads(module);
         let failed = matches!(response.status, Status::Failed(_));
@@ -142,7 +147,7 @@ impl Run {
         Ok(())
     }
 
-    /// Goes on with a run; `found` are the hosts, each with the runs that broke off there.
+    /// Makes this run resume the run with ID `run`. `found` are the hosts, each with the IDs of its interrupted runs.
     pub(crate) fn go_on_with<'a>(&self, run: String, project: String, found: impl Iterator<Item = (&'a String, &'a Result<Vec<String>>)>) {
         let knows = |runs: &Result<Vec<String>>| runs.as_ref().is_ok_and(|runs| runs.contains(&run));
         let hosts = found.filter(|(_, runs)| knows(runs)).map(|(host, _)| host.clone()).collect();
@@ -151,13 +156,15 @@ impl Run {
         let _ = self.journal.resumed.set(run);
     }
 
+    /// Asks a host for the IDs of the project's runs that were interrupted there.
     pub(crate) async fn broken(&self, host: &str, project: &str) -> Result<Vec<String>> {
         let (connection, _) = self.way(host)?;
         let _slot = self.forks.acquire().await;
         self.remotes.broken(&connection, None, project).await
     }
 
-    /// Ends a task on a host. If a step failed but the task did not, a run that resumes this one must not repeat the step.
+    /// Ends a task's journal steps on a host. If something failed but the host `goes_on`, marks them as final, so that a resumed run does
+    /// not repeat them.
     pub(crate) async fn end_task(&self, host: &str, goes_on: bool, failed: bool) {
         let taken = self.journal.with(host, |trail| std::mem::take(&mut trail.taken));
         if self.live && goes_on && (failed || taken.iter().any(|taken| taken.failed)) {

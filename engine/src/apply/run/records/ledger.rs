@@ -49,12 +49,13 @@ impl RunStart {
 }
 
 impl ReviewedPlan {
-    /// What hosts call it.
+    /// Returns the ID under which hosts record this plan: a hex digest of its key.
     fn name(&self) -> String {
         Sha256::digest(format!("plan {}", self.key)).iter().take(16).map(|byte| format!("{byte:02x}")).collect()
     }
 
-    /// Why it is not applied again; `whole` says that all of it was done, on every host that it is for.
+    /// Returns the error for a plan that was applied already: of the kind `Applied` if `whole` (all of it was done, on every host that it
+    /// is for), else `Stale`.
     pub(crate) fn applied_before(&self, when: &str, by: &str, whole: bool) -> Diagnostic {
         let plan = self.path.display();
         let by = if by.is_empty() { String::new() } else { format!(" by {by}") };
@@ -72,7 +73,7 @@ impl Run {
         RunIdentity { run: self.started.id.clone(), project, by: remote::somebody(), since: self.started.began.clone() }
     }
 
-    /// Locks the hosts of this run against other runs. Runs without a project lock nothing, as in Ansible.
+    /// Has the run lock each host against other runs. Plans, and runs without a project, lock nothing, as in Ansible.
     pub fn claim_hosts(&self) {
         let observer = self.observer.clone();
         let claimant = self.settings.project.clone().filter(|_| self.live).map(|project| LockingRun {
@@ -83,7 +84,7 @@ impl Run {
         self.remotes.claim(claimant);
     }
 
-    /// Has the hosts write down that a saved plan is applied, so that no other copy of it is applied again.
+    /// Marks a saved plan as applied on its hosts, so that no copy of it is applied again. Fails if it has that mark already.
     pub(crate) async fn use_up(&self, plan: &ReviewedPlan, hosts: &IndexSet<String>) -> Result<(), Vec<Diagnostic>> {
         let (name, claim) = (plan.name(), self.claim(String::new()));
         let use_up = async |host: &String| -> crate::error::Result<Option<String>> {
@@ -99,7 +100,7 @@ impl Run {
         told.into_iter().filter_map(Result::err).find(|error| error.kind == Kind::Failed).map_or(Ok(()), |error| Err(vec![*error]))
     }
 
-    /// Whether a saved plan may be applied, as far as its hosts remember.
+    /// Fails if any of these hosts that can be reached has recorded that the saved plan was applied.
     ///
     /// # Errors
     /// When it was applied before: kind `Applied` if all of it was done then, else `Stale`.
@@ -134,7 +135,8 @@ impl Run {
         Some(run)
     }
 
-    /// The same with one host alone: if each were told of all others, memory would grow with the square of their number.
+    /// Returns the ledger entry of this run as `ledger_run` does, but with one host alone: if each were told of all others, memory would
+    /// grow with the square of their number.
     pub(crate) fn ledger_run_of(&self, host: &str) -> Option<ledger::Run> {
         let mut run = self.ledger_head()?;
         let counts = self.progress.counts_of(host).or_else(|| self.settings.prune.as_ref().map(|_| (Counts::default(), None)));
@@ -142,7 +144,7 @@ impl Run {
         Some(run)
     }
 
-    /// The entry without its hosts.
+    /// Returns the ledger entry of this run without its hosts, or `None` if the run has no project.
     fn ledger_head(&self) -> Option<ledger::Run> {
         let project = self.settings.project.clone()?;
         let (RunStart { id, began }, clone) = (&self.started, self.more.clone.clone());
@@ -150,7 +152,7 @@ impl Run {
         Some(ledger::Run { id, project, by: remote::somebody(), began, ended, hosts: Vec::new(), clone })
     }
 
-    /// What became of a host.
+    /// Builds a host's part of the run's ledger entry: its counts, its former names, and whether the whole project was applied to it.
     fn host_run(&self, host: String, counts: Counts, gone: Option<HostExit>) -> HostRun {
         let undone = counts.failed + counts.unreachable + counts.undecided + counts.rescued;
         let complete = self.settings.whole && !self.stopped() && matches!(gone, None | Some(HostExit::Ended)) && undone == 0;
@@ -163,8 +165,8 @@ impl Run {
         !self.stopped() && self.progress.counts().iter().all(|(_, _, gone)| matches!(gone, None | Some(HostExit::Ended)))
     }
 
-    /// Renames a project in the ledgers of hosts, or removes it. Returns how many of its tasks each host had, for the user who logs in and
-    /// the user to become.
+    /// Renames a project in the ledgers of hosts, or removes it if `to` is `None`. Returns how many of its tasks each host had, for the
+    /// login user and the `become` user together.
     pub async fn rename_project(&self, hosts: &[String], project: &str, to: Option<&str>) -> Vec<(String, crate::error::Result<usize>)> {
         let one = async |host: &String| {
             let rename = async {
@@ -184,7 +186,8 @@ impl Run {
         futures::future::join_all(hosts.iter().map(one)).await
     }
 
-    /// Has the hosts write down that this run is over. `well` says that nothing is left to do.
+    /// Records the end of this run in the ledgers of its hosts. `well` says that nothing is left to do; then a saved plan is marked as
+    /// wholly applied.
     pub async fn write_down(&self, well: bool) {
         let Some(run) = self.ledger_run() else { return };
         for trouble in self.remotes.write_down(&run, well).await {

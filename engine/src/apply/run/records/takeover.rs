@@ -10,7 +10,8 @@ use indexmap::IndexSet;
 use std::path::PathBuf;
 
 impl Run {
-    /// Has the bus keep what others need to take up this run, if hosts are reached over one.
+    /// Stores on the message bus what another controller needs to take over this apply, if the bus has peers. Only warns if the run depends
+    /// on typed answers.
     pub(crate) async fn keep_on_bus(&self, playbooks: &[PathBuf]) {
         let Some(bus) = self.remotes.bus().filter(|bus| self.live && self.settings.project.is_some() && bus.has_peers()) else { return };
         let alone = "if this machine fails, nobody takes up this run by itself";
@@ -34,18 +35,18 @@ impl Run {
         }
     }
 
-    /// From now on, nobody is to take up this run: it is over, or somebody has ended it.
+    /// Removes this run's record from the message bus, so that no other controller takes it over: it is finished, or somebody has ended it.
     pub async fn forget_on_bus(&self) {
         if let Some(kept) = self.kept.lock().await.take() {
             kept.forget().await;
         }
     }
 
-    /// Goes on with the run of a controller that is gone.
+    /// Resumes the run with this ID, whose controller is gone.
     ///
     /// # Errors
-    /// No host knows of it, so that it had not begun to change anything, or has come to its end: kind `Applied`. Where hosts cannot be asked,
-    /// why.
+    /// No host has it as interrupted, because it had changed nothing yet or has finished: kind `Applied`. If some hosts cannot be asked,
+    /// their errors instead.
     pub(crate) async fn take_up(&self, run: &str, hosts: &IndexSet<String>) -> Result<(), Vec<Diagnostic>> {
         let project = self.settings.project.clone().unwrap_or_default();
         let found = futures::future::join_all(hosts.iter().map(|host| self.broken(host, &project))).await;

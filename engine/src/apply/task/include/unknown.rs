@@ -17,9 +17,10 @@ use modules::value::{Map, Value};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Goes through everything that an include may bring. Returns the variables that it may set, each with its origin.
+/// In a plan, marks as unknown whatever the tasks that an uncertain include may bring could set, notify or change. Returns those variables,
+/// each with its origin.
 pub(crate) async fn imagine(ctx: &TaskContext<'_>, step: &Step) -> Vec<(UncertainNames, String)> {
-    let Some(requests) = possible(ctx, step) else { return anything(ctx).await };
+    let Some(requests) = possible(ctx, step) else { return mark_all_unknown(ctx).await };
     let mut may_set = Vec::new();
     for request in requests {
         may_set.extend(unfolded(ctx, step, &request).await);
@@ -27,8 +28,9 @@ pub(crate) async fn imagine(ctx: &TaskContext<'_>, step: &Step) -> Vec<(Uncertai
     may_set
 }
 
-/// Nobody can tell what is included, so it may set any variable and change anything.
-async fn anything(ctx: &TaskContext<'_>) -> Vec<(UncertainNames, String)> {
+/// Marks all variables of the host, and anything on it, as unknown, for an include whose content a plan cannot tell. Returns that mark with
+/// its origin.
+async fn mark_all_unknown(ctx: &TaskContext<'_>) -> Vec<(UncertainNames, String)> {
     let what = format!("the task `{}`", ctx.name.name);
     leave_open(ctx, &ctx.scope, &Map::default(), &what).await;
     ctx.leave_open(vec![(UncertainNames::Any, format!("which {what} may set"))])
@@ -100,7 +102,8 @@ fn pattern(ctx: &TaskContext<'_>, scope: &HostScope, written: &Node) -> Option<S
     (pattern != "*" && !pattern.contains("{%")).then_some(pattern)
 }
 
-/// Goes through the tasks of an included file or role.
+/// Expands one file or role that may be included, and marks what its tasks could set or change as unknown. Returns those variables, each
+/// with its origin.
 async fn unfolded(ctx: &TaskContext<'_>, step: &Step, request: &IncludeRequest) -> Vec<(UncertainNames, String)> {
     if std::iter::successors(ctx.uncertain_include.as_ref(), |inclusion| inclusion.parent.as_ref())
         .any(|inclusion| inclusion.key == request.key)
@@ -114,7 +117,7 @@ async fn unfolded(ctx: &TaskContext<'_>, step: &Step, request: &IncludeRequest) 
     };
     let roles = &ctx.batch.instance.roles;
     let before: Vec<Arc<RoleInstance>> = read(roles).clone();
-    let Ok(unfolded) = expand(ctx.run, ctx.batch, step, request) else { return anything(ctx).await };
+    let Ok(unfolded) = expand(ctx.run, ctx.batch, step, request) else { return mark_all_unknown(ctx).await };
     let is_of_it = |role: &Arc<RoleInstance>| {
         let called = matches!(&request.what, IncludeTarget::Role(call) if call.name == role.name);
         let within = || unfolded.steps.iter().any(|step| step.context.role.as_ref().is_some_and(|own| Arc::ptr_eq(own, role)));

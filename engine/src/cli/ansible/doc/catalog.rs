@@ -51,7 +51,7 @@ pub(super) enum Entry {
 }
 
 impl Entry {
-    /// The file that it is in.
+    /// Returns the path of the file that holds this plugin; for a built-in module, that of this program.
     pub(super) fn file(&self) -> String {
         match self {
             Entry::Own(_) => own::program(),
@@ -71,7 +71,7 @@ pub(super) fn yaml(path: &Path, text: &str) -> Option<Json> {
 }
 
 impl Catalog {
-    /// Everything of a kind, by full names.
+    /// Returns all plugins of a type by their fully qualified names.
     pub(super) fn all(&self, kind: &str) -> BTreeMap<String, Entry> {
         let mut all = BTreeMap::new();
         let mut take = |prefix: &str, folder: &Path| {
@@ -96,7 +96,7 @@ impl Catalog {
         all
     }
 
-    /// What a short or full name means.
+    /// Looks up a plugin of a type by its short or fully qualified name.
     pub(super) fn find(&self, kind: &str, name: &str) -> Option<Entry> {
         let beside = self.beside(kind).iter().find_map(|folder| files(folder, 1).remove(name));
         if let Some(files) = beside {
@@ -118,14 +118,15 @@ impl Catalog {
         all.remove(&full)
     }
 
-    /// What it does, in a line; nothing for files that hold several plugins and describe none.
+    /// Returns a plugin's `short_description`. Without one returns `UNDOCUMENTED`, or `None` for filter and test files, which may hold
+    /// several plugins.
     pub(super) fn summary(&self, kind: &str, entry: &Entry) -> Option<String> {
         let files = match entry {
             Entry::Own(known) => return Some(own::summary(*known)),
             Entry::Files(_, files) => files,
         };
         let told = files.iter().find_map(|path| {
-            let text = written(path)?;
+            let text = documentation_source(path)?;
             // One line is all that is wanted: to read the whole of thousands of modules takes its time.
             let at = text
                 .match_indices("short_description:")
@@ -141,7 +142,7 @@ impl Catalog {
         told.or_else(|| (!matches!(kind, "filter" | "test")).then(|| "UNDOCUMENTED".to_owned()))
     }
 
-    /// All that is said of it, in the form of `ansible-doc --json`.
+    /// Returns a plugin's documentation, examples and return values in the form of `ansible-doc --json`.
     pub(super) fn documentation(&self, kind: &str, entry: &Entry) -> Json {
         let (full, files) = match entry {
             Entry::Own(known) => return own::documentation(*known),
@@ -188,7 +189,7 @@ fn folder_of(kind: &str) -> &str {
     if kind == "module" { "modules" } else { kind }
 }
 
-/// The same in ansible-core.
+/// Returns the folder in the ansible-core `package` that holds plugins of this type.
 fn builtin(package: &Path, kind: &str) -> PathBuf {
     if kind == "module" { package.join("modules") } else { package.join("plugins").join(kind) }
 }
@@ -230,13 +231,13 @@ fn files(folder: &Path, depth: usize) -> BTreeMap<String, Vec<PathBuf>> {
     found
 }
 
-/// The text that documents what is in a file.
-fn written(path: &Path) -> Option<String> {
+/// Returns the `DOCUMENTATION` string of a Python file, or the whole text of any other file.
+fn documentation_source(path: &Path) -> Option<String> {
     let text = std::fs::read_to_string(path).ok()?;
     if path.extension().is_some_and(|ending| ending == "py") { python::text(&text, "DOCUMENTATION") } else { Some(text) }
 }
 
-/// What a file says: documentation, examples, and what is returned.
+/// Reads the `DOCUMENTATION`, `EXAMPLES` and `RETURN` sections of a Python or YAML file, in that order.
 fn parts(path: &Path) -> Option<[Json; 3]> {
     let text = std::fs::read_to_string(path).ok()?;
     if path.extension().is_some_and(|ending| ending == "py") {

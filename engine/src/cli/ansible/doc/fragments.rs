@@ -6,7 +6,7 @@ use crate::playbook::library::{collection_folders, collections, installed};
 use serde_json::{Map, Value as Json};
 use std::path::{Path, PathBuf};
 
-/// Adds to a documentation what it names; what is not installed is named in a note.
+/// Merges the fragments named in `extends_documentation_fragment` into `doc`. One that is not installed is mentioned in a note instead.
 pub(super) fn add(doc: &mut Map<String, Json>, near: &Path) {
     let named = match doc.remove("extends_documentation_fragment") {
         Some(Json::String(text)) => text.split(',').map(|name| name.trim().to_owned()).collect(),

@@ -3,7 +3,7 @@
 use crate::cli::modules::Known;
 use serde_json::{Map, Value as Json, json};
 
-/// Returns what documents a module.
+/// Returns a built-in module's documentation in the form of `ansible-doc --json`.
 pub(super) fn documentation(known: Known) -> Json {
     let about = known.json();
     let text = |name: &str| about[name].as_str().unwrap_or_default();
@@ -38,7 +38,7 @@ pub(super) fn documentation(known: Known) -> Json {
     })
 }
 
-/// Returns its name with the collection before it.
+/// Returns a built-in module's fully qualified name.
 pub(super) fn full_name(known: Known) -> String {
     match known {
         Known::Module(module) => format!("{}.{}", module.collection, module.name),
@@ -46,12 +46,12 @@ pub(super) fn full_name(known: Known) -> String {
     }
 }
 
-/// Returns what it does, in a line.
+/// Returns the first sentence of a built-in module's description, without the full stop.
 pub(super) fn summary(known: Known) -> String {
     crate::cli::modules::first_sentence(known.doc()).trim_end_matches('.').to_owned()
 }
 
-/// Returns the file that has the modules: this program.
+/// Returns the path of this executable, which `ansible-doc` shows as the file of built-in modules.
 pub(super) fn program() -> String {
     std::env::current_exe().map_or_else(|_| "engine".to_owned(), |path| path.display().to_string())
 }
@@ -81,7 +81,7 @@ fn option(argument: &Json) -> Json {
         say("required", true.into());
     }
     if let Some(default) = argument["default"].as_str() {
-        say("default", typed(default, if is_list { "list" } else { word }));
+        say("default", parse_default(default, if is_list { "list" } else { word }));
     }
     for name in ["aliases", "choices"] {
         if argument[name].as_array().is_some_and(|words| !words.is_empty()) {
@@ -95,8 +95,8 @@ fn option(argument: &Json) -> Json {
     Json::Object(option)
 }
 
-/// Returns a default, which is a text in the declarations, as its type has it.
-fn typed(text: &str, kind: &str) -> Json {
+/// Parses a default, which the declarations hold as text, into JSON of the Ansible type `kind`. A `dict` is always empty.
+fn parse_default(text: &str, kind: &str) -> Json {
     let other = || json!(text);
     match kind {
         "list" if matches!(text, "" | "[]") => json!([]),

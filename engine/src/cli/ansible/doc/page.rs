@@ -67,7 +67,7 @@ pub(super) fn of_role(name: &str, documented: &Json) -> String {
     out
 }
 
-/// Options or returned values, with those inside them.
+/// Appends options or return values to the page `out`, recursing into their suboptions.
 fn options(all: &Json, indent: usize, out: &mut String) {
     for (name, about) in all.as_object().into_iter().flatten() {
         let mark = if about["required"] == Json::Bool(true) { '=' } else { '-' };
@@ -89,6 +89,7 @@ fn options(all: &Json, indent: usize, out: &mut String) {
     }
 }
 
+/// Formats one `seealso` entry as a line of text.
 fn see_also(other: &Json) -> String {
     let text = |name: &str| one_line(&other[name]);
     let rest = if other["description"].is_null() { String::new() } else { format!(": {}", text("description")) };
@@ -119,7 +120,7 @@ fn write_wrapped(text: &str, indent: usize, out: &mut String) {
     }
 }
 
-/// A text in lines of so many characters at most, but for words that are longer.
+/// Word-wraps a text to lines of at most `width` characters. Longer words are not broken.
 pub(super) fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split_whitespace() {

@@ -1,6 +1,6 @@
 //! Texts in files of Python, read without running them: what documents modules and plugins stands there as YAML.
 
-/// Returns the text that a file assigns to a name, on whatever level of indentation.
+/// Returns the string literal that Python source assigns to `name`, at any indentation.
 pub(in crate::cli::ansible) fn text(source: &str, name: &str) -> Option<String> {
     source.match_indices(name).find_map(|(at, _)| {
         let before = source[..at].rsplit('\n').next().unwrap_or_default();
@@ -9,7 +9,7 @@ pub(in crate::cli::ansible) fn text(source: &str, name: &str) -> Option<String> 
     })
 }
 
-/// Returns what a literal at the start of a text says (Python's reference, "String and Bytes literals").
+/// Parses the Python string literal at the start of a text (Python's reference, "String and Bytes literals").
 fn literal(text: &str) -> Option<String> {
     let (prefix, quoted) = text.split_at(text.find(['"', '\''])?);
     if prefix.len() > 2 || !prefix.chars().all(|letter| letter.is_ascii_alphabetic()) {
@@ -41,7 +41,7 @@ fn literal(text: &str) -> Option<String> {
     }
 }
 
-/// Writes what stands after a backslash, and returns what follows it.
+/// Decodes the Python escape sequence at the start of `text`, which follows a backslash, into `out`. Returns the rest of the text.
 fn escape<'a>(text: &'a str, out: &mut String) -> &'a str {
     let mut letters = text.chars();
     let digits = match letters.next() {

@@ -19,7 +19,8 @@ const FILES: [&str; 4] = ["meta/argument_specs.yml", "meta/argument_specs.yaml",
 pub(super) struct Roles(BTreeMap<String, PathBuf>);
 
 impl Roles {
-    /// Those of the folders given, of a playbook's, of the configured ones and of collections.
+    /// Finds the roles in the given folders, in `roles` below `base`, in the configured folders and in collections. The first of a name
+    /// wins.
     pub(super) fn of(config: &Config, given: &[PathBuf], base: &Path) -> Roles {
         let mut all = BTreeMap::new();
         let folders = given.iter().cloned().chain([base.join("roles")]).chain(places(config, None, None).roles);
@@ -39,7 +40,7 @@ impl Roles {
         Roles(all)
     }
 
-    /// All of them with their entry points, as far as these names leave them over: of a collection, or words to look for.
+    /// Returns as JSON the roles whose names contain all of `names`, each with its collection, description and entry points.
     pub(super) fn listed(&self, names: &[String]) -> Json {
         let wanted = |name: &str| names.iter().all(|word| name.contains(word.as_str()));
         let listed = self.0.iter().filter(|(name, _)| wanted(name)).map(|(name, folder)| {
@@ -53,7 +54,7 @@ impl Roles {
         Json::Object(listed.collect())
     }
 
-    /// What a role specifies; nothing where it does not.
+    /// Returns a role's argument specs as JSON, all or those of one entry point, or `None` if the role is unknown or has none.
     pub(super) fn documentation(&self, name: &str, entry_point: Option<&str>) -> Option<Json> {
         let folder = self.0.get(name)?;
         let mut all = specified(folder);
@@ -63,6 +64,7 @@ impl Roles {
     }
 }
 
+/// Returns `namespace.collection` of a fully qualified role name, or `None` for a short one.
 fn collection(name: &str) -> Option<String> {
     let parts: Vec<&str> = name.splitn(3, '.').collect();
     (parts.len() == 3).then(|| parts[..2].join("."))
@@ -73,25 +75,26 @@ fn folders_in(folder: &Path) -> Vec<String> {
     entries.filter_map(|entry| entry.file_name().into_string().ok()).filter(|name| !name.starts_with('.')).collect()
 }
 
+/// Reads a YAML file of a role as JSON, or returns `None` if it is missing or invalid.
 fn read(folder: &Path, file: &str) -> Option<Json> {
     let path = folder.join(file);
     yaml(&path, &std::fs::read_to_string(&path).ok()?)
 }
 
-/// What a role specifies, by entry points.
+/// Returns the `argument_specs` of the role in this folder, by entry point.
 fn specified(folder: &Path) -> Map<String, Json> {
     let specs = FILES.iter().find_map(|file| read(folder, file)?.get("argument_specs")?.as_object().cloned());
     specs.unwrap_or_default()
 }
 
-/// What its author says of it.
+/// Returns `galaxy_info.description` of the role in this folder, or `UNDOCUMENTED`.
 fn described(folder: &Path) -> String {
     let about = FILES[2..].iter().find_map(|file| read(folder, file));
     let text = about.and_then(|about| Some(about.get("galaxy_info")?.get("description")?.as_str()?.trim().to_owned()));
     text.filter(|text| !text.is_empty()).unwrap_or_else(|| "UNDOCUMENTED".to_owned())
 }
 
-/// The list for people.
+/// Formats the JSON of `Roles::listed` as the text that `ansible-doc` prints.
 pub(super) fn list(all: &Json) -> String {
     let mut out = String::new();
     for (name, role) in all.as_object().into_iter().flatten() {

@@ -9,7 +9,8 @@ const COMMENTS: usize = 30;
 /// How wide a comment gets.
 const WIDTH: usize = 50;
 
-/// Returns a task with all options, each with what it means.
+/// Returns a snippet that uses a plugin with all its options: a commented task for a module, a `lookup(…)` call for a lookup, or else a
+/// commented `plugin:` configuration.
 pub(super) fn of(kind: &str, name: &str, documented: &Json) -> String {
     let doc = &documented["doc"];
     let all = doc["options"].as_object();
