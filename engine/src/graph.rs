@@ -43,7 +43,7 @@ pub struct Step {
 pub struct Found<T>(OnceLock<T>);
 
 impl<T> Found<T> {
-    /// What it is.
+    /// Returns the cached value, computing it with `find` on the first call.
     pub fn of(&self, find: impl FnOnce() -> T) -> &T {
         self.0.get_or_init(find)
     }
@@ -83,7 +83,7 @@ impl Step {
             StepKind::BlockEnd(_) => None,
         }
     }
-    /// The module's short name, or nothing.
+    /// Returns the short name of the task's module; empty if the step has no task.
     pub fn module(&self) -> &str {
         self.task().map_or("", |t| crate::playbook::short_name(&t.action.module))
     }

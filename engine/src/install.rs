@@ -82,14 +82,14 @@ impl Installer<'_> {
         self.warnings.lock().unwrap_or_else(PoisonError::into_inner).push(warning);
     }
 
-    /// Tells what is fetched, unless it is on this machine.
+    /// Reports to the progress callback that `name` is being fetched, unless its origin is a local file or folder.
     fn fetching(&self, from: &Origin, name: &str) {
         if !matches!(from, Origin::File(_) | Origin::Folder(_) | Origin::Subfolders(_)) {
             (self.progress)(name);
         }
     }
 
-    /// Returns the servers that may have something of this source.
+    /// Returns the Galaxy servers to ask: the one that `source` names, or all configured ones without it. Empty when offline.
     fn servers_for(&self, source: Option<&str>) -> Vec<Arc<Api>> {
         if self.is_offline {
             return Vec::new();
@@ -117,13 +117,15 @@ impl Installer<'_> {
         Ok(packages)
     }
 
-    /// Returns what the lock has for one requirement, with all that this needs.
+    /// Returns the locked packages for one requirement and its dependencies; `None` when upgrading, or if no lock file covers it.
     fn locked_with_needs(&self, wanted: &Requirement) -> Option<Vec<Package>> {
         let lock = self.lock.as_ref().filter(|_| !self.upgrade)?;
         let found = lock.covers(std::slice::from_ref(wanted), self.previews).ok()?;
         Some(found.into_iter().map(|(kind, locked)| Package::locked(kind, locked)).collect())
     }
 
+    /// Resolves the required collections and their dependencies to exact versions. Fetches those that do not come from Galaxy, to read
+    /// their dependencies.
     fn collections(&self, wanted: &[Requirement]) -> Result<Vec<Package>> {
         let (on_galaxy, elsewhere): (Vec<_>, Vec<_>) = wanted.iter().partition(|wanted| matches!(wanted.origin, Origin::Galaxy(..)));
         let first = self.servers.first().ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))?;
@@ -178,7 +180,8 @@ impl Installer<'_> {
         Ok(packages)
     }
 
-    /// Versions of collections that stay if they fit.
+    /// Returns the collection versions that the solver keeps if they fit: those of the lock file or else, with `keeps_installed`, the
+    /// installed ones. Empty when upgrading.
     fn preferred(&self) -> Result<Vec<Locked>> {
         if self.upgrade {
             return Ok(Vec::new());
@@ -201,6 +204,7 @@ impl Installer<'_> {
         Ok(locked.collect())
     }
 
+    /// Turns the solver's choice for a collection into a package: a Galaxy release, or else its entry in `preferred`.
     fn chosen(&self, name: String, choice: Choice, preferred: &[Locked], signatures: Vec<String>) -> Result<Package> {
         let Some((release, api)) = choice.release else {
             let kept = preferred.iter().find(|kept| kept.name == name).cloned().unwrap_or_default();
@@ -223,7 +227,8 @@ impl Installer<'_> {
         Ok(Package { release: Some((release, api)), signatures, ..Package::locked(Kind::Collection, &locked) })
     }
 
-    /// Fetches roles and the roles that these need, wave by wave.
+    /// Resolves and fetches roles and their dependencies, level by level. If a role is wanted in several versions, takes the first and
+    /// warns.
     fn roles(&self, wanted: Vec<Requirement>) -> Result<Vec<Package>> {
         let mut packages: Vec<Package> = Vec::new();
         let mut seen: BTreeMap<String, Requirement> = BTreeMap::new();
@@ -267,6 +272,7 @@ impl Installer<'_> {
         Ok(packages)
     }
 
+    /// Resolves one role: from the lock file (with its dependencies), from what is installed if that may stay, or else by downloading it.
     fn role(&self, wanted: &Requirement) -> Result<Vec<Package>> {
         if let Some(locked) = self.locked_with_needs(wanted) {
             return Ok(locked);
@@ -308,10 +314,10 @@ impl Installer<'_> {
         ))
     }
 
-    /// Brings the content of all that is not installed yet, side by side.
+    /// Fetches, in parallel, the content of the packages that are not installed yet (of all with `force`), and caches it.
     ///
     /// # Errors
-    /// What cannot be had, or is not what was locked.
+    /// A package cannot be fetched, or its digest differs from the lock file.
     pub fn load(&self, packages: &mut [Package], wanted: &[Requirement]) -> Result<()> {
         let mut missing = Vec::new();
         for package in packages.iter_mut().filter(|package| package.content.is_none() && !package.is_kept) {
@@ -380,11 +386,12 @@ impl Installer<'_> {
         self.archive(package, &release, &api)
     }
 
+    /// Returns the first configured Galaxy server.
     fn first(&self) -> Result<Arc<Api>> {
         self.servers.first().cloned().ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))
     }
 
-    /// Asks the server of a locked collection where its archive is.
+    /// Fetches the release metadata of a locked collection, and returns it with the server that has it.
     fn release_of(&self, locked: &Locked) -> Result<(Arc<Release>, Arc<Api>)> {
         let version = locked.version.clone().unwrap_or_default();
         for api in self.servers_for(Some(&locked.source)) {
@@ -427,7 +434,7 @@ impl Installer<'_> {
         Ok(read)
     }
 
-    /// Puts everything into its folder, side by side.
+    /// Installs the packages into their folders, in parallel.
     ///
     /// # Errors
     /// Every package that could not be installed; the others are.
@@ -449,13 +456,13 @@ impl Installer<'_> {
     }
 }
 
-/// Says who asks for what could not be had.
+/// Adds to an error the source position of the requirement or, if it has none, a note on who requires it.
 fn asked(error: Diagnostic, wanted: &Requirement) -> Box<Diagnostic> {
     let by = format!("{} asks for it", wanted.asked_by);
     Box::new(if wanted.place.line > 0 { error.at(&wanted.place) } else { error.note(by) })
 }
 
-/// Does something with each of many, several at the same time; the results are in the same order.
+/// Maps `work` over `items` on up to `AT_ONCE` threads, and returns the results in the order of the items.
 pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     let next = AtomicUsize::new(0);
     let results: Vec<Mutex<Option<R>>> = items.iter().map(|_| Mutex::new(None)).collect();
@@ -475,7 +482,7 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R 
     results.into_iter().filter_map(|result| result.into_inner().unwrap_or_else(PoisonError::into_inner)).collect()
 }
 
-/// Returns the first of many names as a list for messages.
+/// Joins the first eight names with commas for a message, adding "and N more" for the rest.
 pub(crate) fn shown_list(names: impl Iterator<Item = String>) -> String {
     let names: Vec<String> = names.collect();
     let more = names.len().saturating_sub(8);

@@ -315,6 +315,7 @@ impl Inventory {
         layers
     }
 
+    /// Returns the variable layers of a localhost that the inventory does not list: the local connection and Python, then its `host_vars/`.
     fn implicit_local(&self, name: &str) -> Vec<Arc<Vars>> {
         let mut own = Vars::from_iter([("ansible_connection".to_owned(), Var::Data(Value::str("local")))]);
         own.extend(python().map(|path| ("ansible_python_interpreter".to_owned(), Var::Data(Value::from(path)))));
@@ -381,6 +382,7 @@ impl Inventory {
         }
     }
 
+    /// Makes `child` a child group of `parent`, without checking for cycles.
     fn link(&mut self, parent: &str, child: &str) {
         if let Some(group) = self.groups.get_mut(parent)
             && group.children.insert(child.to_owned())
@@ -442,7 +444,7 @@ fn place_of(var: &Var) -> Option<&Place> {
     }
 }
 
-/// An integer, which may be quoted.
+/// Returns the value of a variable as an integer, also if it is quoted.
 fn whole(var: &Var) -> Option<i64> {
     match var {
         Var::Source(node) => match node.data() {
@@ -454,7 +456,7 @@ fn whole(var: &Var) -> Option<i64> {
     }
 }
 
-/// The Python of the controller, for commands in playbooks. The program itself does not need it.
+/// Returns the path of the controller's `python3` in `$PATH`, for commands in playbooks. The program itself does not need it.
 pub(crate) fn python() -> Option<String> {
     let folders = std::env::var_os("PATH")?;
     let found = std::env::split_paths(&folders).map(|folder| folder.join("python3")).find(|path| path.is_file())?;

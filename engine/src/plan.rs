@@ -163,12 +163,12 @@ mod json {
 }
 
 impl PlannedChange {
-    /// The note beside a change that something earlier may already have made.
+    /// Returns the note "may come from …" for a change that an earlier one, such as installing a package, may already have made.
     pub fn mark(&self) -> Option<String> {
         self.brought_by.as_ref().map(|by| format!("may come from {by}"))
     }
 
-    /// The note beside a change of a file of which the plan cannot tell whether it has what would change.
+    /// Returns the note "may already be so" if the plan cannot tell whether a file already has the lines that the task ensures.
     pub fn doubt(&self) -> Option<&'static str> {
         let in_words =
             |field: &PlannedField| field.partial == Some(Partial::Lines) && field.diff.is_none() && matches!(field.after, Value::Str(_));
@@ -176,7 +176,7 @@ impl PlannedChange {
         is_open.then_some("may already be so")
     }
 
-    /// The attributes worth showing. For instance, not that a new file is a file.
+    /// Returns the attributes worth showing: all but a `state` that is obvious, such as that a new file is a file.
     pub fn telling(&self) -> impl Iterator<Item = &PlannedField> {
         let said = |field: &PlannedField| match self.action {
             Action::Create => field.after.as_str() == Some(&self.kind),
@@ -221,13 +221,14 @@ impl Plan {
         hosts.into_iter().collect()
     }
 
-    /// What comes of every task on one host, in order.
+    /// Returns each task with its result on one host, in order.
     pub fn of_host<'a>(&'a self, host: &'a str) -> impl Iterator<Item = (&'a PlannedTask, &'a Row)> {
         let tasks = self.plays.iter().flat_map(|play| &play.tasks);
         tasks.filter_map(move |task| task.hosts.get(host).map(|row| (task, row)))
     }
 
-    /// Like [`of_host`](Self::of_host), by play, each with whether it stands for what is no longer declared.
+    /// Returns a host's tasks and results play by play. The bool is true for the pseudo-play that prunes resources that are no longer
+    /// declared.
     pub fn plays_of<'a>(&'a self, host: &'a str) -> impl Iterator<Item = (bool, Vec<(&'a PlannedTask, &'a Row)>)> {
         let rows =
             move |play: &'a PlannedPlay| play.tasks.iter().filter_map(move |task| task.hosts.get(host).map(|row| (task, row))).collect();
@@ -276,7 +277,7 @@ impl Row {
         self.status == Status::Failed && !self.failed
     }
 
-    /// Returns true if a plan shows it.
+    /// Returns true if a plan shows this result: it failed, is known only after apply, or has changes.
     pub fn says_anything(&self) -> bool {
         self.failed || self.is_unknown() || !self.changes.is_empty()
     }

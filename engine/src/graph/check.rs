@@ -17,11 +17,12 @@ const COMPLETED: [&str; 4] = ["copy", "unarchive", "script", "binary"];
 /// Arguments that a task may give although their names start with `_`.
 const PLAIN: [&str; 2] = [FREE, "_diff_peek"];
 
-/// All mistakes in a task that can be found now. `defaults`: `module_defaults` may give arguments that it lacks.
+/// Returns the mistakes in a task that can be found without a host. `defaults` is true if `module_defaults` may supply arguments that the
+/// task lacks.
 pub(crate) fn mistakes(task: &Task, templates: &Templates, defaults: bool) -> Vec<Diagnostic> {
-    let mut found: Vec<Diagnostic> = syntax(task, templates).into_iter().collect();
+    let mut found: Vec<Diagnostic> = syntax_error(task, templates).into_iter().collect();
     found.extend(late_flags(task));
-    found.extend(arguments(task, defaults).map(|error| placed(task, error)));
+    found.extend(arguments(task, defaults).map(|error| located_error(task, error)));
     found
 }
 
@@ -40,7 +41,7 @@ pub(crate) fn stray_text(task: &Task) -> Diagnostic {
     error.said(format!("Action '{module}' does not support raw params."))
 }
 
-/// The error for a boolean keyword with another value.
+/// Returns the error for the first boolean keyword of a task whose value is a string that is no boolean.
 pub(crate) fn late_flags(task: &Task) -> Option<Diagnostic> {
     task.keywords.others.iter().find_map(|(name, node)| {
         let text = node.as_str().filter(|text| crate::playbook::is_no_flag(name, text))?;
@@ -49,8 +50,8 @@ pub(crate) fn late_flags(task: &Task) -> Option<Diagnostic> {
     })
 }
 
-/// The first template or condition of a task with a syntax error.
-fn syntax(task: &Task, templates: &Templates) -> Option<Diagnostic> {
+/// Returns the first syntax error in the templates and conditions of a task.
+fn syntax_error(task: &Task, templates: &Templates) -> Option<Diagnostic> {
     let is_assert = short_name(&task.action.module) == "assert";
     let looped = task.looped.as_ref().map(|Loop { items, .. }| items);
     let values = task.action.args.iter().filter(|(name, _)| !(is_assert && name == "that")).map(|(_, node)| node);
@@ -64,12 +65,13 @@ fn syntax(task: &Task, templates: &Templates) -> Option<Diagnostic> {
     Some(error.at(&task.place))
 }
 
-/// The first variable with a syntax error.
+/// Returns the first template syntax error in the values of `vars`; `None` if all parse.
 pub(crate) fn readable_variables(vars: &Vars, templates: &Templates) -> Option<Diagnostic> {
     vars.iter().map(|(_, node)| templates.readable(node)).find_map(Result::err).map(|error| *error)
 }
 
-/// The mistake in a task's arguments.
+/// Returns the first mistake in a task's arguments; `None` also if they cannot be checked before they are rendered. With `defaults`,
+/// required arguments may be missing, as `module_defaults` may supply them.
 fn arguments(task: &Task, defaults: bool) -> Option<ArgumentError> {
     let name = short_name(&task.action.module);
     if !task.action.templates.is_empty() || task.action.stray {
@@ -80,7 +82,7 @@ fn arguments(task: &Task, defaults: bool) -> Option<ArgumentError> {
         return Some(ArgumentError { argument: None, message: "`set_fact` sets no variable".into(), hint, familiar: None });
     }
     if let Some(action) = controller_actions::find(name) {
-        return of_action(task, action, defaults);
+        return action_argument_error(task, action, defaults);
     }
     let module = modules::registry::find(name)?;
     let mut given: Map =
@@ -88,7 +90,7 @@ fn arguments(task: &Task, defaults: bool) -> Option<ArgumentError> {
     if let Some(free_form) = &task.action.free_form {
         given.insert("_raw_params".into(), free_form.raw());
     }
-    of_module(module, &given, task, defaults)
+    module_argument_error(module, &given, task, defaults)
 }
 
 /// The error for an unknown argument that is only accepted as long as its template omits it.
@@ -97,18 +99,22 @@ pub(crate) fn refused_unless_omitted(task: &Task) -> Option<Diagnostic> {
     let args = task.action.args.iter().filter(|(_, value)| may_be_omitted(value));
     let given: Map = args.map(|(name, value)| (Value::str(name), value.raw())).collect();
     let error = refuse_unknown(module.name, &given, (module.arguments)()).err()?;
-    Some(placed(task, error).note("the task fails once its value is not omitted"))
+    Some(located_error(task, error).note("the task fails once its value is not omitted"))
 }
 
+/// Returns true if a value is a template that mentions `omit`.
 fn may_be_omitted(value: &Node) -> bool {
     value.as_str().is_some_and(|text| text.contains("{{") && text.contains("omit"))
 }
 
+/// Returns true if a module has an argument with this name or alias.
 fn declares(module: &Module, name: &str) -> bool {
     (module.arguments)().iter().any(|argument| argument.name == name || argument.aliases.contains(&name))
 }
 
-fn of_action(task: &Task, action: &Action, defaults: bool) -> Option<ArgumentError> {
+/// Returns the first mistake in the arguments of a controller action: an unknown argument, an unknown `meta` action or, unless `defaults`
+/// is true, a missing argument.
+fn action_argument_error(task: &Task, action: &Action, defaults: bool) -> Option<ArgumentError> {
     let given = |name: &str| if name == FREE { task.action.free_form.is_some() } else { task.action.args.iter().any(|(k, _)| k == name) };
     let (name, known) = (action.name, action.arguments);
     let unknown = task.action.args.iter().find(|(k, _)| !known.is_empty() && !known.contains(&k.as_str()));
@@ -141,7 +147,9 @@ fn of_action(task: &Task, action: &Action, defaults: bool) -> Option<ArgumentErr
     Some(ArgumentError { argument: None, message, hint: None, familiar })
 }
 
-fn of_module(module: &Module, given: &Map, task: &Task, defaults: bool) -> Option<ArgumentError> {
+/// Returns the first mistake in the arguments `given` to a module. With `defaults`, only unknown names count; values that are templates are
+/// not checked.
+fn module_argument_error(module: &Module, given: &Map, task: &Task, defaults: bool) -> Option<ArgumentError> {
     let declared = (module.arguments)();
     let hidden = given.keys().filter_map(Value::as_str).find(|k| k.starts_with('_') && !PLAIN.contains(k));
     if let Some(name) = hidden {
@@ -180,10 +188,11 @@ pub(crate) fn may_have_defaults<'a>(task: &Task, mut defaults: impl Iterator<Ite
     })
 }
 
-fn placed(task: &Task, error: ArgumentError) -> Diagnostic {
+/// Turns an argument error into a diagnostic that points at the argument concerned, or else at the task.
+fn located_error(task: &Task, error: ArgumentError) -> Diagnostic {
     let argument = error.argument.as_ref().and_then(|name| task.action.args.iter().find(|(k, _)| k == name));
     let place = match argument {
-        Some((name, node)) if error.message.contains("has no argument") => before(node.place(), name),
+        Some((name, node)) if error.message.contains("has no argument") => argument_name_place(node.place(), name),
         Some((_, node)) => node.place().clone(),
         // What is missing stands nowhere: the whole task is meant.
         None if short_name(&task.action.module) == "include_tasks" => task.place.clone(),
@@ -199,8 +208,8 @@ fn placed(task: &Task, error: ArgumentError) -> Diagnostic {
     diagnostic
 }
 
-/// The place of the name of an argument if it stands on the line of its value, or else that of the value.
-fn before(value: &Place, name: &str) -> Place {
+/// Returns the source position of an argument's name if it stands on the line of its value, or else that of the value.
+fn argument_name_place(value: &Place, name: &str) -> Place {
     let line = value.source.line(value.line).unwrap_or_default();
     let lead: String = line.chars().take((value.column as usize).saturating_sub(1) + name.chars().count() + 1).collect();
     match lead

@@ -74,7 +74,7 @@ struct Unfold<'a> {
 }
 
 impl Compiler {
-    /// With nothing numbered yet.
+    /// Creates a compiler whose step ids begin at 1.
     pub fn new(loader: Arc<Loader>, templates: Arc<Templates>, selection: Selection) -> Compiler {
         Compiler {
             loader,
@@ -87,7 +87,7 @@ impl Compiler {
         }
     }
 
-    /// A number that no other step or block of the run has.
+    /// Allocates an id that no other step or block of the run has.
     pub fn number(&self) -> u32 {
         self.numbers.fetch_add(1, Ordering::Relaxed)
     }
@@ -168,6 +168,7 @@ impl Compiler {
     }
 }
 
+/// Returns a copy of `context` with the folder of `file` added to the folders in which relative paths are looked up.
 fn in_dir(context: &Context, file: &Path) -> Context {
     let mut context = context.clone();
     context.dirs.push(file.parent().map_or_else(PathBuf::new, Path::to_path_buf));
@@ -179,7 +180,8 @@ impl<'a> Unfold<'a> {
         Unfold { compiler, fleet, play, out: Unfolded::default(), depth, in_handler_block: false, lines: HashMap::new() }
     }
 
-    /// What identifies a step in every run of the same input.
+    /// Returns the key that identifies a step in every run of the same input: include trail, role, file and line, with `#n` for repeats.
+    /// Empty for a step without a task.
     fn path(&mut self, kind: &StepKind, context: &Context) -> Arc<str> {
         let (StepKind::Task(task) | StepKind::Handler(task, _) | StepKind::Flush(Some(task))) = kind else { return Arc::default() };
         // The path of the file differs between machines.
@@ -191,6 +193,7 @@ impl<'a> Unfold<'a> {
         if *met == 1 { own.into() } else { format!("{own}#{met}").into() }
     }
 
+    /// Returns the variables of the run, the play and `context`, without those of any host.
     fn scope(&self, context: &Context) -> Arc<dyn crate::template::Scope> {
         HostScope::of_run(self.fleet).in_play(self.play.clone()).in_context(Arc::new(context.clone())).shared()
     }
@@ -212,6 +215,7 @@ impl<'a> Unfold<'a> {
         }
     }
 
+    /// Returns `outer` with the conditions, tags, variables and other keywords of `keywords` added.
     fn inherit(&self, outer: &Context, keywords: &Keywords) -> Result<Context> {
         let mut context = outer.clone();
         context.when.extend(keywords.when.iter().cloned());
@@ -230,6 +234,7 @@ impl<'a> Unfold<'a> {
         Ok(context)
     }
 
+    /// Renders a `tags` value, splits it at commas and appends the tags that `into` lacks.
     fn read_tags(&self, node: &Node, context: &Context, into: &mut Vec<String>) -> Result<()> {
         let value = match node.as_str() {
             Some(text) if !text.contains("{{") => Value::str(text),
@@ -247,6 +252,7 @@ impl<'a> Unfold<'a> {
         Ok(())
     }
 
+    /// Appends a step with a new id. `outer` is its context without its own keywords.
     fn push(&mut self, kind: StepKind, context: Context, outer: &Context) {
         let (id, path) = (self.compiler.number(), self.path(&kind, &context));
         self.out.steps.push(Arc::new(Step {
@@ -270,10 +276,12 @@ impl<'a> Unfold<'a> {
         }
     }
 
+    /// Expands tasks and blocks into steps, leaving out those that the tags do not select.
     fn items(&mut self, items: &[Item], context: &Context) -> Result<()> {
         self.each_item(items, context, true)
     }
 
+    /// Expands tasks and blocks into steps. With `select`, leaves out those that the tags do not select.
     fn each_item(&mut self, items: &[Item], context: &Context, select: bool) -> Result<()> {
         for item in items {
             match item {
@@ -284,6 +292,7 @@ impl<'a> Unfold<'a> {
         Ok(())
     }
 
+    /// Expands a block into steps, as `parts` does. Fails for a block within a block of handlers.
     fn block(&mut self, block: &Arc<Block>, outer: &Context, select: bool) -> Result<()> {
         if outer.handler && std::mem::replace(&mut self.in_handler_block, true) {
             let error = Diagnostic::input("a handler cannot be a block within a block").at(&block.place);
@@ -294,6 +303,7 @@ impl<'a> Unfold<'a> {
         done
     }
 
+    /// Expands the `block`, `rescue` and `always` sections of a block, and adds an end step if it has either of the last two.
     fn parts(&mut self, block: &Arc<Block>, outer: &Context, select: bool) -> Result<()> {
         let mut context = self.inherit(outer, &block.keywords)?;
         context.notify.extend(block.notify.iter().cloned());
@@ -311,6 +321,8 @@ impl<'a> Unfold<'a> {
         Ok(())
     }
 
+    /// Adds the step for a task and records its mistakes, or expands the task if it is a static import. With `select`, leaves it out unless
+    /// the tags select it.
     fn task(&mut self, task: &Arc<Task>, outer: &Context, select: bool) -> Result<()> {
         let context = self.inherit(outer, &task.keywords)?;
         let collections = context.collections();
@@ -354,7 +366,7 @@ impl<'a> Unfold<'a> {
             crate::vars::lock(&self.compiler.left_out).push(task.clone());
             return Ok(());
         }
-        if let Some(first) = context.when.first().filter(|_| fatal(task, &context)) {
+        if let Some(first) = context.when.first().filter(|_| failure_is_fatal(task, &context)) {
             // The first condition is evaluated in any case.
             self.out.problems.extend(self.compiler.templates.readable_condition(first).err().map(|error| error.at(&task.place)));
         }
@@ -404,7 +416,7 @@ pub(crate) fn included_variables(task: &Task) -> Vars {
     task.action.args.iter().filter(|(name, _)| !["file", "apply"].contains(&name.as_str())).cloned().collect()
 }
 
-/// What a `meta` task does.
+/// Returns the action of a `meta` task, such as `flush_handlers`.
 fn meta_of(task: &Task) -> Option<&str> {
     task.action.free_form.as_ref().and_then(Node::as_str)
 }
@@ -412,17 +424,17 @@ fn meta_of(task: &Task) -> Option<&str> {
 /// Returns true if a task surely runs and ends the play if it fails. Its mistakes stop the run before it starts. Other tasks fail when they
 /// are reached, as in Ansible.
 fn certain(task: &Task, context: &Context) -> bool {
-    context.when.is_empty() && fatal(task, context)
+    context.when.is_empty() && failure_is_fatal(task, context)
 }
 
-/// Returns true if the failure of a task ends the play.
-fn fatal(task: &Task, context: &Context) -> bool {
+/// Returns true if the failure of a task surely ends the play: it has no loop, `failed_when`, `ignore_errors` or `rescue`.
+fn failure_is_fatal(task: &Task, context: &Context) -> bool {
     let forgiven = task.failed_when.is_some() || context.others.contains_key("ignore_errors");
     let rescued = context.sections.iter().any(|s| s.rescues && s.part == Part::Body);
     task.looped.is_none() && !forgiven && !rescued
 }
 
-/// A task that the program adds: it gathers facts at the start of a play, or checks the arguments of a role.
+/// Builds an implicit task, such as the one that gathers facts at the start of a play or checks the arguments of a role.
 fn own_task(module: &str, place: Place, path: &Path, name: Node, args: Vars) -> Task {
     Task {
         action: Action {
@@ -462,6 +474,7 @@ pub(crate) fn named_at(task: &Task) -> Place {
     name.map_or(&task.place, |(_, node)| node.place()).clone()
 }
 
+/// Returns the error for includes of `what` that are nested more than `DEPTH` levels deep.
 fn recursive(what: &str) -> Box<Diagnostic> {
     let summary = format!("`{what}` includes itself: more than {DEPTH} levels deep");
     Box::new(Diagnostic::input(summary).hint("break the circle, or put a condition on a dynamic include"))

@@ -113,7 +113,8 @@ pub fn append(dag: &mut Dag, fragments: &[Fragment], entry: Option<NodeIndex>, o
     tails
 }
 
-/// Makes the nodes that waited for a node wait for new ones after it: each host for its own, or all hosts together.
+/// Makes the nodes `after` wait for the newly added nodes `tails`: each for the tail of its own host or, with `together`, for those of all
+/// hosts.
 pub fn insert(dag: &mut Dag, after: &[(NodeIndex, Edge)], mut tails: Tails, together: bool) {
     if together && after.len() > 1 {
         let gate = dag.add_node(Vertex::Gate);
@@ -144,7 +145,7 @@ pub fn barrier(dag: &mut Dag, after: NodeIndex, hosts: &Hosts) -> NodeIndex {
     node
 }
 
-/// Makes a node wait for everything that a step waits for on any host.
+/// Makes `node` wait for every predecessor that `step` has on any host.
 pub fn wait_as(dag: &mut Dag, node: NodeIndex, step: &Step) {
     let same = |at: &NodeIndex| matches!(&dag[*at], Vertex::Run { step: other, .. } if other.id == step.id);
     let same: Vec<NodeIndex> = dag.node_indices().filter(same).collect();
@@ -175,6 +176,7 @@ struct Track<'a> {
 }
 
 impl Track<'_> {
+    /// Adds the nodes of one step for these hosts, with the barriers that it needs before and after it.
     fn add(&mut self, step: &Arc<Step>) {
         let linear = self.order.strategy == Strategy::Linear;
         let follows = std::mem::replace(&mut self.installed, installs_libraries(step)) && self.installed;
@@ -205,7 +207,8 @@ impl Track<'_> {
         }
     }
 
-    /// Adds a barrier if the step needs one. Returns true if it reads all hosts. `follows`: it installs libraries, as did the step before.
+    /// Adds a barrier if the step needs one, and returns true if the step may observe other hosts. `follows` is true if it and the step
+    /// before it only install libraries.
     fn line_up(&mut self, step: &Step, follows: bool) -> bool {
         let (needs, wide) = ((self.order.needs)(step), is_wide(step));
         // The server that has them is ready since the first of these steps, which waited for all hosts.
@@ -226,6 +229,8 @@ impl Track<'_> {
         observes
     }
 
+    /// Adds the node at which an include or a flush of handlers is expanded: one for all hosts under the linear strategy, else one per
+    /// host.
     fn unfold(&mut self, step: &Arc<Step>) {
         if self.order.strategy == Strategy::Linear {
             return self.join(Vertex::Unfold { step: step.clone(), hosts: self.hosts.clone() });
@@ -238,7 +243,7 @@ impl Track<'_> {
         }
     }
 
-    /// Adds one node for all hosts.
+    /// Adds one node that waits for the last node of every host and becomes the last node of each.
     fn join(&mut self, vertex: Vertex) {
         let node = self.dag.add_node(vertex);
         connect(self.dag, self.hosts.iter().filter_map(|host| self.tails.get(host).copied()), node);

@@ -69,7 +69,7 @@ pub struct Dependencies {
 }
 
 impl Dependencies {
-    /// Starts with the variables of the inventory and of the command line.
+    /// Indexes the template words in the variables of the inventory and of the command line.
     pub fn of(fleet: &Fleet) -> Dependencies {
         let mut outlook = Dependencies::default();
         let beside = read(&fleet.playbook_vars).clone();
@@ -91,7 +91,7 @@ impl Dependencies {
         outlook
     }
 
-    /// Adds the variables of a play.
+    /// Returns an index of the variables of a play and its roles, layered over the shared index `below`.
     pub fn over(below: Arc<Dependencies>, play: &PlayInstance) -> Dependencies {
         let here = below.here || play.batch.iter().any(|host| LOCAL_NAMES.contains(&host.as_str()));
         let mut outlook = Dependencies { leads: below.leads, here, below: Some(below), ..Dependencies::default() };
@@ -101,7 +101,7 @@ impl Dependencies {
         outlook
     }
 
-    /// Adds the variables that steps bring.
+    /// Indexes the task, block and role variables that are in scope for these steps.
     pub fn take_in(&mut self, steps: &[Arc<Step>]) {
         let mut seen = HashSet::new();
         for context in steps.iter().map(|step| &step.context) {
@@ -117,15 +117,18 @@ impl Dependencies {
         }
     }
 
+    /// Indexes the variables, defaults and parameters of a role, and the variables of its dependencies.
     fn define_role(&mut self, role: &RoleInstance) {
         [&role.vars, &role.defaults, &role.params].into_iter().for_each(|vars| self.define_all(vars));
         read(&role.dependencies).iter().for_each(|role| self.define_all(&role.vars));
     }
 
+    /// Indexes the template words of each variable in `vars`.
     fn define_all(&mut self, vars: &Vars) {
         vars.iter().for_each(|(name, node)| self.define(name, node));
     }
 
+    /// Records the template words of one variable, and whether it reads other hosts or may make a host the controller.
     fn define(&mut self, name: &str, node: &Node) {
         self.here |= is_here(name, || node.raw().to_string());
         let mut words = HashSet::new();
@@ -167,7 +170,8 @@ impl Dependencies {
         }
     }
 
-    /// Adds the words of the file that `template` renders, or of all files if its name is a template.
+    /// Adds to `words` the template words of the file that a `template` step renders, or of all files in `templates` folders if its name is
+    /// a template.
     fn in_file(&mut self, step: &Step, play: &PlayInstance, words: &mut HashSet<Box<str>>) {
         let source = step.task().and_then(|task| task.action.args.iter().find(|(name, _)| name == "src"));
         let source = source.and_then(|(_, node)| node.as_str()).unwrap_or("{{ }}");
@@ -188,7 +192,7 @@ impl Dependencies {
         }
     }
 
-    /// What words refer to, also through variables.
+    /// Returns whether these template words read other hosts or files of the controller, directly or through the variables that they name.
     fn lead_to(&self, words: HashSet<Box<str>>) -> Needs {
         let (mut needs, mut seen) = (Needs::default(), HashSet::new());
         let mut open: Vec<&str> = words.iter().map(|word| &**word).collect();
@@ -213,7 +217,7 @@ fn is_here(name: &str, value: impl Fn() -> String) -> bool {
     }
 }
 
-/// The words of all templates in a value.
+/// Adds to `words` the identifiers inside all templates of a value, recursively.
 fn in_templates(node: &Node, words: &mut HashSet<Box<str>>) {
     match node.data() {
         Data::Str(text) => templates_in(text, words),
@@ -226,7 +230,7 @@ fn in_templates(node: &Node, words: &mut HashSet<Box<str>>) {
     }
 }
 
-/// Adds the words of a value whose texts are expressions.
+/// Adds to `words` the identifiers of a value whose strings are bare Jinja expressions, recursively.
 fn in_expressions(node: &Node, words: &mut HashSet<Box<str>>) {
     match node.data() {
         Data::Str(text) => words_in(text, words),
@@ -236,7 +240,7 @@ fn in_expressions(node: &Node, words: &mut HashSet<Box<str>>) {
     }
 }
 
-/// The words between the braces of a text.
+/// Adds to `words` the identifiers inside the `{{ }}` and `{% %}` of a text.
 fn templates_in(text: &str, words: &mut HashSet<Box<str>>) {
     let mut rest = text;
     while let Some(start) = rest.find("{{").into_iter().chain(rest.find("{%")).min() {
@@ -247,6 +251,7 @@ fn templates_in(text: &str, words: &mut HashSet<Box<str>>) {
     }
 }
 
+/// Adds every identifier in `text` to `words`.
 fn words_in(text: &str, words: &mut HashSet<Box<str>>) {
     let parts = text.split(|c: char| !(c.is_alphanumeric() || c == '_'));
     for word in parts.filter(|word| word.starts_with(|c: char| !c.is_ascii_digit())) {
@@ -264,6 +269,7 @@ fn files_below(folder: &Path) -> Vec<PathBuf> {
 /// A method by the name that it had in release 0.1.0, for programs that call it.
 #[doc(hidden)]
 impl Fleet {
+    /// Returns `Dependencies::of` this fleet.
     pub fn outlook(&self) -> Arc<Dependencies> {
         Arc::new(Dependencies::of(self))
     }

@@ -17,10 +17,10 @@ pub type Play = (String, Dag);
 pub fn dot(plays: &[Play]) -> String {
     let mut out = String::from("digraph engine {\n  rankdir=TB;\n  compound=true;\n  node [shape=box, fontname=\"sans-serif\"];\n");
     for (number, (name, dag)) in plays.iter().enumerate() {
-        let _ = writeln!(out, "  subgraph cluster_{number} {{\n    label={};", quoted(name));
+        let _ = writeln!(out, "  subgraph cluster_{number} {{\n    label={};", dot_string(name));
         for node in dag.node_indices() {
             let shape = if matches!(dag[node], Vertex::Barrier { .. } | Vertex::Gate | Vertex::Meet { .. }) { ", shape=point" } else { "" };
-            let _ = writeln!(out, "    p{number}n{} [label={}{shape}];", node.index(), quoted(&label(&dag[node])));
+            let _ = writeln!(out, "    p{number}n{} [label={}{shape}];", node.index(), dot_string(&label(&dag[node])));
         }
         for edge in dag.edge_references() {
             let style = if *edge.weight() == Edge::Barrier { " [style=dashed]" } else { "" };
@@ -86,10 +86,12 @@ fn step_name(kind: &StepKind) -> String {
     }
 }
 
-fn quoted(text: &str) -> String {
+/// Returns a text as an escaped, quoted DOT string on one line.
+fn dot_string(text: &str) -> String {
     format!("\"{}\"", line(text).replace('\\', "\\\\").replace('"', "\\\"").replace('\n', " "))
 }
 
+/// Returns a text as an escaped, quoted Mermaid label on one line.
 fn mermaid_text(text: &str) -> String {
     format!("\"{}\"", line(text).replace('#', "#35;").replace('"', "#quot;").replace('<', "#lt;").replace('>', "#gt;").replace('\n', " "))
 }
@@ -126,7 +128,7 @@ pub fn svg(plays: &[Play]) -> String {
     )
 }
 
-/// The nodes by their longest distance from the start.
+/// Groups the nodes into rows by their longest distance from the start.
 fn rows(dag: &Dag) -> Vec<Vec<NodeIndex>> {
     let mut depth: HashMap<NodeIndex, usize> = HashMap::new();
     for node in petgraph::algo::toposort(dag, None).unwrap_or_default() {

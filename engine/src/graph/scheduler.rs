@@ -23,7 +23,7 @@ pub struct Continuation {
 }
 
 impl Continuation {
-    /// Lets them start. The node can no longer change the graph after that.
+    /// Lets the successors of this node start while it still runs. The node cannot change the graph after that.
     pub fn make(&self) {
         // This fails when the walk is over, and then nothing waits.
         let _ = self.free.send(self.node);
@@ -99,11 +99,12 @@ struct Waiting {
 }
 
 impl Waiting {
+    /// Returns true if a node has ended or has let its successors start.
     fn made_way(&self, node: NodeIndex) -> bool {
         self.free.get(node.index()).copied().unwrap_or(false)
     }
 
-    /// Counts what a node waits for. Returns true if that is nothing.
+    /// Counts and stores how many predecessors a node still waits for. Returns true if there are none.
     fn look_at<N, E>(&mut self, dag: &StableDiGraph<N, E>, node: NodeIndex) -> bool {
         let count = dag.neighbors_directed(node, Direction::Incoming).filter(|before| !self.made_way(*before)).count();
         if self.counts.len() <= node.index() {
@@ -125,7 +126,7 @@ impl Waiting {
         }
     }
 
-    /// The nodes that can start now that this one no longer keeps them waiting.
+    /// Releases `node` and returns those of its successors that wait for nothing else, in order.
     fn after<N, E>(&mut self, dag: &StableDiGraph<N, E>, node: NodeIndex) -> Vec<NodeIndex> {
         if self.free.len() <= node.index() {
             self.free.resize(dag.node_count(), false);

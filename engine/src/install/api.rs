@@ -64,11 +64,12 @@ impl Api {
         Api { server, roots: OnceLock::new() }
     }
 
+    /// Returns the base URLs of the server's role and collection APIs, discovered once and cached.
     fn roots(&self) -> Result<Roots> {
         self.roots.get_or_init(|| self.find_roots()).clone()
     }
 
-    /// Asks where the API is: addresses may name the server, or its API.
+    /// Asks the server for the base URLs of its v1 and v3 APIs. The configured URL may be that of the server or of its API.
     fn find_roots(&self) -> Result<Roots> {
         let url = &self.server.url;
         let (own, below) = (format!("{url}/"), format!("{url}/api/"));
@@ -78,7 +79,7 @@ impl Api {
         for root in order {
             match self.server.json(&root) {
                 Ok(Some(json)) => {
-                    let at = |version: &str| json["available_versions"][version].as_str().map(|to| slashed(joined(&root, to)));
+                    let at = |version: &str| json["available_versions"][version].as_str().map(|to| with_trailing_slash(joined(&root, to)));
                     if json["available_versions"].is_object() {
                         return Ok(Roots { roles: at("v1"), collections: at("v3") });
                     }
@@ -96,7 +97,8 @@ impl Api {
         ))
     }
 
-    fn collection(&self, name: &str) -> Result<Option<String>> {
+    /// Returns the URL that lists the versions of a collection; `None` if the server has no API for collections.
+    fn versions_url(&self, name: &str) -> Result<Option<String>> {
         let (namespace, name) = name.split_once('.').unwrap_or((name, ""));
         Ok(self.roots()?.collections.map(|root| format!("{root}collections/{}/{}/versions/", escaped(namespace), escaped(name))))
     }
@@ -106,7 +108,7 @@ impl Api {
     /// # Errors
     /// A server that does not answer as documented.
     pub fn versions(&self, name: &str) -> Result<Option<Vec<Version>>> {
-        let Some(url) = self.collection(name)? else { return Ok(None) };
+        let Some(url) = self.versions_url(name)? else { return Ok(None) };
         let mut versions = Vec::new();
         let known = self.pages(&format!("{url}?limit=100"), &mut |json| {
             // Pulp and Galaxy call the list `data`, older servers `results`.
@@ -117,7 +119,8 @@ impl Api {
         Ok(known.then_some(versions))
     }
 
-    /// Reads page after page; false where there is not even a first.
+    /// Passes each page of a paginated list to `read`, which returns the link to the next page, if any, or `None` for a malformed page.
+    /// Returns false if the first page does not exist.
     fn pages(&self, first: &str, read: &mut dyn FnMut(&Json) -> Option<Option<String>>) -> Result<bool> {
         let mut url = first.to_owned();
         for page in 0..PAGES {
@@ -139,6 +142,7 @@ impl Api {
         Err(Box::new(self.odd(first, &format!("its list has more than {PAGES} pages"))))
     }
 
+    /// Returns the error for a response from `url` that does not follow Galaxy's documented API.
     fn odd(&self, url: &str, what: &str) -> Diagnostic {
         let error = Diagnostic::new(Kind::System, format!("the galaxy server {} does not answer as documented: {what}", self.server.name));
         error.note(format!("asked for {url}"))
@@ -149,7 +153,7 @@ impl Api {
     /// # Errors
     /// A server that does not answer as documented.
     pub fn release(&self, name: &str, version: &str) -> Result<Option<Release>> {
-        let Some(url) = self.collection(name)? else { return Ok(None) };
+        let Some(url) = self.versions_url(name)? else { return Ok(None) };
         let url = format!("{url}{}/", escaped(version));
         let Some(json) = self.server.json(&url)? else { return Ok(None) };
         let text = |value: &Json| value.as_str().map(str::to_owned);
@@ -212,7 +216,7 @@ impl Api {
 
 /// Publishing.
 impl Api {
-    /// Sends the archive of a collection. Returns the address of the task that looks at it.
+    /// Uploads the archive of a collection. Returns the URL of the server's import task, if it names one.
     ///
     /// # Errors
     /// A server that refuses it.
@@ -239,10 +243,10 @@ impl Api {
         Ok(json["task"].as_str().map(|task| joined(&url, task)))
     }
 
-    /// Waits until a server has looked at what was published.
+    /// Polls the import task at the URL `task` until the server has imported the published collection.
     ///
     /// # Errors
-    /// What it has against it, or no end within the time.
+    /// The import fails or is cancelled, or the timeout `limit` passes.
     pub fn wait_for(&self, task: &str, limit: Option<Duration>) -> Result<()> {
         let started = Instant::now();
         let mut pause = Duration::from_millis(100);
@@ -271,11 +275,13 @@ fn looks_like_commit(version: &str) -> bool {
     version.len() >= 7 && version.chars().all(|digit| digit.is_ascii_hexdigit())
 }
 
-/// Returns where a server says that an archive is. It may name other servers, but no files of this machine.
+/// Resolves the download link `to` against `base`; `None` unless the result is an HTTP(S) URL. A server may name other servers, but no
+/// files of this machine.
 fn web_address(base: &str, to: &str) -> Option<String> {
     Some(joined(base, to)).filter(|url| url.starts_with("https://") || url.starts_with("http://"))
 }
 
-fn slashed(url: String) -> String {
+/// Returns the URL with a trailing slash.
+fn with_trailing_slash(url: String) -> String {
     if url.ends_with('/') { url } else { format!("{url}/") }
 }

@@ -56,20 +56,20 @@ enum Member<'a> {
 }
 
 impl Tree {
-    /// Reads all of an archive.
+    /// Indexes a tar archive, compressed or not: the digests of its files, its links, and the text of its metadata files.
     ///
     /// # Errors
-    /// No archive, or one that is not to be trusted.
+    /// The bytes are no archive, or it has unsafe paths or devices, or exceeds the size limits.
     pub fn read(bytes: &[u8]) -> Result<Tree, String> {
         let (mut tree, mut left) = (Tree::default(), TEXT);
         walk(bytes, &mut |path, member| {
             let entry = match member {
                 Member::Link(target) => Entry::Link(target),
-                Member::Same(other) => tree.entries.get(&other).cloned().ok_or_else(|| refused(path, "is a link to what is not there"))?,
+                Member::Same(other) => tree.entries.get(&other).cloned().ok_or_else(|| entry_error(path, "is a link to what is not there"))?,
                 Member::File(content, is_program) if is_metadata(path) => {
                     let mut text = Vec::new();
                     content.take(left + 1).read_to_end(&mut text)?;
-                    left = left.checked_sub(text.len() as u64).ok_or_else(|| refused(path, "is too large for what it says"))?;
+                    left = left.checked_sub(text.len() as u64).ok_or_else(|| entry_error(path, "is too large for what it says"))?;
                     let digest = HEXLOWER.encode(&Sha256::digest(&text));
                     tree.texts.insert(path.to_owned(), text);
                     Entry::File(digest, is_program)
@@ -101,7 +101,7 @@ impl Tree {
         Ok(tree)
     }
 
-    /// Takes one folder of the archive for all of it, as archives of repositories have one around everything.
+    /// Makes `folder` the root of the tree and drops what is outside it, as archives of repositories have one folder around everything.
     pub fn enter(&mut self, folder: &str) {
         let root = if folder.is_empty() { String::new() } else { format!("{folder}/") };
         let inside = |path: &String| path.strip_prefix(&root).map(str::to_owned);
@@ -213,13 +213,15 @@ fn digest_of(content: &mut dyn Read) -> io::Result<String> {
     }
 }
 
-fn refused(path: &str, why: &str) -> io::Error {
+/// Returns an I/O error that says why the entry at `path` is rejected.
+fn entry_error(path: &str, why: &str) -> io::Error {
     io::Error::other(format!("`{path}` {why}"))
 }
 
-/// Shows every file and link of an archive, with a path that stays inside.
+/// Calls `visit` for every file and link of an archive, with its normalised path. Fails on paths that lead outside, on devices and beyond
+/// the size limits.
 fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>) -> io::Result<()> {
-    let mut archive = tar::Archive::new(Bounded { from: plain(bytes)?, left: UNPACKED });
+    let mut archive = tar::Archive::new(Bounded { from: decompressed(bytes)?, left: UNPACKED });
     let mut links: HashSet<String> = HashSet::new();
     for (number, member) in archive.entries()?.enumerate() {
         let mut member = member.map_err(|error| match number {
@@ -239,10 +241,10 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
         }
         let mut above = path.match_indices('/').map(|(at, _)| &path[..at]).chain([path.as_str()]);
         if !links.is_empty() && above.any(|folder| links.contains(folder)) {
-            return Err(refused(&path, "lies behind a link"));
+            return Err(entry_error(&path, "lies behind a link"));
         }
         let target = match member.link_name_bytes() {
-            Some(target) => String::from_utf8(target.into_owned()).map_err(|_| refused(&path, "leads to a name that is no text"))?,
+            Some(target) => String::from_utf8(target.into_owned()).map_err(|_| entry_error(&path, "leads to a name that is no text"))?,
             None => String::new(),
         };
         if kind.is_file() || kind.is_contiguous() || kind.is_gnu_sparse() {
@@ -254,34 +256,34 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
         } else if kind.is_hard_link() {
             visit(&path, Member::Same(inner(target.as_bytes())?))?;
         } else {
-            return Err(refused(&path, "is a device or a pipe, which no role or collection needs"));
+            return Err(entry_error(&path, "is a device or a pipe, which no role or collection needs"));
         }
     }
     Ok(())
 }
 
-/// Returns the path of a member in one form.
+/// Returns the normalised path of an archive member. Fails if it is absolute, has `..`, a line break or NUL, is too long or is not UTF-8.
 fn inner(path: &[u8]) -> io::Result<String> {
-    let text = std::str::from_utf8(path).map_err(|_| refused(&String::from_utf8_lossy(path), "has a name that is no text"))?;
+    let text = std::str::from_utf8(path).map_err(|_| entry_error(&String::from_utf8_lossy(path), "has a name that is no text"))?;
     let mut parts = Vec::new();
     for part in Path::new(text).components() {
         match part {
             Component::Normal(part) => parts.push(part.to_string_lossy()),
             Component::CurDir => {}
-            _ => return Err(refused(text, "leads out of the archive")),
+            _ => return Err(entry_error(text, "leads out of the archive")),
         }
     }
     if text.len() > PATH {
-        return Err(refused(&text.chars().take(60).collect::<String>(), "has too long a name"));
+        return Err(entry_error(&text.chars().take(60).collect::<String>(), "has too long a name"));
     }
     if text.contains(['\n', '\0']) {
-        return Err(refused(text, "has a name with a line break"));
+        return Err(entry_error(text, "has a name with a line break"));
     }
     Ok(parts.join("/"))
 }
 
-/// Unpacks what is around a tar archive.
-fn plain(bytes: &[u8]) -> io::Result<Box<dyn Read + '_>> {
+/// Returns a reader that decompresses gzip, xz, zstd or bzip2, by the magic bytes, and passes anything else through.
+fn decompressed(bytes: &[u8]) -> io::Result<Box<dyn Read + '_>> {
     Ok(match bytes {
         [0x1f, 0x8b, ..] => Box::new(flate2::read::MultiGzDecoder::new(bytes)),
         [0xfd, b'7', b'z', b'X', b'Z', ..] => Box::new(liblzma::read::XzDecoder::new_multi_decoder(bytes)),
@@ -339,7 +341,7 @@ pub fn files_below(folder: &Path, ignored: &dyn Fn(&str) -> bool) -> io::Result<
     while let Some(below) = folders.pop() {
         for entry in std::fs::read_dir(folder.join(&below))? {
             let entry = entry?;
-            let name = entry.file_name().into_string().map_err(|name| refused(&name.to_string_lossy(), "has a name that is no text"))?;
+            let name = entry.file_name().into_string().map_err(|name| entry_error(&name.to_string_lossy(), "has a name that is no text"))?;
             let path = if below.is_empty() { name.clone() } else { format!("{below}/{name}") };
             if is_leftover(&path) || ignored(&path) {
                 continue;
@@ -355,7 +357,7 @@ pub fn files_below(folder: &Path, ignored: &dyn Fn(&str) -> bool) -> io::Result<
     Ok(files)
 }
 
-/// Packs files so that the same content gives the same archive.
+/// Builds a reproducible `.tar.gz` from the in-memory files `texts` and the files on disk `files`, both by their names in the archive.
 ///
 /// # Errors
 /// What cannot be read, and links that would lead elsewhere once they are installed.
@@ -387,7 +389,7 @@ pub fn pack(files: &BTreeMap<String, PathBuf>, texts: &[(&str, &[u8])]) -> Resul
                 continue;
             }
             // A link to elsewhere stands for what is there.
-            let file = File::open(path).map_err(|error| refused(name, &format!("cannot be read: {error}")))?;
+            let file = File::open(path).map_err(|error| entry_error(name, &format!("cannot be read: {error}")))?;
             let about = file.metadata()?;
             if about.is_file() {
                 let mode = if about.permissions().mode() & 0o111 != 0 { 0o755 } else { 0o644 };

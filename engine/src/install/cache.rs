@@ -25,7 +25,7 @@ impl Cache {
         Cache(base.map(|base| base.join("engine/galaxy")))
     }
 
-    /// Returns the file of a key, whatever letters that has.
+    /// Returns the cache file for a key, named by the key's hex digest or else by its SHA-256; `None` if caching is off.
     fn path(&self, key: &str) -> Option<PathBuf> {
         let name = match key.strip_prefix("sha256:").filter(|hex| hex.len() == 64 && hex.bytes().all(|byte| byte.is_ascii_hexdigit())) {
             Some(hex) => hex.to_owned(),
@@ -54,14 +54,14 @@ impl Cache {
             let mut file = tempfile::NamedTempFile::new_in(folder)?;
             file.write_all(bytes)?;
             file.persist(first).map_err(|error| error.error)?;
-            paths[1..].iter().filter(|path| *path != first).try_for_each(|path| linked(first, path))
+            paths[1..].iter().filter(|path| *path != first).try_for_each(|path| link_or_copy(first, path))
         };
         if let Err(error) = write() {
             tracing::debug!("not kept in {}: {error}", folder.display());
         }
     }
 
-    /// Forgets what turned out to be something else.
+    /// Deletes the cache entry of a key, such as one whose content does not match its digest.
     pub fn forget(&self, key: &str) {
         if let Some(path) = self.path(key) {
             // It may be gone already.
@@ -70,8 +70,8 @@ impl Cache {
     }
 }
 
-/// Gives a file a second name.
-fn linked(file: &Path, name: &Path) -> std::io::Result<()> {
+/// Hard-links `file` as `name`, or copies it if that fails. Does nothing if `name` exists.
+fn link_or_copy(file: &Path, name: &Path) -> std::io::Result<()> {
     match std::fs::hard_link(file, name) {
         Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => Ok(()),
         // Some file systems have no links.

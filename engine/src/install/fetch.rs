@@ -10,10 +10,10 @@ use modules::host::web::{Request, without_password};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Downloads an archive. `server` says who asks, if it is that server's.
+/// Downloads an archive, or reads it from a `file://` URL. The credentials of `server` are sent only if the URL is that server's.
 ///
 /// # Errors
-/// Nobody who answers, or no archive there.
+/// The server cannot be reached, or does not answer with status 200.
 pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
     let shown = without_password(url);
     if let Some(path) = url.strip_prefix("file://") {
@@ -144,7 +144,7 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
     Ok(Checkout { commit, archive: file(&packed)? })
 }
 
-/// The same for a Mercurial repository.
+/// Returns the commit id and an archive of a Mercurial repository at `version`; without one, at the branch `default`.
 ///
 /// # Errors
 /// As [`git`].
@@ -164,7 +164,8 @@ pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
     Ok(Checkout { commit: String::from_utf8_lossy(&commit).trim().to_owned(), archive: file(&place.path().join("packed.tar"))? })
 }
 
-/// Runs a program that nobody answers; the inner error is what it says.
+/// Runs a program non-interactively in `folder`. The inner result is its stdout, or its stderr if it fails; the outer error means that it
+/// could not be run.
 fn run(program: &str, words: &[&str], folder: &Path) -> Result<Result<Vec<u8>, String>> {
     let mut command = Command::new(program);
     command.args(words).current_dir(folder).stdin(std::process::Stdio::null()).env("GIT_TERMINAL_PROMPT", "0").env("HGPLAIN", "1");

@@ -84,7 +84,7 @@ pub fn origin(requirement: &Requirement) -> (&'static str, String) {
 }
 
 impl Locked {
-    /// Returns true if this is what a requirement asks for, whatever its name.
+    /// Returns true if this entry satisfies a requirement: its type, source and version, and its name if the requirement has one.
     fn answers(&self, wanted: &Requirement, previews: bool) -> bool {
         let (how, source) = origin(wanted);
         if self.how != how || wanted.name.as_ref().is_some_and(|name| *name != self.name) {
@@ -102,7 +102,8 @@ impl Locked {
         }
     }
 
-    /// Returns true if the version of a collection lies in a range. A preview was wanted when it was locked.
+    /// Returns true if the locked version of a collection lies in a range. A locked pre-release is allowed even without `previews`, as it
+    /// was wanted when it was locked.
     pub fn lies_in(&self, range: &Range, previews: bool) -> bool {
         let version = self.version.as_deref().and_then(version::parse);
         version.is_some_and(|version| range.allows(&version, previews || !version.pre.is_empty()))
@@ -139,7 +140,7 @@ impl Lock {
         Ok(Some(lock))
     }
 
-    /// Writes the lock file, if it says something else now.
+    /// Writes the lock file, unless it already has this content.
     ///
     /// # Errors
     /// A file that cannot be written.
@@ -152,7 +153,7 @@ impl Lock {
             .map_err(|error| Box::new(Diagnostic::input(format!("`{}` cannot be written: {error}", path.display()))))
     }
 
-    /// Returns what a lock file says of packages.
+    /// Builds the lock for these packages, sorted by name.
     pub fn of<'a>(packages: impl IntoIterator<Item = &'a Package>) -> Lock {
         let mut lock = Lock::default();
         for package in packages {
@@ -172,10 +173,10 @@ impl Lock {
         }
     }
 
-    /// Returns what requirements need of this lock, with all dependencies; else the first that it does not have.
+    /// Returns the entries that satisfy the requirements, with all their dependencies.
     ///
     /// # Errors
-    /// What is missing, in words.
+    /// A description of the first requirement or dependency that the lock lacks.
     pub fn covers(&self, wanted: &[Requirement], previews: bool) -> Result<Vec<(Kind, &Locked)>, String> {
         let mut found: Vec<(Kind, &Locked)> = Vec::new();
         for requirement in wanted {

@@ -103,7 +103,8 @@ struct Listed {
     chksum_sha256: Option<String>,
 }
 
-/// Returns what the archive of a collection says of itself, with the tree reduced to the files that the manifest lists.
+/// Verifies a collection's files against the checksums of `MANIFEST.json` and `FILES.json`, and returns its metadata. Reduces the tree to
+/// the files that are listed.
 ///
 /// # Errors
 /// An archive without a manifest, or one whose files are others than the manifest says.
@@ -232,7 +233,8 @@ pub struct SignaturePolicy {
 }
 
 impl SignaturePolicy {
-    /// Reads the number as Ansible writes it: `1`, `all`, and with a `+` in front for those that must be there.
+    /// Parses Ansible's required signature count, such as `1`, `all` or `+1`. The bool is true for a leading `+`, which refuses unsigned
+    /// collections.
     ///
     /// # Errors
     /// What is no such number.
@@ -280,7 +282,8 @@ impl SignaturePolicy {
         Err(Box::new(error.hint(format!("are the keys of its authors in {}?", self.keyring.display()))))
     }
 
-    /// Returns what is wrong with a signature.
+    /// Verifies one detached signature of a manifest with `gpg`. Returns the fault, or `None` if the signature is good or its faults are
+    /// ignored.
     fn verify(&self, manifest: &[u8], signature: &[u8]) -> Result<Option<String>> {
         let failed = |error: std::io::Error| {
             let error = Diagnostic::new(Kind::System, format!("signatures cannot be checked: {error}"));

@@ -45,7 +45,7 @@ impl Package {
         Package { kind, locked, content, needs: Vec::new(), is_kept: false, release: None, signatures: Vec::new() }
     }
 
-    /// Returns what is known of something from a lock file.
+    /// Creates a package from its entry in a lock file, without content.
     pub fn locked(kind: Kind, locked: &Locked) -> Package {
         Package::new(kind, locked.clone(), None)
     }
@@ -109,7 +109,8 @@ impl Package {
         runtime["requires_ansible"].as_str().map(str::to_owned)
     }
 
-    /// Keeps its archive for later.
+    /// Stores the package's archive in the cache, under its content digest and its archive digest. Does nothing if it lacks content or a
+    /// content digest.
     pub fn keep(&self, cache: &Cache) {
         let (Some(content), Some(digest)) = (&self.content, &self.locked.content) else { return };
         let own = cache::key_of(&content.bytes);
@@ -117,7 +118,8 @@ impl Package {
     }
 }
 
-/// Fetches what is not on Galaxy: a repository may hold several collections.
+/// Fetches a requirement that is not on Galaxy, at the commit `at` if one is given. Returns several packages if the source holds several
+/// collections.
 ///
 /// # Errors
 /// What cannot be fetched or read.
@@ -161,7 +163,8 @@ pub fn direct(wanted: &Requirement, at: Option<&str>, api: &Api) -> Result<Vec<P
     Ok(packages)
 }
 
-/// Returns what a requirement has to say to get again what is locked.
+/// Rebuilds the requirement that fetches a locked entry again. Prefers the origin of a matching requirement in `wanted`, whose URL may hold
+/// a password.
 pub fn again(kind: Kind, locked: &Locked, wanted: &[Requirement]) -> Requirement {
     let same = |requirement: &&Requirement| {
         let (how, source) = lock::origin(requirement);

@@ -61,7 +61,7 @@ struct Info {
     content: Option<String>,
 }
 
-/// Versions that were written without quotes may be numbers.
+/// Deserialises a string or a number as text, as versions written without quotes may be numbers. Anything else is `None`.
 fn any_text<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
     Ok(match Option::<serde_yaml::Value>::deserialize(deserializer)? {
         Some(serde_yaml::Value::String(text)) => Some(text),
@@ -92,7 +92,7 @@ impl Places {
     }
 }
 
-/// Returns the folder of a role or collection below that of all.
+/// Returns the folder of a role or collection below the installation folder `target`.
 fn folder_of(kind: Kind, target: &Path, name: &str) -> PathBuf {
     match name.split_once('.').filter(|_| kind == Kind::Collection) {
         Some((namespace, name)) => target.join(namespace).join(name),
@@ -100,7 +100,7 @@ fn folder_of(kind: Kind, target: &Path, name: &str) -> PathBuf {
     }
 }
 
-/// Returns the file that tells of an installation.
+/// Returns the path of the metadata file that records the installation of a role or collection.
 fn info_file(kind: Kind, target: &Path, name: &str, version: &str) -> PathBuf {
     match kind {
         Kind::Role => target.join(name).join(ROLE_INFO),
@@ -158,12 +158,12 @@ pub fn all_installed(kind: Kind, target: &Path) -> Vec<Installed> {
 }
 
 impl Installed {
-    /// Returns true if this is what a lock file says. Without digests nobody knows.
+    /// Returns true if the installed content digest equals that of the lock entry; false if there is no digest.
     pub fn is(&self, locked: &Locked) -> bool {
         self.content.is_some() && self.content == locked.content
     }
 
-    /// Refuses to replace what somebody made or edited.
+    /// Fails if replacing this installation would lose the user's work: it is a symlink, was edited, or was not installed from anywhere.
     fn may_go(&self, kind: Kind) -> Result<()> {
         let refuse = |what: String| {
             let error =
@@ -183,10 +183,11 @@ impl Installed {
     }
 }
 
-/// Puts a package into its folder: unpacked beside it, then renamed, so that it is never there in part.
+/// Installs a package: unpacks it beside its folder and renames it, so that it is never there in part. Keeps identical content unless
+/// `force` is set.
 ///
 /// # Errors
-/// What cannot be written, and what nobody installed in its place.
+/// The folder cannot be written or, without `force`, holds something that the user made or edited.
 pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
     let (kind, locked) = (package.kind, &package.locked);
     let before = installed(kind, target, &locked.name);
@@ -224,19 +225,19 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
     if is_collection {
         let shown = installed(kind, target, &locked.name).and_then(|now| now.version).unwrap_or(version);
         write(&info_file(kind, target, &locked.name, &shown)).map_err(io)?;
-        forget_others(target, &locked.name, &shown);
+        remove_stale_info(target, &locked.name, &shown);
     }
     Ok(before.map_or(Outcome::New, |before| Outcome::Replaced(before.version.unwrap_or_default())))
 }
 
-/// Returns the time as people read it.
+/// Returns the current UTC time as readable text, to the second.
 fn now() -> String {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
     let stamp = modules::host::Moment::at(since, 0).stamp();
     format!("{} UTC", stamp.split('.').next().unwrap_or_default())
 }
 
-/// Puts a folder where another may be, which gets out of the way in the same moment.
+/// Moves the folder `fresh` to `folder`, replacing an existing one atomically where the file system can, and else moving it to `old` first.
 fn swap(fresh: &Path, folder: &Path, old: &Path) -> std::io::Result<()> {
     match rustix::fs::renameat_with(CWD, fresh, CWD, folder, RenameFlags::NOREPLACE) {
         Ok(()) => return Ok(()),
@@ -252,8 +253,8 @@ fn swap(fresh: &Path, folder: &Path, old: &Path) -> std::io::Result<()> {
     std::fs::rename(fresh, folder).inspect_err(|_| drop(std::fs::rename(old, folder)))
 }
 
-/// Removes what tells of other versions of a collection.
-fn forget_others(target: &Path, name: &str, version: &str) {
+/// Removes the `.info` folders of all other versions of a collection.
+fn remove_stale_info(target: &Path, name: &str, version: &str) {
     let (start, own) = (format!("{name}-"), format!("{name}-{version}.info"));
     for entry in std::fs::read_dir(target).into_iter().flatten().flatten() {
         let file = entry.file_name().to_string_lossy().into_owned();

@@ -35,7 +35,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Returns the word for one of them.
+    /// Returns `collection` or `role`, for messages.
     pub fn word(self) -> &'static str {
         match self {
             Kind::Collection => "collection",
@@ -92,7 +92,7 @@ impl Requirement {
         Range::parse(text).map_err(|why| Box::new(Diagnostic::input(format!("`{text}` is no range of versions: {why}")).at(&self.place)))
     }
 
-    /// Returns what to call it in messages.
+    /// Returns the requirement's name for messages, or else its path or its URL without the password.
     pub fn shown(&self) -> String {
         let named = self.name.clone();
         named.unwrap_or_else(|| match &self.origin {
@@ -103,7 +103,7 @@ impl Requirement {
     }
 }
 
-/// Returns the files of requirements of a project, where none is named.
+/// Returns the requirements files that exist at the default locations below a project's folder.
 pub fn usual_files(folder: &Path) -> Vec<PathBuf> {
     USUAL.iter().map(|name| folder.join(name)).filter(|path| path.is_file()).collect()
 }
@@ -124,10 +124,10 @@ pub fn how_to_install(kind: Kind, name: &str, near: &Path) -> Option<String> {
     is_collection_name(name).then(|| format!("`engine galaxy {} install {name}` installs it from Galaxy", kind.word()))
 }
 
-/// Reads a file of requirements; with them comes what is odd in it.
+/// Reads a requirements file. Returns the requirements, and warnings about unknown keys.
 ///
 /// # Errors
-/// What cannot be read, or asks for nothing that there is.
+/// The file cannot be read, or has an invalid entry.
 pub fn read(path: &Path) -> Result<(Vec<Requirement>, Vec<Diagnostic>)> {
     let bytes = std::fs::read(path).map_err(|error| unreadable(path, &error))?;
     let warnings = RefCell::default();
@@ -196,7 +196,7 @@ pub fn of_role(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>>
     Ok(entries)
 }
 
-/// Returns what a word on the command line asks for: a name with a version, an address, a file or a folder.
+/// Parses a command-line argument into a requirement: a name with a version, a URL, a file or a folder.
 ///
 /// # Errors
 /// A word that is none of these.
@@ -217,6 +217,7 @@ struct File<'a> {
 }
 
 impl File<'_> {
+    /// Parses a list of role entries, following `include` entries into other files.
     fn roles(&self, list: &[Node]) -> Result<Vec<Requirement>> {
         let mut all = Vec::new();
         for entry in list {
@@ -235,8 +236,8 @@ impl File<'_> {
         Ok(all)
     }
 
-    /// Says which keys mean nothing; Ansible leaves them out in silence.
-    fn look_at_keys(&self, entry: &Node, keys: &[&str], what: &str) {
+    /// Warns of each key of an entry that is not in `keys`; Ansible ignores them silently.
+    fn warn_unknown_keys(&self, entry: &Node, keys: &[&str], what: &str) {
         for (key, _) in entry.as_map().unwrap_or_default() {
             let name = key.as_str().unwrap_or_default();
             if !keys.contains(&name) {
@@ -247,12 +248,14 @@ impl File<'_> {
         }
     }
 
+    /// Returns a requirement with this origin and the entry's source position, without name or version.
     fn requirement(&self, kind: Kind, entry: &Node, origin: Origin) -> Requirement {
         let place = entry.place().clone();
         let asked_by = format!("{}:{}", self.path.display(), place.line);
         Requirement { kind, name: None, version: None, origin, signatures: Vec::new(), asked_by, place }
     }
 
+    /// Parses a role entry: a string `src,version,name`, or a dictionary.
     fn role(&self, entry: &Node) -> Result<Requirement> {
         let (mut src, mut version, mut name, scm);
         if let Some(word) = entry.as_str() {
@@ -261,7 +264,7 @@ impl File<'_> {
             (src, version, name) = (parts.next().flatten(), parts.next().flatten(), parts.next().flatten());
             scm = None;
         } else if entry.as_map().is_some() {
-            self.look_at_keys(entry, &ROLE_KEYS, "a role");
+            self.warn_unknown_keys(entry, &ROLE_KEYS, "a role");
             name = text(entry, "name").or_else(|| text(entry, "role"));
             (src, version, scm) = (text(entry, "src").or_else(|| name.clone()), text(entry, "version"), text(entry, "scm"));
             if entry.get("src").is_none() && src.as_deref().is_some_and(|src| src.contains([',', '/', ':'])) {
@@ -290,12 +293,13 @@ impl File<'_> {
         Ok(Requirement { name: Some(name), version, ..self.requirement(Kind::Role, entry, origin) })
     }
 
+    /// Parses a collection entry: a string, or a dictionary with `name` or `source`.
     fn collection(&self, entry: &Node) -> Result<Requirement> {
         let (name, mut version, source, kind, signatures);
         if let Some(word) = entry.as_str() {
             (name, version, source, kind, signatures) = (word.to_owned(), None, None, None, Vec::new());
         } else if entry.as_map().is_some() {
-            self.look_at_keys(entry, &COLLECTION_KEYS, "a collection");
+            self.warn_unknown_keys(entry, &COLLECTION_KEYS, "a collection");
             let Some(named) = text(entry, "name").or_else(|| text(entry, "source")) else {
                 return refuse(entry, "a collection needs a `name`");
             };
@@ -311,7 +315,7 @@ impl File<'_> {
             Some(address) => (Some(name), address),
             None => (None, name),
         };
-        let kind = kind.as_deref().unwrap_or_else(|| guessed(&name));
+        let kind = kind.as_deref().unwrap_or_else(|| guess_type(&name));
         let mut git = |address: &str| {
             let address = address.strip_prefix("git+").unwrap_or(address);
             let (address, asked) = address.split_once(',').map_or((address, None), |(address, asked)| (address, Some(asked.to_owned())));
@@ -348,7 +352,7 @@ impl File<'_> {
     }
 }
 
-/// Returns where a role comes from; none for a way that there is not.
+/// Works out where a role comes from by its `src` and `scm`; `None` for an `scm` other than `git` or `hg`.
 fn role_origin(src: &str, scm: Option<&str>) -> Option<Origin> {
     let (scm, src) = match src.split_once('+') {
         Some((scm @ ("git" | "hg"), rest)) => (Some(scm), rest),
@@ -372,8 +376,8 @@ fn role_origin(src: &str, scm: Option<&str>) -> Option<Origin> {
     })
 }
 
-/// Returns the type of a collection that says none, by its name.
-fn guessed(name: &str) -> &'static str {
+/// Guesses the `type` of a collection entry from its name: `git`, `url`, `file`, `dir` or `galaxy`.
+fn guess_type(name: &str) -> &'static str {
     let path = home(name);
     match name {
         _ if name.starts_with("git+") || name.starts_with("git@") => "git",
@@ -405,6 +409,7 @@ pub fn is_folder_name(name: &str) -> bool {
     !name.starts_with(['.', '-']) && !name.is_empty() && name.chars().all(|letter| letter.is_alphanumeric() || "._- ".contains(letter))
 }
 
+/// Expands a leading `~/` to `$HOME`.
 fn home(path: &str) -> PathBuf {
     match (path.strip_prefix("~/"), std::env::var_os("HOME")) {
         (Some(rest), Some(home)) => PathBuf::from(home).join(rest),
@@ -418,13 +423,13 @@ fn text(entry: &Node, key: &str) -> Option<String> {
     match node.data() {
         Data::Str(text) => Some(text.to_string()),
         Data::Int(number) => Some(number.to_string()),
-        Data::Float(number) => Some(written(node).unwrap_or_else(|| number.to_string())),
+        Data::Float(number) => Some(number_as_written(node).unwrap_or_else(|| number.to_string())),
         _ => None,
     }
 }
 
-/// Returns the number that stands at a node's place.
-fn written(node: &Node) -> Option<String> {
+/// Returns a number as it is spelt in the source at the node's position, so that `1.10` keeps its zero.
+fn number_as_written(node: &Node) -> Option<String> {
     let place = node.place();
     let line = place.source.line(place.line)?;
     let rest: String =
@@ -432,11 +437,13 @@ fn written(node: &Node) -> Option<String> {
     rest.parse::<f64>().ok().map(|_| rest)
 }
 
+/// Returns the strings of a value that is one string or a list.
 fn texts(node: &Node) -> Vec<String> {
     let one = node.as_str().map(str::to_owned);
     one.into_iter().chain(node.as_list().unwrap_or_default().iter().filter_map(Node::as_str).map(str::to_owned)).collect()
 }
 
+/// Returns an input error with the message `what` at the node's position.
 fn refuse<T>(node: &Node, what: impl Into<String>) -> Result<T> {
     Err(Box::new(Diagnostic::input(what).at(node.place())))
 }

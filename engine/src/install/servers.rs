@@ -120,7 +120,7 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
     }
 }
 
-/// The token that `ansible-galaxy` keeps for its user.
+/// Reads the API token from the token file of `ansible-galaxy`, by default `~/.ansible/galaxy_token`.
 fn kept_token(setting: Setting<'_>) -> Option<String> {
     let path = setting("ANSIBLE_GALAXY_TOKEN_PATH", "galaxy", "token_path").unwrap_or_else(|| "~/.ansible/galaxy_token".into());
     let home = std::env::var("HOME").unwrap_or_default();
@@ -135,7 +135,8 @@ impl Server {
         Server { name: name.trim_end_matches('/').to_owned(), url, login, validate_certs, timeout, exchanged: OnceLock::new() }
     }
 
-    /// Returns a server that only a requirement names. It gets nobody's token.
+    /// Returns a server without credentials for a URL that only a requirement names. Takes the timeout and certificate checking from
+    /// `like`.
     pub fn named(url: &str, like: Option<&Server>) -> Server {
         let (validate_certs, timeout) = like.map_or((true, Duration::from_secs(60)), |like| (like.validate_certs, like.timeout));
         Server::new(url, url, Login::None, validate_certs, timeout)
@@ -148,7 +149,7 @@ impl Server {
         self.name == wanted || bare(&self.url) == bare(wanted)
     }
 
-    /// Asks for JSON; none where the server does not have it.
+    /// Sends a GET request and parses the response as JSON; `None` for status 404.
     ///
     /// # Errors
     /// No answer, a refusal, or an answer that is no JSON.
@@ -164,10 +165,10 @@ impl Server {
         }
     }
 
-    /// Returns a request to this server or to one that it names: who asks is only said to the machine that is configured.
+    /// Builds a GET request for `url`. Adds the server's credentials only if the URL is on the configured server.
     ///
     /// # Errors
-    /// No token for the one that is configured.
+    /// The exchange of the refresh token for an access token fails.
     pub fn request(&self, url: &str) -> Result<Request> {
         let mut request = Request { timeout: self.timeout, validate_certs: self.validate_certs, ..Request::get(url) };
         request.agent = format!("engine/{}", env!("CARGO_PKG_VERSION"));
@@ -188,7 +189,7 @@ impl Server {
         Ok(request)
     }
 
-    /// Gets a token that lasts for minutes.
+    /// Exchanges the refresh token `token` for a short-lived access token at the OAuth endpoint `at`.
     fn exchange(&self, at: &str, client: &str, token: &str) -> Result<String> {
         let form = [("grant_type", "refresh_token"), ("client_id", client), ("refresh_token", token)];
         let body = form.map(|(name, value)| format!("{name}={}", escaped(value))).join("&");
@@ -202,10 +203,11 @@ impl Server {
         }
     }
 
-    /// Asks, and asks again where the server has too much to do or the connection breaks.
+    /// Sends a request and returns the response, whatever its status. Retries when the server is overloaded and, for GET, when the
+    /// connection fails.
     ///
     /// # Errors
-    /// Nobody who answers.
+    /// The connection still fails on the last try.
     pub fn ask(&self, request: Request) -> Result<Response> {
         for tries in 0.. {
             let is_last = tries + 1 >= TRIES || request.method != "GET";
@@ -223,7 +225,7 @@ impl Server {
         Err(Box::new(self.trouble(&request.url, "it has too much to do")))
     }
 
-    /// An answer that refuses.
+    /// Returns the error for an HTTP error response, with the server's own explanation and, for 401 and 403, a hint about tokens.
     pub(super) fn refusal(&self, url: &str, answer: &Response) -> Diagnostic {
         let error = self.trouble(url, &format!("it answered {} {}", answer.status.unwrap_or_default(), answer.reason));
         // Galaxy says what is wrong in a list of errors.
@@ -242,19 +244,20 @@ impl Server {
         }
     }
 
+    /// Returns the error that this server cannot be used because of `why`, with passwords removed from its URLs.
     fn trouble(&self, url: &str, why: &str) -> Diagnostic {
         let error = Diagnostic::new(Kind::System, format!("the galaxy server {} cannot be used: {why}", without_password(&self.name)));
         error.note(format!("asked for {}", without_password(url)))
     }
 }
 
-/// Returns a value as it stands in a form or a query.
+/// Percent-encodes a value for a form or a query string.
 pub fn escaped(value: &str) -> String {
     let plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"-._~".contains(byte);
     value.bytes().map(|byte| if plain(&byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") }).collect()
 }
 
-/// Reads a file or an address, for signatures.
+/// Reads a signature from a local path, a `file://` URL or a web URL; the last is requested with the settings of `like`.
 ///
 /// # Errors
 /// Nothing there, or nobody who answers.

@@ -60,7 +60,7 @@ pub struct Solver<'a> {
 }
 
 impl<'a> Solver<'a> {
-    /// Returns a search that has asked nobody yet.
+    /// Creates a version solver with empty caches.
     pub fn new(servers: &'a (dyn Fn(&str) -> Result<Vec<Arc<Api>>> + Sync), preferred: &'a [Locked], previews: bool) -> Solver<'a> {
         let (lists, releases, conflict, steps) = Default::default();
         Solver { servers, preferred, previews, alone: false, any_ansible: false, lists, releases, conflict, steps }
@@ -85,7 +85,7 @@ impl<'a> Solver<'a> {
         Err(conflict.unwrap_or_else(|| Box::new(Diagnostic::input("no versions of the collections fit together"))))
     }
 
-    /// Asks servers for all that the newest versions need, many at a time: the search itself then rarely waits.
+    /// Prefetches, in parallel, the metadata of the best versions and of their dependencies, so that the search itself rarely waits.
     fn ask_ahead(&self, wants: &[Want], fixed: &BTreeMap<String, Choice>) {
         let mut seen: BTreeSet<String> = fixed.keys().cloned().collect();
         let mut wave: Vec<Want> = wants.to_vec();
@@ -102,6 +102,7 @@ impl<'a> Solver<'a> {
         }
     }
 
+    /// Chooses versions for all wanted collections that have none yet, with backtracking. Returns false if no combination fits.
     fn step(&self, wants: &mut Vec<Want>, chosen: &mut BTreeMap<String, Choice>) -> Result<bool> {
         let Some(name) = wants.iter().map(|want| &want.name).find(|name| !chosen.contains_key(*name)).cloned() else { return Ok(true) };
         let ranges: Vec<Range> = wants.iter().filter(|want| want.name == name).map(|want| want.range.clone()).collect();
@@ -122,7 +123,8 @@ impl<'a> Solver<'a> {
         Ok(false)
     }
 
-    /// Goes on with one version of a collection; false where that leads nowhere, with everything as before.
+    /// Tries one version of a collection and continues the search. Returns false, with `wants` and `chosen` restored, if that leads to no
+    /// solution or the step limit is reached.
     fn follow(&self, name: &str, version: &Version, wants: &mut Vec<Want>, chosen: &mut BTreeMap<String, Choice>) -> Result<bool> {
         *locked(&self.steps) += 1;
         if *locked(&self.steps) > STEPS {
@@ -159,7 +161,7 @@ impl<'a> Solver<'a> {
         Ok(false)
     }
 
-    /// Says who wants what of a collection.
+    /// Returns the error that no version of a collection fits, listing who wants which range and the `known` versions.
     fn contradiction(&self, name: &str, wants: &[Want], known: &[Version]) -> Box<Diagnostic> {
         let by: Vec<String> =
             wants.iter().filter(|want| want.name == name).map(|want| format!("{} wants {}", want.by, want.range)).collect();
@@ -177,7 +179,8 @@ impl<'a> Solver<'a> {
         })
     }
 
-    /// Returns versions that all ranges allow, the best first: of the server's list, or only what is known without it.
+    /// Returns the versions that all ranges allow, best first: from the server's list if `listed`, else only an exactly named or preferred
+    /// version.
     fn candidates(&self, name: &str, ranges: &[Range], listed: bool) -> Result<Vec<Version>> {
         // Whoever names a preview wants it, whatever the others say.
         let names_preview = |range: &Range| range.exact().is_some_and(|exact| !exact.pre.is_empty());
@@ -195,10 +198,13 @@ impl<'a> Solver<'a> {
         Ok(list.into_iter().filter(fits).collect())
     }
 
+    /// Returns the locked or installed Galaxy entry of a collection, whose version is tried first.
     fn preferred(&self, name: &str) -> Option<&Locked> {
         self.preferred.iter().find(|locked| locked.name == name && locked.how == "galaxy")
     }
 
+    /// Returns one version of a collection with its dependencies, from its preferred entry or else from a server; `None` if that version
+    /// does not exist.
     fn choice(&self, name: &str, version: &Version) -> Result<Option<Choice>> {
         let kept = self.preferred(name).filter(|kept| kept.version.as_deref().and_then(version::parse).as_ref() == Some(version));
         if let Some(kept) = kept {
@@ -233,6 +239,8 @@ impl<'a> Solver<'a> {
         found
     }
 
+    /// Fetches and caches the metadata of one version from the first server that has the collection; `None` if that server lacks the
+    /// version.
     fn release(&self, name: &str, version: &Version) -> Result<Option<(Arc<Release>, Arc<Api>)>> {
         let key = (name.to_owned(), version.clone());
         if let Some(known) = locked(&self.releases).get(&key) {
@@ -267,6 +275,7 @@ pub(super) fn unsuited(name: &str, why: &str) -> Diagnostic {
     error.hint("`collections_on_ansible_version_mismatch = ignore` in `ansible.cfg` takes it nevertheless")
 }
 
+/// Locks a mutex, even if it is poisoned.
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     // What a panicking thread left is whole: every change is one step.
     mutex.lock().unwrap_or_else(PoisonError::into_inner)

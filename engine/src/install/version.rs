@@ -46,7 +46,7 @@ impl Range {
         Ok(Range { text: text.trim().to_owned(), parts })
     }
 
-    /// Returns true if a version lies in the range. Previews do so only where they are wanted, or the range names one.
+    /// Returns true if a version lies in the range. A pre-release does so only with `previews`, or if the range names one.
     pub fn allows(&self, version: &Version, previews: bool) -> bool {
         let precedence = |other: &Version| version.cmp_precedence(other);
         let holds = self.parts.iter().all(|(comparison, other)| match comparison {
@@ -89,15 +89,16 @@ pub fn parse(text: &str) -> Option<Version> {
     numbers.next().is_none().then_some(version)
 }
 
-/// Why a collection is not for the ansible-core that this program follows; nothing if it is, or if what it says is no range.
+/// Returns why a collection's `requires_ansible` excludes the ansible-core version that this program follows; `None` if it does not, or is
+/// no valid range.
 pub fn unsuited(requires_ansible: Option<&str>) -> Option<String> {
     let wanted = requires_ansible?;
     let (range, own) = (Range::parse(wanted).ok()?, parse(language::ANSIBLE_CORE_VERSION)?);
     (!range.allows(&own, true)).then(|| format!("it is for ansible-core {wanted}, and this program follows {own}"))
 }
 
-/// Returns what orders the tags of roles, which need not be versions: numbers by their value, and words below numbers, so that a
-/// release comes after its previews.
+/// Returns a sort key for the tags of roles, which need not be versions: numbers by their value, and words below numbers, so that a release
+/// comes after its pre-releases.
 pub fn loose(tag: &str) -> Vec<(bool, u64, String)> {
     let tag = tag.strip_prefix(['v', 'V']).unwrap_or(tag);
     let mut parts: Vec<(bool, u64, String)> = Vec::new();

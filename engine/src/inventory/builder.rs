@@ -16,6 +16,7 @@ fn put(vars: &mut Vars, name: &str, var: Var, merge: bool) {
     }
 }
 
+/// Sets all variables of `more` in `vars`. With `merge`, dictionaries are merged.
 fn add(vars: &mut Arc<Vars>, more: Vars, merge: bool) {
     if !more.is_empty() {
         let vars = Arc::make_mut(vars);
@@ -38,6 +39,7 @@ pub(super) struct InventoryBuilder {
 }
 
 impl InventoryBuilder {
+    /// Records an input error at `place`; reading goes on.
     pub(super) fn refuse(&mut self, place: &Place, summary: impl Into<String>) {
         self.errors.push(Diagnostic::input(summary).at(place));
     }
@@ -46,13 +48,14 @@ impl InventoryBuilder {
         self.inventory.warnings.push(warning);
     }
 
+    /// Returns the group of this name, creating it if it does not exist.
     pub(super) fn group(&mut self, name: &str) -> &mut Group {
         self.inventory.index.take();
         let name = self.group_name(name);
         self.inventory.groups.entry(name).or_default()
     }
 
-    /// The name that a group has here, by `force_valid_group_names`.
+    /// Returns a group's name with invalid characters replaced by `_`, if `force_valid_group_names` asks for that.
     fn group_name(&mut self, written: &str) -> String {
         if self.reading.group_names == GroupNames::Kept {
             return written.to_owned();
@@ -119,6 +122,7 @@ impl InventoryBuilder {
         names
     }
 
+    /// Sets a variable of a host; an unknown host is ignored.
     pub(super) fn host_var(&mut self, host: &str, name: &str, var: Var) {
         self.check(name, &var);
         let merge = self.reading.merge;
@@ -127,6 +131,7 @@ impl InventoryBuilder {
         }
     }
 
+    /// Sets a variable of a group, creating the group if needed. `ansible_group_priority` sets the group's priority instead.
     pub(super) fn group_var(&mut self, group: &str, name: &str, var: Var) {
         self.check(name, &var);
         if name != "ansible_group_priority" {
@@ -186,7 +191,7 @@ impl InventoryBuilder {
         }
     }
 
-    /// Reads the variables beside the sources so far.
+    /// Reads `group_vars/` and `host_vars/` beside the sources that were read so far.
     pub(super) fn read_folders(&mut self) {
         let folders: Vec<PathBuf> = self.inventory.sources.iter().map(|path| super::sources::folder_of(path)).collect();
         folders.iter().for_each(|folder| self.folder(folder));

@@ -37,7 +37,8 @@ struct Target {
 const ELSEWHERE: [&str; 2] = ["local", "docker"];
 
 impl Inventory {
-    /// All hosts that a network reaches, in the order of their names; and what is wrong with the others.
+    /// Renders all hosts that are reached over a network in `format`, sorted by name. Also returns warnings about hosts that cannot be
+    /// exported.
     pub fn exported(self, format: Format) -> (String, Vec<Diagnostic>) {
         let inventory = Arc::new(self);
         let templates = Templates::decrypting(inventory.reading.vault.clone());
@@ -64,10 +65,10 @@ fn pretty(json: &Json) -> String {
 }
 
 impl Target {
-    /// Nothing for a host that is no machine of a network.
+    /// Reads a host's address, user, port and key from its variables; `None` for a host with a local or Docker connection.
     fn of(name: &str, inventory: &Arc<Inventory>, templates: &Templates) -> Result<Option<Target>> {
         let scope = scope_of(inventory, name);
-        let first = |variables: &[&str]| variables.iter().find_map(|variable| said(variable, templates, &scope).transpose()).transpose();
+        let first = |variables: &[&str]| variables.iter().find_map(|variable| rendered_variable(variable, templates, &scope).transpose()).transpose();
         let text = |variables: &[&str]| Ok::<_, Box<Diagnostic>>(first(variables)?.map(|value| value.to_string()));
         let number = |variables: &[&str]| Ok::<_, Box<Diagnostic>>(text(variables)?.and_then(|text| text.parse().ok()));
         let connection = text(&["ansible_connection"])?.unwrap_or_default();
@@ -86,8 +87,8 @@ impl Target {
     }
 }
 
-/// The value of a variable that says something.
-fn said(variable: &str, templates: &Templates, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
+/// Returns the rendered and revealed value of a variable; `None` if it is undefined, null or empty.
+fn rendered_variable(variable: &str, templates: &Templates, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
     if scope.lookup(variable).is_none() {
         return Ok(None);
     }
@@ -96,7 +97,8 @@ fn said(variable: &str, templates: &Templates, scope: &Arc<dyn Scope>) -> Result
     Ok(Some(value.reveal().clone()).filter(|value| !matches!(value, Value::Null) && value.as_str() != Some("")))
 }
 
-/// `Host` blocks. Names with wildcards would mean other hosts, too.
+/// Renders the targets as `Host` blocks of an ssh configuration. Leaves out, with a warning, those with special characters, such as
+/// wildcards that would match other hosts too.
 fn ssh_config(targets: &[Target], warnings: &mut Vec<Diagnostic>) -> String {
     let mut out = String::new();
     for target in targets {
@@ -125,17 +127,19 @@ fn ssh_config(targets: &[Target], warnings: &mut Vec<Diagnostic>) -> String {
     out
 }
 
-/// A word of ssh's configuration.
+/// Puts a word of an ssh configuration in double quotes if it has a space, `#` or `=`.
 fn quoted(word: &str) -> String {
     if word.contains([' ', '#', '=']) { format!("\"{word}\"") } else { word.to_owned() }
 }
 
+/// Returns a target's name and JSON object for the Terraform variable `hosts`.
 fn of_terraform(target: &Target) -> (String, Json) {
     let about = json!({"address": target.address, "user": target.user, "port": target.port, "groups": target.groups});
     (target.name.clone(), about)
 }
 
-/// Source: <https://prometheus.io/docs/prometheus/latest/configuration/configuration/#file_sd_config>.
+/// Returns a target as an entry for Prometheus's `file_sd_configs`. Source:
+/// <https://prometheus.io/docs/prometheus/latest/configuration/configuration/#file_sd_config>.
 fn of_prometheus(target: &Target) -> Json {
     let address = if target.address.contains(':') { format!("[{}]", target.address) } else { target.address.clone() };
     // With commas around each, as Prometheus has the tags of Consul: a rule finds a whole name by `.*,web,.*`.

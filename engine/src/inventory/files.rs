@@ -24,9 +24,9 @@ pub(super) struct Folders {
 }
 
 impl Folders {
-    /// The files in a folder, if there are any.
+    /// Lists the files of `group_vars/` and `host_vars/` in a folder, without reading them.
     pub(super) fn beside(folder: &Path, vault: &Arc<Vault>) -> Result<Folders> {
-        Ok(Folders { groups: listed(&folder.join("group_vars"))?, hosts: listed(&folder.join("host_vars"))?, vault: vault.clone() })
+        Ok(Folders { groups: files_by_name(&folder.join("group_vars"))?, hosts: files_by_name(&folder.join("host_vars"))?, vault: vault.clone() })
     }
 
     /// The variables of a group. Adds warnings to those given.
@@ -39,7 +39,7 @@ impl Folders {
         self.hosts.get(name).map_or(Ok(Vars::default()), |paths| read_all(paths, &self.vault, warnings))
     }
 
-    /// All variables here.
+    /// Reads the variables of every group and host that has a file here.
     pub(super) fn all(&self) -> Result<PlaybookVars> {
         let mut warnings = Vec::new();
         let mut read_each = |paths: &IndexMap<String, Vec<PathBuf>>| -> Result<IndexMap<String, Arc<Vars>>> {
@@ -68,8 +68,9 @@ pub(super) fn entries(folder: &Path) -> Result<Vec<String>> {
     Ok(names)
 }
 
-/// The file for each name: `web` before `web.yml`, `web.yaml` and `web.json`; and those that SOPS has encrypted.
-fn listed(folder: &Path) -> Result<IndexMap<String, Vec<PathBuf>>> {
+/// Maps each group or host name in a folder to its files: the first of `web`, `web.yml`, `web.yaml` and `web.json`, then those that SOPS
+/// has encrypted.
+fn files_by_name(folder: &Path) -> Result<IndexMap<String, Vec<PathBuf>>> {
     let mut best: IndexMap<String, (usize, PathBuf)> = IndexMap::new();
     let names = entries(folder)?;
     let mut offer = |name: &str, rank: usize, file: &str| {

@@ -5,7 +5,7 @@ use std::net::Ipv6Addr;
 /// The size of a range that is accepted. Larger ones are typing errors.
 const RANGE_LIMIT: usize = 100_000;
 
-/// `host`, `host:port`, `[ipv6]:port`, with ranges: the names it stands for, and the port.
+/// Expands `host`, `host:port` or `[ipv6]:port`, with ranges such as `web[1:3]`, into the host names and the port.
 ///
 /// # Errors
 /// What is wrong, to be completed with the place.
@@ -14,7 +14,7 @@ pub(super) fn expand(written: &str) -> Result<(Vec<String>, Option<u16>), String
         return Err("a `[` or `]` is missing its partner".into());
     }
     let (name, port) = split_port(written)?;
-    let names = ranges(name)?;
+    let names = expand_ranges(name)?;
     match names.iter().find_map(|n| refusal(n)) {
         Some(why) => Err(why),
         None => Ok((names, port)),
@@ -43,7 +43,7 @@ pub(super) fn split_port(written: &str) -> Result<(&str, Option<u16>), String> {
         && address.parse::<Ipv6Addr>().is_ok()
     {
         return match rest.strip_prefix(':') {
-            Some(port) => Ok((address, Some(number(port)?))),
+            Some(port) => Ok((address, Some(parse_port(port)?))),
             None if rest.is_empty() => Ok((address, None)),
             None => Err(format!("after `[{address}]` only `:PORT` may follow")),
         };
@@ -52,17 +52,19 @@ pub(super) fn split_port(written: &str) -> Result<(&str, Option<u16>), String> {
     let outside = written.rfind(']').map_or(0, |end| end + 1);
     match written[outside..].split_once(':') {
         Some((_, "")) => Err("a host name cannot end with `:`; a port is expected there".into()),
-        Some((head, port)) if !port.contains(':') => Ok((&written[..outside + head.len()], Some(number(port)?))),
+        Some((head, port)) if !port.contains(':') => Ok((&written[..outside + head.len()], Some(parse_port(port)?))),
         Some(_) => Err("a name with several `:` must be an IPv6 address".into()),
         None => Ok((written, None)),
     }
 }
 
-fn number(port: &str) -> Result<u16, String> {
+/// Parses a port number.
+fn parse_port(port: &str) -> Result<u16, String> {
     port.parse().map_err(|_| format!("`{port}` is not a port number"))
 }
 
-fn ranges(name: &str) -> Result<Vec<String>, String> {
+/// Expands all ranges in a host name, such as `web[1:3]`, into the names that it stands for.
+fn expand_ranges(name: &str) -> Result<Vec<String>, String> {
     let mut names = vec![String::new()];
     let mut rest = name;
     while let Some((head, range, tail)) = next_range(rest) {
@@ -85,6 +87,7 @@ fn next_range(text: &str) -> Option<(&str, &str, &str)> {
     inside.contains(':').then(|| (&text[..open], inside, &text[close + 1..]))
 }
 
+/// Expands the inside of one range, such as `01:10:2` or `a:f`, into its values.
 fn items(range: &str) -> Result<Vec<String>, String> {
     let parts: Vec<&str> = range.split(':').collect();
     let (first, last, step) = match parts[..] {
@@ -104,19 +107,20 @@ fn items(range: &str) -> Result<Vec<String>, String> {
             return Err(format!("both ends of `[{range}]` must have the same number of digits"));
         }
         let width = if padded { first.len() } else { 0 };
-        return in_order(range, from, to)?.step_by(step).map(|n| Ok(format!("{n:0width$}"))).collect();
+        return checked_range(range, from, to)?.step_by(step).map(|n| Ok(format!("{n:0width$}"))).collect();
     }
     const LETTERS: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
     let index = |text: &str| LETTERS.find(text).filter(|_| text.len() == 1).and_then(|i| u32::try_from(i).ok());
     match (index(first), index(last)) {
         (Some(from), Some(to)) => {
-            Ok(in_order(range, from, to)?.step_by(step).filter_map(|i| LETTERS.get(i as usize..=i as usize)).map(str::to_owned).collect())
+            Ok(checked_range(range, from, to)?.step_by(step).filter_map(|i| LETTERS.get(i as usize..=i as usize)).map(str::to_owned).collect())
         }
         _ => Err(format!("the ends of `[{range}]` must both be numbers or both be letters")),
     }
 }
 
-fn in_order(range: &str, from: u32, to: u32) -> Result<std::ops::RangeInclusive<u32>, String> {
+/// Returns `from..=to`; fails if that is reversed or longer than `RANGE_LIMIT`.
+fn checked_range(range: &str, from: u32, to: u32) -> Result<std::ops::RangeInclusive<u32>, String> {
     if from > to {
         return Err(format!("`[{range}]` ends before it begins"));
     }

@@ -48,7 +48,7 @@ pub(crate) fn bindings(weak: &Binding, strong: Binding) -> Binding {
     }
 }
 
-/// Like [`nodes`], for a variable of the inventory.
+/// Sets an inventory variable, merging dictionaries recursively into its present value.
 pub(crate) fn insert(vars: &mut Vars, name: String, var: Var) {
     let merged = match (vars.get(&name), &var) {
         (Some(Var::Source(below)), Var::Source(above)) => Some(Var::Source(nodes(below, above))),
@@ -88,6 +88,7 @@ fn node(value: &Value, place: &Place) -> Option<Node> {
     Some(Node::new(place.clone(), data))
 }
 
+/// Converts a dictionary key into a node that is never rendered: a plain string unless it contains `{`.
 fn key(value: &Value, place: &Place) -> Option<Node> {
     match value {
         Value::Str(text) if !text.contains('{') => Some(Node::new(place.clone(), Data::Str(text.clone()))),

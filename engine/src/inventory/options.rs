@@ -41,23 +41,24 @@ impl<'a> Options<'a> {
         Options { file, reading, around: Environment::of_process(), templates: Templates::decrypting(reading.vault.clone()), scope }
     }
 
-    /// An option by the first of its names that the file has, unless it is null.
+    /// Returns the rendered value of the first of these aliases that the file has; `None` if it has none or the value is null.
     pub(super) fn value(&self, names: &[&str]) -> Result<Option<Value>> {
         let Some(node) = names.iter().find_map(|name| self.file.get(name)) else { return Ok(None) };
         Ok(Some(self.templates.value(node, &self.scope)?).filter(|value| !matches!(value, Value::Null)))
     }
 
-    /// An option that is text and says something.
+    /// Returns an option, by any of its aliases, as rendered and revealed text; `None` if it is unset or empty.
     pub(super) fn text(&self, names: &[&str]) -> Result<Option<String>> {
         Ok(self.value(names)?.map(|value| value.reveal().to_string()).filter(|text| !text.is_empty()))
     }
 
-    /// The same, or what a variable of the environment says.
+    /// Returns an option as text, or else the first of the environment variables `variables` that is set.
     pub(super) fn text_or(&self, names: &[&str], variables: &[&str]) -> Result<Option<String>> {
         Ok(self.text(names)?.or_else(|| self.around.first(variables).map(str::to_owned)))
     }
 
-    /// What proves to a service who asks, or another option that it cannot do without.
+    /// Returns a required option, such as a credential, from the file or else from the environment variables `variables`. Fails with a hint
+    /// if it is unset.
     pub(super) fn needed(&self, service: &str, names: &[&str], variables: &[&str]) -> Result<String> {
         self.text_or(names, variables)?.ok_or_else(|| {
             let name = names.first().copied().unwrap_or_default();
@@ -67,31 +68,31 @@ impl<'a> Options<'a> {
         })
     }
 
-    /// The option, else what `ansible.cfg` or the environment say for all plugins.
+    /// Returns an option from the file, or else the default that `ansible.cfg` or the environment set for all plugins.
     pub(super) fn setting(&self, name: &str) -> Result<Option<Value>> {
         Ok(self.value(&[name])?.or_else(|| self.reading.plugin_options.get(name).cloned()))
     }
 
-    /// A truth value.
+    /// Returns a boolean option, or the default `usual` if it is unset.
     pub(super) fn flag(&self, name: &str, usual: bool) -> Result<bool> {
         let Some(value) = self.setting(name)? else { return Ok(usual) };
         bool::from_value(&value).map_err(|_| self.wrong(name, "is yes or no", &value))
     }
 
-    /// A truth value in a part of the file.
+    /// Returns the boolean `name` of the nested dictionary `part`, or the default `usual` if it is unset.
     pub(super) fn flag_of(&self, part: &Node, name: &str, usual: bool) -> Result<bool> {
         let Some(node) = part.get(name).filter(|node| !node.is_null()) else { return Ok(usual) };
         let value = self.templates.value(node, &self.scope)?;
         bool::from_value(&value).map_err(|_| self.wrong(name, "is yes or no", &value))
     }
 
-    /// A number.
+    /// Returns an option that is a whole number, or the default `usual` if it is unset.
     pub(super) fn number(&self, name: &str, usual: u64) -> Result<u64> {
         let Some(value) = self.value(&[name])? else { return Ok(usual) };
         value.to_string().trim().parse().map_err(|_| self.wrong(name, "is a number", &value))
     }
 
-    /// A list; a single value is a list of one.
+    /// Returns an option as a list: a string is split at commas, another single value is a list of one, and an unset option is empty.
     pub(super) fn list(&self, name: &str) -> Result<Vec<Value>> {
         Ok(match self.value(&[name])? {
             None => Vec::new(),
@@ -101,37 +102,37 @@ impl<'a> Options<'a> {
         })
     }
 
-    /// A list of texts.
+    /// Returns an option as a list of strings, read as by `list`.
     pub(super) fn texts(&self, name: &str) -> Result<Vec<String>> {
         Ok(self.list(name)?.iter().map(ToString::to_string).collect())
     }
 
-    /// A value that this option cannot have.
+    /// Returns the error for an invalid `value` of the option `name`; `what` completes the message, as in "is a number".
     pub(super) fn wrong(&self, name: &str, what: &str, value: &Value) -> Box<Diagnostic> {
         let place = self.file.get(name).map_or_else(|| self.file.place(), Node::place);
         Box::new(Diagnostic::input(format!("`{name}` {what}")).at(place).label(format!("this is {}", value.redacted())))
     }
 
-    /// A text after filters such as `upper | replace('-', '')`. It is data for them, and never a part of the template.
+    /// Passes a text through Jinja filters such as `upper | replace('-', '')`. The text is data for them, and never a part of the template.
     pub(super) fn filtered(&self, text: &str, filters: &str) -> Result<Value> {
         let names = Map::from_iter([(Value::str("found"), Value::str(text))]);
         let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(names)));
         self.templates.text(&format!("{{{{ found | {filters} }}}}"), self.file.place(), &scope)
     }
 
-    /// A template of the file with these variables.
+    /// Renders a template of the file with only these variables.
     pub(super) fn rendered(&self, template: &Node, variables: &Map) -> Result<Value> {
         let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(variables.clone())));
         self.templates.value(template, &scope)
     }
 
-    /// What an expression of the file comes to: a template without its braces.
+    /// Evaluates a Jinja expression of the file, written without braces, in `scope`.
     pub(super) fn evaluated(&self, expression: &Node, scope: &Arc<dyn Scope>) -> Result<Value> {
         let text = format!("{{{{ {} }}}}", expression.raw());
         self.templates.value(&Node::new(expression.place().clone(), Data::Str(text.into())), scope)
     }
 
-    /// Whether a condition of the file holds for something of which these facts are known.
+    /// Returns true if a Jinja condition holds with `facts` as its variables.
     pub(super) fn holds(&self, condition: &Node, facts: &Map) -> Result<bool> {
         let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(facts.clone())));
         Ok(matches!(self.templates.condition(condition, &scope)?, Condition::True))
@@ -143,7 +144,8 @@ impl<'a> Options<'a> {
         given.map_or(&[], |node| node.as_list().unwrap_or(std::slice::from_ref(node)))
     }
 
-    /// Whether all conditions of an option that lists them hold. One that cannot be said does not, unless the file is strict.
+    /// Returns true if all conditions of the option `name` hold with `facts` as variables. One that fails to evaluate counts as false, or
+    /// is an error with `strict`.
     pub(super) fn holds_all(&self, name: &str, facts: &Map) -> Result<bool> {
         for condition in self.conditions(name) {
             match self.holds(condition, facts) {
@@ -155,7 +157,7 @@ impl<'a> Options<'a> {
         Ok(true)
     }
 
-    /// The parts of what a service says that `attributes` lists, with a prefix.
+    /// Picks from the API object `known` the fields that the option `attributes` lists, or else those in `usual`, and prefixes their names.
     pub(super) fn attributes(&self, known: &Value, usual: &[&str], prefix: &str) -> Result<Map> {
         let names = match self.texts("attributes")? {
             names if names.is_empty() => usual.iter().map(|name| (*name).to_owned()).collect(),
@@ -165,7 +167,7 @@ impl<'a> Options<'a> {
         Ok(names.into_iter().filter_map(named).collect())
     }
 
-    /// What went wrong with the service, at this file.
+    /// Turns a failure of the service into a diagnostic that points at the file's `plugin:` line.
     pub(super) fn failed(&self, failure: Failure) -> Box<Diagnostic> {
         let error = Diagnostic::input(failure.summary).at(self.file.get("plugin").map_or_else(|| self.file.place(), Node::place));
         let error = failure.notes.into_iter().fold(error, Diagnostic::note);

@@ -78,6 +78,7 @@ impl Inventory {
         parts.iter().filter(|p| unmatched(p)).map(warn).collect()
     }
 
+    /// Returns the hosts that one part of a pattern names by group, host name, glob or regular expression, with its slice applied.
     fn matches(&self, part: &Part) -> Result<Vec<String>> {
         let expression = part.expression.as_str();
         let mut hosts: IndexSet<String> = IndexSet::new();
@@ -105,6 +106,7 @@ impl Inventory {
 }
 
 impl Slice {
+    /// Returns the hosts at this index or in this range.
     fn of(self, hosts: &[String]) -> Vec<String> {
         match self {
             Slice::At(index) => {
@@ -137,7 +139,7 @@ pub(crate) fn is_like(text: &str, pattern: &str) -> bool {
     fancy_regex::Regex::new(&glob(pattern)).is_ok_and(|pattern| pattern.is_match(text).unwrap_or(false))
 }
 
-/// A glob as a regular expression for the whole name.
+/// Translates a glob into the source of a regular expression for the whole name.
 fn glob(expression: &str) -> String {
     let mut out = String::from("^(?s:");
     let mut rest = expression;
@@ -161,7 +163,7 @@ fn glob(expression: &str) -> String {
     out
 }
 
-/// Splits a pattern at commas, or else at colons outside of addresses and brackets.
+/// Parses a host pattern into its parts, reading `@file` parts from their files.
 fn parts(pattern: &str) -> Result<Vec<Part>> {
     let mut out = Vec::new();
     for piece in split(pattern).into_iter().map(str::trim).filter(|p| !p.is_empty()) {
@@ -182,6 +184,7 @@ fn parts(pattern: &str) -> Result<Vec<Part>> {
     Ok(out)
 }
 
+/// Splits a host pattern at commas and colons, keeping IPv6 addresses, brackets and `@file` whole.
 fn split(pattern: &str) -> Vec<&str> {
     let mut pieces = Vec::new();
     for piece in pattern.split(',') {
@@ -196,6 +199,7 @@ fn split(pattern: &str) -> Vec<&str> {
     pieces
 }
 
+/// Splits a text at the colons outside square brackets.
 fn colons(piece: &str) -> Vec<&str> {
     let (mut pieces, mut start, mut depth) = (Vec::new(), 0, 0usize);
     for (index, c) in piece.char_indices() {
@@ -213,6 +217,7 @@ fn colons(piece: &str) -> Vec<&str> {
     pieces
 }
 
+/// Parses one part of a host pattern: its operator `!` or `&`, its expression and its slice.
 fn part(piece: &str) -> Result<Part> {
     let (how, rest) = match piece.chars().next() {
         Some('!') => (How::Exclude, &piece[1..]),
@@ -230,7 +235,7 @@ fn part(piece: &str) -> Result<Part> {
     })
 }
 
-/// `name[1-2]`, which Ansible does not accept any more either.
+/// Splits the obsolete range syntax `name[1-2]`, which Ansible rejects too, into name, start and end.
 fn old_range(text: &str) -> Option<(&str, &str, &str)> {
     let (name, inside) = text.strip_suffix(']')?.rsplit_once('[')?;
     let (from, to) = inside.split_once('-')?;
@@ -238,7 +243,7 @@ fn old_range(text: &str) -> Option<(&str, &str, &str)> {
     (digits(from) && digits(to)).then_some((name, from, to))
 }
 
-/// `name[1]`, `name[-1]`, `name[0:2]`, `name[1:]`.
+/// Splits `name[1]`, `name[-1]`, `name[0:2]` or `name[1:]` into the name and the slice.
 fn slice(text: &str) -> Option<(&str, Slice)> {
     let (expression, inside) = text.strip_suffix(']')?.rsplit_once('[')?;
     let digits = |t: &str| if t.is_empty() || !t.bytes().all(|b| b.is_ascii_digit()) { None } else { t.parse::<usize>().ok() };

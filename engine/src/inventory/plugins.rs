@@ -109,22 +109,23 @@ impl Blobs for NoContent {
     }
 }
 
-/// This machine, for code of modules that asks services and changes nothing.
+/// Returns a module host for the controller, without file content, for module code that only queries services.
 fn asking_host() -> Host {
     Host::new(Box::new(NoContent))
 }
 
-/// The value at the end of a way with points in it, unless it is null.
+/// Returns the value at a dotted path such as `metadata.name`; `None` if it is missing or null.
 fn at(value: &Value, way: &str) -> Option<Value> {
     way.split('.').try_fold(value.clone(), |at, name| at.get(name).cloned()).filter(|value| !matches!(value, Value::Null))
 }
 
-/// Reads a file that names one of these plugins; nothing if it names another one.
+/// Runs the built-in inventory plugin `named` and adds its hosts. Returns `None` if there is no such plugin, or if the file uses an option
+/// that is left to an installed ansible-core.
 pub(super) fn read(config: &Node, named: &str, draft: &mut InventoryBuilder) -> Option<Result<()>> {
     let plugin = ALL.into_iter().find(|p| p.name == named || p.earlier.contains(&named) || crate::playbook::short_name(p.name) == named)?;
     let asks = |name: &&&str| config.get(name).is_some_and(|value| value.raw().truthy() && value.as_str() != Some("false"));
     match plugin.beyond.iter().find(asks) {
-        None => Some(fill(plugin, config, draft)),
+        None => Some(run_plugin(plugin, config, draft)),
         Some(_) if crate::playbook::library::installed().is_some() => None,
         Some(name) => {
             let place = config.get(name).map_or_else(|| config.place(), Node::place);
@@ -134,7 +135,8 @@ pub(super) fn read(config: &Node, named: &str, draft: &mut InventoryBuilder) -> 
     }
 }
 
-fn fill(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> Result<()> {
+/// Queries a plugin's service or cache, adds the hosts and groups to `draft`, and applies `compose`, `groups` and `keyed_groups`.
+fn run_plugin(plugin: &Plugin, config: &Node, draft: &mut InventoryBuilder) -> Result<()> {
     let file = config.place().source.path();
     let stem = file.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     if !plugin.endings.is_empty() && !plugin.endings.iter().any(|ending| stem.ends_with(ending)) {

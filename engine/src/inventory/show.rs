@@ -22,7 +22,8 @@ impl View {
     }
 }
 
-/// A variable as written. Encrypted values look as in Ansible's JSON, and those from encrypted files are hidden.
+/// Returns a variable as written, for display. Vault values look as in Ansible's JSON, and values from encrypted files are marked as
+/// secret.
 fn shown(var: &Var) -> Value {
     match var {
         Var::Source(node) => written(node),
@@ -30,6 +31,8 @@ fn shown(var: &Var) -> Value {
     }
 }
 
+/// Converts a node into a value for display, unrendered: with `__ansible_vault` and `__ansible_unsafe` wrappers, and with values from
+/// encrypted files marked as secret.
 fn written(node: &Node) -> Value {
     match node.data() {
         Data::Vault(text) => Value::map([("__ansible_vault", Value::Str(text.clone()))]),
@@ -46,13 +49,13 @@ fn written(node: &Node) -> Value {
 }
 
 impl Inventory {
-    /// The same inventory, shown with the variables that a playbook beside these would see.
+    /// Returns this inventory with a playbook's `group_vars/` and `host_vars/` attached, so that its output includes them.
     #[must_use]
     pub fn beside(self, playbook_vars: PlaybookVars) -> Inventory {
         Inventory { beside: Arc::new(playbook_vars), ..self }
     }
 
-    /// A group's own variables, from everywhere.
+    /// Returns a group's own variables for display, merged from the inventory and all `group_vars/`.
     fn shown_of_group(&self, name: &str, group: &Group) -> Value {
         merged([&*group.vars, &*group.files].into_iter().chain(self.beside.groups.get(name).map(AsRef::as_ref)))
     }
@@ -62,7 +65,8 @@ impl Inventory {
         self.to_json_view(&View::default())
     }
 
-    /// The same, of a part, or with variables where they were given.
+    /// Returns the JSON of `ansible-inventory --list` for the hosts of `view`. With `view.export`, variables stand at the group or host
+    /// that sets them.
     pub fn to_json_view(&self, view: &View) -> Json {
         let mut hostvars = Map::new();
         let mut hosts: Vec<&String> = self.hosts.keys().filter(|h| view.shows(h)).collect();
@@ -96,11 +100,13 @@ impl Inventory {
         Json::Object(out)
     }
 
-    /// The same as groups within groups, which an inventory in YAML may hold. Variables stand at a host's first mention.
+    /// Returns the hosts of `view` as nested groups, in the shape of a YAML inventory. Variables stand at a host's first mention.
     pub fn to_nested_view(&self, view: &View) -> Value {
         Value::map([("all", self.nested("all", view, &mut HashSet::new()))])
     }
 
+    /// Returns one group in the shape of a YAML inventory. Hosts in `seen` are listed without their variables, and the others are added to
+    /// it.
     fn nested(&self, name: &str, view: &View, seen: &mut HashSet<String>) -> Value {
         let Some(group) = self.groups.get(name) else { return Value::Null };
         let mut body = BTreeMap::new();
@@ -129,6 +135,7 @@ impl Inventory {
         Value::map(body)
     }
 
+    /// Returns a host's variables for display: only its own with `view.export`, else merged with those of its groups.
     fn shown_of_host(&self, host: &str, view: &View) -> Value {
         match self.hosts.get(host) {
             Some(own) if view.export => merged([&*own.vars, &*own.files].into_iter().chain(self.beside.hosts.get(host).map(AsRef::as_ref))),
@@ -178,6 +185,7 @@ impl Inventory {
     }
 }
 
+/// Returns the prefix of a line at this depth in the `--graph` tree.
 fn branch(depth: usize) -> String {
     if depth == 0 { String::new() } else { format!("{}  |--", "  |".repeat(depth - 1)) }
 }

@@ -28,7 +28,7 @@ pub(super) fn read(sources: &[String], reading: &Reading) -> Result<Inventory, V
         let before = draft.reading.lenient.then(|| draft.inventory.clone());
         source(written, &mut draft);
         match before {
-            Some(before) if !draft.errors.is_empty() => left_out(written, before, &mut draft),
+            Some(before) if !draft.errors.is_empty() => skip_source(written, before, &mut draft),
             _ => read += 1,
         }
     }
@@ -49,8 +49,8 @@ pub(super) fn read(sources: &[String], reading: &Reading) -> Result<Inventory, V
     if draft.errors.is_empty() { Ok(draft.inventory) } else { Err(draft.errors) }
 }
 
-/// Skips an unreadable source with a warning.
-fn left_out(written: &str, before: Inventory, draft: &mut InventoryBuilder) {
+/// Restores the inventory to `before` an unreadable source, and turns that source's errors into warnings.
+fn skip_source(written: &str, before: Inventory, draft: &mut InventoryBuilder) {
     draft.inventory = before;
     for error in std::mem::take(&mut draft.errors) {
         let words = error.label.as_ref().map_or_else(String::new, |label| format!(": {label}"));
@@ -71,6 +71,7 @@ pub(crate) fn is_list(written: &str) -> bool {
     written.contains(',') && !Path::new(written).exists()
 }
 
+/// Reads one `-i` argument into `draft`: a comma list of hosts, a folder or a file.
 fn source(written: &str, draft: &mut InventoryBuilder) {
     if is_list(written) {
         let place = Place { length: 0, ..Place::nowhere("--inventory") };
@@ -93,6 +94,7 @@ fn source(written: &str, draft: &mut InventoryBuilder) {
     draft.source = None;
 }
 
+/// Reads all inventory files below a folder into `draft`, or only its Vagrantfile if it has one.
 fn folder(path: &Path, draft: &mut InventoryBuilder, depth: usize) {
     // The other files there belong to the project.
     let vagrantfile = path.join(VAGRANTFILE);
@@ -141,10 +143,12 @@ fn is_ignored(name: &str, reading: &Reading) -> bool {
     by_ending || reading.ignored_names.iter().any(fits)
 }
 
+/// Returns a file's extension in lower case; empty if it has none.
 fn ending(path: &Path) -> String {
     path.extension().map(|e| e.to_string_lossy().to_lowercase()).unwrap_or_default()
 }
 
+/// Reads one inventory file into `draft`, as a Vagrantfile, a script, TOML, YAML or INI.
 fn file(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
     if path.file_name().is_some_and(|name| name == VAGRANTFILE) {
         return vagrant::read(path, draft);
@@ -216,6 +220,7 @@ enum Nature {
     Text,
 }
 
+/// Tells by a file's first bytes and mode whether it is an executable program, a program that is not executable, or text.
 fn nature(path: &Path) -> Nature {
     // Reading the start of a pipe would take it away from the reader.
     let Some(meta) = fs::metadata(path).ok().filter(fs::Metadata::is_file) else { return Nature::Text };

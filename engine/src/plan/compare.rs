@@ -61,8 +61,8 @@ fn rows<'p>(plan: &'p Plan, host: &str, by_path: bool) -> IndexMap<Key<'p>, Vec<
     rows
 }
 
-/// The position of the planned result that belongs to this one, and whether it is only a part of it: the certain items of a loop, whose
-/// others the plan did not know. Of several tasks with the same key, the one with the same resources counts.
+/// Returns the index of the planned result that matches `found`, preferring one with the same resources. The bool is true if that result
+/// covers only the known items of a loop whose others the plan did not know.
 fn same<'p>(mut planned: impl Iterator<Item = &'p Row> + Clone, found: &Row) -> Option<(usize, bool)> {
     let names = |row: &Row| row.changes.iter().map(|change| (change.kind.clone(), change.name.clone())).collect::<Vec<_>>();
     let all = names(found);
@@ -98,11 +98,13 @@ pub fn deviations(saved: &Plan, new: &Plan, host: &str, resumes: bool) -> Vec<De
     held_to(saved, new, host, Rules { all_needed: !resumes, shown: true, is_part: false })
 }
 
-/// Like [`deviations`], if more is hidden now than when the plan was saved, so that only fingerprints can be compared.
+/// Returns the deviations as `deviations` does, but compares only fingerprints and not displayed text. For when more is redacted than when
+/// the plan was saved.
 pub(crate) fn held_to_seals(saved: &Plan, new: &Plan, host: &str, resumes: bool) -> Vec<Deviation> {
     held_to(saved, new, host, Rules { all_needed: !resumes, shown: false, is_part: false })
 }
 
+/// Compares a host's results in a new plan with the saved plan under `rules`, and returns the deviations.
 fn held_to(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Deviation> {
     let mut all = Vec::new();
     if rules.shown {
@@ -123,7 +125,7 @@ fn held_to(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Deviation>
         open |= expected.is_some_and(|(task, row)| may_bring_tasks(task, row));
         let Some((task, _)) = found.or(expected) else { continue };
         if let Some(((planned, _), (now, _))) = expected.zip(found).filter(|_| rules.shown) {
-            all.extend(retold(planned, now).map(|(what, expected, found)| deviation(host, task, what.into(), expected, found)));
+            all.extend(header_difference(planned, now).map(|(what, expected, found)| deviation(host, task, what.into(), expected, found)));
         }
         let silent = Row::silent();
         let found = found.map_or(&silent, |(_, row)| row);
@@ -178,18 +180,19 @@ fn deviation(host: &str, task: &PlannedTask, what: String, expected: String, fou
     Deviation { host: host.into(), task: format!("{} ({})", task.name, task.place), what, expected, found }
 }
 
-/// Returns true if the plan could not tell which tasks follow.
+/// Returns true for an include whose result the plan did not know, so that it could not tell which tasks follow.
 fn may_bring_tasks(task: &PlannedTask, row: &Row) -> bool {
     row.is_unknown() && crate::playbook::short_name(&task.module).starts_with("include")
 }
 
-/// Returns true if a task failed unexpectedly and a `rescue` follows, whose tasks are in no plan.
+/// Returns true if a task failed and was rescued or ignored although the plan did not expect that, so that tasks may follow that are in no
+/// plan.
 fn leads_elsewhere(expected: Option<&Row>, found: &Row) -> bool {
     found.is_forgiven() && !expected.is_some_and(Row::is_forgiven)
 }
 
-/// What a plan says about a task itself, if it differs.
-fn retold(planned: &PlannedTask, now: &PlannedTask) -> Option<(&'static str, String, String)> {
+/// Returns (what, planned, current) if a task's module or name differs from the plan. Names are compared only for tasks with a single host.
+fn header_difference(planned: &PlannedTask, now: &PlannedTask) -> Option<(&'static str, String, String)> {
     if planned.module != now.module {
         return Some(("the module", planned.module.clone(), now.module.clone()));
     }
@@ -198,7 +201,8 @@ fn retold(planned: &PlannedTask, now: &PlannedTask) -> Option<(&'static str, Str
     (is_one && planned.name != now.name).then(|| ("the task's name", planned.name.clone(), now.name.clone()))
 }
 
-/// The differences between two results of one task: resource, expected, found.
+/// Returns the differences between a task's planned and found results as (resource, expected, found). The changes in `undone`, planned for
+/// tasks that failed, may be made by this one.
 fn differences(expected: Option<&Row>, found: &Row, rules: Rules, undone: &[&PlannedChange]) -> Vec<(String, String, String)> {
     let none = Vec::new();
     let planned = match expected {
@@ -237,7 +241,7 @@ fn differences(expected: Option<&Row>, found: &Row, rules: Rules, undone: &[&Pla
     all
 }
 
-/// The found change that belongs to a planned one.
+/// Returns the index of the found change that belongs to a planned one.
 fn matching(planned: &PlannedChange, found: &VecDeque<&PlannedChange>) -> Option<usize> {
     let is_same = |other: &PlannedChange| (&planned.kind, &planned.name) == (&other.kind, &other.name);
     if !is_open(planned) || planned.fields.is_empty() {
@@ -252,6 +256,7 @@ fn matching(planned: &PlannedChange, found: &VecDeque<&PlannedChange>) -> Option
     found.iter().position(|other| is_same(other) && shares(other) || goes(other))
 }
 
+/// Returns true for the resource kinds `file`, `directory` and `link`.
 fn is_path(kind: &str) -> bool {
     matches!(kind, "file" | "directory" | "link")
 }
@@ -262,7 +267,7 @@ fn stands_in(planned: &PlannedChange, found: &PlannedChange) -> bool {
     makes && is_open(planned) && planned.name != found.name && Path::new(&planned.name).starts_with(&found.name)
 }
 
-/// Returns true if a change only gives attributes to what lies in a directory, of which the plan could not tell what it would hold.
+/// Returns true if `found` only sets mode, owner or group below a directory whose content the change `planned` could not know.
 fn reaches(planned: &PlannedChange, found: &PlannedChange) -> bool {
     let is_below = planned.fields.iter().any(|field| field.name == BELOW) && Path::new(&found.name).starts_with(&planned.name);
     let only_attributes = || found.fields.iter().all(|field| matches!(field.name.as_str(), "mode" | "owner" | "group"));
@@ -273,11 +278,12 @@ fn none_planned() -> Vec<PlannedChange> {
     Vec::new()
 }
 
+/// Returns a change's resource as `kind name`, shortened for messages.
 fn resource(change: &PlannedChange) -> String {
     format!("{} {}", change.kind, brief(&Value::str(&change.name), 100))
 }
 
-/// A change in a few words.
+/// Describes a change in a few words, such as `to create` or `to change (mode, owner)`.
 fn told(change: &PlannedChange) -> String {
     let verb = match change.action {
         Action::Create => "to create",
@@ -300,13 +306,14 @@ fn is_unknown(value: &Value) -> bool {
     value.to_json() == Value::unknown("").to_json()
 }
 
-/// Whether a package comes in the version that was planned, unless there is a newer one by then: the host's lists have grown old since. What
-/// it comes to is held against the plan once they are fetched.
+/// Returns true if a package's version is now "the planned version or newer", because the host's package lists have gone stale. The exact
+/// version is checked against the plan once they are refreshed.
 fn may_come_to(planned: &PlannedField, now: &PlannedField) -> bool {
     let oldest = now.after.as_str().and_then(|version| version.strip_suffix(OR_NEWER));
     oldest.is_some() && oldest == planned.after.as_str()
 }
 
+/// Returns true for a change of a package other than its removal.
 fn is_package_to_come(change: &PlannedChange) -> bool {
     change.kind == "package" && change.action != Action::Delete
 }
@@ -316,10 +323,12 @@ fn is_open(change: &PlannedChange) -> bool {
     change.fields.iter().any(is_open_field) || change.fields.is_empty() && change.brought_by.is_some()
 }
 
+/// Returns true if the plan did not know an attribute's value before the change.
 fn is_open_field(field: &PlannedField) -> bool {
     field.seal.as_ref().is_some_and(|seal| seal.before.is_none())
 }
 
+/// Compares the attributes of a planned and a found change. Returns each difference as (attribute, expected, found).
 fn fields(planned: &PlannedChange, found: &PlannedChange, rules: Rules) -> Vec<(String, String, String)> {
     let name = |field: &str| format!("{}: {field}", resource(planned));
     let mut all = Vec::new();
@@ -387,7 +396,7 @@ fn is_shown_alike(planned: &PlannedField, now: &PlannedField) -> bool {
     }
 }
 
-/// Whether a text is the one of which the plan shows a part. What neither shows is not held against it.
+/// Returns true if the current text agrees with the part of it that the plan showed. What neither shows does not count against it.
 fn holds_part(planned: &PlannedField, now: &PlannedField) -> bool {
     match (&planned.diff, &now.diff, planned.partial) {
         (Some(planned), Some(now), Some(Partial::Gaps)) => part::fills_all(planned, now),
@@ -415,6 +424,7 @@ fn lines_after(diff: &str) -> HashMap<usize, &str> {
     lines
 }
 
+/// Returns an attribute's value shortened for a message, or "another text" if the attribute is shown as a diff.
 fn value(field: &PlannedField, value: &Value) -> String {
     match &field.diff {
         Some(_) => "another text".into(),
@@ -423,6 +433,7 @@ fn value(field: &PlannedField, value: &Value) -> String {
 }
 
 impl Row {
+    /// Returns a successful result without changes.
     fn silent() -> Row {
         use crate::event::{Changed, Status};
         Row { status: Status::Ok, changed: Changed::No, failed: false, reason: None, delegate: None, changes: Vec::new() }

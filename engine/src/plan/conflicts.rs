@@ -23,13 +23,13 @@ impl FileEdits {
     /// Notes the changes of a task on a host.
     pub(super) fn note(&mut self, task: &Arc<TaskName>, host: &str, result: &TaskResult) {
         for change in result.changes.iter().filter(|change| change.action == Action::Update) {
-            if let Some((before, after)) = texts(change) {
+            if let Some((before, after)) = content_hashes(change) {
                 self.0.entry((host.to_owned(), change.name.clone())).or_default().push(FileEdit { task: task.clone(), before, after });
             }
         }
     }
 
-    /// A warning for each file whose text is the same in the end.
+    /// Returns a warning for each file whose edits by different tasks cancel out, so that it changes at every apply.
     pub(super) fn warnings(&self) -> Vec<Diagnostic> {
         let mut told = IndexSet::new();
         for ((_, path), turns) in &self.0 {
@@ -49,7 +49,8 @@ impl FileEdits {
     }
 }
 
-fn texts(change: &Change) -> Option<(u64, u64)> {
+/// Returns hashes of a file's content before and after a change; `None` if the change has no content, or it is redacted or no text.
+fn content_hashes(change: &Change) -> Option<(u64, u64)> {
     let field = change.fields.iter().find(|field| field.name == "content")?;
     let number = |value: &Value| {
         let text = value.as_str().filter(|text| *text != "(sensitive)")?;

@@ -23,13 +23,13 @@ const ROUNDS: NonZeroU32 = NonZeroU32::new(100_000).expect("more than none");
 const LENGTH: usize = 16;
 
 impl Fingerprint {
-    /// Returns true if both lead to the same value.
+    /// Returns true if both fingerprints have the same new value, apart from the path of the repository's clone.
     pub(super) fn comes_to(&self, other: &Fingerprint) -> bool {
         self.after == other.after || self.anywhere.is_some() && self.anywhere == other.anywhere
     }
 }
 
-/// Returns true if a plan only gives the oldest version of a package.
+/// Returns true if an attribute is a package version of the form "this or newer", so that only apply knows the exact one.
 pub(super) fn is_open_version(kind: &str, field: &str, after: &Value) -> bool {
     kind == "package" && field == "version" && after.as_str().is_some_and(|version| version.ends_with(OR_NEWER))
 }
@@ -50,13 +50,13 @@ impl Fingerprinter {
         Fingerprinter { key: key.into(), root: None, stretched: Mutex::default() }
     }
 
-    /// Sets the folder of the clone.
+    /// Sets the root folder of the repository's clone, so that values that contain it also get a fingerprint that holds in other clones.
     #[must_use]
     pub fn in_clone(self, root: Option<String>) -> Fingerprinter {
         Fingerprinter { root, ..self }
     }
 
-    /// The fingerprints of the attributes of each change.
+    /// Returns the fingerprints of the attributes of each change. With `hidden`, all values are hashed as secrets.
     pub fn seals(&self, changes: &[Change], hidden: bool) -> Vec<Vec<Fingerprint>> {
         let known = |value: &Value| value.first_unknown().is_none().then(|| self.seal(value, hidden));
         // A text with the folder of this clone would have another one elsewhere.
@@ -77,6 +77,7 @@ impl Fingerprinter {
         changes.iter().map(of).collect()
     }
 
+    /// Returns the fingerprint of a value: the slow PBKDF2 one if `hidden` or if it holds a secret, else the HMAC.
     fn seal(&self, value: &Value, hidden: bool) -> String {
         let bytes = value.revealed().to_json().to_string().into_bytes();
         match hidden || value.has_secret() {
@@ -85,6 +86,7 @@ impl Fingerprinter {
         }
     }
 
+    /// Returns the truncated HMAC-SHA256 of bytes that are no secret, in hex.
     fn plain(&self, bytes: &[u8]) -> String {
         // HMAC takes keys of any length.
         let Ok(mut mac) = Hmac::<Sha256>::new_from_slice(self.key.as_bytes()) else { return String::new() };
@@ -92,7 +94,7 @@ impl Fingerprinter {
         hex(&mac.finalize().into_bytes()[..LENGTH])
     }
 
-    /// The fingerprint of a secret.
+    /// Returns the fingerprint of a secret, in hex: PBKDF2, which is slow on purpose and therefore cached.
     pub fn secret(&self, bytes: Vec<u8>) -> String {
         // Hosts with different secrets do not wait for each other.
         let seal = crate::vars::lock(&self.stretched).entry(bytes.clone()).or_default().clone();

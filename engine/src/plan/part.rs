@@ -12,6 +12,7 @@ struct Gapped<'t> {
 }
 
 impl<'t> Gapped<'t> {
+    /// Splits a text that a plan shows at its placeholders for unknown and redacted values.
     fn read(shown: &'t str) -> Gapped<'t> {
         let mut parts = Vec::new();
         let mut left = shown;
@@ -33,7 +34,7 @@ impl<'t> Gapped<'t> {
     }
 }
 
-/// Whether a text is one that has `(known after apply)` where its values stand now.
+/// Returns true if `text` matches `shown`, in which each placeholder for an unknown or redacted value stands for any text.
 pub(super) fn fills(shown: &str, text: &str) -> bool {
     let Gapped { first, rest } = Gapped::read(shown);
     let Some((last, between)) = rest.split_last() else { return shown == text };
@@ -47,8 +48,8 @@ pub(super) fn fills(shown: &str, text: &str) -> bool {
     left.ends_with(last.0) && may_stand(left, left.len() - last.0.len(), last.1)
 }
 
-/// Whether a diff leads to the text that the planned one does, whatever the values are that were not known: what it makes of the lines that a
-/// hunk of the plan shows is what that shows, and it changes no others.
+/// Returns true if the diff `now` gives the same text as the diff `planned`, with any values for the placeholders, and changes no lines
+/// outside the planned hunks.
 pub(super) fn fills_all(planned: &str, now: &str) -> bool {
     if planned.starts_with("@@ -0,0 ") && !now.starts_with("@@ -0,0 ") {
         // Nobody knew what was there: all that is shown of the text now is part of what the plan shows.
@@ -71,7 +72,7 @@ pub(super) fn fills_all(planned: &str, now: &str) -> bool {
     is_right && changes.is_empty()
 }
 
-/// Whether lines stand one after the other in a text with gaps.
+/// Returns true if `lines` match a consecutive run of the lines `shown`, whose placeholders stand for any text.
 fn is_part(shown: &[&str], lines: &[&str]) -> bool {
     let (Some(first), Some(last)) = (lines.first(), lines.last()) else { return true };
     let places = |line: &str| shown.iter().enumerate().filter(move |(_, shown)| fills(shown, line)).map(|(at, _)| at).collect::<Vec<_>>();
@@ -122,6 +123,7 @@ fn hunks(diff: &str) -> Vec<Hunk<'_>> {
     hunks
 }
 
+/// Parses a unified diff into its runs of removed and added lines, with their positions in the old text.
 fn changes(diff: &str) -> Vec<LineChange<'_>> {
     let (mut changes, mut at): (Vec<LineChange<'_>>, usize) = (Vec::new(), 0);
     let mut goes_on = false;
@@ -146,8 +148,8 @@ fn changes(diff: &str) -> Vec<LineChange<'_>> {
     changes
 }
 
-/// Whether each line that is new by a diff is one that the plan shows. Blank ones may come between, and what stood in a line that was changed
-/// may stay in it.
+/// Returns true if every line that the diff `now` adds is shown in the diff `planned`. Blank lines may come between, and words of a
+/// replaced line may stay in it.
 pub(super) fn has_only(planned: &str, now: &str) -> bool {
     let shown: Vec<&str> = planned.lines().filter_map(|line| line.strip_prefix(['+', ' '])).collect();
     let known: HashSet<&str> = shown.iter().copied().collect();
@@ -172,6 +174,7 @@ pub(super) fn has_only(planned: &str, now: &str) -> bool {
     })
 }
 
+/// Splits a line at whitespace and commas.
 fn words(line: &str) -> impl Iterator<Item = &str> {
     line.split(|c: char| c.is_whitespace() || c == ',').filter(|word| !word.is_empty())
 }

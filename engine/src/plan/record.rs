@@ -47,7 +47,7 @@ impl Recording {
         self.plan.plays.push(play);
     }
 
-    /// Adds what comes of a task on a host. If a plan knows only some items of a loop, the others are a task of their own behind it.
+    /// Records a task's result on a host. If only some items of a loop are known, the unknown ones become a task of their own after it.
     fn add(&mut self, task: &TaskName, host: &str, result: &TaskResult) {
         let items = if result.looped { self.items.remove(&(task.id, host.to_owned())) } else { None };
         let Some((play, at)) = self.plan.plays.last_mut().zip(self.tasks.get(&task.id).copied()) else { return };
@@ -87,7 +87,7 @@ impl Recorder {
         lock(&self.0).plan.clone()
     }
 
-    /// The same once the run is over. Nothing stays recorded, since the plan of a large folder is large itself.
+    /// Takes the recorded plan once the run is over. Nothing stays recorded, since the plan of a large folder is large itself.
     pub fn take_plan(&self) -> Plan {
         std::mem::take(&mut lock(&self.0).plan)
     }
@@ -183,6 +183,7 @@ impl PlannedChange {
 }
 
 impl PlannedField {
+    /// Converts a changed attribute for a plan, with secrets redacted. A text of several lines is stored only as a diff.
     fn of(field: &Field) -> PlannedField {
         let diff = differs(field);
         let keep = |value: &Value| match value {
@@ -203,7 +204,8 @@ impl PlannedField {
     }
 }
 
-/// The unified diff of a text with several lines.
+/// Returns the unified diff of an attribute's text; `None` if the values are no texts, are single lines or are equal, or if the new one is
+/// unknown.
 pub fn differs(field: &Field) -> Option<String> {
     let text = |v: &Value| match v {
         Value::Null | Value::Unknown(_) => Some(String::new()),

@@ -158,7 +158,7 @@ pub fn now() -> String {
     at(std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default())
 }
 
-/// A time after 1970 in the same format.
+/// Formats a time since the Unix epoch in RFC 3339, UTC, to the second.
 pub(super) fn at(since: std::time::Duration) -> String {
     let stamp = modules::host::Moment::at(since, 0).stamp();
     let seconds = stamp.split('.').next().unwrap_or_default();
@@ -181,6 +181,7 @@ fn begins_as_saved(bytes: &[u8]) -> bool {
     start.starts_with(&format!("{{\"format\":\"{FORMAT}\""))
 }
 
+/// Writes the text of a plan to a file that only its owner can read.
 fn written(path: &Path, text: &str) -> Result<()> {
     private(path, text.as_bytes())
         .map_err(|e| Box::new(Diagnostic::new(Kind::System, format!("cannot write the plan `{}`", path.display())).note(e.to_string())))
@@ -230,24 +231,26 @@ impl Saved {
         serde_json::from_slice(&bytes).map_err(wrong)
     }
 
-    /// Its text.
+    /// Serialises the plan as the JSON of its file, with its digest.
     pub fn text(&self) -> String {
         self.text_with(Done::default())
     }
 
+    /// Serialises the plan as the JSON of its file, with its digest and the mark of whether it was applied in full.
     fn text_with(&self, done: Done) -> String {
         // It consists of plain data with text keys, so this cannot fail. An edited plan keeps its wrong digest.
-        let digest = self.digest.clone().filter(|_| self.is_edited()).unwrap_or_else(|| self.digested());
+        let digest = self.digest.clone().filter(|_| self.is_edited()).unwrap_or_else(|| self.compute_digest());
         let text = serde_json::to_string_pretty(&File { saved: self, digest, done }).unwrap_or_default();
         format!("{}\n", language::printable::json(&text))
     }
 
     /// Returns true if it was edited since it was written.
     pub fn is_edited(&self) -> bool {
-        self.digest.as_ref().is_some_and(|digest| *digest != self.digested())
+        self.digest.as_ref().is_some_and(|digest| *digest != self.compute_digest())
     }
 
-    fn digested(&self) -> String {
+    /// Computes the SHA-256 of the plan's JSON, in hex.
+    fn compute_digest(&self) -> String {
         let mut digest = std::io::BufWriter::new(Sha256::new());
         let written = serde_json::to_writer(&mut digest, self).is_ok();
         digest.into_inner().ok().filter(|_| written).map(|digest| format!("{:x}", digest.finalize())).unwrap_or_default()
@@ -261,7 +264,7 @@ impl Saved {
         written(path, &self.text())
     }
 
-    /// The same once all of it was done, on every host that it is for.
+    /// Writes the plan as `write` does, marked as applied in full on every host that it is for.
     ///
     /// # Errors
     /// As for [`Saved::write`].
@@ -269,12 +272,13 @@ impl Saved {
         written(path, &self.text_with(Done { whole: true }))
     }
 
-    /// Whether a file says that all of its plan was done.
+    /// Returns true if the plan file at `path` is marked as applied in full.
     pub fn is_done(path: &Path) -> bool {
         std::fs::read(path).is_ok_and(|bytes| serde_json::from_slice::<Done>(&bytes).is_ok_and(|done| done.whole))
     }
 
-    /// The plan for this clone, which may lie elsewhere than the one in which it was made. `now` is a new plan of this clone.
+    /// Returns the saved plan with the paths of the clone that it was made in rewritten to this clone. `now` is a new plan of this clone;
+    /// texts that it has too stay unchanged.
     pub fn here(&self, now: &Plan) -> Plan {
         let mut plan = self.plan.clone();
         let (Some(from), to) = (&self.command.root, place::root().display().to_string()) else { return plan };
@@ -300,7 +304,7 @@ impl Saved {
         plan
     }
 
-    /// The inputs that have changed since, each with what is wrong.
+    /// Returns a message for each input file that has changed or become unreadable since the plan was saved.
     pub fn stale_inputs(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         for (path, digest) in &self.inputs {
@@ -314,7 +318,7 @@ impl Saved {
         wrong
     }
 
-    /// Files that are read now but were not then.
+    /// Returns a message for each input file in `now` that the saved plan did not read.
     pub fn new_inputs(&self, now: &Inputs) -> Vec<String> {
         let known: std::collections::BTreeSet<PathBuf> = self.inputs.keys().map(|path| place::short(path)).collect();
         now.keys().filter(|path| !known.contains(*path)).map(|path| format!("`{}` was not there", path.display())).collect()

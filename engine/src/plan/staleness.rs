@@ -27,6 +27,7 @@ struct Seen<'d> {
 }
 
 impl<'d> Seen<'d> {
+    /// Parses a unified diff, numbering the lines by its old or its new text, as `common` says.
     fn of(diff: &'d str, common: Common) -> Seen<'d> {
         let mut seen = Seen::default();
         let (own, other) = if common == Common::After { ('+', '-') } else { ('-', '+') };
@@ -46,7 +47,8 @@ impl<'d> Seen<'d> {
         seen
     }
 
-    /// The other text as far as either diff shows it. A line that neither shows is a number.
+    /// Rebuilds the text on the other side of this diff, up to the shared text's line `last`, with context from `with`. A line that neither
+    /// diff shows is its number.
     fn other(&self, with: &Seen<'d>, last: usize) -> Vec<String> {
         let mut text = Vec::new();
         for number in 1..=last {
@@ -62,7 +64,7 @@ impl<'d> Seen<'d> {
     }
 }
 
-/// The changed lines of a text, from two diffs that have the other text in common.
+/// Returns the `+` and `-` lines between two texts, given the diff of each against the same `common` text.
 fn lines_since(planned: &str, now: &str, common: Common) -> Vec<String> {
     let (planned, now) = (Seen::of(planned, common), Seen::of(now, common));
     let numbers = [&planned, &now].into_iter().flat_map(|seen| seen.lines.keys().chain(seen.others.keys()));
@@ -78,7 +80,8 @@ fn lines_since(planned: &str, now: &str, common: Common) -> Vec<String> {
     diff.iter_all_changes().filter_map(|change| Some(format!("{}{}", sign(change.tag())?, change.value().trim_end_matches('\n')))).collect()
 }
 
-/// The difference between a planned and a found text, as changed lines.
+/// Returns a message with the lines, at most `MOST`, in which a text has changed since the plan was made. `None` if either attribute has no
+/// diff, or no line differs.
 pub(super) fn text(planned: &PlannedField, now: &PlannedField, common: Common) -> Option<String> {
     let mut lines = lines_since(planned.diff.as_deref()?, now.diff.as_deref()?, common);
     let more = lines.len().saturating_sub(MOST);
@@ -89,7 +92,8 @@ pub(super) fn text(planned: &PlannedField, now: &PlannedField, common: Common) -
     (!lines.is_empty()).then(|| format!("changed since the plan was made:\n{}", lines.join("\n")))
 }
 
-/// Why a host as a whole differs from the plan. `is_listed` says that the inventory has it now.
+/// Returns why a host as a whole differs from the saved plan, if it joined or left the plays or its reachability changed. `is_listed` is
+/// true if the inventory has it.
 pub(crate) fn reason(saved: &Plan, new: &Plan, host: &str, is_listed: bool) -> Option<String> {
     let takes_part = |plan: &Plan| plan.plays.iter().any(|play| play.hosts.iter().any(|own| own == host));
     let says_anything = |plan: &Plan| plan.of_host(host).any(|(_, row)| row.says_anything());

@@ -50,7 +50,7 @@ impl fmt::Debug for Files {
 }
 
 impl Files {
-    /// Nothing read yet; encrypted files are opened by this vault.
+    /// Creates an empty cache of files, which decrypts encrypted ones with `vault`.
     pub(super) fn new(vault: Arc<Vault>, duplicates: Duplicates) -> Files {
         Files { vault, duplicates, ..Files::default() }
     }
@@ -73,13 +73,14 @@ impl Files {
         document
     }
 
-    /// Takes a text as what a file holds.
+    /// Parses `text` and caches it as the content of `path`, without touching the disk.
     pub(super) fn provide(&self, path: &Path, text: &str) -> Result<()> {
         let document = self.parsed(path, text.as_bytes().to_vec());
         self.state().read.insert(path.to_path_buf(), (String::new(), document.clone()));
         document.map(|_| ())
     }
 
+    /// Decrypts a file's bytes if needed and parses them as one YAML document; `None` if it is empty. Treats duplicate keys as configured.
     fn parsed(&self, path: &Path, bytes: Vec<u8>) -> Result<Option<Node>> {
         // A role or an include may be named by an absolute path; people find its files from where they are.
         let here = std::env::current_dir().unwrap_or_default();
@@ -129,7 +130,7 @@ impl Files {
         Ok(merged.into_iter().collect())
     }
 
-    /// Takes the keyword `collections` of a play, role, block or task.
+    /// Remembers the collections that the keyword `collections` of a play, role, block or task names, for `may_have`.
     pub(super) fn note_collections(&self, owner: &Node) {
         if let Some(keyword) = owner.get("collections") {
             let mut state = self.state();
@@ -141,8 +142,8 @@ impl Files {
         }
     }
 
-    /// Whether a task can mean the module or action of a file by this name. Which collections lend theirs to the task shows when its play
-    /// is unfolded; here, those that anything read so far searches may have it.
+    /// Returns true if a module or action of this name may exist outside this program. Searches the collections of everything read so far,
+    /// as the task's own are known only when its play is expanded.
     pub(super) fn may_have(&self, name: &str, near: &Path) -> bool {
         let collections = self.state().collections.clone();
         library::has_among(name, near, &collections)
@@ -172,7 +173,7 @@ impl Files {
         self.state().roles.get(folder).cloned()
     }
 
-    /// Keeps a role.
+    /// Caches a role by its folder.
     pub(super) fn keep_role(&self, role: Arc<Role>) {
         self.state().roles.insert(role.path.clone(), role);
     }

@@ -59,6 +59,7 @@ impl Reader<'_> {
         list.iter().filter(|node| !node.is_null()).filter_map(|node| self.item(node, owner)).collect()
     }
 
+    /// Parses one entry of a task list as a block or a task; `None`, with an error recorded, if it is neither.
     fn item(&mut self, node: &Node, owner: Owner) -> Option<Item> {
         if node.as_map().is_none() {
             let mut error = Diagnostic::input(format!("a task must be a dictionary, not {}", kind(node))).at(node.place());
@@ -132,7 +133,8 @@ impl Reader<'_> {
         })
     }
 
-    /// The one entry of a task that calls a module. Checks every other entry.
+    /// Returns the key and value of the entry of a task that calls a module, and checks every other entry. `None`, with an error recorded,
+    /// if there is not exactly one.
     fn call(&mut self, node: &Node, owner: Owner) -> Option<(Node, Node)> {
         let mut others = Vec::new();
         let mut calls: Vec<&(Node, Node)> = Vec::new();
@@ -152,7 +154,7 @@ impl Reader<'_> {
         if let [call] = calls[..] {
             let module = call.0.as_str().unwrap_or_default();
             for (key, _) in others {
-                self.stray(key, module, owner);
+                self.report_stray_key(key, module, owner);
             }
             return Some(call.clone());
         }
@@ -171,8 +173,8 @@ impl Reader<'_> {
         }
     }
 
-    /// A key of a task that is neither keyword nor module.
-    fn stray(&mut self, key: &Node, module: &str, owner: Owner) {
+    /// Records the error for a key of a task that is neither a keyword nor a module.
+    fn report_stray_key(&mut self, key: &Node, module: &str, owner: Owner) {
         let name = key.as_str().unwrap_or_default();
         let mut error = Diagnostic::input(format!("a task has no keyword `{name}`")).at(key.place());
         error = match [Owner::Handler, Owner::Block, Owner::Play].into_iter().find(|other| keywords::find(name, *other).is_some()) {
@@ -187,7 +189,7 @@ impl Reader<'_> {
         self.error(error.said(format!("'{name}' is not a valid attribute for a {kind}")));
     }
 
-    /// A task without a known module: its unknown keys are wrong modules or wrong keywords.
+    /// Records the errors for a task without a known module, reporting its unknown keys `others` as misspelt modules or keywords.
     fn no_module(&mut self, node: &Node, others: &[&(Node, Node)]) {
         if others.iter().any(|(key, _)| key.as_str() == Some("hosts")) {
             let error = Diagnostic::input("this is a play, but tasks are expected here").at(node.place());
@@ -213,6 +215,7 @@ impl Reader<'_> {
         }
     }
 
+    /// Records an error for each keyword that a dynamic include does not take itself, and that belongs under `apply`.
     fn check_include(&mut self, node: &Node, module: &str) {
         for (key, _) in node.as_map().unwrap_or_default() {
             let Some(name) = key.as_str() else { continue };
@@ -223,7 +226,8 @@ impl Reader<'_> {
         }
     }
 
-    /// What is imported has the keywords of the import itself, and is read before any item is known.
+    /// Records an error if a static import has a loop (it is read before any item is known), `apply` (its own keywords are inherited), or
+    /// an invalid `…_from`.
     fn check_import(&mut self, node: &Node, action: &Action, import: &str) {
         let mut loops = node.as_map().unwrap_or_default().iter().filter(|(key, value)| is_loop(key) && !value.is_null());
         if let Some((key, _)) = loops.next() {
@@ -240,7 +244,7 @@ impl Reader<'_> {
         self.check_files(action);
     }
 
-    /// Each `…_from` of a role names one file.
+    /// Records an error for each `…_from` argument of a role that is a list or a dictionary instead of one file name.
     fn check_files(&mut self, action: &Action) {
         for (name, value) in action.args.iter().filter(|(name, _)| name.ends_with("_from")) {
             if value.as_list().is_some() || value.as_map().is_some() {
@@ -251,6 +255,7 @@ impl Reader<'_> {
         }
     }
 
+    /// Parses a task's `loop` or `with_…` keyword, and records an error if it has several.
     fn looped(&mut self, node: &Node) -> Option<Loop> {
         let mut found: Option<(&Node, Loop)> = None;
         for (key, value) in node.as_map()?.iter().filter(|(_, value)| !value.is_null()) {
@@ -305,7 +310,7 @@ impl Reader<'_> {
         Some(control)
     }
 
-    /// The name for the result; or variables, each with the template of its expression.
+    /// Parses `register`. Returns the variable's name or, for the dictionary form, each variable with the template of its expression.
     fn register(&mut self, node: &Node) -> (Option<String>, Vars) {
         let Some(register) = given(node, "register") else { return (None, Vars::new()) };
         let Some(pairs) = register.as_map() else {
@@ -328,6 +333,7 @@ impl Reader<'_> {
         (None, projections)
     }
 
+    /// Records an error if the value of `keyword` is no valid variable name.
     fn check_variable(&mut self, keyword: &str, name: &Node) {
         if name.as_str().is_some_and(is_variable_name) {
             return;

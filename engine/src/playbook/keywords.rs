@@ -145,7 +145,7 @@ const KEYWORDS: &[(&str, Shape, u8)] = &[
 /// How many of [`KEYWORDS`], from the first, stand in [`Keywords::others`].
 const SHARED: usize = 24;
 
-/// The keyword of this name that `owner` takes.
+/// Returns the expected type of the keyword `name`; `None` if `owner` does not take it.
 pub(super) fn find(name: &str, owner: Owner) -> Option<Shape> {
     KEYWORDS.iter().find(|(n, _, owners)| *n == name && owners & owner as u8 != 0).map(|(_, shape, _)| *shape)
 }
@@ -165,12 +165,12 @@ pub(crate) fn is_task_keyword(name: &str) -> bool {
     find(name, Owner::Task).is_some()
 }
 
-/// Returns true if a keyword's value is text where a truth value is wanted: such a task fails when it runs.
+/// Returns true if a boolean keyword of tasks has a string as its value. An invalid one fails the task only when it runs.
 pub(super) fn is_late(name: &str, value: &Node) -> bool {
     find(name, Owner::Task) == Some(Shape::Flag) && value.as_str().is_some()
 }
 
-/// Returns true if text stands where a keyword of tasks takes a truth value, and is none.
+/// Returns true if `name` is a boolean keyword of tasks and `text` is neither a boolean nor a template.
 pub(crate) fn is_no_flag(name: &str, text: &str) -> bool {
     find(name, Owner::Task) == Some(Shape::Flag) && !is_template(text) && !is_flag(text)
 }
@@ -186,7 +186,7 @@ pub(super) fn is_variable_name(name: &str) -> bool {
     chars.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_') && chars.all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
-/// What `node` must be, if it does not fit; templates fit everything but containers of tasks.
+/// Returns the expected type in words if `node` does not fit `shape`, else `None`. Templates fit everything but containers of tasks.
 fn mismatch(shape: Shape, node: &Node) -> Option<&'static str> {
     let data = match node.data() {
         Data::Unsafe(inner) => inner.data(),
@@ -219,6 +219,7 @@ fn mismatch(shape: Shape, node: &Node) -> Option<&'static str> {
     (!fits).then_some(wanted)
 }
 
+/// Returns true if a text spells a boolean, such as `yes`, `off` or `1`.
 fn is_flag(text: &str) -> bool {
     let text = text.trim().to_ascii_lowercase();
     ["y", "yes", "on", "1", "true", "t", "1.0", "n", "no", "off", "0", "false", "f", "0.0"].contains(&text.as_str())
@@ -280,7 +281,7 @@ impl Reader<'_> {
         });
     }
 
-    /// There is no debugger; what never asks for it is no mistake.
+    /// Records an error for any `debugger` value but `never` or null, as this program has no task debugger.
     fn check_debugger(&mut self, value: &Node) {
         if matches!(value.as_str(), Some("never")) || value.is_null() {
             return;
@@ -348,7 +349,7 @@ impl Reader<'_> {
     }
 }
 
-/// One node a tag; text splits at its commas.
+/// Returns one node per tag of a `tags` value, splitting strings at commas unless they are templates.
 fn tags(node: Option<Node>) -> Vec<Node> {
     let mut tags = Vec::new();
     for node in listed(node) {

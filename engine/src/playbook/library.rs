@@ -23,10 +23,10 @@ const NO_MODULES: [&str; 10] = ["md", "txt", "rst", "pyc", "yml", "yaml", "json"
 /// The file of a module that is none of this program's own. `first` are folders that come before those found from `near`,
 /// a file of tasks.
 pub fn find(name: &str, first: &[PathBuf], near: &Path) -> Option<PathBuf> {
-    find_among(name, first, near, &everywhere())
+    find_among(name, first, near, &global_collections())
 }
 
-/// The same for a task that these collections lend their modules to.
+/// Finds the file of an external module as `find` does, also searching `collections` for a short name.
 pub fn find_among(name: &str, first: &[PathBuf], near: &Path, collections: &[String]) -> Option<PathBuf> {
     let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-');
     if name.is_empty() || name.starts_with('.') || !name.chars().all(plain) {
@@ -72,12 +72,13 @@ const SHARED: [&str; 6] = ["assemble", "binary", "copy", "synchronize", "unarchi
 /// The names of files in the folders of modules, by how many playbooks and roles were read.
 static NAMES: Mutex<BTreeMap<usize, Arc<BTreeSet<String>>>> = Mutex::new(BTreeMap::new());
 
-/// The task with the module that it means: a user's that has the name of one of this program's, which `ansible.builtin.NAME` always means.
+/// Returns the task with its module name resolved: to a user's module or action plugin that overrides a built-in one (never for
+/// `ansible.builtin.NAME`), or to where a collection redirects it.
 pub fn meant(task: &Arc<Task>) -> Arc<Task> {
-    meant_among(task, &everywhere())
+    meant_among(task, &global_collections())
 }
 
-/// The same for a task that these collections lend their actions to.
+/// Resolves a task's module name as `meant` does, searching these collections for short names.
 pub fn meant_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task> {
     let module = &task.action.module;
     let elsewhere = || {
@@ -91,6 +92,7 @@ pub fn meant_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task> {
     Arc::new(meant)
 }
 
+/// Returns `action.NAME` or `library.NAME` if a user's action plugin or module overrides the built-in module `name`.
 fn replacement(name: &str, collections: &[String]) -> Option<String> {
     let short = name.strip_prefix("ansible.legacy.").unwrap_or(name);
     if !short.contains('.') && !FIXED.contains(&short) && known_module(name) && action_among(short, collections).is_some() {
@@ -111,7 +113,7 @@ fn replacement(name: &str, collections: &[String]) -> Option<String> {
     (names.contains(short) && used_folders().iter().any(|folder| named(folder, short).is_some())).then(|| format!("{REPLACED}{short}"))
 }
 
-/// The name of a module as its user knows it.
+/// Returns a module's name without the `library.` or `action.` prefix that marks an override.
 pub fn plain_name(name: &str) -> &str {
     name.strip_prefix(REPLACED).or_else(|| name.strip_prefix(REPLACED_BY_ACTION)).unwrap_or(name)
 }
@@ -119,7 +121,8 @@ pub fn plain_name(name: &str) -> &str {
 /// Collections that every play of the process searches.
 static EVERYWHERE: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-fn everywhere() -> Vec<String> {
+/// Returns the collections that every play of the process searches.
+fn global_collections() -> Vec<String> {
     EVERYWHERE.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
@@ -128,6 +131,7 @@ pub fn use_collections(names: Option<&Node>) {
     named_collections(names).into_iter().for_each(use_collection);
 }
 
+/// Adds a collection to those that every play of the process searches.
 fn use_collection(name: String) {
     let mut all = EVERYWHERE.lock().unwrap_or_else(PoisonError::into_inner);
     if !all.contains(&name) {
@@ -135,7 +139,8 @@ fn use_collection(name: String) {
     }
 }
 
-/// Playbooks that lie in a collection, and the roles that they use, call its modules by short names.
+/// Makes every play search the collection that a playbook lies in, if any, so that it and its roles can call that collection's modules by
+/// short names.
 pub(crate) fn use_collection_around(playbook: &Path) {
     if let Some((namespace, name)) = std::path::absolute(playbook).ok().and_then(|path| collection_of(&path)) {
         use_collection(format!("{namespace}.{name}"));
@@ -151,14 +156,15 @@ pub(crate) fn collection_of(file: &Path) -> Option<(String, String)> {
     (parts.len() > at + 3).then(|| part(at + 1).zip(part(at + 2))).flatten()
 }
 
-/// The collections that lend their modules, actions and groups to tasks under short names, by the keyword `collections` that is nearest to
-/// the task: the first named is searched first. What `ansible.builtin` has needs no such keyword.
+/// Returns the collections that short names of modules, actions and groups are looked up in, in order: those of the nearest `collections`
+/// keyword, then those of the whole process. `ansible.builtin` needs no entry.
 pub fn searched_collections(keyword: Option<&Node>) -> Vec<String> {
     let mut all = named_collections(keyword);
-    all.extend(everywhere());
+    all.extend(global_collections());
     all
 }
 
+/// Returns the valid names in a `collections` keyword, except those of the namespace `ansible`.
 fn named_collections(keyword: Option<&Node>) -> Vec<String> {
     let one = keyword.filter(|node| node.as_str().is_some());
     let names = keyword.and_then(Node::as_list).unwrap_or_default().iter().chain(one).filter_map(Node::as_str);
@@ -168,7 +174,7 @@ fn named_collections(keyword: Option<&Node>) -> Vec<String> {
 /// Folders that options and configuration add, for the whole process.
 static ALSO: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 
-/// Adds folders of modules.
+/// Adds folders to the module search path of the whole process.
 pub fn also(folders: impl IntoIterator<Item = PathBuf>) {
     ALSO.lock().unwrap_or_else(PoisonError::into_inner).extend(folders);
 }
@@ -213,12 +219,13 @@ fn named(folder: &Path, name: &str) -> Option<PathBuf> {
     found.into_iter().next()
 }
 
-/// The file of a module with a full name, or of what its collection says that it is now.
+/// Finds the file of a module by its fully qualified name, following the redirects of collections.
 fn routed_in_collection(name: &str, near: &Path) -> Option<PathBuf> {
     let near_files = [near.to_path_buf()];
     [&["modules"][..], &routing::MODULES].iter().find_map(|keys| in_collection(&routing::follow(keys, name, &near_files).ok()?.name, near))
 }
 
+/// Finds the file of a module by its fully qualified name in its collection's `plugins/modules`, without following redirects.
 fn in_collection(name: &str, near: &Path) -> Option<PathBuf> {
     let mut parts: Vec<&str> = name.split('.').collect();
     let module = parts.pop()?;
@@ -232,10 +239,10 @@ fn in_collection(name: &str, near: &Path) -> Option<PathBuf> {
 
 /// The action in Python that a task of this name means: in an `action_plugins` folder, or a collection's.
 pub fn action(name: &str) -> Option<Plugin> {
-    action_among(name, &everywhere())
+    action_among(name, &global_collections())
 }
 
-/// The same for a task that these collections lend their actions to.
+/// Finds the Python action plugin for a task's module name as `action` does, also searching `collections` for a short name.
 pub fn action_among(name: &str, collections: &[String]) -> Option<Plugin> {
     let name = name.strip_prefix(REPLACED_BY_ACTION).unwrap_or(name);
     // What this program has itself, no installed Ansible takes over.
@@ -257,10 +264,10 @@ pub(crate) fn takes_free_text(name: &str, collections: &[String]) -> bool {
 
 /// Whether the file of a module or action can be found under this name, or a collection says where it went, so that a task may call it.
 pub fn has(name: &str, near: &Path) -> bool {
-    has_among(name, near, &everywhere())
+    has_among(name, near, &global_collections())
 }
 
-/// The same for a task that these collections lend their modules to.
+/// Returns true if an external module, an action plugin or a redirect exists for this name, also searching `collections` for a short name.
 pub fn has_among(name: &str, near: &Path, collections: &[String]) -> bool {
     find_among(name, &[], near, collections).is_some()
         || action_among(name, collections).is_some()
@@ -268,7 +275,7 @@ pub fn has_among(name: &str, near: &Path, collections: &[String]) -> bool {
         || sent(name, near, collections).is_some()
 }
 
-/// The full name by which these collections send the short name of a module elsewhere.
+/// Returns `collection.name` for the first of these collections that has a redirect for the short module name.
 fn sent(name: &str, near: &Path, collections: &[String]) -> Option<String> {
     let full = collections.iter().filter(|_| !name.contains('.')).map(|collection| format!("{collection}.{name}"));
     full.into_iter().find(|full| routing::is_routed(&routing::MODULES, full, &[near.to_path_buf()]))

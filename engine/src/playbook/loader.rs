@@ -26,20 +26,20 @@ impl Loader {
         Loader { files: Arc::default(), roles_path }
     }
 
-    /// Opens encrypted files by these passwords.
+    /// Returns a loader that decrypts files with the passwords of `vault`.
     #[must_use]
     pub fn decrypting(self, vault: Arc<Vault>) -> Loader {
         self.reading(vault, Duplicates::default())
     }
 
-    /// The same, with what becomes of duplicate keys.
+    /// Returns a loader that decrypts files with `vault` and treats duplicate dictionary keys as `duplicates` says.
     #[must_use]
     pub fn reading(self, vault: Arc<Vault>, duplicates: Duplicates) -> Loader {
         Loader { files: Arc::new(Files::new(vault, duplicates)), ..self }
     }
 
-    /// Lets templates use the plugins beside a playbook, and warns of those that nothing here uses.
-    fn lend(&self, playbook: &Path) {
+    /// Makes the plugins beside a playbook available to templates, and warns of kinds of plugins that are not supported.
+    fn register_plugins(&self, playbook: &Path) {
         let folder = playbook.parent().unwrap_or(Path::new(""));
         crate::plugins::near(folder);
         for (kind, what) in PLUGINS_LEFT_OUT {
@@ -55,7 +55,7 @@ impl Loader {
     /// # Errors
     /// All errors of the file at once.
     pub fn playbook(&self, path: &Path) -> Result<Playbook, Vec<Diagnostic>> {
-        self.lend(path);
+        self.register_plugins(path);
         let document = self.files.document(path).map_err(|error| vec![*error])?;
         let Some(document) = document else {
             let place = Place { source: Source::new(path, ""), line: 0, column: 0, length: 0 };
@@ -84,7 +84,7 @@ impl Loader {
 
     /// Reads a playbook as far as it can be read, with all that is wrong in it.
     pub fn survey(&self, path: &Path) -> (Vec<PlayItem>, Vec<Diagnostic>) {
-        self.lend(path);
+        self.register_plugins(path);
         let document = match self.files.document(path) {
             Ok(document) => document,
             Err(error) => return (Vec::new(), vec![*error]),
@@ -140,7 +140,7 @@ impl Loader {
         self.files.warn(warning);
     }
 
-    /// Takes a file's text that nobody has to write to a file.
+    /// Parses `text` and caches it as the content of `path`, which need not exist on disk.
     ///
     /// # Errors
     /// Text that is no YAML.

@@ -95,6 +95,7 @@ impl Reader<'_> {
         })
     }
 
+    /// Returns a play's `hosts` value, and records an error if it is missing or no pattern or list of patterns.
     fn hosts(&mut self, node: &Node) -> Option<Node> {
         let Some(hosts) = node.get("hosts") else {
             let mut error = Diagnostic::input("the play has no `hosts`").at(node.place());
@@ -129,6 +130,7 @@ impl Reader<'_> {
         }
     }
 
+    /// Returns the entries of a play's `vars_prompt`, and records errors for missing names and unknown keys.
     fn prompts(&mut self, node: &Node) -> Vec<Node> {
         let prompts = listed(given(node, "vars_prompt"));
         for prompt in &prompts {
@@ -154,6 +156,7 @@ impl Reader<'_> {
         list.iter().filter_map(|node| self.role_use(node)).collect()
     }
 
+    /// Parses one entry of `roles` or `dependencies`: a name, or a dictionary with keywords and parameters.
     fn role_use(&mut self, node: &Node) -> Option<RoleUse> {
         let place = node.place().clone();
         if let Some(old) = node.as_str().filter(|text| text.contains(',') && !is_template(text)) {

@@ -66,6 +66,7 @@ impl Role {
         self.files.merged(&self.variable_files(kind, from)?)
     }
 
+    /// Parses the task file `from` in the role's folder `kind`; empty if `main` does not exist.
     fn items(&self, kind: &str, from: &str, owner: Owner) -> Result<Vec<Item>> {
         match self.file(kind, from)? {
             Some(path) => task_file(&self.files, &path, owner),
@@ -79,7 +80,7 @@ impl Role {
     /// No such file.
     pub fn file(&self, kind: &str, from: &str) -> Result<Option<PathBuf>> {
         match existing(&self.path.join(kind), from).into_iter().find(|path| path.is_file()) {
-            None if from != "main" => Err(self.missing(kind, from)),
+            None if from != "main" => Err(self.missing_file_error(kind, from)),
             Some(path) if leads_out(from) && !path.canonicalize().is_ok_and(|path| path.starts_with(whole(&self.path))) => {
                 let error = Diagnostic::input(format!("role `{}` has no `{kind}/{from}`: that leads out of the role", self.name));
                 let folder = self.path.join(kind);
@@ -90,16 +91,18 @@ impl Role {
         }
     }
 
+    /// Returns the file `from` in the role's folder `kind`, or all variable files below it if it is a folder. Only `main` may be missing.
     fn variable_files(&self, kind: &str, from: &str) -> Result<Vec<PathBuf>> {
         match existing(&self.path.join(kind), from).into_iter().next() {
-            None if from != "main" => Err(self.missing(kind, from)),
+            None if from != "main" => Err(self.missing_file_error(kind, from)),
             None => Ok(Vec::new()),
             Some(folder) if folder.is_dir() => Ok(files_below(&folder)),
             Some(file) => Ok(vec![file]),
         }
     }
 
-    fn missing(&self, kind: &str, from: &str) -> Box<Diagnostic> {
+    /// Returns the error for a file `kind/from` that the role lacks, suggesting the closest name.
+    fn missing_file_error(&self, kind: &str, from: &str) -> Box<Diagnostic> {
         let folder = self.path.join(kind);
         let names = names_in(&folder);
         let stems = names.iter().map(|name| name.split('.').next().unwrap_or(name));
@@ -150,6 +153,7 @@ impl Role {
 }
 
 impl Reader<'_> {
+    /// Parses the `dependencies` of a role's `meta/main`, and warns of unknown keys in that file.
     fn dependencies(&mut self, meta: &Node) -> Vec<RoleUse> {
         let Some(pairs) = meta.as_map() else {
             self.error(Diagnostic::input(format!("a role's `meta/main` must be a dictionary, not {}", kind(meta))).at(meta.place()));
@@ -196,11 +200,13 @@ pub(super) fn task_file(files: &Files, path: &Path, owner: Owner) -> Result<Vec<
     reader.finish_with_first(items)
 }
 
-/// Returns true if a file's name may lead out of the folder that it is searched in. Links may.
+/// Returns true if a file name is absolute or has `..`, so that it may lead out of the folder that it is searched in. Symlinks are allowed
+/// to.
 fn leads_out(name: &str) -> bool {
     Path::new(name).is_absolute() || name.split('/').any(|part| part == "..")
 }
 
+/// Returns the canonical path, or the path itself if it cannot be resolved.
 fn whole(path: &Path) -> PathBuf {
     path.canonicalize().unwrap_or_else(|_| path.to_path_buf())
 }

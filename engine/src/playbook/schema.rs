@@ -9,18 +9,18 @@ use serde_json::{Map, Value, json};
 /// The dialect that editors read.
 const DIALECT: &str = "https://json-schema.org/draft/2020-12/schema";
 
-/// A file of plays.
+/// Returns the JSON Schema of a playbook.
 pub fn playbook() -> Value {
     let play = json!({"anyOf": [{"$ref": "#/$defs/play"}, {"$ref": "#/$defs/import"}]});
     whole("Playbook", json!({"type": "array", "items": play}))
 }
 
-/// A file of tasks or handlers.
+/// Returns the JSON Schema of a file of tasks or handlers.
 pub fn tasks() -> Value {
     whole("Tasks", json!({"type": ["array", "null"], "items": {"$ref": "#/$defs/item"}}))
 }
 
-/// An inventory in YAML.
+/// Returns the JSON Schema of a YAML inventory.
 pub fn inventory() -> Value {
     let hosts = json!({"type": ["object", "null"], "additionalProperties": {"$ref": "#/$defs/vars"}});
     let groups = json!({"type": ["object", "null"], "additionalProperties": {"$ref": "#/$defs/group"}});
@@ -36,6 +36,7 @@ pub fn inventory() -> Value {
     })
 }
 
+/// Returns a complete JSON Schema with this title, the keys of `top`, and the definitions of plays, roles, blocks and tasks.
 fn whole(title: &str, top: Value) -> Value {
     let mut defs = shapes_in_common();
     defs.insert("play".into(), object(Owner::Play, &["hosts"]));
@@ -75,6 +76,7 @@ fn shapes_in_common() -> Map<String, Value> {
     shapes.into_iter().map(|(name, shape)| (name.to_owned(), shape)).collect()
 }
 
+/// Returns the JSON Schema of a keyword's value.
 fn shape_of(name: &str, shape: Shape) -> Value {
     let named = |name: &str| json!({"$ref": format!("#/$defs/{name}")});
     match (name, shape) {
@@ -93,14 +95,17 @@ fn shape_of(name: &str, shape: Shape) -> Value {
     }
 }
 
+/// Returns the JSON Schema of each keyword that `owner` takes, by name.
 fn properties(owner: Owner) -> Map<String, Value> {
     shapes(owner).map(|(name, shape)| (name.to_owned(), shape_of(name, shape))).collect()
 }
 
+/// Returns the JSON Schema of a dictionary with only the keywords of `owner`.
 fn object(owner: Owner, required: &[&str]) -> Value {
     json!({"type": "object", "properties": properties(owner), "required": required, "additionalProperties": false})
 }
 
+/// Returns the JSON Schema of an `import_playbook` entry.
 fn import() -> Value {
     let either = ["import_playbook", "ansible.builtin.import_playbook"].map(|name| json!({"required": [name]}));
     json!({"type": "object", "properties": properties(Owner::Import), "anyOf": either, "additionalProperties": false})
@@ -135,12 +140,12 @@ fn task() -> Value {
     json!({"type": "object", "properties": all, "patternProperties": others, "additionalProperties": false})
 }
 
-/// Arguments as a dictionary, or as one text.
+/// Returns the `anyOf` alternatives for a module's arguments: a dictionary, or one string.
 fn of_module(declared: &[Argument]) -> Value {
     json!([dictionary(declared), {"type": ["string", "null"]}])
 }
 
-/// A dictionary that holds these and nothing else.
+/// Returns the JSON Schema of a dictionary with only these arguments and their aliases.
 fn dictionary(declared: &[Argument]) -> Value {
     let mut known = Map::new();
     for argument in declared.iter().filter(|argument| !argument.name.starts_with('_')) {
@@ -161,6 +166,7 @@ fn dictionary(declared: &[Argument]) -> Value {
     json!({"type": "object", "properties": known, "additionalProperties": false})
 }
 
+/// Returns the JSON Schema of an argument of this type name, or with these choices.
 fn of_kind(kind: &str, choices: &[&str]) -> Value {
     if !choices.is_empty() && !choices.iter().any(|choice| matches!(*choice, "true" | "false" | "yes" | "no")) {
         return json!({"anyOf": [{"enum": choices}, {"$ref": "#/$defs/template"}, {"type": ["array", "null"]}]});

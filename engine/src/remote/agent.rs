@@ -126,7 +126,7 @@ impl Agent {
         Ok(Agent { user, tree, owed, claimed, notices, link, frames, waiting, ended })
     }
 
-    /// Returns true if it sees the same files as this process.
+    /// Returns true if the agent sees the same file system as this process, that is, runs on the controller.
     pub(crate) fn is_here(&self) -> bool {
         self.link.here
     }
@@ -161,7 +161,7 @@ impl Agent {
         Ok(answer)
     }
 
-    /// Takes the changes that a plan keeps in its memory.
+    /// Fetches the agent's overlay, serialised: the changes that a plan has simulated in its memory.
     pub(crate) async fn take_overlay(&self) -> Result<Vec<u8>> {
         match self.question(&ToAgent::TakeOverlay).await? {
             FromAgent::Overlay(overlay) => Ok(overlay),
@@ -169,7 +169,8 @@ impl Agent {
         }
     }
 
-    /// Has it write down that a run is over, and whether everything went well. Returns the reason if it could not.
+    /// Has the agent record in its ledger that a run is over; `well` says that it succeeded on all hosts. Returns the reason if that could
+    /// not be recorded.
     pub(crate) async fn close(&self, run: Run, well: bool) -> Result<Option<String>> {
         match self.question(&ToAgent::Close { run, well }).await? {
             FromAgent::Closed(trouble) => Ok(trouble),
@@ -177,7 +178,7 @@ impl Agent {
         }
     }
 
-    /// The runs of a project that broke off on this host.
+    /// Returns the ids of a project's runs that were interrupted on this host.
     pub(crate) async fn broken(&self, project: &str) -> Result<Vec<String>> {
         match self.question(&ToAgent::FindBroken(project.to_owned())).await? {
             FromAgent::Broken(runs) => Ok(runs),
@@ -185,7 +186,7 @@ impl Agent {
         }
     }
 
-    /// Has it write down that a run applies a saved plan. Returns when another run has already done so.
+    /// Records on the host that a run applies a saved plan. If another run has applied it already, returns when and by whom.
     pub(crate) async fn use_plan(&self, plan: String, run: String, when: String, by: String) -> Result<Option<String>> {
         match self.question(&ToAgent::UsePlan { plan, run, when, by }).await? {
             FromAgent::PlanUsed(Ok(earlier)) => Ok(earlier),
@@ -196,7 +197,7 @@ impl Agent {
         }
     }
 
-    /// How a saved plan was applied there, if it was.
+    /// Returns the host's record of applying a saved plan; `None` if it was not applied there.
     pub(crate) async fn find_plan(&self, plan: String) -> Result<Option<PlanUse>> {
         match self.question(&ToAgent::FindPlan(plan)).await? {
             FromAgent::PlanFound(found) => found.map_err(|why| Box::new(Diagnostic::new(Kind::Failed, why))),
@@ -204,7 +205,7 @@ impl Agent {
         }
     }
 
-    /// The state of a guard. `disarm` keeps the changes.
+    /// Returns the state of the timed rollback `id` on the host. `disarm` cancels it, so that the changes stay.
     pub(crate) async fn look_at_guard(&self, id: &str, disarm: bool) -> Result<RollbackState> {
         match self.question(&ToAgent::LookAtGuard { id: id.to_owned(), disarm }).await? {
             FromAgent::Guard(guarded) => Ok(guarded),
@@ -212,7 +213,7 @@ impl Agent {
         }
     }
 
-    /// Has it open a firewall for SSH.
+    /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the firewall if it opened one.
     pub(crate) async fn let_in(&self, run: &str) -> Result<Option<String>> {
         match self.question(&ToAgent::LetIn(run.to_owned())).await? {
             FromAgent::LetIn(open) => Ok(open),
@@ -228,7 +229,7 @@ impl Agent {
         }
     }
 
-    /// Undoes the changes of a run that decide who can log in.
+    /// Rolls back the changes of a run that decide who can log in.
     pub(crate) async fn put_back(&self, run: &str) -> Result<RollbackState> {
         match self.question(&ToAgent::PutBack(run.to_owned())).await? {
             FromAgent::Guard(guarded) => Ok(guarded),
@@ -236,19 +237,19 @@ impl Agent {
         }
     }
 
-    /// Tells it that there is nothing to resume on any host.
+    /// Tells the agent that the run succeeded on all hosts, so that it deletes what it kept for resuming.
     pub(crate) async fn forget(&self) {
         // If this message is lost, the next run removes the rest.
         let _ = self.send(&ToAgent::Forget).await;
     }
 
-    /// Tells it that the result of a step is final.
+    /// Tells the agent that the result of a failed step is final, so that a resumed run does not repeat it.
     pub(crate) async fn stand(&self, step: Box<Step>) {
         // If this message is lost, a resumed run repeats the step.
         let _ = self.send(&ToAgent::Stand(step)).await;
     }
 
-    /// What would no longer be declared if the run ended now.
+    /// Returns the resources in the ledger that would be left undeclared if the run ended now.
     pub(crate) async fn undeclared(&self, host: &str, run: Run) -> Result<Undeclared> {
         match self.question(&ToAgent::FindUndeclared(run)).await? {
             FromAgent::Undeclared(Undeclared { damaged: Some(why), .. }) => Err(unknown(host, &why)),
@@ -257,7 +258,7 @@ impl Agent {
         }
     }
 
-    /// Renames a project, or removes it. Returns how many tasks it had.
+    /// Renames a project in the ledger, or removes it if `to` is `None`. Returns how many tasks it had.
     pub(crate) async fn rename_project(&self, project: String, to: Option<String>) -> Result<usize> {
         match self.question(&ToAgent::RenameProject { project, to }).await? {
             FromAgent::ProjectRenamed(Ok(count)) => Ok(count),
@@ -285,7 +286,7 @@ impl Agent {
         }
     }
 
-    /// Tells it regularly that this run is alive, because a lost connection cannot be reported.
+    /// Starts sending regular heartbeats that tell the agent that this run is alive, because a lost connection cannot be reported.
     pub(crate) fn beat(&self) {
         let frames = self.frames.downgrade();
         tokio::spawn(async move {
@@ -299,7 +300,7 @@ impl Agent {
         });
     }
 
-    /// What the host has of these packages.
+    /// Returns the file lists of those of these packages that are installed on the host.
     pub(crate) async fn package_files(&self, names: Vec<String>) -> Result<Vec<PackageFiles>> {
         match self.question(&ToAgent::FindPackageFiles(names)).await? {
             FromAgent::PackageFiles(found) => Ok(found),
@@ -307,7 +308,7 @@ impl Agent {
         }
     }
 
-    /// Sends a question that is answered in order, apart from tasks.
+    /// Sends a message other than a module request, and waits for the agent's reply. Replies are matched to questions by their order.
     async fn question(&self, message: &ToAgent) -> Result<FromAgent> {
         let (reply, answer) = oneshot::channel();
         let frame = framed(message)?;
@@ -326,18 +327,18 @@ impl Agent {
         answer.await.unwrap_or_else(|_| Err(gone()))
     }
 
-    /// Keeps it from starting requests that were sent ahead.
+    /// Tells the agent not to start requests that were sent ahead of their turn.
     pub(crate) async fn hold(&self) {
         // An agent that has ended starts nothing either.
         let _ = self.send(&ToAgent::Hold).await;
     }
 
-    /// Gives it the planned changes from the agent of another user.
+    /// Gives the agent the overlay of planned changes from the agent of another user.
     pub(crate) async fn put_overlay(&self, overlay: Vec<u8>) -> Result<()> {
         self.send(&ToAgent::PutOverlay(overlay)).await
     }
 
-    /// Tells it that handlers have run.
+    /// Tells the agent that these pending handlers have run, so that it drops them from its record.
     pub(crate) async fn settle(&self, done: Vec<PendingHandler>) {
         if self.alive() {
             // If this message is lost, the handlers run again, which is safer than not at all.
@@ -345,22 +346,25 @@ impl Agent {
         }
     }
 
+    /// Queues a message for the agent without waiting for a reply. Fails only if it cannot be encoded.
     pub(super) async fn send(&self, message: &ToAgent) -> Result<()> {
         let _ = self.frames.send(framed(message)?).await;
         Ok(())
     }
 
-    /// Ends it and waits a little. What still runs there is killed, because it would not notice the end of this run.
+    /// Stops the agent and waits up to `FAREWELL` for its exit. What still runs there is killed, because it would not notice the end of
+    /// this run.
     pub(crate) async fn stop(&self) {
         self.end(FAREWELL).await;
     }
 
-    /// Ends it with the run. An agent on another machine that has nothing left to do is not waited for, which saves a round trip.
+    /// Stops the agent at the end of the run. An idle agent on another machine is hardly waited for, which saves a round trip.
     pub(crate) async fn leave(&self) {
         let done = lock(&self.waiting).runs.is_empty();
         self.end(if done && !self.is_here() { HANDING_ON } else { FAREWELL }).await;
     }
 
+    /// Sends `Stop`, or closes the agent's stdin if requests are still running, and waits up to `patience` for its exit.
     async fn end(&self, patience: Duration) {
         let idle = lock(&self.waiting).runs.is_empty();
         let last = if idle { wire::encode(&ToAgent::Stop).unwrap_or_default() } else { CLOSE };
@@ -386,10 +390,12 @@ fn is_here(tree: &str) -> bool {
     tree == modules::host::tree() && !(cfg!(debug_assertions) && std::env::var_os("ENGINE_ASSUME_FAR").is_some())
 }
 
+/// Encodes a message as a frame of the wire protocol.
 fn framed(message: &ToAgent) -> Result<Vec<u8>> {
     wire::encode(message).map_err(|e| Box::new(Diagnostic::new(Kind::System, "a message to the agent cannot be sent").note(e.to_string())))
 }
 
+/// Returns the error that the agent has ended.
 fn gone() -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::Unreachable, "the agent has ended"))
 }

@@ -32,13 +32,15 @@ pub(crate) struct Host {
 }
 
 impl Host {
-    /// `beside`: the same host over another connection.
+    /// Creates a host that is not connected yet. `beside` is the same host over another connection, with which it shares the plan's
+    /// overlay.
     pub(crate) fn new(connection: Connection, beside: Option<&Host>) -> Host {
         let planners = beside.map(|host| host.planners.clone()).unwrap_or_default();
         Host { connection, transport: SharedOnce::default(), agents: Mutex::default(), planners, awaits_login: AtomicBool::new(false) }
     }
 
-    /// Asks for a module to be run as a user.
+    /// Sends a module request to the agent of the `become` user, starting it if needed. In a plan, uses another agent if that user or login
+    /// is only to be created by the plan.
     pub(crate) async fn ask(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
@@ -82,7 +84,8 @@ impl Host {
         futures::future::join_all(agents.iter().map(|agent| agent.stop())).await;
     }
 
-    /// Has the agents that run write down that a run is over, and whether well everywhere; what they could not.
+    /// Has all live agents record that a run is over; `well` says that it succeeded on all hosts. Returns a message for each that could
+    /// not.
     pub(crate) async fn close(&self, run: ledger::Run, well: bool) -> Vec<String> {
         let mut agents: Vec<Arc<Agent>> = self.agents().values().filter_map(|slot| slot.present()).filter(|agent| agent.alive()).collect();
         // Two ways to become the same user share an agent.
@@ -114,17 +117,18 @@ impl Host {
         &self.connection
     }
 
-    /// What is no longer declared there, by what a user keeps.
+    /// Returns the resources in a user's ledger that would be left undeclared if the run ended now.
     pub(crate) async fn undeclared(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, run: ledger::Run) -> Result<Undeclared> {
         self.agent(shared, self.other(user)).await?.undeclared(&self.connection.host, run).await
     }
 
-    /// The runs of a project that broke off there, as a user sees them.
+    /// Returns the ids of a project's runs that were interrupted on this host, as the agent of `user` sees them.
     pub(crate) async fn broken(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, project: &str) -> Result<Vec<String>> {
         self.agent(shared, self.other(user)).await?.broken(project).await
     }
 
-    /// What is there of these packages, once the login user's agent runs; nothing if none is being started.
+    /// Returns the file lists of those of these packages that are installed, from any agent that runs or is starting. Empty if there is
+    /// none.
     pub(crate) async fn package_files(&self, names: &[String]) -> Vec<PackageFiles> {
         // Everybody may read it: any agent will do.
         let slots: Vec<_> = self.agents().values().cloned().collect();
@@ -136,22 +140,22 @@ impl Host {
         Vec::new()
     }
 
-    /// Writes down there that a run applies a saved plan; when another one did.
+    /// Records on the host that a run applies a saved plan. If another run has applied it already, returns when and by whom.
     pub(crate) async fn use_plan(self: &Arc<Self>, shared: &Arc<Shared>, plan: &str, run: &RunIdentity) -> Result<Option<String>> {
         self.agent(shared, None).await?.use_plan(plan.into(), run.run.clone(), run.since.clone(), run.by.clone()).await
     }
 
-    /// How a saved plan was applied there, if it was.
+    /// Returns the host's record of applying a saved plan; `None` if it was not applied there.
     pub(crate) async fn find_plan(self: &Arc<Self>, shared: &Arc<Shared>, plan: &str) -> Result<Option<PlanUse>> {
         self.agent(shared, None).await?.find_plan(plan.into()).await
     }
 
-    /// Writes down there that all of a saved plan was done, everywhere.
+    /// Records on the host that a saved plan was applied in full on all its hosts.
     pub(crate) async fn finish_plan(self: &Arc<Self>, shared: &Arc<Shared>, plan: &str) -> Result<()> {
         self.agent(shared, None).await?.send(&ToAgent::FinishPlan(plan.into())).await
     }
 
-    /// What has become of a guard there.
+    /// Returns the state of the timed rollback `id` on the host. `disarm` cancels it, so that the changes stay.
     pub(crate) async fn look_at_guard(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
@@ -162,22 +166,22 @@ impl Host {
         self.agent(shared, self.other(user)).await?.look_at_guard(id, disarm).await
     }
 
-    /// Has a firewall that was turned on let ssh in.
+    /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the firewall if it opened one.
     pub(crate) async fn let_in(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, run: &str) -> Result<Option<String>> {
         self.agent(shared, self.other(user)).await?.let_in(run).await
     }
 
-    /// Whether the firewall would refuse new logins, were the plan carried out.
+    /// Returns why the firewall would refuse new logins after the plan is applied, if it would.
     pub(crate) async fn would_shut(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>) -> Result<Option<String>> {
         self.agent(shared, self.other(user)).await?.would_shut().await
     }
 
-    /// Puts back what a run has changed of who gets in.
+    /// Rolls back the changes of a run that decide who can log in.
     pub(crate) async fn put_back(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, run: &str) -> Result<RollbackState> {
         self.agent(shared, self.other(user)).await?.put_back(run).await
     }
 
-    /// Tells the agent of a user that what a step came to stands.
+    /// Tells the agent of a user, if it runs, that the result of a failed step is final, so that a resumed run does not repeat it.
     pub(crate) async fn stand(&self, user: Option<&Become>, step: Box<wire::Step>) {
         let agent = self.agents().get(&self.other(user).cloned()).and_then(|slot| slot.present());
         if let Some(agent) = agent.filter(|agent| agent.alive()) {
@@ -185,12 +189,12 @@ impl Host {
         }
     }
 
-    /// As whom agents run.
+    /// Returns the `become` users whose agents are alive; `None` stands for the login user.
     pub(crate) fn users(&self) -> Vec<Option<Become>> {
         self.agents().iter().filter(|(_, slot)| slot.present().is_some_and(|agent| agent.alive())).map(|(user, _)| user.clone()).collect()
     }
 
-    /// Has the ledger of a user know a project under another name, or forget it.
+    /// Renames a project in a user's ledger, or removes it if `to` is `None`. Returns how many tasks it had.
     pub(crate) async fn rename_project(
         self: &Arc<Self>,
         shared: &Arc<Shared>,
@@ -201,7 +205,7 @@ impl Host {
         self.agent(shared, self.other(user)).await?.rename_project(project.into(), to.map(str::to_owned)).await
     }
 
-    /// What is managed there, as a user.
+    /// Reads a user's ledger of managed resources from the host.
     pub(crate) async fn ledger(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>) -> Result<HostLedger> {
         self.agent(shared, self.other(user)).await?.ledger(&self.connection.host).await
     }
@@ -215,7 +219,7 @@ impl Host {
         raw::run(&self.connection.host, &transport, self.other(user), line).await
     }
 
-    /// Has the agents begin nothing more that was asked ahead.
+    /// Tells all agents not to start requests that were sent ahead of their turn.
     pub(crate) async fn hold(&self) {
         let agents: Vec<Arc<Agent>> = self.agents().values().filter_map(|slot| slot.present()).collect();
         futures::future::join_all(agents.iter().map(|agent| agent.hold())).await;
@@ -226,7 +230,7 @@ impl Host {
         futures::future::join_all(self.take_agents().await.iter().map(|agent| agent.stop())).await;
     }
 
-    /// Ends the agents with the run.
+    /// Stops the agents at the end of the run, hardly waiting for idle ones on other machines.
     pub(crate) async fn leave(&self) {
         futures::future::join_all(self.take_agents().await.iter().map(|agent| agent.leave())).await;
     }
@@ -250,13 +254,13 @@ impl Host {
         }
     }
 
-    /// Asks for a module's plan.
+    /// Sends a plan request to `agent` after moving the plan's overlay to it. The returned channel gives the response.
     async fn plan(&self, agent: &Arc<Agent>, request: Box<Request>) -> Result<oneshot::Receiver<Result<Response>>> {
         let _turn = self.planners.hand_over(agent).await?;
         agent.ask(request).await
     }
 
-    /// Tells whoever plans as this user what is not known from now on.
+    /// Sends a message about the plan, such as that a path is unknown, to the agent of `user` after moving the plan's overlay to it.
     pub(crate) async fn tell_planner(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, message: ToAgent) -> Result<()> {
         if let Some(standing) = self.standing(shared).filter(|_| self.awaits_login.load(Ordering::Relaxed)) {
             return Box::pin(standing.tell_planner(shared, user, message)).await;
@@ -278,7 +282,7 @@ impl Host {
         user.filter(|user| login.as_ref() != Some(&user.user))
     }
 
-    /// The way to the host, for who has a turn to connect.
+    /// Returns the host's transport, opening it if needed and reopening it if it is dead. The caller must hold a permit of `connecting`.
     async fn transport(self: &Arc<Self>, shared: &Arc<Shared>) -> Result<Transport> {
         let open = || {
             let (host, shared) = (self.clone(), shared.clone());
@@ -295,6 +299,7 @@ impl Host {
         self.transport.obtain(|_| true, open).await
     }
 
+    /// Returns the live agent of a `become` user, or of the login user for `None`, and starts one if there is none.
     async fn agent(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>) -> Result<Arc<Agent>> {
         let slot = self.agents().entry(user.cloned()).or_default().clone();
         let start = || {
@@ -304,12 +309,13 @@ impl Host {
         slot.obtain(|agent| agent.alive(), start).await
     }
 
-    /// Starts an agent; over a new connection where that which stood turns out to be dead.
+    /// Starts an agent for a user, reconnecting if the transport turns out to be dead, and takes the run's lock on the host if it needs
+    /// one. Returns an existing agent if one runs as that user.
     async fn start(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>) -> Result<Arc<Agent>> {
         // One turn for both: ssh ends a connection on which nothing begins for a minute, as long as many hosts may take to log in.
         let _turn = shared.connecting.acquire().await.map_err(closed)?;
         let transport = self.transport(shared).await?;
-        let started = match self.start_over(&transport, shared, user).await {
+        let started = match self.start_via(&transport, shared, user).await {
             Err(error) if error.summary.ends_with(NO_CHANNEL) => self.start_apart(shared, user, *error).await?,
             // Hardened hosts run no programs from where users without a home of their own can write.
             Err(error) if error.summary.ends_with(bootstrap::NO_FOLDER) => {
@@ -318,12 +324,12 @@ impl Host {
                 if bootstrap::share(&self.connection.host, &transport, &shared.program, self.other(Some(&root))).await.is_err() {
                     return Err(error);
                 }
-                self.start_over(&transport, shared, user).await?
+                self.start_via(&transport, shared, user).await?
             }
             Err(_) if self.idle() && !transport.alive().await => {
                 self.shut().await;
                 let transport = self.transport(shared).await?;
-                self.start_over(&transport, shared, user).await?
+                self.start_via(&transport, shared, user).await?
             }
             other => other?,
         };
@@ -357,7 +363,7 @@ impl Host {
         let mut refused = Box::new(refused);
         for number in (taken + 1)..(taken + 4) {
             let transport = shared.open(&self.connection.further(number + 1)).await?;
-            match self.start_over(&transport, shared, user).await {
+            match self.start_via(&transport, shared, user).await {
                 Err(error) if error.summary.ends_with(NO_CHANNEL) => refused = error,
                 other => return other,
             }
@@ -365,7 +371,8 @@ impl Host {
         Err(refused)
     }
 
-    async fn start_over(&self, transport: &Transport, shared: &Shared, user: Option<&Become>) -> Result<Agent> {
+    /// Starts an agent over this transport and waits for its greeting.
+    async fn start_via(&self, transport: &Transport, shared: &Shared, user: Option<&Become>) -> Result<Agent> {
         let host = &self.connection.host;
         let starting = async {
             let claimant = shared.claimant();
@@ -397,6 +404,7 @@ pub struct PendingResponse {
 }
 
 impl PendingResponse {
+    /// Returns a pending response that already has its result.
     fn answered(response: Result<Response>) -> PendingResponse {
         let (reply, answer) = oneshot::channel();
         // The receiver is right here.
@@ -404,7 +412,7 @@ impl PendingResponse {
         PendingResponse { answer, here: true }
     }
 
-    /// Its answer.
+    /// Waits for the module's response.
     ///
     /// # Errors
     /// Kind `Unreachable` when the connection died.
@@ -413,7 +421,7 @@ impl PendingResponse {
     }
 }
 
-/// Returns true if agents end for a request, so that it must not be asked before they are done.
+/// Returns true if a request removes a user account. That stops the user's agents, so it must not be sent before they are done.
 pub(crate) fn ends_agents(request: &Request) -> bool {
     removed_user(request).is_some()
 }
@@ -425,6 +433,7 @@ fn removed_user(request: &Request) -> Option<String> {
     removes.then(|| request.args.get("name").or_else(|| request.args.get("user"))?.as_str().map(str::to_owned)).flatten()
 }
 
+/// Returns the error for a closed semaphore of connections.
 fn closed(_: tokio::sync::AcquireError) -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::System, "connections are closed"))
 }

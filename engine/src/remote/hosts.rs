@@ -10,7 +10,7 @@ use std::sync::Arc;
 pub(super) struct Hosts(HashMap<String, Vec<Arc<Host>>>);
 
 impl Hosts {
-    /// The host behind a connection, which is new to the run the first time.
+    /// Returns the host for a connection, creating it on first use.
     pub(super) fn over(&mut self, connection: &Connection) -> Arc<Host> {
         let named = self.named(&connection.host);
         if let Some(host) = named.iter().find(|host| host.connection() == connection) {
@@ -21,7 +21,7 @@ impl Hosts {
         host
     }
 
-    /// What has this name, once for each connection.
+    /// Returns the hosts with this inventory name, one for each connection.
     pub(super) fn named(&self, name: &str) -> &[Arc<Host>] {
         self.0.get(name).map_or(&[], Vec::as_slice)
     }

@@ -79,17 +79,19 @@ pub(crate) struct Shared {
 type Listener = Arc<dyn Fn(Diagnostic) + Send + Sync>;
 
 impl Shared {
+    /// Passes a warning to the listener, if one is set.
     fn tell(&self, text: String) {
         let listener = self.listener.lock().unwrap_or_else(PoisonError::into_inner).clone();
         listener.iter().for_each(|listener| listener(Diagnostic::input(text.clone())));
     }
-    /// Opens the way to a host, or finds it open.
+    /// Opens the transport to a host, over the bus if that carries this connection, or reuses an open one.
     async fn open(&self, connection: &Connection) -> Result<Transport> {
         match self.bus.get().filter(|_| Bus::carries(connection)) {
             Some(bus) => bus.open(connection).await,
             None => Transport::open(connection, &self.program.path).await,
         }
     }
+    /// Returns the run that locks the hosts it changes; `None` if hosts are only read.
     fn claimant(&self) -> Option<Arc<LockingRun>> {
         self.claimant.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -102,11 +104,11 @@ impl Shared {
 }
 
 impl Remotes {
-    /// With the content store; this program itself is the agent.
+    /// Creates an empty pool of connections that serves files from `contents` and uses this program as the agent.
     pub fn new(contents: Arc<Contents>) -> Remotes {
         Remotes::build(contents, Program::own())
     }
-    /// With the content store, and an executable `engine` as the agent in place of this one.
+    /// Creates a pool of connections as `new` does, with the `engine` executable `program` as the agent.
     pub fn with_program(contents: Arc<Contents>, program: &Path) -> Remotes {
         Remotes::build(contents, Program::at(program))
     }
@@ -127,22 +129,23 @@ impl Remotes {
             }),
         }
     }
-    /// From now on, a host keeps its agent in this folder where its user's home cannot.
+    /// Sets the folder in which a host stores its agent if the user's home cannot hold it.
     pub(crate) fn keep_agent_in(&self, host: &str, folder: &str) {
         self.shared.program.place(host, folder);
     }
-    /// From now on, agents that are started keep other runs from changing their hosts for this one; with `None` they do not.
+    /// Sets the run for which agents started from now on lock their hosts against other runs; with `None` they take no lock. Also forgets
+    /// pending handlers and the resumed run.
     pub fn claim(&self, claimant: Option<LockingRun>) {
         // What a plan was told of may be seen to by now.
         self.shared.owed.forget();
         *self.shared.resumed.lock().unwrap_or_else(PoisonError::into_inner) = None;
         *self.shared.claimant.lock().unwrap_or_else(PoisonError::into_inner) = claimant.map(Arc::new);
     }
-    /// From now on, agents that are started make sure that this run is still to be resumed.
+    /// Sets the run that is being resumed, so that agents started from now on check that it is still unfinished.
     pub(crate) fn resume(&self, resumed: ResumedRun) {
         *self.shared.resumed.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(resumed));
     }
-    /// From now on, this hears what the user should know of hosts.
+    /// Sets the callback that receives warnings about hosts.
     pub fn hear(&self, listener: impl Fn(Diagnostic) + Send + Sync + 'static) {
         *self.shared.listener.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(listener));
     }
@@ -169,7 +172,7 @@ impl Remotes {
     pub async fn run(&self, connection: &Connection, user: Option<&Become>, request: Request) -> Result<Response> {
         self.ask(connection, user, Box::new(request)).await?.answer().await
     }
-    /// The same, without waiting for the answer.
+    /// Sends a module request as `run` does, but returns without waiting for the response.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
@@ -195,24 +198,26 @@ impl Remotes {
     pub fn timings(&self) -> Vec<Timing> {
         self.shared.timings.all()
     }
-    /// The handlers that earlier runs left for a play on a host, as the agents started so far tell; each is handed out once. Those of
-    /// the run `but` wait.
+    /// Takes the handlers that earlier runs notified but did not run for a play on a host, as the agents started so far report; each is
+    /// returned once. Those of the run `but` stay pending.
     pub fn take_owed(&self, host: &str, play: &str, but: Option<&str>) -> Vec<PendingHandler> {
         self.shared.owed.take(host, play, but)
     }
-    /// What this run has taken up of a play on a host is owed no longer, but for `left`; nor is what the run `resumed` owed.
+    /// Clears on a host the pending handlers of a play that this run notified or took over, and those of the run `resumed`, except those
+    /// named in `left`.
     pub async fn settle(&self, host: &str, play: &str, left: &[String], resumed: Option<&str>) {
         for (agent, done) in self.shared.owed.settle(host, play, left, resumed) {
             agent.settle(done).await;
         }
     }
-    /// The handlers of these names have run on a host.
+    /// Records on a host that the handlers of these names have run, whichever run notified them.
     pub async fn handled(&self, host: &str, play: &str, names: &[String]) {
         for (agent, done) in self.shared.owed.handled(host, play, names) {
             agent.settle(done).await;
         }
     }
-    /// Has every agent write down that a run is over, and whether well everywhere; what could not be written down.
+    /// Has every agent record that a run is over; `well` says that it succeeded on all hosts. Returns a message for each that could not. If
+    /// all went well, the data for resuming is deleted.
     pub async fn write_down(&self, run: &ledger::Run, well: bool) -> Vec<String> {
         let hosts = self.hosts().all();
         let mut own: HashMap<&str, Vec<HostRun>> = HashMap::default();
@@ -228,14 +233,14 @@ impl Remotes {
         }
         troubles
     }
-    /// The runs of a project that broke off on a host, as a user sees them.
+    /// Returns the ids of a project's runs that were interrupted on a host, as the agent of `user` sees them.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
     pub async fn broken(&self, connection: &Connection, user: Option<&Become>, project: &str) -> Result<Vec<String>> {
         self.host(connection).broken(&self.shared, user, project).await
     }
-    /// Has a host write down that a run applies a saved plan; when another one did, and who.
+    /// Records on a host that a run applies a saved plan. If another run has applied it already, returns when and by whom.
     ///
     /// # Errors
     /// As for [`Remotes::run`], and kind `Failed` when it cannot be told.
@@ -256,58 +261,59 @@ impl Remotes {
     pub async fn finish_plan(&self, connection: &Connection, plan: &str) -> Result<()> {
         self.host(connection).finish_plan(&self.shared, plan).await
     }
-    /// In a plan: what a path will hold, or anything where there is none, is not known from now on.
+    /// Tells the plan of a host that the content of `path`, or without a path anything that is missing, is unknown from now on. `why` names
+    /// the cause.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
     pub async fn leave_open(&self, connection: &Connection, user: Option<&Become>, path: Option<String>, why: String) -> Result<()> {
         self.host(connection).tell_planner(&self.shared, user, ToAgent::LeaveOpen { path, why }).await
     }
-    /// In a plan: a task runs or not. What it would make may be there from now on.
+    /// Tells the plan of a host that a task may or may not run, so that what it would create may exist from now on. `what` names the task.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
     pub async fn may_run(&self, connection: &Connection, user: Option<&Become>, request: Box<Request>, what: String) -> Result<()> {
         self.host(connection).tell_planner(&self.shared, user, ToAgent::MayRun { request, what }).await
     }
-    /// What has become of a guard on a host; `disarm` lets the changes stay that it guards.
+    /// Returns the state of the timed rollback `id` on a host. `disarm` cancels it, so that the changes stay.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
     pub async fn look_at_guard(&self, connection: &Connection, user: Option<&Become>, id: &str, disarm: bool) -> Result<RollbackState> {
         self.host(connection).look_at_guard(&self.shared, user, id, disarm).await
     }
-    /// Has the firewall that a run has turned on let ssh in; which port of which firewall, where it did.
+    /// Opens the SSH port in a firewall that the run `run` has enabled. Returns the port and the firewall if it opened one.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
     pub async fn let_in(&self, connection: &Connection, user: Option<&Become>, run: &str) -> Result<Option<String>> {
         self.host(connection).let_in(&self.shared, user, run).await
     }
-    /// What would refuse new logins on a host, were the plan carried out.
+    /// Returns why a host's firewall would refuse new logins after the plan is applied, if it would.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
     pub async fn would_shut(&self, connection: &Connection, user: Option<&Become>) -> Result<Option<String>> {
         self.host(connection).would_shut(&self.shared, user).await
     }
-    /// Puts back what a run has changed of who gets into a host.
+    /// Rolls back the changes of a run that decide who can log in to a host.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
     pub async fn put_back(&self, connection: &Connection, user: Option<&Become>, run: &str) -> Result<RollbackState> {
         self.host(connection).put_back(&self.shared, user, run).await
     }
-    /// What a step came to stands, though it failed: a run that resumes this one takes it so.
+    /// Records on a host that the result of a failed step is final, so that a resumed run does not repeat it.
     pub async fn stand(&self, connection: &Connection, user: Option<&Become>, step: Box<wire::Step>) {
         self.host(connection).stand(user, step).await;
     }
-    /// The ways to a host that this run has taken: connections, each with every user that was become over it.
+    /// Returns each pair of connection and `become` user that has a live agent on a host; `None` stands for the login user.
     pub fn ways(&self, host: &str) -> Vec<(Connection, Option<Become>)> {
         let hosts = self.hosts().named(host).to_vec();
         hosts.iter().flat_map(|host| host.users().into_iter().map(|user| (host.connection().clone(), user))).collect()
     }
-    /// What is no longer declared on a host, by what a user keeps there, were a run over.
+    /// Returns the resources in a user's ledger on a host that would be left undeclared if the run ended now.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
@@ -315,21 +321,21 @@ impl Remotes {
         let own = run.hosts.iter().filter(|host| host.host == connection.host).cloned().collect();
         self.host(connection).undeclared(&self.shared, user, with_hosts(run, own)).await
     }
-    /// Has a user's ledger on a host know a project under another name, or forget it: how many tasks it had.
+    /// Renames a project in a user's ledger on a host, or removes it if `to` is `None`. Returns how many tasks it had.
     ///
     /// # Errors
     /// As for [`Remotes::run`], and kind `Failed` when that cannot be written down.
     pub async fn rename_project(&self, connection: &Connection, user: Option<&Become>, project: &str, to: Option<&str>) -> Result<usize> {
         self.host(connection).rename_project(&self.shared, user, project, to).await
     }
-    /// What is managed on a host as a user.
+    /// Reads a user's ledger of managed resources from a host.
     ///
     /// # Errors
     /// As for [`Remotes::run`].
     pub async fn ledger(&self, connection: &Connection, user: Option<&Become>) -> Result<HostLedger> {
         self.host(connection).ledger(&self.shared, user).await
     }
-    /// Has the hosts begin nothing more that they were asked for ahead of its turn.
+    /// Tells the agents of all hosts not to start requests that were sent ahead of their turn.
     pub async fn hold(&self) {
         let hosts = self.hosts().all();
         futures::future::join_all(hosts.iter().map(|host| host.hold())).await;

@@ -26,17 +26,18 @@ impl PackageLists {
         PackageLists { shared, found: Mutex::default() }
     }
 
-    /// What the hosts of the run have of these packages.
+    /// Returns the file lists of these packages from hosts of the run that have them installed. Cached for each set of names.
     pub(crate) async fn find(&self, mut names: Vec<String>) -> Found {
         names.sort();
         let slot = self.found.lock().unwrap_or_else(PoisonError::into_inner).entry(names.clone()).or_default().clone();
         let shared = self.shared.clone();
-        slot.obtain(|_| true, || async move { Ok(Arc::new(asked(&shared, names).await)) }).await.unwrap_or_default()
+        slot.obtain(|_| true, || async move { Ok(Arc::new(ask_hosts(&shared, names).await)) }).await.unwrap_or_default()
     }
 }
 
-/// Asks hosts in the order of their names, until each package was found on one: the same plan is made in every run.
-async fn asked(shared: &Weak<Shared>, names: Vec<String>) -> Vec<PackageFiles> {
+/// Asks hosts for the file lists of these packages until each was found. Asks in the order of their names, so that every run makes the same
+/// plan.
+async fn ask_hosts(shared: &Weak<Shared>, names: Vec<String>) -> Vec<PackageFiles> {
     let Some(shared) = shared.upgrade() else { return Vec::new() };
     let mut hosts = shared.hosts().all();
     hosts.sort_by(|one, other| one.name().cmp(other.name()));

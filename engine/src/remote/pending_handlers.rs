@@ -17,12 +17,12 @@ struct Entry {
 }
 
 impl PendingHandlers {
-    /// Begins anew: agents tell it once more when they start.
+    /// Clears all pending handlers; agents report theirs again when they start.
     pub(crate) fn forget(&self) {
         self.lock().clear();
     }
 
-    /// What an agent has found (`left` by an earlier run), or is about to write down for this one.
+    /// Records handlers as pending at an agent: found there from an earlier run if `left`, else about to be recorded for this one.
     pub(crate) fn note(&self, agent: &Arc<Agent>, more: &[PendingHandler], left: bool) {
         if more.is_empty() {
             return;
@@ -50,17 +50,19 @@ impl PendingHandlers {
         taken.collect()
     }
 
-    /// Removes what this run, or `resumed`, has seen to of a play on a host, but for `left`: by agent.
+    /// Removes a play's handlers on a host that this run notified or took over, and those of the run `resumed`, except those named in
+    /// `left`. Returns them grouped by agent.
     pub(crate) fn settle(&self, host: &str, play: &str, left: &[String], resumed: Option<&str>) -> Vec<(Arc<Agent>, Vec<PendingHandler>)> {
         let is_taken = |entry: &Entry| !entry.left || resumed == Some(entry.owed.run.as_str());
         self.remove(host, play, |entry| is_taken(entry) && !left.contains(&entry.owed.handler))
     }
 
-    /// Removes the handlers of these names, whichever run owes them: by agent.
+    /// Removes a play's handlers of these names on a host, whichever run notified them. Returns them grouped by agent.
     pub(crate) fn handled(&self, host: &str, play: &str, names: &[String]) -> Vec<(Arc<Agent>, Vec<PendingHandler>)> {
         self.remove(host, play, |entry| names.contains(&entry.owed.handler))
     }
 
+    /// Removes a play's handlers on a host for which `is_done` holds. Returns them grouped by agent, without those whose agent is gone.
     fn remove(&self, host: &str, play: &str, is_done: impl Fn(&Entry) -> bool) -> Vec<(Arc<Agent>, Vec<PendingHandler>)> {
         let mut all = self.lock();
         let Some(entries) = all.get_mut(host) else { return Vec::new() };

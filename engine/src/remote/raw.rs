@@ -47,7 +47,7 @@ pub(crate) async fn run(host: &str, transport: &Transport, user: Option<&Become>
     }
 }
 
-/// What follows the line with the mark.
+/// Returns the output after the marker that shows that privilege escalation succeeded; `None` if there is no marker.
 fn after_mark(out: &[u8]) -> Option<Vec<u8>> {
     let mark = format!("{}\n", MARK.trim_end());
     let at = out.windows(mark.len()).position(|part| part == mark.as_bytes())?;

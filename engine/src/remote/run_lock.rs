@@ -33,11 +33,11 @@ pub(crate) struct ResumedRun {
 }
 
 impl ResumedRun {
-    /// Makes sure that it still is one that broke off, once nobody else changes a host any more. The agent of the user who logs in cannot see
-    /// whether the run only goes on as another user.
+    /// Checks again that the resumed run is still interrupted on a host, once the host's lock is held. Before that, the login user's agent
+    /// cannot see whether the run only goes on as another user.
     ///
     /// # Errors
-    /// It has come to its end, so that nothing is to be resumed.
+    /// The run has finished meanwhile, so that there is nothing to resume.
     pub(super) async fn look_again(&self, host: &str, login: &Agent) -> Result<()> {
         if !self.hosts.contains(host) || login.broken(&self.project).await?.contains(&self.run) {
             return Ok(());
@@ -55,7 +55,8 @@ pub(crate) fn somebody() -> String {
 }
 
 impl LockingRun {
-    /// Takes a host, as the user of an agent there, unless it has come to that already when it started; the handlers that earlier runs owe.
+    /// Acquires the lock on a host through an agent, waiting for another run up to the timeout, and starts the heartbeat. Returns the
+    /// handlers that earlier runs left pending.
     pub(super) async fn take(&self, host: &str, agent: &Agent) -> Result<Vec<PendingHandler>> {
         let began = Instant::now();
         let (mut told, mut claimed) = (None, agent.claimed.clone());

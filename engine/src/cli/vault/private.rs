@@ -10,9 +10,10 @@ use tokio::signal::unix::{SignalKind, signal};
 /// File systems that have no disk beneath: tmpfs and ramfs (statfs(2)).
 const IN_MEMORY: [u64; 2] = [0x0102_1994, 0x8584_58f6];
 
-/// What the user's editor makes of a text. The file in the editor has the name of `path`, so that it knows the language.
+/// Opens `before` in the user's editor, in a private folder in memory, and returns the edited text. The file in the editor has the name of
+/// `path`, so that the editor knows the language.
 pub(super) fn edited(path: &Path, before: &[u8]) -> Result<Vec<u8>> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|e| system("cannot start", &e))?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|e| system_error("cannot start", &e))?;
     // With handlers, a signal to the terminal's programs does not end this one before it has cleared up.
     runtime.block_on(async {
         let mut quiet = [signal(SignalKind::interrupt()), signal(SignalKind::quit())];
@@ -20,9 +21,9 @@ pub(super) fn edited(path: &Path, before: &[u8]) -> Result<Vec<u8>> {
         let ([Ok(interrupt), Ok(quit)], [Ok(terminate), Ok(hangup)]) = (&mut quiet, &mut last) else {
             return Err(Box::new(Diagnostic::new(Kind::System, "cannot watch for signals")));
         };
-        let folder = memory()?;
+        let folder = private_memory_dir()?;
         let file = folder.path().join(path.file_name().unwrap_or("vault".as_ref()));
-        put(&file, before).map_err(|e| system("cannot write the text to edit", &e))?;
+        create_private_file(&file, before).map_err(|e| system_error("cannot write the text to edit", &e))?;
         let mut words = editor()?.into_iter();
         let program = words.next().unwrap_or_else(|| "vi".into());
         let started = tokio::process::Command::new(&program).args(words).arg(&file).kill_on_drop(true).spawn();
@@ -32,7 +33,7 @@ pub(super) fn edited(path: &Path, before: &[u8]) -> Result<Vec<u8>> {
         })?;
         let status = loop {
             tokio::select! {
-                status = editor.wait() => break status.map_err(|e| system("lost the editor", &e))?,
+                status = editor.wait() => break status.map_err(|e| system_error("lost the editor", &e))?,
                 _ = interrupt.recv() => {}
                 _ = quit.recv() => {}
                 _ = terminate.recv() => return Err(Box::new(Diagnostic::new(Kind::System, "ended by a signal; nothing was changed"))),
@@ -44,20 +45,22 @@ pub(super) fn edited(path: &Path, before: &[u8]) -> Result<Vec<u8>> {
                 Diagnostic::new(Kind::System, format!("the editor `{program}` failed; nothing was changed")).note(status.to_string()),
             ));
         }
-        fs::read(&file).map_err(|e| system("cannot read the edited text", &e))
+        fs::read(&file).map_err(|e| system_error("cannot read the edited text", &e))
     })
 }
 
-fn system(summary: &str, error: &std::io::Error) -> Box<Diagnostic> {
+/// Returns a system error with `summary`, and the I/O error as its note.
+fn system_error(summary: &str, error: &std::io::Error) -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::System, summary).note(error.to_string()))
 }
 
-fn put(file: &Path, bytes: &[u8]) -> std::io::Result<()> {
+/// Creates a new file with mode 0600 that holds `bytes`. Fails if it exists.
+fn create_private_file(file: &Path, bytes: &[u8]) -> std::io::Result<()> {
     fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(file)?.write_all(bytes)
 }
 
-/// A private folder (0700) without a disk beneath.
-fn memory() -> Result<tempfile::TempDir> {
+/// Creates a private temporary folder (0700) on a tmpfs or ramfs, in `$XDG_RUNTIME_DIR` or else `/dev/shm`.
+fn private_memory_dir() -> Result<tempfile::TempDir> {
     let runtime = std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from);
     let places: Vec<PathBuf> = runtime.into_iter().chain([PathBuf::from("/dev/shm")]).collect();
     // Whatever the umask: editors make further files in it, with permissions of their own.
@@ -75,7 +78,7 @@ fn in_memory(path: &Path) -> bool {
     rustix::fs::statfs(path).is_ok_and(|s| u64::try_from(s.f_type).is_ok_and(|kind| IN_MEMORY.contains(&kind)))
 }
 
-/// The words of `$VISUAL` or `$EDITOR`; `vi` without them.
+/// Returns the editor's command line, split into words: `$VISUAL`, else `$EDITOR`, else `vi`.
 fn editor() -> Result<Vec<String>> {
     let named = ["VISUAL", "EDITOR"].iter().find_map(|name| std::env::var(name).ok().filter(|v| !v.trim().is_empty()));
     crate::transport::split_args(named.as_deref().unwrap_or("vi"))

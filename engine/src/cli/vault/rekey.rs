@@ -40,6 +40,7 @@ impl Rekey {
         Ok(EXIT_DONE)
     }
 
+    /// Returns the new vault id and password, from the source that the options name or else from a prompt.
     fn secret(&self) -> Result<Secret, Vec<Diagnostic>> {
         let wanted = self.new_vault_id.as_deref().map(Wanted::parse);
         match wanted.or_else(|| self.new_vault_password_file.clone().map(Wanted::unnamed)) {

@@ -16,14 +16,14 @@ const ENDINGS: [&str; 4] = [".yml", ".yaml", ".json", ""];
 const NO_NAME: &str =
     "A play name is required when validate_argspec is True. Alternatively, set validate_argspec to the name of an argument spec.";
 
-/// A path from the root, for messages.
-fn whole(path: &Path) -> String {
+/// Returns the absolute form of a path, for messages.
+fn absolute_text(path: &Path) -> String {
     std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf()).display().to_string()
 }
 
-/// Paths from the root, a line each.
+/// Formats paths as a bulleted list of absolute paths, one per line.
 fn listed(paths: &[PathBuf]) -> String {
-    paths.iter().map(|path| format!("\n  - {}", whole(path))).collect()
+    paths.iter().map(|path| format!("\n  - {}", absolute_text(path))).collect()
 }
 
 /// Whose arguments are checked.
@@ -40,7 +40,7 @@ struct Subject<'a> {
 }
 
 impl Unfold<'_> {
-    /// The step that checks the arguments of a role, if its `argument_specs` have this entry point.
+    /// Adds the step that checks the arguments of a role, if its `argument_specs` have the entry point `from`.
     pub(super) fn validation(&mut self, instance: &Arc<RoleInstance>, from: &str, context: &Context, place: &Place) {
         let entry = [".yml", ".yaml", ".json"].iter().find_map(|ending| from.strip_suffix(ending)).unwrap_or(from);
         let role = &instance.role;
@@ -54,16 +54,18 @@ impl Unfold<'_> {
         self.check_arguments(&subject, options, &title, context, true);
     }
 
-    /// The step that checks the variables of a play, if it has `validate_argspec`.
+    /// Adds the step that checks the variables of a play, if it has `validate_argspec`.
     ///
     /// # Errors
     /// A play without a name, and specs that are not there.
     pub(super) fn play_validation(&mut self, context: &Context) -> Result<()> {
-        let checked = self.validated_play(context);
+        let checked = self.add_play_validation(context);
         checked.map_err(|error| Box::new(error.said_while("Error processing keyword 'validate_argspec'")))
     }
 
-    fn validated_play(&mut self, context: &Context) -> Result<()> {
+    /// Reads the play's argument spec from the `.meta` file beside the playbook and adds the step that checks it. Does nothing without
+    /// `validate_argspec`.
+    fn add_play_validation(&mut self, context: &Context) -> Result<()> {
         let play = self.play.play.clone();
         let Some(asked) = &play.validate_argspec else { return Ok(()) };
         let scope = self.scope(context);
@@ -96,7 +98,7 @@ impl Unfold<'_> {
         let Some(spec) = specs.and_then(|specs| specs.get(&entry)) else {
             let known: Vec<&str> = specs.and_then(Node::as_map).unwrap_or_default().iter().filter_map(|(name, _)| name.as_str()).collect();
             let error = Diagnostic::input(format!("`{}` has no argument spec `{entry}`", path.display())).at(asked.place());
-            let error = error.said(format!("No argument spec named '{entry}' in {}.", whole(path))).nearest(&entry, known);
+            let error = error.said(format!("No argument spec named '{entry}' in {}.", absolute_text(path))).nearest(&entry, known);
             return Err(Box::new(error.hint(format!("write at least `argument_specs: {{{entry}: {{options: {{}}}}}}`"))));
         };
         let none = Node::new(spec.place().clone(), Data::Map(Vec::new()));
@@ -108,7 +110,7 @@ impl Unfold<'_> {
         Ok(())
     }
 
-    /// Adds the step; `always` lets it run whatever tags are asked for.
+    /// Adds a `validate_argument_spec` step that checks variables against `options`; `always` lets it run whatever tags are asked for.
     fn check_arguments(&mut self, subject: &Subject<'_>, options: &Node, title: &str, context: &Context, always: bool) {
         let text = |text: &str| Node::new(subject.place.clone(), Data::Str(text.into()));
         let literal = |node: Node| Node::new(node.place().clone(), Data::Unsafe(node));

@@ -16,6 +16,7 @@ pub fn task_file(name: &str, context: &Context, play: &PlayInstance) -> Option<P
     }
 }
 
+/// Returns the paths at which the task file `name` is looked for, in order.
 fn candidates(name: &str, context: &Context, play: &PlayInstance) -> Vec<PathBuf> {
     let role = context.role.as_ref().map(|r| r.role.path.as_path());
     search::task_folders(role, &context.dirs, &play.dir).iter().map(|dir| dir.join(name)).collect()

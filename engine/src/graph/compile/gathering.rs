@@ -42,7 +42,7 @@ impl Unfold<'_> {
         Ok(())
     }
 
-    /// What gathers facts: the variable `ansible_facts_modules`, or the setting `facts_modules`.
+    /// Returns the modules that gather facts: the variable `ansible_facts_modules`, or else the setting `facts_modules`.
     fn facts_modules(&self, context: &Context) -> Result<Vec<String>> {
         let scope = self.scope(context);
         let value = match scope.lookup("ansible_facts_modules") {

@@ -33,6 +33,7 @@ pub struct RoleCall {
 }
 
 impl Unfold<'_> {
+    /// Renders the arguments of an `import_role` task, without any host.
     pub(super) fn role_call(&self, task: &Task, context: &Context) -> Result<RoleCall> {
         let text = |name: &str| -> Result<Option<String>> {
             let node = task.action.args.iter().find(|(k, _)| k == name).map(|(_, v)| v);
@@ -63,6 +64,8 @@ impl Unfold<'_> {
         self.compiler.loader.role(name, &self.play.dir, near).map_err(|e| e.at(place).into())
     }
 
+    /// Expands an imported or included role into steps: its dependencies, the check of its arguments, then its tasks. Also registers its
+    /// handlers and, if it is public, its variables.
     pub(super) fn call_role(&mut self, call: &RoleCall, context: &Context) -> Result<()> {
         self.depth += 1;
         if self.depth > DEPTH {
@@ -112,6 +115,7 @@ impl Unfold<'_> {
         done
     }
 
+    /// Adds the handlers of a role's handler file `from` to those of the play.
     pub(super) fn role_handlers(&mut self, instance: &Arc<RoleInstance>, from: &str, context: &Context) -> Result<()> {
         let context = in_dir(context, &instance.role.path.join("handlers/main.yml"));
         for item in instance.role.handlers(from)? {
@@ -120,13 +124,14 @@ impl Unfold<'_> {
         Ok(())
     }
 
+    /// Expands a role's task file `from` into steps.
     pub(super) fn role_tasks(&mut self, instance: &Arc<RoleInstance>, from: &str, context: &Context) -> Result<()> {
         let items = instance.role.tasks(from)?;
         self.items(&items, &in_dir(context, &instance.role.path.join("tasks/main.yml")))
     }
 
-    /// Expands a role of `roles:` or of dependencies, after the roles that it depends on. Each runs once unless its parameters or keywords
-    /// differ or it allows duplicates.
+    /// Loads a role of `roles:` or of dependencies, and appends it to `into` after the roles that it depends on. Each runs once unless its
+    /// parameters or keywords differ or it allows duplicates.
     pub(super) fn resolve_role(
         &mut self,
         used: &RoleUse,

@@ -23,7 +23,8 @@ pub struct Search {
 }
 
 impl Api {
-    fn for_roles(&self) -> Result<String> {
+    /// Returns the base URL of the server's API for roles (v1); fails if it has none.
+    fn roles_url(&self) -> Result<String> {
         self.roots()?.roles.ok_or_else(|| Box::new(self.odd(&self.server.url, "it has no API for roles")))
     }
 
@@ -32,7 +33,7 @@ impl Api {
     /// # Errors
     /// A server that does not answer as documented.
     pub fn search_roles(&self, search: &Search) -> Result<Vec<(String, String)>> {
-        let mut url = format!("{}search/roles/?page_size={MOST}", self.for_roles()?);
+        let mut url = format!("{}search/roles/?page_size={MOST}", self.roles_url()?);
         let words = Some(search.words.join(" ")).filter(|words| !words.is_empty());
         let parts = [
             ("autocomplete", &words),
@@ -57,7 +58,7 @@ impl Api {
     /// A server that does not answer as documented.
     pub fn describe_role(&self, name: &str) -> Result<Option<Json>> {
         let (owner, short) = name.split_once('.').unwrap_or(("", name));
-        let url = format!("{}roles/?owner__username={}&name={}", self.for_roles()?, escaped(owner), escaped(short));
+        let url = format!("{}roles/?owner__username={}&name={}", self.roles_url()?, escaped(owner), escaped(short));
         let json = self.server.json(&url)?.unwrap_or_default();
         Ok(json["results"].as_array().and_then(|results| results.first()).cloned())
     }
@@ -67,7 +68,7 @@ impl Api {
     /// # Errors
     /// A server that refuses it.
     pub fn import_role(&self, user: &str, repository: &str, branch: Option<&str>, name: Option<&str>) -> Result<Vec<Json>> {
-        let url = format!("{}imports/", self.for_roles()?);
+        let url = format!("{}imports/", self.roles_url()?);
         let mut fields = vec![("github_user", user), ("github_repo", repository), ("github_reference", branch.unwrap_or_default())];
         fields.extend(name.map(|name| ("alternate_role_name", name)));
         let json = self.send("POST", &url, &fields)?;
@@ -89,33 +90,33 @@ impl Api {
         Ok(serde_json::from_slice(&answer.body).unwrap_or_default())
     }
 
-    /// Has a server take word of builds of a repository from a source that proves itself with a secret.
+    /// Registers a CI integration: the server accepts build notifications for a GitHub repository from `source`, authenticated by `secret`.
     ///
     /// # Errors
     /// A server that refuses it.
     pub fn add_integration(&self, source: &str, user: &str, repository: &str, secret: &str) -> Result<()> {
-        let url = format!("{}notification_secrets/", self.for_roles()?);
+        let url = format!("{}notification_secrets/", self.roles_url()?);
         let fields = [("source", source), ("github_user", user), ("github_repo", repository), ("secret", secret)];
         self.send("POST", &url, &fields).map(drop)
     }
 
-    /// Returns what was set up so.
+    /// Returns the CI integrations (notification secrets) that are registered on the server.
     ///
     /// # Errors
     /// A server that does not answer as documented.
     pub fn integrations(&self) -> Result<Vec<Json>> {
-        let url = format!("{}notification_secrets", self.for_roles()?);
+        let url = format!("{}notification_secrets", self.roles_url()?);
         let json = self.server.json(&url)?.unwrap_or_default();
         let list = json.as_array().or_else(|| json["results"].as_array()).cloned();
         list.ok_or_else(|| Box::new(self.odd(&url, "that is no list")))
     }
 
-    /// Ends one of them.
+    /// Deletes the CI integration with this id from the server.
     ///
     /// # Errors
     /// A server that refuses it.
     pub fn remove_integration(&self, number: u64) -> Result<()> {
-        self.send("DELETE", &format!("{}notification_secrets/{number}/", self.for_roles()?), &[]).map(drop)
+        self.send("DELETE", &format!("{}notification_secrets/{number}/", self.roles_url()?), &[]).map(drop)
     }
 
     /// Removes the roles of a repository from a server. Returns their names.
@@ -123,18 +124,18 @@ impl Api {
     /// # Errors
     /// A server that refuses it.
     pub fn remove_role(&self, user: &str, repository: &str) -> Result<Vec<String>> {
-        let url = format!("{}removerole/?github_user={}&github_repo={}", self.for_roles()?, escaped(user), escaped(repository));
+        let url = format!("{}removerole/?github_user={}&github_repo={}", self.roles_url()?, escaped(user), escaped(repository));
         let json = self.send("DELETE", &url, &[])?;
         let removed = json["deleted_roles"].as_array().into_iter().flatten();
         Ok(removed.filter_map(|role| Some(format!("{}.{}", role["namespace"].as_str()?, role["name"].as_str()?))).collect())
     }
 
-    /// Returns how an import stands: by its number, or the last ones of a repository.
+    /// Returns the status of role imports: of one by its id, or of the last ones of a repository.
     ///
     /// # Errors
     /// An import that the server does not know.
     pub fn imports(&self, which: &ImportQuery<'_>) -> Result<Vec<Json>> {
-        let root = self.for_roles()?;
+        let root = self.roles_url()?;
         let url = match which {
             ImportQuery::Number(number) => format!("{root}imports?id={number}"),
             ImportQuery::Of(user, repository) => format!("{root}imports?github_user={}&github_repo={}", escaped(user), escaped(repository)),

@@ -46,7 +46,8 @@ pub(in crate::inventory) fn scope_of(inventory: &Arc<Inventory>, host: &str) -> 
     Arc::new(HostNames { inventory: inventory.clone(), host: host.to_owned(), extra: Arc::default(), facts: Arc::default() })
 }
 
-/// A valid name of a group: other characters are replaced as these plugins do it. The old script `ec2.py` left dashes.
+/// Sanitises a group name as Ansible's inventory plugins do, replacing invalid characters with `_`. With `dashes`, keeps dashes and a
+/// leading digit, as the old script `ec2.py` did.
 pub(in crate::inventory) fn safe(name: &str, dashes: bool) -> String {
     let mut out: String = name.chars().map(|c| if c.is_alphanumeric() || c == '_' || dashes && c == '-' { c } else { '_' }).collect();
     if !dashes && out.starts_with(|c: char| c.is_ascii_digit()) {
@@ -69,7 +70,7 @@ pub(crate) fn constructed(config: &Node, draft: &mut InventoryBuilder) -> Result
 /// A host, and what expressions may read of it besides its variables.
 pub(crate) type KnownHost = (String, Arc<Map>);
 
-/// The same for these hosts alone, which another plugin has found.
+/// Applies `compose`, `groups` and `keyed_groups` to these hosts alone, such as those that another plugin has found.
 pub(in crate::inventory) fn of_hosts(options: &Options<'_>, hosts: &[KnownHost], draft: &mut InventoryBuilder) -> Result<()> {
     let construction = Construction {
         options,
@@ -107,6 +108,7 @@ struct Construction<'a> {
 }
 
 impl Construction<'_> {
+    /// Returns each host's name with the variables that expressions see for it.
     fn scopes(&self, hosts: &[KnownHost], draft: &InventoryBuilder) -> Vec<(String, Arc<dyn Scope>)> {
         let inventory = Arc::new(draft.inventory.clone());
         let scope = |(host, facts): &KnownHost| {
@@ -125,6 +127,7 @@ impl Construction<'_> {
         }
     }
 
+    /// Evaluates `compose` for each host. Returns host, variable name and value.
     fn composed(&self, hosts: &[KnownHost], draft: &InventoryBuilder) -> Result<Vec<(String, String, Value)>> {
         let mut out = Vec::new();
         let wanted = self.options.file.get("compose").and_then(Node::as_map).unwrap_or_default();
@@ -138,6 +141,7 @@ impl Construction<'_> {
         Ok(out)
     }
 
+    /// Evaluates `groups` and `keyed_groups` for each host. Returns host, group and parent group.
     fn groups(&self, hosts: &[KnownHost], draft: &InventoryBuilder) -> Result<Vec<Placed>> {
         let mut out = Vec::new();
         let conditions = self.options.file.get("groups").and_then(Node::as_map).unwrap_or_default();
@@ -194,7 +198,8 @@ impl Construction<'_> {
     }
 }
 
-/// The names for a value: a text, the items of a list, or the keys of a dictionary with their values.
+/// Returns the unsanitised group names for the value of a `keyed_groups` key: a string, the items of a list, or a dictionary's keys with
+/// their values. `usual` replaces empty values; `None` for other types.
 fn raw_names(value: &Value, separator: &str, usual: Option<&str>, trailing: bool) -> Option<Vec<String>> {
     let filled = |value: &Value| match usual {
         Some(usual) if !value.truthy() => usual.to_owned(),

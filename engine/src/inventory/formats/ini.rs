@@ -20,7 +20,7 @@ struct Declared {
     used: Vec<(String, Place, &'static str)>,
 }
 
-/// Reads a text.
+/// Parses an INI inventory into `draft`, where it also records errors.
 pub(crate) fn read(source: &Source, draft: &mut InventoryBuilder) {
     let mut section = Section::Hosts("ungrouped".into());
     let mut declared = Declared::default();
@@ -59,7 +59,8 @@ fn is_pending(name: &str, declared: &Declared) -> bool {
     !declared.groups.contains(name) && declared.used.iter().any(|(used, _, _)| used == name)
 }
 
-/// A section: `[name]` or `[name:kind]`. A host may also start with `[`: an IPv6 address or a range.
+/// Parses a section header, `[name]` or `[name:kind]`, and declares its group. Returns `None` for a host line that starts with `[`: an IPv6
+/// address or a range.
 fn header(text: &str, place: &Place, draft: &mut InventoryBuilder, declared: &mut Declared) -> Option<Section> {
     let (inside, after) = text[1..].split_once(']')?;
     let after = after.trim();
@@ -93,6 +94,7 @@ fn header(text: &str, place: &Place, draft: &mut InventoryBuilder, declared: &mu
     })
 }
 
+/// Parses a line of a `[parent:children]` section and adds that group to `parent`.
 fn child(text: &str, parent: &str, place: &Place, draft: &mut InventoryBuilder, declared: &mut Declared) {
     let name = text.split('#').next().unwrap_or_default().trim();
     if name.contains(char::is_whitespace) {
@@ -104,6 +106,7 @@ fn child(text: &str, parent: &str, place: &Place, draft: &mut InventoryBuilder, 
     draft.child(parent, name, place);
 }
 
+/// Parses a `name=value` line of a `[group:vars]` section and sets the group's variable.
 fn variable(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder) {
     match text.split_once('=') {
         Some((name, value)) => {
@@ -114,6 +117,7 @@ fn variable(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder
     }
 }
 
+/// Parses a host line, and adds its hosts to `group` with their `name=value` variables.
 fn host(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder) {
     let words = match words(text) {
         Ok(words) => words,
@@ -143,6 +147,7 @@ struct Word {
 }
 
 impl Word {
+    /// Returns the source position of this word, given that of its line.
     fn at(&self, line: &Place) -> Place {
         let number = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
         Place { column: line.column.saturating_add(number(self.start)), length: number(self.length), ..line.clone() }

@@ -6,7 +6,7 @@ use crate::yaml::{Data, Node};
 /// The depth of nested lists and dictionaries that is accepted.
 const DEPTH_LIMIT: usize = 100;
 
-/// The value after `=`.
+/// Parses the text after `=` as a Python literal, or keeps it as a string if it is none.
 pub(crate) fn value(text: &str, place: &Place) -> Node {
     let mut reader = Reader { rest: text.trim_start_matches([' ', '\t']), place, depth: 0 };
     let literal = reader.line().filter(|_| {
@@ -34,6 +34,7 @@ impl Reader<'_> {
         Node::new(self.place.clone(), data)
     }
 
+    /// Skips whitespace, then consumes `token` and returns true if it comes next.
     fn take(&mut self, token: char) -> bool {
         self.skip_space();
         match self.rest.strip_prefix(token) {
@@ -153,6 +154,7 @@ impl Reader<'_> {
         Some(self.node(Data::Str(text.into())))
     }
 
+    /// Consumes one quoted string and returns its content, with escapes resolved unless `raw`; `None` if it is malformed.
     fn quoted(&mut self, raw: bool) -> Option<String> {
         let quote = self.rest.chars().next()?;
         let mut text = String::new();
@@ -192,6 +194,7 @@ impl Reader<'_> {
         Some(self.node(whole(digits, negative).map(Data::Int).or_else(|| real(digits, negative).map(Data::Float))?))
     }
 
+    /// Parses `True`, `False`, `None` or `set()`.
     fn word(&mut self) -> Option<Node> {
         let end = self.rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(self.rest.len());
         let (word, rest) = self.rest.split_at(end);
@@ -237,6 +240,7 @@ fn plain_digits(digits: &str) -> Option<String> {
     (!misplaced && !digits.is_empty()).then(|| digits.replace('_', ""))
 }
 
+/// Parses a Python integer literal without its sign, in decimal, hex, octal or binary.
 fn whole(digits: &str, negative: bool) -> Option<i64> {
     let lower = digits.to_ascii_lowercase();
     let (radix, body) = match lower.get(..2) {
@@ -254,6 +258,7 @@ fn whole(digits: &str, negative: bool) -> Option<i64> {
     i64::try_from(if negative { -number } else { number }).ok()
 }
 
+/// Parses a Python float literal without its sign; it must have a point or an exponent.
 fn real(digits: &str, negative: bool) -> Option<f64> {
     let body = plain_digits(digits)?;
     let numeric = body.bytes().all(|b| matches!(b, b'0'..=b'9' | b'.' | b'e' | b'E' | b'+' | b'-'));

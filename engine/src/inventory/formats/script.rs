@@ -20,7 +20,7 @@ pub(crate) fn read(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
     listed(path, &|args| run(path, Command::new(&program).args(args)), draft)
 }
 
-/// Runs the inventory plugin that a file names with an installed ansible-core. Returns false if there is none.
+/// Runs the inventory plugin that a file names with an installed ansible-core. Returns `None` if ansible-core is not installed.
 pub(crate) fn of_plugin(path: &Path, draft: &mut InventoryBuilder) -> Option<Result<()>> {
     let python = &library::installed()?.python;
     let ask =
@@ -28,7 +28,8 @@ pub(crate) fn of_plugin(path: &Path, draft: &mut InventoryBuilder) -> Option<Res
     Some(listed(path, &ask, draft))
 }
 
-/// Reads the output of a program for this file.
+/// Adds the groups and hosts that `ask` returns for `--list`. Asks `--host` for each host's variables unless the output has
+/// `_meta.hostvars`.
 fn listed(path: &Path, ask: &dyn Fn(&[&str]) -> Result<Value>, draft: &mut InventoryBuilder) -> Result<()> {
     let output = ask(&["--list"])?;
     let place = Place::nowhere(&path.display().to_string());
@@ -73,12 +74,14 @@ fn hosts_of(groups: &Map) -> IndexSet<String> {
         .collect()
 }
 
+/// Sets the entries of the dictionary `vars` as variables of a host, which are never rendered.
 fn variables(host: &str, vars: &Value, draft: &mut InventoryBuilder) {
     for (key, value) in vars.as_map().into_iter().flatten() {
         draft.host_var(host, &key.to_string(), Var::Data(value.clone()));
     }
 }
 
+/// Adds one group of a script's JSON output, with its hosts, children and variables.
 fn group(name: &str, body: &Value, place: &Place, draft: &mut InventoryBuilder) -> Result<()> {
     draft.group(name);
     let malformed = |what: &str| Box::new(Diagnostic::input(format!("{what} of group `{name}` in the script's output")).at(place));
@@ -105,7 +108,7 @@ fn group(name: &str, body: &Value, place: &Place, draft: &mut InventoryBuilder) 
     Ok(())
 }
 
-/// A list that may be missing.
+/// Returns the list under `key`: empty if it is missing or null, `None` if it is of another type.
 fn list<'a>(map: &'a Map, key: &str) -> Option<&'a [Value]> {
     match map.get(key) {
         None | Some(Value::Null) => Some(&[]),
@@ -122,6 +125,7 @@ fn add_host(host: &Value, group: &str, place: &Place, draft: &mut InventoryBuild
     Ok(())
 }
 
+/// Runs the command of the inventory script `path` and parses its stdout as JSON.
 fn run(path: &Path, command: &mut Command) -> Result<Value> {
     let args: Vec<_> = command.get_args().map(|word| word.to_string_lossy().into_owned()).collect();
     let call = format!("{} {}", path.display(), args.join(" "));

@@ -21,7 +21,7 @@ pub(crate) fn parse(source: &Source) -> Result<Node> {
     Ok(Node::new(place(source, &(0..0)), Data::Map(groups.collect())))
 }
 
-/// A group whose children are a dictionary.
+/// Returns a group with its `children` list turned into a dictionary, as YAML inventories have it.
 fn group(body: &Node) -> Node {
     let Some(pairs) = body.as_map() else { return body.clone() };
     let child = |name: &Node| (name.clone(), Node::new(name.place().clone(), Data::Null));
@@ -32,6 +32,7 @@ fn group(body: &Node) -> Node {
     Node::new(body.place().clone(), Data::Map(sections.collect()))
 }
 
+/// Converts a TOML table into key and value nodes with their source positions.
 fn pairs(source: &Source, table: &DeTable<'_>) -> Vec<(Node, Node)> {
     let pair = |(key, value): (&toml::Spanned<_>, &toml::Spanned<DeValue<'_>>)| {
         let key: &toml::Spanned<std::borrow::Cow<'_, str>> = key;
@@ -41,6 +42,7 @@ fn pairs(source: &Source, table: &DeTable<'_>) -> Vec<(Node, Node)> {
     table.iter().map(pair).collect()
 }
 
+/// Converts a TOML value into a YAML node with its source position.
 fn node(source: &Source, value: &toml::Spanned<DeValue<'_>>) -> Node {
     let data = match value.get_ref() {
         DeValue::String(text) => Data::Str(text.as_ref().into()),

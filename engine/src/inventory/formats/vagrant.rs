@@ -46,7 +46,7 @@ pub(crate) fn read(vagrantfile: &Path, draft: &mut InventoryBuilder) -> Result<(
         output = ask()?;
     }
     if !output.status.success() {
-        return Err(Box::new(trouble(&folder, &output).at(&place)));
+        return Err(Box::new(ssh_config_error(&folder, &output).at(&place)));
     }
     let config = String::from_utf8_lossy(&output.stdout);
     let machines = machines(&config)?;
@@ -91,8 +91,8 @@ fn is_busy(output: &Output) -> bool {
     String::from_utf8_lossy(&output.stderr).split_whitespace().collect::<Vec<_>>().join(" ").contains("another Vagrant process")
 }
 
-/// The error if Vagrant does not say how its machines are reached. Mostly some are not running.
-fn trouble(folder: &Path, output: &Output) -> Diagnostic {
+/// Returns the error for a failed `vagrant ssh-config`. It names the machines that are not running, which is the usual cause.
+fn ssh_config_error(folder: &Path, output: &Output) -> Diagnostic {
     let states = vagrant(folder, &["status", "--machine-readable"]).map(|o| String::from_utf8_lossy(&o.stdout).into_owned());
     let down: Vec<String> = states.iter().flat_map(|text| stopped(text)).map(|(name, state)| format!("`{name}` ({state})")).collect();
     if down.is_empty() {
@@ -153,7 +153,7 @@ fn variables(machine: &Machine) -> Vec<(&'static str, Value)> {
     found
 }
 
-/// The common part of `web-1` and `web2`, or `None` for a name without a number.
+/// Returns a machine's name without its trailing number, such as `web` for `web-1` and `web2`; `None` for a name without a number.
 fn family(name: &str) -> Option<&str> {
     let family = name.trim_end_matches(|c: char| c.is_ascii_digit());
     let bare = family.trim_end_matches(['-', '_', '.']);

@@ -7,7 +7,7 @@ use crate::yaml::Node;
 
 const KEYS: [&str; 3] = ["hosts", "vars", "children"];
 
-/// Reads the groups of a document's dictionary.
+/// Adds the groups of a YAML inventory to `draft`, or runs the plugin that its key `plugin` names. Records errors in `draft`.
 pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) {
     let pairs = root.as_map().unwrap_or_default();
     if let Some((key, value)) = pairs.iter().find(|(k, _)| k.as_str() == Some("plugin")) {
@@ -38,6 +38,7 @@ fn unknown_plugin(name: &modules::value::Value, place: &crate::source::Place) ->
     error.hint("it runs where ansible-core is installed beside this program; an executable script that prints JSON needs none")
 }
 
+/// Adds a group with its hosts, variables and children, and returns its name. Warns and returns `None` if its body is no dictionary.
 fn group(key: &Node, body: &Node, draft: &mut InventoryBuilder) -> Option<String> {
     let name = key.raw().to_string();
     let Some(pairs) = body.as_map().or_else(|| body.is_null().then_some(&[])) else {
@@ -77,6 +78,7 @@ fn group(key: &Node, body: &Node, draft: &mut InventoryBuilder) -> Option<String
     Some(name)
 }
 
+/// Adds one entry of the section `vars`, `children` or `hosts` to the group `owner`.
 fn entry(section: &str, owner: &str, key: &Node, value: &Node, draft: &mut InventoryBuilder) {
     match section {
         "vars" => draft.group_var(owner, &key.raw().to_string(), Var::Source(value.clone())),
@@ -89,6 +91,7 @@ fn entry(section: &str, owner: &str, key: &Node, value: &Node, draft: &mut Inven
     }
 }
 
+/// Adds the hosts that `key` stands for to the group `owner`, with the variables in `value`.
 fn host(owner: &str, key: &Node, value: &Node, draft: &mut InventoryBuilder) {
     let Some(vars) = value.as_map().or_else(|| value.is_null().then_some(&[])) else {
         let error = Diagnostic::input("variables of a host must be a dictionary").at(value.place());

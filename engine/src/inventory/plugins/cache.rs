@@ -13,7 +13,8 @@ struct Place {
     lasts: Option<Duration>,
 }
 
-/// The answer of this file's service, from the cache if it is there and young enough.
+/// Returns the cached response for this inventory file if it has not expired; otherwise calls `ask` and, if caching is on, stores its
+/// response.
 pub(super) fn kept(plugin: &str, options: &Options<'_>, ask: impl FnOnce() -> Result<Value>) -> Result<Value> {
     let Some(place) = place(plugin, options)? else { return ask() };
     if let Some(known) = place.read().filter(|_| !options.reading.fresh) {
@@ -29,6 +30,7 @@ pub(super) fn kept(plugin: &str, options: &Options<'_>, ask: impl FnOnce() -> Re
     Ok(answer)
 }
 
+/// Returns the cache file and timeout for this inventory file; `None` unless `cache` is on and the cache plugin is `jsonfile`.
 fn place(plugin: &str, options: &Options<'_>) -> Result<Option<Place>> {
     use modules::args::FromValue;
     let text = |name: &str| Ok::<_, Box<Diagnostic>>(options.setting(name)?.map(|value| value.to_string()).filter(|text| !text.is_empty()));
@@ -52,6 +54,7 @@ fn place(plugin: &str, options: &Options<'_>) -> Result<Option<Place>> {
 }
 
 impl Place {
+    /// Returns the cached response; `None` if it is missing, expired or damaged.
     fn read(&self) -> Option<Value> {
         let written = std::fs::metadata(&self.file).ok()?.modified().ok()?;
         if self.lasts.is_some_and(|lasts| written.elapsed().is_ok_and(|age| age > lasts)) {

@@ -13,6 +13,7 @@ use services::{Api, Failure, encoded};
 pub(super) const PLUGIN: Plugin =
     Plugin { name: "engine.consul", earlier: &[], endings: &[], beyond: &[], group: Some("consul"), ask, hosts };
 
+/// Fetches the nodes of Consul's catalogue, each with its services.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let around = &options.around;
     let address = options.text_or(&["url"], &["CONSUL_HTTP_ADDR"])?.unwrap_or_else(|| "127.0.0.1:8500".into());
@@ -46,6 +47,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     Ok(Value::from_json(&Json::Array(told.map_err(failed)?)))
 }
 
+/// Turns the fetched nodes that pass `filters` into inventory hosts, with a group for each service.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let mut found = Vec::new();
     for told in answer.as_list().unwrap_or_default() {

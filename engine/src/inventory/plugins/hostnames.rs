@@ -64,7 +64,8 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("tenancy", "placement.tenancy"),
 ];
 
-/// All names of an instance by the option's entries, in their order.
+/// Returns all candidate host names of an EC2 instance by the entries of `hostnames`, in order; without entries, its public and private DNS
+/// names.
 pub(super) fn of(instance: &Value, entries: &[Value], options: &Options<'_>) -> Result<Vec<String>> {
     match entries {
         [] => Ok(["dns-name", "private-dns-name"].into_iter().flat_map(|name| plain(instance, name)).collect()),
@@ -72,7 +73,8 @@ pub(super) fn of(instance: &Value, entries: &[Value], options: &Options<'_>) -> 
     }
 }
 
-/// The names by entries that are texts or have `name`, `prefix` and `separator`. `plain` says what one word stands for.
+/// Resolves entries of `hostnames`, which are strings or have `name`, `prefix` and `separator`, into host names. `plain` looks up the
+/// values of one attribute name.
 pub(super) fn chosen(entries: &[Value], options: &Options<'_>, plain: &dyn Fn(&str) -> Vec<String>) -> Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in entries {
@@ -97,7 +99,7 @@ pub(super) fn chosen(entries: &[Value], options: &Options<'_>, plain: &dyn Fn(&s
     Ok(names)
 }
 
-/// What one entry stands for, with its filters.
+/// Resolves one entry such as `tag:Name | lower`: looks up its values with `plain` and applies its Jinja filters.
 fn one(written: &str, options: &Options<'_>, plain: &dyn Fn(&str) -> Vec<String>) -> Result<Vec<String>> {
     let Some((name, filters)) = written.split_once('|') else { return Ok(plain(written)) };
     let mut names = Vec::new();
@@ -109,6 +111,7 @@ fn one(written: &str, options: &Options<'_>, plain: &dyn Fn(&str) -> Vec<String>
     Ok(names)
 }
 
+/// Returns an instance's values for an EC2 filter name or `tag:…`. An unknown name is returned as it is.
 fn plain(instance: &Value, name: &str) -> Vec<String> {
     if let Some(wanted) = name.strip_prefix("tag:") {
         return of_tags(&tags(instance), wanted);
@@ -121,7 +124,8 @@ fn plain(instance: &Value, name: &str) -> Vec<String> {
     found.map(|value| value.to_string()).filter(|text| !text.is_empty()).into_iter().collect()
 }
 
-/// `Name` is the value of that tag, `Name=web,env=dev` is `Name_web` or `env_dev` where there is such a tag.
+/// Returns the host names that a comma list of tags gives: `Name` gives that tag's value, and `Name=web` gives `Name_web` if the tag has
+/// that value.
 pub(super) fn of_tags(tags: &Map, wanted: &str) -> Vec<String> {
     let one = |part: &str| match part.split_once('=') {
         Some((name, value)) => tags.get(name).filter(|has| has.to_string() == value).map(|_| format!("{name}_{value}")),

@@ -55,12 +55,12 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     Ok(api)
 }
 
-/// All of a kind.
+/// Fetches all results of a paginated NetBox list.
 fn all(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
     api.pages(path, "results", |page| page_of(path, page.get("next")))
 }
 
-/// What an option adds to a question: each entry is a name with its values.
+/// Returns the filters that the option `name` lists as a percent-encoded query string of `&key=value` parts.
 fn filters(options: &Options<'_>, name: &str) -> Result<String> {
     let mut query = String::new();
     for entry in options.list(name)? {
@@ -73,6 +73,7 @@ fn filters(options: &Options<'_>, name: &str) -> Result<String> {
     Ok(query)
 }
 
+/// Fetches NetBox's devices and virtual machines, with the sites, racks, interfaces and other related objects that the options need.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let api = api(options)?;
     let failed = |failure: Box<Failure>| options.failed(*failure);
@@ -116,7 +117,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
         for (machines, key, _) in
             [(&devices, "device_id", of_devices), (&virtuals, "virtual_machine_id", of_virtuals)].iter().filter(|it| it.2)
         {
-            portions(machines, key, longest.saturating_sub(api.root.len() + path.len() + 20))
+            id_queries(machines, key, longest.saturating_sub(api.root.len() + path.len() + 20))
                 .iter()
                 .for_each(|query| add(name, path, query));
         }
@@ -135,8 +136,8 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     Ok(answer.into())
 }
 
-/// Questions about these machines alone, none of them longer than a server takes.
-fn portions(machines: &[Json], key: &str, longest: usize) -> Vec<String> {
+/// Splits the ids of these machines into query strings of `&key=id` parts, each at most `longest` bytes long.
+fn id_queries(machines: &[Json], key: &str, longest: usize) -> Vec<String> {
     let mut found: Vec<String> = Vec::new();
     for id in machines.iter().filter_map(|machine| machine["id"].as_u64()) {
         let part = format!("&{key}={id}");
@@ -148,11 +149,12 @@ fn portions(machines: &[Json], key: &str, longest: usize) -> Vec<String> {
     found
 }
 
-/// A part of something, by the way to it.
+/// Returns the value at a dotted path as text; `None` if it is missing, null or empty.
 fn text(of: &Value, way: &str) -> Option<String> {
     super::at(of, way).map(|value| value.to_string()).filter(|text| !text.is_empty())
 }
 
+/// Turns the fetched devices and virtual machines into inventory hosts, grouped by `group_by`.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
     let (field, by_chassis) =

@@ -22,6 +22,7 @@ type Hosts = IndexMap<String, Map>;
 /// The file that ssh reads by itself.
 const USUAL: &str = "~/.ssh/config";
 
+/// Reads the ssh configuration at the option `path`, by default `~/.ssh/config`, and returns each host's options by its name.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let path = options.around.path(&options.text(&["path"])?.unwrap_or_else(|| USUAL.into()));
     let mut found = Hosts::new();
@@ -29,7 +30,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     Ok(Value::map(found.into_iter().map(|(name, known)| (name, Value::from(known)))))
 }
 
-/// Adds what a file says. `block` are the names that its lines are about.
+/// Parses an ssh configuration file into `found`, following `Include`. `block` holds the names of the current `Host` block.
 fn read(path: &Path, around: &Environment, depth: usize, block: &mut Vec<String>, found: &mut Hosts) -> services::Result<()> {
     let text = std::fs::read_to_string(path)
         .map_err(|e| Box::new(Failure::new(format!("cannot read the configuration of ssh {}", path.display())).note(e.to_string())))?;
@@ -80,6 +81,7 @@ fn included(written: &str, around: &Environment) -> Vec<PathBuf> {
     files
 }
 
+/// Turns the `Host` entries that pass `filters` into inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let path = options.text(&["path"])?.map(|path| options.around.path(&path)).filter(|path| *path != options.around.path(USUAL));
     let mut found = Vec::new();

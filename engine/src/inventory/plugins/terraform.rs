@@ -61,26 +61,26 @@ fn resources(state: &Value, children: bool) -> Vec<Resource> {
         for instance in resource.get("instances").and_then(Value::as_list).unwrap_or_default() {
             let values = instance.get("attributes").cloned().unwrap_or_default();
             let secrets = instance.get("sensitive_attributes").and_then(Value::as_list).unwrap_or_default();
-            let values = secrets.iter().filter_map(Value::as_list).fold(values, |values, path| covered(&values, path));
+            let values = secrets.iter().filter_map(Value::as_list).fold(values, |values, path| with_secret_at(&values, path));
             found.push(Resource { kind: text(resource, "type"), name: text(resource, "name"), provider: provider.clone(), values });
         }
     }
     found
 }
 
-/// A value whose part at the end of a path is secret.
-fn covered(value: &Value, path: &[Value]) -> Value {
+/// Returns a value with the part at a path of Terraform's `sensitive_attributes` marked as secret.
+fn with_secret_at(value: &Value, path: &[Value]) -> Value {
     let Some((step, rest)) = path.split_first() else { return value.clone().into_secret() };
     let key = step.get("value").map(|key| key.get("value").unwrap_or(key).clone()).unwrap_or_default();
     match value {
         Value::Map(pairs) => pairs
             .iter()
-            .map(|(name, inner)| (name.clone(), if *name == key { covered(inner, rest) } else { inner.clone() }))
+            .map(|(name, inner)| (name.clone(), if *name == key { with_secret_at(inner, rest) } else { inner.clone() }))
             .collect::<Map>()
             .into(),
         Value::List(items) => {
             let place = key.as_int().and_then(|place| usize::try_from(place).ok());
-            Value::list(items.iter().enumerate().map(|(at, inner)| if Some(at) == place { covered(inner, rest) } else { inner.clone() }))
+            Value::list(items.iter().enumerate().map(|(at, inner)| if Some(at) == place { with_secret_at(inner, rest) } else { inner.clone() }))
         }
         other => other.clone(),
     }
@@ -101,6 +101,7 @@ fn outputs(states: &[Value], options: &Options<'_>) -> Result<Vec<FoundGroup>> {
     Ok(vec![FoundGroup { name: "all".into(), children: Vec::new(), vars }])
 }
 
+/// Turns the machine resources of a Terraform state into inventory hosts, named by `hostnames` or else `type_name`.
 fn machines(state: &Value, options: &Options<'_>) -> Result<Findings> {
     let mut wanted: Vec<(String, Vec<String>)> = Vec::new();
     for entry in options.list("provider_mapping")? {
@@ -139,7 +140,8 @@ fn machines(state: &Value, options: &Options<'_>) -> Result<Findings> {
     Ok(Findings { hosts, groups, warnings: twice.into_iter().map(warning).collect() })
 }
 
-/// The value of an attribute or tag, else the name itself.
+/// Returns the host names for one entry of `hostnames`: the value of that attribute or `tag:…`, or the entry itself if there is no such
+/// attribute.
 fn of_attribute(values: &Value, name: &str) -> Vec<String> {
     if let Some(wanted) = name.strip_prefix("tag:") {
         return hostnames::of_tags(values.get("tags").and_then(Value::as_map).unwrap_or(&Map::default()), wanted);
@@ -148,6 +150,7 @@ fn of_attribute(values: &Value, name: &str) -> Vec<String> {
     if text.is_empty() { Vec::new() } else { vec![text.to_owned()] }
 }
 
+/// Turns the `ansible_host` and `ansible_group` resources of Terraform states into inventory hosts and groups.
 fn declared(states: &Value, options: &Options<'_>) -> Result<Findings> {
     let children = options.flag("search_child_modules", false)?;
     let mut found = Findings { groups: outputs(states.as_list().unwrap_or_default(), options)?, ..Findings::default() };

@@ -35,13 +35,13 @@ pub(super) fn state(options: &Options<'_>) -> Result<Value> {
     of_backend(&kind, &config, program.as_deref(), options)
 }
 
-/// `name = "value"`, as configuration files of backends have it.
+/// Parses a line `name = "value"` of a backend configuration file; `None` for comments and other lines.
 fn assigned(line: &str) -> Option<(String, String)> {
     let (name, value) = line.split_once('=').filter(|(name, _)| !name.trim_start().starts_with(['#', '/']))?;
     Some((name.trim().to_owned(), value.trim().trim_matches('"').to_owned()))
 }
 
-/// `endpoints: {s3: …}` is `endpoints.s3`.
+/// Flattens nested dictionaries into dotted keys that start with `before`: `endpoints: {s3: …}` becomes `endpoints.s3`. Skips nulls.
 fn flat(before: &str, value: &Value, into: &mut Config) {
     for (name, value) in value.as_map().into_iter().flatten() {
         match value.as_map() {
@@ -88,6 +88,7 @@ pub(super) fn project(options: &Options<'_>) -> Result<Value> {
     Ok(Value::list(states))
 }
 
+/// Reads and parses a Terraform state file.
 fn read(path: &Path, options: &Options<'_>) -> Result<Value> {
     let text = std::fs::read(path).map_err(|e| {
         let failure = Failure::new(format!("cannot read the state {}", path.display())).note(e.to_string());
@@ -96,6 +97,7 @@ fn read(path: &Path, options: &Options<'_>) -> Result<Value> {
     parsed(&text, &path.display().to_string(), options)
 }
 
+/// Parses a Terraform state, which must be unencrypted and of version 4. `place` names its origin in errors.
 fn parsed(text: &[u8], place: &str, options: &Options<'_>) -> Result<Value> {
     let failed = |why: String| options.failed(Failure::new(format!("{place} holds no state of Terraform or OpenTofu")).note(why));
     let state = Value::parse_json(&String::from_utf8_lossy(text)).map_err(|e| failed(e.to_string()))?;
@@ -110,6 +112,7 @@ fn parsed(text: &[u8], place: &str, options: &Options<'_>) -> Result<Value> {
     }
 }
 
+/// Fetches the state from a backend of this type: `local`, `http` and `s3` directly, others by running Terraform or OpenTofu.
 fn of_backend(kind: &str, config: &Config, program: Option<&str>, options: &Options<'_>) -> Result<Value> {
     let get = |name: &str| config.get(name).map(String::as_str).filter(|value| !value.is_empty());
     let workspace = options.around.get("TF_WORKSPACE").filter(|name| *name != "default");
@@ -127,11 +130,12 @@ fn of_backend(kind: &str, config: &Config, program: Option<&str>, options: &Opti
     }
 }
 
-/// An option of a backend, else its variable.
+/// Returns a backend's setting `name`, or else the environment variable `variable`.
 fn option<'a>(config: &'a Config, name: &str, variable: &str, around: &'a Environment) -> Option<&'a str> {
     config.get(name).map(String::as_str).filter(|value| !value.is_empty()).or_else(|| around.get(variable))
 }
 
+/// Downloads and parses the state from an `http` backend.
 fn over_http(config: &Config, options: &Options<'_>) -> Result<Value> {
     let get = |name: &str| option(config, name, &format!("TF_HTTP_{}", name.to_uppercase()), &options.around);
     let address = get("address").ok_or_else(|| options.failed(Failure::new("the backend `http` needs an `address`")))?;
@@ -152,6 +156,7 @@ fn over_http(config: &Config, options: &Options<'_>) -> Result<Value> {
     }
 }
 
+/// Downloads and parses the state of a workspace from an `s3` backend.
 fn in_bucket(config: &Config, workspace: Option<&str>, options: &Options<'_>) -> Result<Value> {
     let get = |name: &str| config.get(name).map(String::as_str).filter(|value| !value.is_empty());
     let needed = |name: &str| get(name).ok_or_else(|| options.failed(Failure::new(format!("the backend `s3` needs a `{name}`"))));
@@ -179,7 +184,7 @@ fn in_bucket(config: &Config, workspace: Option<&str>, options: &Options<'_>) ->
     parsed(&found, &place, options)
 }
 
-/// Lets the program fetch a state from a place that only it knows.
+/// Fetches the state by running `init` and `state pull` in a temporary folder, with `program` or else `terraform` or `tofu`.
 fn by_program(kind: &str, config: &Config, program: Option<&str>, options: &Options<'_>) -> Result<Value> {
     let failed = |why: String| {
         let failure = Failure::new(format!("the state of the backend `{kind}` cannot be fetched")).note(why);

@@ -52,18 +52,19 @@ impl Guard {
         }
     }
 
-    /// The plan that was reviewed.
+    /// Returns the saved plan that the run is checked against.
     pub(crate) fn saved(&self) -> &Plan {
         &self.saved
     }
 
-    /// Sets what becomes of a host that deviates.
+    /// Sets the callback that stops a host when it deviates from the saved plan.
     pub(crate) fn on_deviation(&self, stop: impl Fn(&str) + Send + Sync + 'static) {
         // This is only called once, so it cannot fail.
         let _ = self.on_deviation.set(Box::new(stop));
     }
 
-    /// What the plan has of packages for a task on a host: no others may come or go. `None` where it could not tell.
+    /// Returns the packages that the saved plan lets a task install and remove on a host; it may touch no others. `None` if the plan could
+    /// not tell.
     pub(crate) fn packages(&self, task: &TaskName, host: &str) -> Option<ReviewedPackages> {
         if lock(&self.open).contains_key(host) {
             return None;
@@ -86,7 +87,7 @@ impl Guard {
         })
     }
 
-    /// What the plan has of a task.
+    /// Returns the entries of the saved plan for this task, matched by path or, in plans without paths, by play and source position.
     fn named(&self, task: &TaskName) -> impl Iterator<Item = &PlannedTask> {
         let play = lock(&self.play).clone();
         let named = self.tasks.get(if self.by_path { &*task.path } else { task.place.as_str() }).into_iter().flatten();
@@ -94,7 +95,7 @@ impl Guard {
         plays.filter(move |(planned, _)| self.by_path || planned.name == play).map(|(play, at)| &play.tasks[at])
     }
 
-    /// The differences that were found.
+    /// Returns the deviations from the saved plan that were found so far.
     pub fn found(&self) -> Vec<Deviation> {
         lock(&self.found).clone()
     }

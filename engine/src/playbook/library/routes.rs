@@ -16,24 +16,24 @@ pub(in crate::playbook) struct Meaning {
     action: Option<String>,
 }
 
-/// Follows a full name. Where an action of that name leads nowhere, the module does the work.
+/// Resolves a fully qualified name through the redirects of collections, for actions first and for modules if those lead to nothing.
 ///
 /// # Errors
-/// Why it leads nowhere at all.
+/// The reason why a redirect cannot be followed.
 pub(in crate::playbook) fn meaning(name: &str, near: &Path) -> Result<Meaning, String> {
     let near = [near.to_path_buf()];
     let sent = routing::follow(&ACTION, name, &near)?;
     if sent.name != name && known_module(&sent.name) {
         return Ok(Meaning { module: sent, action: None });
     }
-    if sent.name != name && written(&sent.name).is_some() {
+    if sent.name != name && python_action(&sent.name).is_some() {
         // The action asks for the module by the name that the task has, which may lead elsewhere.
         return Ok(Meaning { module: Route { name: name.to_owned(), ..sent.clone() }, action: Some(sent.name) });
     }
     Ok(Meaning { module: routing::follow(&MODULE, name, &near)?, action: None })
 }
 
-/// Returns true if `module_defaults` under this name hold for a module: both lead to the same.
+/// Returns true if the `module_defaults` entry `name` applies to `module`: both resolve to the same module or action after redirects.
 pub(crate) fn is_same(name: &str, module: &str, near: &Path) -> bool {
     let end = |name: &str| {
         let full = name.split('.').count() > 2 && !known_module(name);
@@ -48,9 +48,10 @@ pub(crate) fn is_same(name: &str, module: &str, near: &Path) -> bool {
 pub(super) fn action(name: &str) -> Option<Plugin> {
     let near: Vec<PathBuf> = plugins::bases().iter().map(|base| base.join("site.yml")).collect();
     let chosen = routing::action_plugin(name, &near);
-    written(&routing::follow(&ACTION, chosen.as_deref().unwrap_or(name), &near).ok()?.name)
+    python_action(&routing::follow(&ACTION, chosen.as_deref().unwrap_or(name), &near).ok()?.name)
 }
 
-fn written(name: &str) -> Option<Plugin> {
+/// Returns the Python action plugin of this name, if there is one.
+fn python_action(name: &str) -> Option<Plugin> {
     plugins::find(Kind::Action, name, false).ok().flatten()
 }

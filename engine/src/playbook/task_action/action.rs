@@ -53,7 +53,7 @@ impl Reader<'_> {
             }
             module => {
                 let module = self.routed(module, &place);
-                let mut action = nothing(place, module);
+                let mut action = bare_action(place, module);
                 self.fill(&mut action, value);
                 action
             }
@@ -64,7 +64,7 @@ impl Reader<'_> {
         Some(action)
     }
 
-    /// The name that a module goes by now, as its collection says.
+    /// Returns a module's name after the redirects of its collection, and records their warnings and errors.
     fn routed(&mut self, name: &str, place: &Place) -> String {
         if known_module(name) || is_template(name) {
             return name.to_owned();
@@ -81,8 +81,8 @@ impl Reader<'_> {
         }
     }
 
-    /// A mistyped module is an error at once. One that is like no other may belong to a task whose condition never
-    /// holds: what is certain to run is checked when the play is unfolded, the rest when it is reached.
+    /// Records the error for an unknown module. With `may_wait`, only if the name is clearly a typo: the task may never run, so other names
+    /// are checked when the play is expanded or the task is reached.
     pub(in crate::playbook) fn unknown_module(&mut self, name: &str, place: &Place, may_wait: bool) {
         let error = unknown_module(name, place);
         if !may_wait || is_slip(name) {
@@ -90,7 +90,7 @@ impl Reader<'_> {
         }
     }
 
-    /// `action: module k=v`, `action: {module: name, …}`, `action: {module: name, args: …}`.
+    /// Parses the value of `action` or `local_action`, which `word` names: `module k=v`, `{module: name, …}` or `{module: name, args: …}`.
     fn called(&mut self, word: &str, value: &Node) -> Option<Action> {
         if value.as_map().is_none() {
             let Some(text) = value.as_str() else {
@@ -116,7 +116,7 @@ impl Reader<'_> {
         Some(action)
     }
 
-    /// A module's name and its arguments as one text.
+    /// Parses a text of the form `module k=v …`, the value of the keyword `word`, into a module call.
     fn named_first(&mut self, word: &str, text: &str, place: &Place) -> Option<Action> {
         let first = match key_value::split(text) {
             Ok((_, words)) => words.first().map(|word| word.text),
@@ -131,7 +131,7 @@ impl Reader<'_> {
         };
         let mut finder = Finder::new(place, text);
         let place = finder.place(module);
-        let mut action = nothing(place.clone(), self.routed(module, &place));
+        let mut action = bare_action(place.clone(), self.routed(module, &place));
         let rest = text.trim_start()[module.len()..].trim_start();
         if !rest.is_empty() {
             let at = finder.place(rest);
@@ -158,6 +158,7 @@ impl Reader<'_> {
         }
     }
 
+    /// Adds dictionary entries to the arguments of a module call; `_raw_params` becomes its free-form part.
     fn fill_pairs<'n>(&mut self, action: &mut Action, pairs: impl Iterator<Item = &'n (Node, Node)>) {
         for (key, value) in pairs {
             match key.as_str() {
@@ -173,7 +174,7 @@ impl Reader<'_> {
         }
     }
 
-    /// `key=value` words, and free text where the module takes it.
+    /// Parses a text into the arguments of a module call: `key=value` words, templates of whole arguments, and free-form text.
     fn fill_text(&mut self, action: &mut Action, value: &Node, text: &str) {
         let (lead, words) = match key_value::split(text) {
             Ok(split) => split,
@@ -207,7 +208,7 @@ impl Reader<'_> {
         }
     }
 
-    /// The task's `args`: beneath what stands under the module itself.
+    /// Merges a task's `args` into a module call; the arguments written under the module itself win.
     fn defaults(&mut self, action: &mut Action, args: &Node) {
         match args.data() {
             Data::Null => {}
@@ -227,6 +228,7 @@ impl Reader<'_> {
         }
     }
 
+    /// Records the error for a quote or template that is never closed in a module's arguments.
     fn unbalanced(&mut self, error: &Unbalanced, module: &str, place: &Place) {
         let error = Diagnostic::input(format!("`{}` is never closed in the arguments of `{module}`", error.0)).at(place);
         self.error(error.hint("write the arguments as a dictionary, or put text with an apostrophe into quotes"));
@@ -253,10 +255,12 @@ pub fn key_values(text: &str, source: &Source) -> Result<Vars> {
     Ok(vars)
 }
 
-fn nothing(place: Place, module: String) -> Action {
+/// Returns a call of `module` without any arguments.
+fn bare_action(place: Place, module: String) -> Action {
     Action { place, module, args: Vars::new(), free_form: None, templates: Vec::new(), local: false, stray: false }
 }
 
+/// Returns true if a text begins with `{{` and ends with `}}`, unless a template in it is the key of a `key=value` word.
 fn is_lone_template(text: &str) -> bool {
     let text = text.trim();
     let names_argument = text.match_indices("}}=").any(|(at, _)| !text[at + 3..].starts_with('='));

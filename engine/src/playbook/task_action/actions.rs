@@ -37,7 +37,7 @@ pub fn controller_action(name: &str) -> Option<&'static str> {
     CONTROLLER_ACTIONS.iter().copied().find(|action| *action == short)
 }
 
-/// Returns true if a task can use this name.
+/// Returns true if a name is that of a built-in module or controller action.
 pub fn known_module(name: &str) -> bool {
     controller_action(name).is_some() || registry::find(name).is_some()
 }

@@ -75,7 +75,7 @@ pub(crate) fn documented() -> impl Iterator<Item = &'static Action> {
     ACTIONS.iter().filter(|action| !action.traits.contains(&HasModule))
 }
 
-/// Returns true if this is an action of which something is true. Takes a short name.
+/// Returns true if the controller action with this short name has the trait `wanted`.
 pub(crate) fn has(name: &str, wanted: Trait) -> bool {
     ACTIONS.iter().any(|action| action.name == name && action.traits.contains(&wanted))
 }

@@ -56,6 +56,7 @@ fn word_length(text: &str) -> Result<usize, Unbalanced> {
     }
 }
 
+/// Returns the closing delimiter if `text` begins with `{{`, `{%` or `{#`.
 fn opened_template(text: &str) -> Option<&'static str> {
     [("{{", "}}"), ("{%", "%}"), ("{#", "#}")].iter().find(|(open, _)| text.starts_with(open)).map(|(_, close)| *close)
 }
@@ -104,7 +105,8 @@ pub(in crate::playbook) fn key_value(word: &str) -> Option<(String, String)> {
     Some((key.to_string(), unquoted(unescaped(&word[at + 1..]).trim()).to_string()))
 }
 
-/// The text without the words that were taken as options: `words` are what is left, in order.
+/// Rejoins the words that are no options into free-form text with their spacing; `None` if nothing is left. `lead` is the whitespace before
+/// the first word.
 pub(in crate::playbook) fn joined(lead: &str, words: &[Word<'_>], is_option: impl Fn(&Word<'_>) -> bool) -> Option<String> {
     let mut text = String::new();
     let mut separator = "";
@@ -140,7 +142,7 @@ fn unquoted(text: &str) -> &str {
     text
 }
 
-/// Python's escapes: `\n`, `\t`, `\x41`, `\u00e9`, `\\`, `\'`, …; others stay as they are.
+/// Resolves Python's backslash escapes: `\n`, `\t`, `\x41`, `\u00e9`, `\\`, `\'`, …; others stay as they are.
 fn unescaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut rest = text;

@@ -15,7 +15,8 @@ type ByTree = HashMap<String, Arc<Agent>>;
 pub(crate) struct Planners(Mutex<ByTree>);
 
 impl Planners {
-    /// Has this agent go on with the plan. Nobody else does while the result is held.
+    /// Makes `agent` the one that plans for its machine, moving the overlay to it from the previous one. No other can take over while the
+    /// returned lock guard is held.
     pub(crate) async fn hand_over(&self, agent: &Arc<Agent>) -> Result<MutexGuard<'_, ByTree>> {
         let mut planners = self.0.lock().await;
         if let Some(before) = planners.get(&agent.tree).filter(|before| !Arc::ptr_eq(before, agent)) {
@@ -29,7 +30,7 @@ impl Planners {
         Ok(planners)
     }
 
-    /// An agent that plans for this machine, where one sees the same files as any of these; else for any other machine than this one.
+    /// Returns the live agent that holds the overlay for the machine of any of `own`, or else one for any machine but the controller.
     pub(crate) async fn beside(&self, own: &[Arc<Agent>]) -> Option<Arc<Agent>> {
         let planners = self.0.lock().await;
         let mut alive = planners.values().filter(|planner| planner.alive());

@@ -29,7 +29,7 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    /// Hands on what it says until it ends; then nobody waits any longer.
+    /// Dispatches the agent's messages until its stdout ends, then fails or refuses all requests that still wait.
     pub(super) async fn read(self, mut stdout: impl AsyncRead + Unpin, said: Tail, ending: Ending) {
         let error = loop {
             match frame(&mut stdout).await {
@@ -52,6 +52,7 @@ impl Reader {
         }
     }
 
+    /// Handles one message of the agent: passes a reply to whoever waits for it, or serves a request for content or package files.
     fn take(&self, message: FromAgent) {
         match message {
             FromAgent::Done(mut response) => {
@@ -132,7 +133,7 @@ impl Reader {
     }
 }
 
-/// Why an agent has stopped responding.
+/// Waits for an agent's exit, and returns the error that explains it from its exit code and last lines of stderr.
 pub(super) async fn ended(host: &str, said: &Tail, ending: Ending, error: Option<&io::Error>) -> Diagnostic {
     said.end().await;
     let code = tokio::time::timeout(Duration::from_secs(2), ending).await.unwrap_or(255);

@@ -13,8 +13,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 impl Host {
-    /// Plans a task of a user whom the plan makes, or may have made, before: by another user's agent, so that later tasks see
-    /// what it would do. `None` when nothing planned so far can make the user.
+    /// Plans a task for a `become` user that the plan itself may create, on another user's agent, so that later tasks see its changes.
+    /// `None` if nothing planned so far can create the user.
     pub(super) async fn plan_for_user_to_come(&self, user: &str, request: Box<Request>) -> Option<Result<Response>> {
         let planner = self.planners.beside(&self.present()).await?;
         let overlay = match planner.take_overlay().await {
@@ -41,8 +41,8 @@ impl Host {
         }))
     }
 
-    /// Plans a task for a connection that nobody comes in by yet, as the plan itself decides who gets in before, and how. `None` when nothing
-    /// planned so far does.
+    /// Plans a task whose SSH login fails now but may work after earlier planned changes, over another open connection to the host. `None`
+    /// if there is none, or nothing planned so far affects logins.
     pub(super) async fn plan_for_login_to_come(
         &self,
         shared: &Arc<Shared>,
@@ -72,15 +72,15 @@ impl Host {
         Some(standing.ask(shared, user.or(own.as_ref()), request).await)
     }
 
-    /// The same host over a connection that stands.
+    /// Returns the same host over another SSH connection that has a live agent.
     pub(super) fn standing(&self, shared: &Shared) -> Option<Arc<Host>> {
         let stands = |host: &&Arc<Host>| host.connection.kind.ssh().is_some() && !std::ptr::eq(&raw const ***host, self) && !host.idle();
         shared.hosts().named(self.name()).iter().find(stands).cloned()
     }
 }
 
-/// What a task will do as a user who is still to be made, as another user's agent has planned it: whose the files are that it makes is
-/// known, which group they have is not.
+/// Adjusts a response that another user's agent planned for a user who does not exist yet: new files get that owner and an unknown group.
+/// The status is unknown without `knows_home`, or if the task did not succeed.
 fn by_user_to_come(user: &str, mut response: Response, knows_home: bool) -> Response {
     if !knows_home || !matches!(response.status, Status::Done | Status::Skipped) {
         return Response { status: Status::Unknown(format!("runs as the user {user}, to be made first")), ..response };
@@ -96,7 +96,8 @@ fn by_user_to_come(user: &str, mut response: Response, knows_home: bool) -> Resp
     response
 }
 
-/// Has the facts of a host tell of a user who is still to be made, in place of the one who has gathered them.
+/// Rewrites the user facts that another user gathered so that they describe `user`, who does not exist yet; ids, GECOS and shell become
+/// unknown.
 fn own_facts(user: &str, home: Option<&str>, facts: &mut Map) {
     let later = || Value::unknown(format!("an account of {user}, to be made first"));
     for (name, value) in facts.iter_mut() {

@@ -68,6 +68,8 @@ pub(crate) async fn share(host: &str, transport: &Transport, program: &Program, 
     start_from(Place::Shared, host, transport, program, root, None).await.map(drop)
 }
 
+/// Runs the bootstrap script, which finds or uploads the agent at `place`, and returns the running agent. Retries with a terminal, another
+/// compression, another agent or another folder where that may help.
 async fn start_from(
     mut place: Place,
     host: &str,
@@ -113,8 +115,8 @@ enum Received {
 }
 
 impl Received {
-    /// The running agent, or `None` to try again without the form in which it was sent: the program that should unpack it may be another of
-    /// the same name.
+    /// Returns the running agent, or `None` to retry after removing from `forms` the compression that arrived broken: the host's
+    /// decompressor may be another program of the same name.
     fn or_without(self, forms: &mut Vec<Form>) -> Result<Option<Started>> {
         match self {
             Received::Started(started) => Ok(Some(started)),
@@ -203,7 +205,7 @@ impl Start<'_> {
     /// unpacked yet, and copy this buffer for every packet.
     async fn send(&mut self, stdin: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> Result<String> {
         for piece in bytes.chunks(PIECE).chain([&[][..]]) {
-            give(stdin, piece).await;
+            write_chunk(stdin, piece).await;
             let answer = self.answer(stdin).await?;
             if answer != "more" {
                 return Ok(answer);
@@ -233,6 +235,7 @@ impl Start<'_> {
         }
     }
 
+    /// Reads the script's next marked line, answering password prompts; `None` at the end of its output. Fails on a timeout.
     async fn next(&mut self, stdin: &mut (impl AsyncWrite + Unpin)) -> Result<Option<String>> {
         let said = self.said.clone();
         let patience = if self.begun { PATIENCE } else { BEGINNING };
@@ -255,7 +258,7 @@ impl Start<'_> {
         Err(Box::new(said.last_lines().into_iter().fold(error, Diagnostic::note)))
     }
 
-    /// Why the script ended without a message.
+    /// Returns the error that explains why the script ended without a message, from its exit code and stderr.
     async fn silence(&mut self) -> Diagnostic {
         self.said.end().await;
         let code = match self.ending.take() {
@@ -280,8 +283,8 @@ impl Start<'_> {
     }
 }
 
-/// Writes a piece after its length. If that fails, the output of the host ends.
-async fn give(stdin: &mut (impl AsyncWrite + Unpin), piece: &[u8]) {
+/// Writes a chunk after a line with its length. Ignores errors, as the host's output then ends.
+async fn write_chunk(stdin: &mut (impl AsyncWrite + Unpin), piece: &[u8]) {
     let length = format!("{}\n", piece.len());
     let _ = async {
         stdin.write_all(length.as_bytes()).await?;
@@ -291,7 +294,8 @@ async fn give(stdin: &mut (impl AsyncWrite + Unpin), piece: &[u8]) {
     .await;
 }
 
-/// The next message without its prefix, or `None` at the end.
+/// Reads up to the next line that begins with `MARK` and returns it without that; `None` at the end. Keeps up to five other lines in
+/// `noise`.
 async fn marked(from: &mut BufReader<impl AsyncRead + Unpin>, noise: &mut Vec<String>) -> Option<String> {
     loop {
         let mut line = Vec::new();

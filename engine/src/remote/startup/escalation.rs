@@ -33,7 +33,7 @@ enum Method {
 }
 
 impl Escalation {
-    /// Checks the method and puts its words together.
+    /// Builds the `sudo`, `su` or `doas` command for becoming a user. Fails for another method or an invalid user name.
     pub(crate) fn new(host: &str, user: &Become) -> Result<Escalation> {
         refuse_user(&user.user)?;
         let method = match user.method.rsplit('.').next().unwrap_or_default() {
@@ -68,18 +68,18 @@ impl Escalation {
         Ok(Escalation { host: host.to_owned(), method, user: user.user.clone(), words, password, given: 0, read_again, terminal: false })
     }
 
-    /// The same, with a terminal for the program.
+    /// Returns a copy that runs the escalation command in a pseudo-terminal, with no password given yet.
     pub(crate) fn with_terminal(&self) -> Escalation {
         Escalation { terminal: true, given: 0, ..self.clone() }
     }
 
-    /// Returns true if the program may do it with a terminal: it names one in whatever language it speaks.
+    /// Returns true if sudo failed with a message that mentions a `tty`, in whatever language, so that a retry with a terminal may succeed.
     pub(crate) fn wants_terminal(&self, error: &Diagnostic) -> bool {
         let names_terminal = |line: &String| line.to_lowercase().contains("tty");
         self.method == Method::Sudo && !self.terminal && self.given == 0 && error.notes.iter().any(names_terminal)
     }
 
-    /// The script that first looks whether there is such a user, and says so after the mark.
+    /// Returns the shell line of `wrap`, after a check that the user exists; if not, it prints `mark` followed by `NOBODY` and exits.
     pub(crate) fn wrap_known(&self, script: &str, mark: &str) -> String {
         // sudo takes numbers after `#`, which are no names.
         if self.user.starts_with('#') {
@@ -90,12 +90,12 @@ impl Escalation {
         format!("if {known}; then :; else echo; echo {}; exit 0; fi; {}", quote(&format!("{mark}{NOBODY}")), self.wrap(script))
     }
 
-    /// The script that runs another as the user. Who is that user already needs no program for it.
+    /// Returns the shell line that runs `script` as the `become` user, or directly if the login user is that user already.
     pub(crate) fn wrap(&self, script: &str) -> String {
         // su hands its line to the user's login shell, which may be any.
         let script = match self.method {
             Method::Su => format!("sh -c {}", quote(script)),
-            _ if self.read_again => unread(script),
+            _ if self.read_again => octal_escaped_eval(script),
             _ => script.to_owned(),
         };
         let words: Vec<String> = self.words.iter().map(|word| quote(word)).collect();
@@ -107,7 +107,7 @@ impl Escalation {
         format!("b={}; if [ \"$(id -un)\" = {user} ]; then exec sh -c \"$b\"; fi; {line}", quote(&script))
     }
 
-    /// The words that become the user, for people.
+    /// Returns the escalation command as a quoted shell line, for messages.
     pub(crate) fn line(&self) -> String {
         self.words.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
     }
@@ -122,7 +122,7 @@ impl Escalation {
         if self.method == Method::Sudo { PROMPT } else { "assword:" }
     }
 
-    /// What was said without the prompt that was answered.
+    /// Returns stderr without the password prompt that was answered.
     pub(crate) fn without_prompt(&self, said: Vec<u8>) -> Vec<u8> {
         let prompt = if self.method == Method::Sudo { PROMPT } else { "Password: " };
         if self.given == 0 {
@@ -134,7 +134,7 @@ impl Escalation {
         }
     }
 
-    /// The error for what the program said on standard error, and what else came from the host, before it gave up.
+    /// Returns the error that explains a failed escalation, from its stderr `said`, the host's other output `noise` and the exit code.
     pub(crate) fn refused(&self, said: &str, noise: Vec<String>, code: i32) -> Diagnostic {
         let (name, user, host) = (self.method.name(), &self.user, &self.host);
         let any = |words: &[&str]| words.iter().any(|word| said.contains(word));
@@ -192,9 +192,9 @@ fn starts_shell(flag: &str) -> bool {
     matches!(flag, "--login" | "--shell") || short.is_some_and(|letters| letters.contains(['i', 's']))
 }
 
-/// A script that comes through a shell which reads it first: sudo protects all signs from it but the dollar. They are written as numbers,
-/// and so is what has a meaning between the quotes here.
-fn unread(script: &str) -> String {
+/// Wraps a script in `eval` with `$`, quotes, backslashes and newlines as octal escapes, so that it survives the extra shell of `sudo -i`
+/// or `-s`: sudo escapes every character for that but the dollar.
+fn octal_escaped_eval(script: &str) -> String {
     let signs = script.chars().map(|sign| match sign {
         '$' | '"' | '`' | '\\' | '\'' | '\n' => format!("\\0{:03o}", sign as u32),
         other => other.to_string(),
@@ -202,7 +202,7 @@ fn unread(script: &str) -> String {
     format!("eval \"`printf %b '{}'`\"", signs.collect::<String>())
 }
 
-/// The line with a terminal of its own around it, while its streams stay what they are.
+/// Wraps a shell line in `script`, so that it gets a pseudo-terminal while stdin, stdout and stderr stay what they are.
 fn on_terminal(line: &str) -> String {
     let inside = format!("{line} <&3 >&4 2>&5 3<&- 4>&- 5>&-");
     format!("export b; SHELL=/bin/sh exec script -qec {} /dev/null 3<&0 4>&1 5>&2 </dev/null >/dev/null", quote(&inside))
@@ -222,14 +222,14 @@ impl Method {
 pub(crate) struct Prompted(String);
 
 impl Prompted {
-    /// Writes it; if that fails, the program's own end tells.
+    /// Writes the password and a newline to stdin. Ignores errors, as the program's exit then reports the failure.
     pub(crate) async fn give(self, stdin: &mut (impl AsyncWrite + Unpin)) {
         let _ = stdin.write_all(format!("{}\n", self.0).as_bytes()).await;
         let _ = stdin.flush().await;
     }
 }
 
-/// Waits until the program asks for a password; for ever if there is none to become.
+/// Waits until `sudo` or `su` prompts for a password on stderr, and returns the password to write. Never returns if `escalation` is `None`.
 ///
 /// # Errors
 /// It asks though there is no password, or asks again.
@@ -275,7 +275,7 @@ mod tests {
         let out = |line: &str| std::process::Command::new("sh").args(["-c", line]).output().unwrap().stdout;
         let plain = out(script);
         // What sudo hands to the shell: all signs with a backslash, but letters, digits, `_`, `-` and `$`.
-        let escaped: String = unread(script)
+        let escaped: String = octal_escaped_eval(script)
             .chars()
             .flat_map(|c| (!c.is_alphanumeric() && !"_-$".contains(c)).then_some('\\').into_iter().chain([c]))
             .collect();

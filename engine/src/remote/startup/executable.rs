@@ -80,7 +80,7 @@ pub(crate) struct Identity {
 }
 
 impl Executable {
-    /// A file.
+    /// Returns the agent that is read from `file` and called `path` in messages.
     pub(crate) fn at(path: &Path, file: &Path, machine: &'static Machine) -> Executable {
         let (path, file) = (path.to_owned(), file.to_owned());
         Executable { machine, path, file, carried: None, core: None, identity: OnceCell::new(), packed: Default::default() }
@@ -93,6 +93,7 @@ impl Executable {
         Executable { core, ..Executable::at(path, path, machine) }
     }
 
+    /// Returns an agent that is embedded in this program, with its core agent.
     fn inside(carried: &Carried, machine: &'static Machine) -> Executable {
         let core = carried.core.map(|core| Box::new(Executable::inside(core, machine)));
         Executable { carried: Some(*carried), core, ..Executable::at(Path::new(""), Path::new(""), machine) }
@@ -103,7 +104,7 @@ impl Executable {
         &self.path
     }
 
-    /// All that this program carries.
+    /// Returns all agents that are embedded in this program.
     pub(crate) fn carried() -> Vec<Executable> {
         let machine = |carried: &Carried| MACHINES.iter().find(|machine| machine.name == carried.machine);
         CARRIED.iter().filter_map(|carried| Some(Executable::inside(carried, machine(carried)?))).collect()
@@ -121,6 +122,7 @@ impl Executable {
         self.identity.get_or_try_init(make).await
     }
 
+    /// Returns the hash and size of this agent, without those of its core agent.
     async fn identity_alone(&self) -> Result<Identity> {
         match &self.carried {
             Some(carried) => Ok(Identity { hash: carried.hash.to_owned(), size: carried.size, core: None }),
@@ -128,12 +130,12 @@ impl Executable {
         }
     }
 
-    /// Returns true if it can be had soon in this form: xz takes long to make.
+    /// Returns true if the agent is quickly available in this compression: xz is slow to make, so only embedded agents come in it.
     pub(crate) fn comes_as(&self, form: Form) -> bool {
         form != Form::Xz || self.carried.is_some()
     }
 
-    /// The agent's bytes in a form.
+    /// Returns the agent's bytes in this compression, compressing them on first use and caching the result.
     pub(crate) async fn packed(&self, form: Form) -> Result<&[u8]> {
         match (form, &self.carried) {
             (Form::Zstd, Some(carried)) => return Ok(carried.zstd),
@@ -165,13 +167,14 @@ impl Executable {
     }
 }
 
+/// Computes the SHA-256 and the size of a file.
 fn identify(mut file: File) -> io::Result<Identity> {
     let mut hasher = Sha256::new();
     let size = io::copy(&mut file, &mut hasher)?;
     Ok(Identity { hash: hex(&hasher.finalize()), size, core: None })
 }
 
-/// Quickly: somebody waits for it.
+/// Compresses the agent into `form` at the fastest level, because a host waits for it.
 fn pack(mut agent: impl Read, form: Form) -> io::Result<Vec<u8>> {
     let mut packed = Vec::new();
     match form {

@@ -27,7 +27,7 @@ const STATES: [&str; 4] = ["running", "pending", "stopping", "stopped"];
 /// One filter with its values.
 type Filter = (String, Vec<String>);
 
-/// Who asks, and where regions are asked for.
+/// Reads the AWS connection options. Returns the choice of credentials, the region and the endpoint URL, the last two if they are set.
 pub(in crate::inventory::plugins) fn connection(options: &Options<'_>) -> Result<(Chosen, Option<String>, Option<String>)> {
     let key = options.text(&["access_key", "aws_access_key_id", "aws_access_key"])?;
     let secret = options.text(&["secret_key", "aws_secret_access_key", "aws_secret_key"])?;
@@ -48,7 +48,7 @@ pub(in crate::inventory::plugins) fn connection(options: &Options<'_>) -> Result
     Ok((chosen, region, url))
 }
 
-/// A service in one region, at its own address or another one.
+/// Resolves the credentials and returns a client for an AWS service in one region, at `url` or else at its default endpoint.
 pub(in crate::inventory::plugins) fn connection_of<'a>(
     service: &'static str,
     region: &str,
@@ -63,6 +63,7 @@ pub(in crate::inventory::plugins) fn connection_of<'a>(
     Ok(Client { service, region: region.to_owned(), endpoint, credentials, around: &options.around })
 }
 
+/// Fetches the EC2 instances of the configured regions, or of all, that pass the include and exclude filters, sorted by id.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let (chosen, region, url) = connection(options)?;
     let first = region.unwrap_or_else(|| "us-east-1".into());
@@ -107,7 +108,7 @@ pub(in crate::inventory::plugins) fn regions_of(client: &Client<'_>, options: &O
     Ok(regions.filter_map(|(_, region)| answer.child(region, "regionName")).map(|name| answer.content(name)).collect())
 }
 
-/// The instances that one set of filters names, with what their reservation says of them.
+/// Fetches the instances that match one set of filters, each with the ids of its reservation, owner and requester.
 fn instances(client: &Client<'_>, filters: &[Filter]) -> services::Result<Vec<Value>> {
     let mut query = Query::new("DescribeInstances", VERSION);
     for (number, (name, values)) in filters.iter().enumerate() {
@@ -126,6 +127,7 @@ fn instances(client: &Client<'_>, filters: &[Filter]) -> services::Result<Vec<Va
     Ok(found)
 }
 
+/// Appends to `found` the instances of one reservation in the XML response, with the ids of reservation, owner and requester.
 fn of_reservation(answer: &Answer, reservation: usize, found: &mut Vec<Value>) {
     let text = |name: &str| answer.child(reservation, name).map_or(Value::str(""), |id| Value::from(answer.content(id)));
     let around = [("owner_id", text("ownerId")), ("reservation_id", text("reservationId")), ("requester_id", text("requesterId"))];
@@ -138,20 +140,21 @@ fn of_reservation(answer: &Answer, reservation: usize, found: &mut Vec<Value>) {
 
 /// The sets of filters of an option that lists them.
 fn filters(options: &Options<'_>, name: &str) -> Result<Vec<Vec<Filter>>> {
-    options.list(name)?.iter().map(|set| one_set(set, options, name)).collect()
+    options.list(name)?.iter().map(|set| parse_filter_set(set, options, name)).collect()
 }
 
-/// What is asked for: `filters`, and each of `include_filters`; everything where there are neither.
+/// Returns the filter sets to query: `filters`, and each of `include_filters`; one default set if there are neither.
 fn included(options: &Options<'_>) -> Result<Vec<Vec<Filter>>> {
     let mut all = filters(options, "include_filters")?;
     let own = options.value(&["filters"])?.filter(Value::truthy);
     if own.is_some() || all.is_empty() {
-        all.insert(0, one_set(&own.unwrap_or_else(|| Map::default().into()), options, "filters")?);
+        all.insert(0, parse_filter_set(&own.unwrap_or_else(|| Map::default().into()), options, "filters")?);
     }
     Ok(all)
 }
 
-fn one_set(set: &Value, options: &Options<'_>, name: &str) -> Result<Vec<Filter>> {
+/// Converts a dictionary into EC2 filters. Adds one that leaves out terminated instances, unless it filters by state itself.
+fn parse_filter_set(set: &Value, options: &Options<'_>, name: &str) -> Result<Vec<Filter>> {
     let pairs = set.as_map().ok_or_else(|| options.wrong(name, "names filters with their values", set))?;
     let texts = |value: &Value| value.as_list().map_or_else(|| vec![filter_text(value)], |items| items.iter().map(filter_text).collect());
     let mut filters: Vec<Filter> = pairs.iter().map(|(name, value)| (name.to_string(), texts(value))).collect();
@@ -161,11 +164,12 @@ fn one_set(set: &Value, options: &Options<'_>, name: &str) -> Result<Vec<Filter>
     Ok(filters)
 }
 
-/// The service knows `true`, not `True`.
+/// Returns a filter value as text, with booleans in lower case: the service knows `true`, not `True`.
 fn filter_text(value: &Value) -> String {
     value.as_bool().map_or_else(|| value.to_string(), |flag| flag.to_string())
 }
 
+/// Turns the fetched instances into inventory hosts, named by the option `hostnames`.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let names = options.list("hostnames")?;
     let all = options.flag("allow_duplicated_hosts", false)?;
@@ -188,7 +192,8 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     Ok(Findings { hosts: found, ..Findings::default() })
 }
 
-/// What the service says of an instance; its tags by their names, and the region of its zone.
+/// Returns the host variables of an instance: its attributes, its tags by name and the region of its zone. `tag_keys` adds `ec2_tag_<name>`
+/// for each tag.
 fn variables(instance: &Value, tag_keys: bool) -> Map {
     let mut vars = instance.as_map().cloned().unwrap_or_default();
     let tags = tags(instance);

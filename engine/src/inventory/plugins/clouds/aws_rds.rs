@@ -17,6 +17,7 @@ pub(in crate::inventory::plugins) const PLUGIN: Plugin =
 const KINDS: [(&str, &str, &str); 2] =
     [("DescribeDBInstances", "DBInstances", "DBInstance"), ("DescribeDBClusters", "DBClusters", "DBCluster")];
 
+/// Fetches the RDS instances, and with `include_clusters` the clusters, of the configured regions or of all.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let (chosen, region, url) = connection(options)?;
     let region = region.unwrap_or_else(|| "us-east-1".into());
@@ -43,11 +44,14 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     Ok(Value::list(found.map_err(|failure| options.failed(*failure))?.into_iter().flatten()))
 }
 
+/// Returns a copy of the RDS client `first` for another region.
 fn connection_in<'a>(first: &Client<'a>, region: &str, url: Option<&str>, options: &'a Options<'_>) -> Client<'a> {
     let usual = || services::aws::endpoint("rds", region, "default", &services::aws::Profiles::read(&options.around), &options.around);
     Client { region: region.to_owned(), endpoint: url.map_or_else(usual, str::to_owned), ..first.clone() }
 }
 
+/// Fetches all pages of the RDS call `action` with these filters. `list` is the XML element that holds the results, `structure` the type of
+/// one.
 fn databases(
     client: &Client<'_>,
     action: &'static str,
@@ -78,6 +82,7 @@ fn databases(
     Ok(found)
 }
 
+/// Turns the fetched databases that have a wanted status into inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let statuses = match options.texts("statuses")? {
         statuses if statuses.is_empty() => vec!["creating".to_owned(), "available".to_owned()],

@@ -34,17 +34,19 @@ const SETS: &str = "api-version=2018-10-01";
 /// Things by their identifier, which Azure writes in any case.
 type Known = HashMap<String, Json>;
 
+/// Returns the id of an Azure resource in lower case; empty if it has none.
 fn id_of(thing: &Json) -> String {
     thing.get("id").and_then(Json::as_str).unwrap_or_default().to_lowercase()
 }
 
+/// Fetches all items of an Azure list, following `nextLink`.
 fn all(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
     let next = |page: &Json| page.get("nextLink").and_then(Json::as_str).filter(|link| !link.is_empty()).map(str::to_owned);
     api.pages(path, "value", next)
 }
 
-/// What is at these identifiers: what a list has told already, and the rest one by one.
-fn rest(api: &Api<'_>, wanted: &[String], end: &str, version: &str, known: &mut Known) -> services::Result<()> {
+/// Fetches each resource in `wanted` that `known` lacks, from its id followed by `end`, and adds it there. A 403 or 404 is stored as null.
+fn fetch_missing(api: &Api<'_>, wanted: &[String], end: &str, version: &str, known: &mut Known) -> services::Result<()> {
     let missing: Vec<&String> = wanted.iter().filter(|id| !id.is_empty() && !known.contains_key(&id.to_lowercase())).collect();
     let found = services::side_by_side(&missing, |id| match api.get(&format!("{id}{end}?{version}")) {
         // It went away meanwhile, or this account may not see it.
@@ -55,7 +57,8 @@ fn rest(api: &Api<'_>, wanted: &[String], end: &str, version: &str, known: &mut 
     Ok(())
 }
 
-/// The identifiers at the ends of a list: `/properties/networkProfile/networkInterfaces` of a machine.
+/// Returns the strings at the JSON pointer `way` in each item of the array at the pointer `list`, such as the ids in a machine's
+/// `/properties/networkProfile/networkInterfaces`.
 fn ids(of: &Json, list: &str, way: &str) -> Vec<String> {
     let items = of.pointer(list).and_then(Json::as_array).into_iter().flatten();
     items.filter_map(|item| item.pointer(way)?.as_str()).map(str::to_owned).collect()
@@ -64,6 +67,7 @@ fn ids(of: &Json, list: &str, way: &str) -> Vec<String> {
 const CARDS: &str = "/properties/networkProfile/networkInterfaces";
 const ADDRESSES: &str = "/properties/ipConfigurations";
 
+/// Fetches the virtual machines of the configured resource groups and scale sets.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let mut chosen = Chosen { source: options.text(&["auth_source"])?, profile: options.text(&["profile"])?, ..Chosen::default() };
     for (name, _) in FIELDS {
@@ -79,7 +83,8 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     found.map(|found| Value::list(found.iter().map(Value::from_json))).map_err(|failure| options.failed(*failure))
 }
 
-/// Machines, each with its cards, and these with their public addresses, where Azure itself only names them.
+/// Fetches the virtual machines of the resource groups `groups` and of the scale sets in the groups `sets`, each with its state, network
+/// interfaces and public addresses.
 fn machines(chosen: &Chosen, groups: &[String], sets: &[String], options: &Options<'_>) -> services::Result<Vec<Json>> {
     let account = Account::find(chosen, &options.around)?;
     let api = account.manager()?;
@@ -118,11 +123,11 @@ fn machines(chosen: &Chosen, groups: &[String], sets: &[String], options: &Optio
         }
     }
     let own: Vec<String> = machines.iter().filter_map(|machine| machine["id"].as_str()).map(str::to_owned).collect();
-    rest(&api, &own, "/instanceView", COMPUTE, &mut states)?;
+    fetch_missing(&api, &own, "/instanceView", COMPUTE, &mut states)?;
     let wanted: Vec<String> = machines.iter().flat_map(|machine| ids(machine, CARDS, "/id")).collect();
-    rest(&api, &wanted, "", NETWORK, &mut cards)?;
+    fetch_missing(&api, &wanted, "", NETWORK, &mut cards)?;
     let wanted: Vec<String> = cards.values().flat_map(|card| ids(card, ADDRESSES, "/properties/publicIPAddress/id")).collect();
-    rest(&api, &wanted, "", NETWORK, &mut addresses)?;
+    fetch_missing(&api, &wanted, "", NETWORK, &mut addresses)?;
     for machine in &mut machines {
         let of = |ids: Vec<String>, known: &Known| -> Vec<Json> {
             ids.iter().filter_map(|id| known.get(&id.to_lowercase())).filter(|it| !it.is_null()).cloned().collect()
@@ -136,7 +141,8 @@ fn machines(chosen: &Chosen, groups: &[String], sets: &[String], options: &Optio
     Ok(machines)
 }
 
-/// What Azure calls a machine, with a part that differs for those of one name.
+/// Returns a machine's default host name: its Azure name and, unless `plain`, four hex digits of the SHA-1 of its id to tell namesakes
+/// apart.
 fn usual_name(machine: &Value, plain: bool) -> String {
     let text = |name: &str| machine.get(name).map(ToString::to_string).unwrap_or_default();
     let digest = modules::host::digest::hex("sha1", text("id").as_bytes()).unwrap_or_default();
@@ -251,10 +257,12 @@ struct Expressions<'a> {
 }
 
 impl Expressions<'_> {
+    /// Returns a result unchanged in strict mode, and otherwise replaces an error with the default value.
     fn forgiven<T: Default>(&self, said: Result<T>) -> Result<T> {
         if self.strict { said } else { Ok(said.unwrap_or_default()) }
     }
 
+    /// Evaluates an expression with the variables `known`. An error gives null unless the mode is strict.
     fn value(&self, expression: &Node, known: &Map) -> Result<Value> {
         let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(known.clone())));
         self.forgiven(self.options.evaluated(expression, &scope))
@@ -273,7 +281,7 @@ impl Expressions<'_> {
         Ok(Some(false))
     }
 
-    /// What a machine is called: the first of `hostnames` that says something.
+    /// Returns a machine's host name: the first expression in `hostnames` with a true value, or else the default `usual`.
     fn name(&self, usual: &str, known: &Map) -> Result<String> {
         for expression in self.options.file.get("hostnames").and_then(Node::as_list).unwrap_or_default() {
             if expression.as_str() == Some("default") {
@@ -290,11 +298,13 @@ impl Expressions<'_> {
         Ok(usual.to_owned())
     }
 
+    /// Returns the entries of a dictionary option; empty if it is unset.
     fn pairs(&self, name: &str) -> &[(Node, Node)] {
         self.options.file.get(name).and_then(Node::as_map).unwrap_or_default()
     }
 }
 
+/// Turns the fetched machines that pass the host filters into inventory hosts, with `hostvar_expressions` and `conditional_groups` applied.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let plain = options.flag("plain_host_names", false)?;
     let expressions = Expressions { options, strict: options.flag("fail_on_template_errors", true)? };

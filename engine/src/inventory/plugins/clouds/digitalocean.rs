@@ -21,6 +21,7 @@ pub(in crate::inventory::plugins) const PLUGIN: Plugin = Plugin {
     hosts,
 };
 
+/// Fetches all droplets from DigitalOcean's API.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let variables = ["DO_API_TOKEN", "DO_API_KEY", "DO_OAUTH_TOKEN", "OAUTH_TOKEN"];
     let token = options.needed("DigitalOcean", &["oauth_token", "api_token"], &variables)?;
@@ -35,6 +36,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     found.map(|found| Value::from_json(&Json::Array(found))).map_err(|failure| options.failed(*failure))
 }
 
+/// Turns the fetched droplets that pass `filters` into inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let prefix = options.text(&["var_prefix"])?.unwrap_or_else(|| "do_".into());
     let mut found = Vec::new();

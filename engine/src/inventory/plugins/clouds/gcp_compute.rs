@@ -14,7 +14,7 @@ use services::{Api, encoded};
 pub(in crate::inventory::plugins) const PLUGIN: Plugin =
     Plugin { name: "google.cloud.gcp_compute", earlier: &[], endings: &["gcp", "gcp_compute"], beyond: &[], group: None, ask, hosts };
 
-/// Who asks.
+/// Reads the Google credentials and OAuth scopes from the options and the environment.
 fn chosen(options: &Options<'_>) -> Result<Chosen> {
     let scopes = match options.texts("scopes")? {
         scopes if !scopes.is_empty() => scopes,
@@ -33,6 +33,7 @@ fn chosen(options: &Options<'_>) -> Result<Chosen> {
     })
 }
 
+/// Fetches the instances of each configured project and folder, and their disks with `retrieve_image_info`.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let chosen = chosen(options)?;
     let failed = |failure: Box<services::Failure>| options.failed(*failure);
@@ -46,7 +47,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let query = if filters.is_empty() { String::new() } else { format!("?filter={}", encoded(&filters.join(" "))) };
     let wants_images = options.flag("retrieve_image_info", false)?;
     let found = services::side_by_side(&projects, |project| {
-        let all = |kind: &str, query: &str| listed(&api, &format!("/projects/{}/aggregated/{kind}{query}", encoded(project)), kind);
+        let all = |kind: &str, query: &str| aggregated_list(&api, &format!("/projects/{}/aggregated/{kind}{query}", encoded(project)), kind);
         let disks = if wants_images { all("disks", "")? } else { Vec::new() };
         let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
         Ok(Value::map([("project", Value::str(project)), ("instances", list(all("instances", &query)?)), ("disks", list(disks))]))
@@ -54,7 +55,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     Ok(Value::list(found.map_err(failed)?))
 }
 
-/// The projects in a folder.
+/// Fetches the ids of the active projects in a Google Cloud folder.
 fn of_folder(folder: &str, chosen: &Chosen, options: &Options<'_>) -> services::Result<Vec<String>> {
     // What lists machines may not list projects.
     let chosen = Chosen { scopes: vec!["https://www.googleapis.com/auth/cloud-platform.read-only".into()], ..chosen.clone() };
@@ -71,8 +72,8 @@ fn of_folder(folder: &str, chosen: &Chosen, options: &Options<'_>) -> services::
     Ok(found)
 }
 
-/// All of a kind, wherever in the world they are.
-fn listed(api: &Api<'_>, path: &str, kind: &str) -> services::Result<Vec<Json>> {
+/// Fetches all resources of a `kind` from every page and zone of an aggregated list.
+fn aggregated_list(api: &Api<'_>, path: &str, kind: &str) -> services::Result<Vec<Json>> {
     let mut found = Vec::new();
     api.walk(path, |mut page| {
         let after = next(path, &page);
@@ -85,16 +86,18 @@ fn listed(api: &Api<'_>, path: &str, kind: &str) -> services::Result<Vec<Json>> 
     Ok(found)
 }
 
+/// Returns the request path of the next page; `None` on the last page.
 fn next(path: &str, page: &Json) -> Option<String> {
     let token = page.get("nextPageToken")?.as_str().filter(|token| !token.is_empty())?;
     Some(format!("{path}{}pageToken={}", if path.contains('?') { "&" } else { "?" }, encoded(token)))
 }
 
-/// The last part of an address.
+/// Returns the last path segment of a URL.
 fn last(url: &Value) -> String {
     url.to_string().rsplit('/').next().unwrap_or_default().to_owned()
 }
 
+/// Turns the fetched instances in the wanted `zones` into inventory hosts, named by `hostnames`.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let zones = options.texts("zones")?;
     let mut names = options.texts("hostnames")?;
@@ -110,7 +113,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
             if !zones.is_empty() && !facts.get("zone").is_some_and(|zone| zones.contains(&zone.to_string())) {
                 continue;
             }
-            let Some(name) = names.iter().find_map(|kind| called(instance, kind, &suffix)) else { continue };
+            let Some(name) = names.iter().find_map(|kind| host_name(instance, kind, &suffix)) else { continue };
             let vars = facts.iter().map(|(name, value)| (Value::from(format!("{prefix}{name}")), value.clone())).collect();
             found.push(Found { names: vec![name], vars, facts, ..Found::default() });
         }
@@ -118,8 +121,8 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     Ok(Findings { hosts: found, ..Findings::default() })
 }
 
-/// What an instance is called by one of the `hostnames`.
-fn called(instance: &Value, kind: &str, suffix: &str) -> Option<String> {
+/// Returns an instance's host name for one entry of `hostnames`: `public_ip`, `private_ip`, `name` (with `suffix`) or a dotted path.
+fn host_name(instance: &Value, kind: &str, suffix: &str) -> Option<String> {
     let cards = || instance.get("networkInterfaces").and_then(Value::as_list).unwrap_or_default().iter();
     let name = match kind {
         "public_ip" => {
@@ -132,7 +135,8 @@ fn called(instance: &Value, kind: &str, suffix: &str) -> Option<String> {
     name.map(ToString::to_string).filter(|name| !name.is_empty())
 }
 
-/// What is told of an instance: short names beside the addresses that the service gives.
+/// Returns the variables of an instance: its API fields with short names beside the URLs, its metadata as a dictionary, its project and its
+/// image.
 fn facts(instance: &Value, project: Option<&Value>, disks: &[Value]) -> Map {
     let mut facts = instance.as_map().cloned().unwrap_or_default();
     for name in ["zone", "machineType"] {
@@ -152,7 +156,7 @@ fn facts(instance: &Value, project: Option<&Value>, disks: &[Value]) -> Map {
     facts
 }
 
-/// A network card whose networks have names.
+/// Returns a network interface with its network and subnetwork URLs expanded to `selfLink`, `name` and `region`.
 fn card(card: &Value) -> Value {
     let mut parts = card.as_map().cloned().unwrap_or_default();
     for name in ["network", "subnetwork"] {
@@ -166,7 +170,7 @@ fn card(card: &Value) -> Value {
     parts.into()
 }
 
-/// What the first disk was made of, else the disk's own name.
+/// Returns the name of the source image of an instance's first disk, or else the disk's own name.
 fn image(instance: &Value, disks: &[Value]) -> Option<String> {
     let source = instance.get("disks")?.as_list()?.first()?.get("source")?;
     let disk = disks.iter().find(|disk| disk.get("selfLink") == Some(source))?;

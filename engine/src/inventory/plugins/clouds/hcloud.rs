@@ -13,6 +13,7 @@ use services::Api;
 pub(in crate::inventory::plugins) const PLUGIN: Plugin =
     Plugin { name: "hetzner.hcloud.hcloud", earlier: &[], endings: &["hcloud"], beyond: &[], group: None, ask, hosts };
 
+/// Fetches the servers from Hetzner Cloud's API, and the networks if any server is in one.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let token = options.needed("Hetzner Cloud", &["api_token", "token"], &["HCLOUD_TOKEN"])?;
     let root = options.text_or(&["api_endpoint"], &["HCLOUD_ENDPOINT"])?.unwrap_or_else(|| "https://api.hetzner.cloud/v1".into());
@@ -37,6 +38,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     Ok(Value::map([("servers", list(servers)), ("networks", list(networks))]))
 }
 
+/// Turns the fetched servers that pass the filter options into inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
     let wanted: [(Vec<String>, &[&str]); 4] = [
@@ -89,7 +91,8 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     Ok(Findings { hosts: found, ..Findings::default() })
 }
 
-/// What is told of a server, without prefix and suffix.
+/// Returns the host variables of a server, without prefix and suffix. `own` are its attachments to private networks, `private` its address
+/// in the selected one.
 fn variables(server: &Value, own: &[Value], networks: &[Value], private: Option<Value>) -> Map {
     let six = at(server, "public_net.ipv6.ip").map(|ip| ip.to_string());
     let (network, mask) = six.as_deref().and_then(|text| text.split_once('/')).unzip();

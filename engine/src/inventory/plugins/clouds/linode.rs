@@ -13,6 +13,7 @@ use services::{Api, Failure};
 pub(in crate::inventory::plugins) const PLUGIN: Plugin =
     Plugin { name: "community.general.linode", earlier: &[], endings: &["linode"], beyond: &[], group: None, ask, hosts };
 
+/// Fetches all Linode instances, with the details of their addresses if `ip_style` is `api`.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let token = options.needed("Linode", &["access_token"], &["LINODE_ACCESS_TOKEN"])?;
     // The variables are those of Linode's own program.
@@ -38,6 +39,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     Ok(Value::from_json(&Json::Array(instances)))
 }
 
+/// Turns the fetched instances that match `regions`, `types` and `tags` into inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let (regions, types, tags) = (options.texts("regions")?, options.texts("types")?, options.texts("tags")?);
     let mut found = Vec::new();
@@ -59,7 +61,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     Ok(Findings { hosts: found, ..Findings::default() })
 }
 
-/// All that the service says of addresses, instead of the addresses alone.
+/// Returns the `ipv4` and `ipv6…` host variables with the API's full details of each address, for `ip_style: api`.
 fn told(addresses: &Value) -> Map {
     let part = |way: &str| at(addresses, way);
     let four = ["public", "private", "shared", "reserved"].iter().filter_map(|kind| part(&format!("ipv4.{kind}")));

@@ -51,6 +51,7 @@ const VOLUME: &str = "attachments availability_zone backup_id cluster_name consi
 /// The newest version of the service whose answers are known here.
 const NEWEST: (u32, u32) = (2, 96);
 
+/// Picks fields of an API object by a list of words `variable=field`, or `field` alone. Missing fields are null.
 fn renamed(item: &Value, names: &str) -> Map {
     let pair = |word: &str| {
         let (name, source) = word.split_once('=').unwrap_or((word, word));
@@ -96,6 +97,7 @@ fn clouds(options: &Options<'_>) -> Result<Vec<(String, Json)>> {
     Ok(found)
 }
 
+/// Merges the JSON `more` into `into`: objects recursively, while other values are replaced.
 fn merge(into: &mut Json, more: Json) {
     match (into, more) {
         (Json::Object(into), Json::Object(more)) => {
@@ -105,6 +107,8 @@ fn merge(into: &mut Json, more: Json) {
     }
 }
 
+/// Fetches the servers of every region of the configured OpenStack clouds. If there are several, a failure is recorded in the result unless
+/// `fail_on_errors` is set.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let wanted = options.texts("only_clouds")?;
     let known: Vec<(String, Json)> = clouds(options)?.into_iter().filter(|(name, _)| wanted.is_empty() || wanted.contains(name)).collect();
@@ -132,7 +136,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     Ok(Value::list(found.map_err(|failure| options.failed(*failure))?))
 }
 
-/// The regions of a cloud; it may have none.
+/// Returns the regions to query for a cloud: its `region_name`, else its `regions`, else a single `None`.
 fn regions(cloud: &Json) -> impl Iterator<Item = Option<String>> {
     let name = |one: &Json| one.as_str().or_else(|| one.get("name")?.as_str()).filter(|name| !name.is_empty()).map(str::to_owned);
     let listed: Vec<Option<String>> = cloud.get("regions").and_then(Json::as_array).into_iter().flatten().map(name).collect();
@@ -140,6 +144,7 @@ fn regions(cloud: &Json) -> impl Iterator<Item = Option<String>> {
     if listed.is_empty() || own.is_some() { vec![own].into_iter() } else { listed.into_iter() }
 }
 
+/// Logs in to one region of a cloud and fetches its servers from `path` and, with `expands`, its volumes.
 fn of_cloud(name: &str, cloud: &Json, region: Option<&str>, path: &str, expands: bool, options: &Options<'_>) -> services::Result<Value> {
     let session = Session::open(name, cloud, region, &options.around)?;
     let mut nova = session.service("OpenStack's compute service", &["compute"])?;
@@ -200,7 +205,7 @@ fn described(server: &Value, cloud: &Value, expands: bool) -> Map {
     known
 }
 
-/// Where a server is reached: at a floating address, or inside its network.
+/// Returns a server's floating IP address, else its fixed one, or the other way round with `private`. `only_four` leaves out IPv6.
 fn address(server: &Value, private: bool, only_four: bool) -> Option<Value> {
     let all = server.get("addresses").and_then(Value::as_map).into_iter().flatten().filter_map(|(_, list)| list.as_list()).flatten();
     let usable: Vec<&Value> = all.filter(|one| !only_four || one.get("version").and_then(Value::as_int) == Some(4)).collect();
@@ -209,7 +214,7 @@ fn address(server: &Value, private: bool, only_four: bool) -> Option<Value> {
     found.or_else(|| usable.first()).and_then(|one| one.get("addr")).cloned()
 }
 
-/// The groups that the plugin makes of what a server says.
+/// Returns a server's legacy groups: by cloud, region, zone, metadata, id, flavour and image.
 fn groups(known: &Map) -> Vec<String> {
     let known = Value::from(known.clone());
     let text = |way: &str| at(&known, way).map(|value| value.to_string()).filter(|text| !text.is_empty());
@@ -237,6 +242,7 @@ fn groups(known: &Map) -> Vec<String> {
     all
 }
 
+/// Turns the fetched servers into inventory hosts, named by name, or by UUID if that is asked for or the name is not unique.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let (private, only_four) = (options.flag("private", false)?, options.flag("only_ipv4", false)?);
     let (use_names, all) = (options.flag("use_names", false)?, options.flag("show_all", false)?);

@@ -23,6 +23,7 @@ pub(in crate::inventory::plugins) const PLUGIN: Plugin = Plugin {
 
 const ATTRIBUTES: [&str; 9] = ["id", "region", "label", "plan", "hostname", "main_ip", "v6_main_ip", "tags", "internal_ip"];
 
+/// Fetches all cloud instances or bare-metal servers from Vultr's API.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let token = options.needed("Vultr", &["api_key"], &["VULTR_API_KEY"])?;
     let root = options.text_or(&["api_endpoint"], &["VULTR_API_ENDPOINT"])?.unwrap_or_else(|| "https://api.vultr.com/v2".into());
@@ -49,6 +50,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     found.map(|found| Value::from_json(&Json::Array(found))).map_err(|failure| options.failed(*failure))
 }
 
+/// Turns the fetched instances that pass `filters` into inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let prefix = options.text(&["variable_prefix"])?.unwrap_or_else(|| "vultr_".into());
     let mut found = Vec::new();

@@ -68,7 +68,7 @@ impl Connection {
         }
     }
 
-    /// What the connection plugin of the same collection is told.
+    /// Returns these settings as the `ansible_docker_*` variables that the collection's connection plugin reads.
     fn variables(&self) -> Map {
         let text = |text: &Option<String>| text.as_ref().map(Value::str);
         let all = [
@@ -87,6 +87,7 @@ impl Connection {
     }
 }
 
+/// Lists all containers of the Docker Engine, stopped ones too, and returns their inspect data.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let engine = Connection::new(options)?.engine(options);
     let question = |path: &str| {
@@ -108,6 +109,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     Ok(Value::list(found.map_err(|failure| options.failed(*failure))?.into_iter().flatten()))
 }
 
+/// Turns the inspected containers that pass `filters` into inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let connection = Connection::new(options)?;
     let verbose = options.flag("verbose_output", false)?;
@@ -139,7 +141,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
                 facts.insert(Value::from(format!("docker_{variable}")), Value::from(label));
             }
         }
-        vars.extend(way_in(&name, container, &connection, options)?);
+        vars.extend(connection_variables(&name, container, &connection, options)?);
         if verbose {
             vars.extend(facts.clone());
         }
@@ -152,8 +154,8 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     Ok(Findings { hosts: found, ..Findings::default() })
 }
 
-/// The variables by which a container is reached.
-fn way_in(name: &str, container: &Value, connection: &Connection, options: &Options<'_>) -> Result<Map> {
+/// Returns the connection variables of a container for the configured `connection_type`.
+fn connection_variables(name: &str, container: &Value, connection: &Connection, options: &Options<'_>) -> Result<Map> {
     let kind = options.text(&["connection_type"])?.unwrap_or_else(|| "docker-api".into());
     let by = |plugin: &str| {
         [("ansible_host", Value::str(name)), ("ansible_connection", Value::str(plugin))].map(|(key, value)| (Value::str(key), value))

@@ -30,6 +30,7 @@ fn objects(connection: &Map, kind: &str, namespace: Option<&str>) -> services::R
     Ok(found.returns.get("resources").and_then(Value::as_list).unwrap_or_default().to_vec())
 }
 
+/// Fetches the pods and services of each configured cluster, by namespace.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let connections = match options.list("connections")? {
         all if all.is_empty() => vec![Value::from(Map::default())],
@@ -72,6 +73,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     Ok(Value::list(clusters))
 }
 
+/// Turns each container of a pod and each service into an inventory host, grouped by cluster, namespace and label.
 fn hosts(answer: &Value, _: &Options<'_>) -> Result<Findings> {
     let mut findings = Findings::default();
     let text = |of: &Value, way: &str| at(of, way).map(|value| value.to_string()).unwrap_or_default();
@@ -111,8 +113,9 @@ fn hosts(answer: &Value, _: &Options<'_>) -> Result<Findings> {
     Ok(findings)
 }
 
-/// Values at the ends of these ways, by name. What is not told is null, and labels are a dictionary without any.
-fn told(of: &Value, ways: &[(&str, &str)]) -> Map {
+/// Builds variables from pairs of a name and a dotted path into `of`. A missing value is null, or an empty dictionary for labels and
+/// annotations.
+fn pick_fields(of: &Value, ways: &[(&str, &str)]) -> Map {
     let value = |way: &str| {
         let usual = if way.ends_with("labels") || way.ends_with("annotations") { Value::from(Map::default()) } else { Value::Null };
         at(of, way).unwrap_or(usual)
@@ -120,8 +123,9 @@ fn told(of: &Value, ways: &[(&str, &str)]) -> Map {
     ways.iter().map(|(name, way)| (Value::str(name), value(way))).collect()
 }
 
+/// Returns the host variables of a Kubernetes service.
 fn of_service(service: &Value) -> Map {
-    let mut vars = told(
+    let mut vars = pick_fields(
         service,
         &[
             ("labels", "metadata.labels"),
@@ -139,8 +143,9 @@ fn of_service(service: &Value) -> Map {
     vars
 }
 
+/// Returns the host variables of a container in a pod, including those for the `kubectl` connection.
 fn of_container(pod: &Value, container: &Value) -> Map {
-    let mut vars = told(
+    let mut vars = pick_fields(
         pod,
         &[
             ("labels", "metadata.labels"),
@@ -160,7 +165,7 @@ fn of_container(pod: &Value, container: &Value) -> Map {
     );
     let of_container =
         [("container_name", "name"), ("container_image", "image"), ("container_ready", "ready"), ("ansible_kubectl_container", "name")];
-    vars.extend(told(container, &of_container));
+    vars.extend(pick_fields(container, &of_container));
     let state = ["running", "terminated", "waiting"].iter().zip(["Running", "Terminated", "Waiting"]);
     let state = state.filter(|(name, _)| at(container, &format!("state.{name}")).is_some()).map(|(_, shown)| shown).next();
     let more = [

@@ -27,6 +27,7 @@ const STATES: [(&str, &str); 8] = [
     ("pmsuspended", "pmsuspended"),
 ];
 
+/// Runs `virsh` and returns each domain's id, info, XML, interface addresses and guest info as raw text.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let uri = options.needed("libvirt", &["uri"], &["LIBVIRT_DEFAULT_URI"])?;
     let said = |words: &[&str]| -> services::Result<String> {
@@ -51,6 +52,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     found.map(Value::list).map_err(|failure| options.failed(*failure))
 }
 
+/// Turns the domains whose host name matches `filter` into inventory hosts, named by name or UUID.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let by_number = match options.text(&["inventory_hostname"])?.as_deref() {
         None | Some("name") => false,
@@ -116,7 +118,7 @@ fn variables(machine: &Value) -> Map {
     ])
 }
 
-/// The addresses of each card, out of lines `vnet0  52:54:00:…  ipv4  192.168.122.3/24`.
+/// Parses lines of `virsh domifaddr`, such as `vnet0 52:54:00:… ipv4 192.168.122.3/24`, into the MAC and IP addresses of each interface.
 fn addresses(lines: &str) -> Value {
     let mut cards: indexmap::IndexMap<String, (String, Vec<Value>)> = indexmap::IndexMap::new();
     for line in lines.lines() {

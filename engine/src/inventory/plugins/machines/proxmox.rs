@@ -23,7 +23,7 @@ pub(in crate::inventory::plugins) const PLUGIN: Plugin = Plugin {
 /// Kinds of guests.
 const KINDS: [&str; 2] = ["lxc", "qemu"];
 
-/// The cluster, and who asks.
+/// Returns a client for the Proxmox API, authenticated by API token or else by logging in with the password.
 fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let root = options.text_or(&["url"], &["PROXMOX_URL"])?.unwrap_or_else(|| "http://localhost:8006".into());
     let root = format!("{}/api2/json", root.trim_end_matches('/'));
@@ -50,6 +50,7 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     Ok(api)
 }
 
+/// Fetches the cluster's nodes, guests and pools, and the nodes' networks and the guests' facts if the options want them.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let api = api(options)?;
     let get = |path: &str| api.get(path).map(|answer| answer.get("data").map(Value::from_json).unwrap_or_default());
@@ -96,7 +97,8 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     ]))
 }
 
-/// A guest with what the cluster knows besides. What it does not tell, such as for lack of an agent in the guest, is left out.
+/// Returns a guest with its configuration, snapshots, status and interfaces added. A request that fails, such as for lack of an agent in
+/// the guest, gives null.
 fn with_facts(guest: &Value, get: &dyn Fn(&str) -> services::Result<Value>) -> Value {
     let mut known = guest.as_map().cloned().unwrap_or_default();
     let word = |way: &str| at(guest, way).map(|value| value.to_string()).unwrap_or_default();
@@ -123,7 +125,8 @@ fn with_facts(guest: &Value, get: &dyn Fn(&str) -> services::Result<Value>) -> V
     known.into()
 }
 
-/// `virtio=BC:24…,bridge=vmbr0` as a dictionary. Of a disk, the first part has no name.
+/// Parses a configuration value such as `virtio=BC:24…,bridge=vmbr0` into a dictionary; a disk's unnamed part becomes `disk_image`. Other
+/// values stay as they are.
 fn parsed(name: &str, value: &Value) -> Value {
     let Some(text) = value.as_str().filter(|text| text.contains('=') && !matches!(name, "description" | "sshkeys")) else {
         return value.clone();
@@ -180,11 +183,12 @@ fn is_template(guest: &Value) -> bool {
     at(guest, "guest.template").is_some_and(|flag| flag.truthy())
 }
 
-/// The name of a group, as the original makes it: `My Pool-1` is `mypool_1`.
+/// Sanitises a group name as Ansible's plugin does: `My Pool-1` becomes `mypool_1`.
 fn group(name: &str) -> String {
     name.to_lowercase().replace(' ', "").chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect()
 }
 
+/// Turns the fetched nodes and guests into inventory hosts, grouped by kind, node, status and pool.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
     let prefix = options.text(&["group_prefix"])?.unwrap_or_else(|| "proxmox_".into());

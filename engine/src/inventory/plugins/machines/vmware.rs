@@ -111,7 +111,7 @@ impl Wanted {
         self.kind == "HostSystem"
     }
 
-    /// The paths to ask for; none means all.
+    /// Returns the vSphere property paths to request; an empty list means all.
     fn properties(&self, options: &Options<'_>) -> Result<Vec<String>> {
         let mut paths = options.texts("properties")?;
         if paths.iter().any(|path| path == "all") {
@@ -142,7 +142,7 @@ const RUNS_ON: &str = "summary.runtime.host";
 /// Attributes that people gave an object.
 const CUSTOM: &str = "customValue";
 
-/// Puts a value to the end of a path of dictionaries.
+/// Inserts a value at a dotted path, creating nested dictionaries on the way.
 fn put(into: &mut Map, path: &str, value: Value) {
     match path.split_once('.') {
         None => drop(into.insert(Value::str(path), value)),
@@ -154,7 +154,7 @@ fn put(into: &mut Map, path: &str, value: Value) {
     }
 }
 
-/// `numCPU` as `num_cpu`.
+/// Converts a name to snake case: `numCPU` becomes `num_cpu`.
 fn snake(name: &str) -> String {
     let letters: Vec<char> = name.chars().collect();
     let mut out = String::new();
@@ -170,6 +170,7 @@ fn snake(name: &str) -> String {
     out
 }
 
+/// Converts all dictionary keys in a value to snake case, recursively.
 fn all_snake(value: &Value) -> Value {
     match value {
         Value::Map(pairs) => Value::map(pairs.iter().map(|(name, value)| (snake(&name.to_string()), all_snake(value)))),
@@ -178,7 +179,7 @@ fn all_snake(value: &Value) -> Value {
     }
 }
 
-/// Dictionaries as one, with the ways to their values for names.
+/// Flattens nested dictionaries into `into`, with keys that start with `before` and are joined by `between`.
 fn flat(of: &Map, before: &str, between: &str, into: &mut Map) {
     for (name, value) in of {
         let name = format!("{before}{name}");
@@ -273,8 +274,9 @@ fn variables(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Map>
     Ok(variables)
 }
 
-/// The first of the expressions that comes to a text.
-fn called(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Option<String>> {
+/// Returns an object's host name: the first expression of `hostnames` with a true value. Without one, returns the last evaluation error or
+/// else `None`.
+fn host_name(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Option<String>> {
     let own = options.conditions("hostnames");
     let usual: Vec<Node> = match own {
         [] => wanted.names.iter().map(|name| Node::new(options.file.place().clone(), crate::yaml::Data::Str((*name).into()))).collect(),
@@ -293,6 +295,8 @@ fn called(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Option<
     last.map_or(Ok(None), Err)
 }
 
+/// Turns the fetched vSphere objects that pass the filters into inventory hosts and groups. Of several with one name, only the first
+/// becomes a host.
 fn hosts(answer: &Value, options: &Options<'_>, wanted: &Wanted) -> Result<Findings> {
     let mut findings = Findings::default();
     let (strict, mut names) = (options.flag("strict", false)?, HashSet::new());
@@ -309,7 +313,7 @@ fn hosts(answer: &Value, options: &Options<'_>, wanted: &Wanted) -> Result<Findi
         if is_left_out(&facts, options, wanted)? {
             continue;
         }
-        let Some(name) = called(&facts, options, wanted)? else { continue };
+        let Some(name) = host_name(&facts, options, wanted)? else { continue };
         if !names.insert(name.clone()) {
             let error = Diagnostic::input(format!("several objects of vSphere are called `{name}`: only the first one is a host"));
             let error = error.at(options.file.place()).hint("`hostnames` can tell them apart: `name ~ '-' ~ config.instanceUuid`");

@@ -29,16 +29,17 @@ impl Grouping {
         Ok(Grouping { by, raw: options.flag("group_names_raw", false)? })
     }
 
+    /// Returns the group name `kind_value`, or the value alone with `group_names_raw`.
     fn named(&self, kind: &str, value: &str) -> String {
         if self.raw { value.to_owned() } else { format!("{kind}_{value}") }
     }
 
-    /// The name by which the file groups by such a place, if it does.
+    /// Returns the first entry of `group_by` that is one of these spellings of a kind of place, such as `sites` and `site`.
     fn place(&self, names: &[&str]) -> Option<&str> {
         self.by.iter().map(String::as_str).find(|name| names.contains(name))
     }
 
-    /// The groups of places, within each other.
+    /// Returns the nested groups of regions, site groups, sites and locations, as far as `group_by` names them.
     pub(super) fn around(&self, answer: &Value) -> Vec<FoundGroup> {
         let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
         let mut groups: Vec<FoundGroup> = Vec::new();

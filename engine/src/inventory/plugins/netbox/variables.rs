@@ -33,7 +33,7 @@ const SLUGS: [(&str, &str, &str); 6] = [
     ("racks", "rack", "rack.name"),
 ];
 
-/// The slugs of something and of all that it is in, innermost first.
+/// Returns the slugs of the object in `all` with the id `first` and of all its ancestors, innermost first.
 pub(super) fn chain(all: &[Value], first: Option<String>) -> Vec<String> {
     let mut found = Vec::new();
     let mut at = first;
@@ -69,11 +69,12 @@ impl<'a> Telling<'a> {
         })
     }
 
+    /// Returns the fetched objects of one kind, such as `racks`; `None` if they were not fetched.
     fn list(&self, name: &str) -> Option<&'a [Value]> {
         self.answer.get(name).and_then(Value::as_list)
     }
 
-    /// A value as `plurals` wants it.
+    /// Wraps a value in a list of one if the option `plurals` is on.
     fn one(&self, value: Value) -> Value {
         if self.plurals { Value::list([value]) } else { value }
     }
@@ -137,7 +138,7 @@ impl<'a> Telling<'a> {
         Ok(known)
     }
 
-    /// Site, regions, locations, cluster and rack.
+    /// Passes to `add` the variables for a machine's site, regions, site groups, locations, rack role and cluster.
     fn places(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
         let texts = |all: Vec<String>| Value::list(all.into_iter().map(Value::from));
         let find = |name: &str, id: Option<String>| self.list(name)?.iter().find(|one| id.is_some() && text(one, "id") == id);
@@ -194,6 +195,7 @@ impl<'a> Telling<'a> {
         parts.into()
     }
 
+    /// Passes to `add` a machine's primary and out-of-band IP addresses, its DNS name and `ansible_host`.
     fn addresses(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
         let bare =
             |name: &str| text(machine, &format!("{name}.address")).map(|address| address.split('/').next().unwrap_or_default().to_owned());
@@ -214,7 +216,7 @@ impl<'a> Telling<'a> {
         }
     }
 
-    /// The variables as the inventory has them.
+    /// Renames the variables by the patterns of `rename_variables`.
     pub(super) fn shown(&self, known: Map) -> Result<Map> {
         let name = |name: &str| {
             let changed = |(pattern, new): &(Pattern, String)| pattern.replace_all(name, new).ok().filter(|(_, count)| *count > 0);
@@ -224,13 +226,14 @@ impl<'a> Telling<'a> {
     }
 }
 
-/// Something without these parts.
+/// Returns a dictionary without these keys.
 fn without(of: &Value, names: &[&str]) -> Value {
     let parts = of.as_map().into_iter().flatten().filter(|(name, _)| !names.iter().any(|other| name.as_str() == Some(other)));
     parts.map(|(name, value)| (name.clone(), value.clone())).collect::<Map>().into()
 }
 
-/// The value of a variable as one text, whatever `plurals` made of it.
+/// Returns the items of the first of these variables that exists, as strings, whether or not `plurals` made it a list. An object gives its
+/// slug.
 pub(super) fn texts(known: &Map, names: &[&str]) -> Vec<String> {
     let Some(value) = names.iter().find_map(|name| known.get(*name)) else { return Vec::new() };
     let one = |value: &Value| at(value, "slug").unwrap_or_else(|| value.clone()).to_string();

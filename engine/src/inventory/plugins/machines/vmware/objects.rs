@@ -40,7 +40,7 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     Ok(Api { validate_certs: options.flag("validate_certs", usual)?, ..api })
 }
 
-/// Asks for them as the file and the environment say.
+/// Logs in to vSphere with the settings of the file and the environment, and fetches the wanted virtual machines or ESXi hosts.
 pub(super) fn ask(options: &Options<'_>, wanted: &Wanted) -> Result<Value> {
     let account = Account {
         user: options.needed("vSphere", &["username", "user", "admin"], &["VMWARE_USER", "VMWARE_USERNAME"])?,
@@ -62,7 +62,7 @@ struct Extras {
     tags: bool,
 }
 
-/// The objects with their properties and what else is wanted, as a cache keeps them.
+/// Fetches the objects below the search paths `places` with the properties `paths` and the `extras`, in the form that the cache stores.
 fn gathered(
     api: Api<'_>,
     account: &Account,
@@ -137,6 +137,7 @@ struct Tree {
 }
 
 impl Tree {
+    /// Fetches the names and parents of the folders and datacenters and, where needed, of the compute resources and hosts.
     fn of(session: &Session<'_>, extras: &Extras, wanted: &Wanted) -> services::Result<Tree> {
         let root = session.root()?;
         let kinds: &[&str] = match (extras.compute, wanted.is_host()) {
@@ -173,6 +174,7 @@ impl Tree {
         names.iter().rev().map(|name| format!("/{name}")).collect()
     }
 
+    /// Returns a dictionary with the `name` and `moid` of the object with this id.
     fn named(&self, id: &str) -> Value {
         let name = self.above.get(id).map(|(name, _)| name.as_str()).unwrap_or_default();
         Value::map([("name", Value::str(name)), ("moid", Value::str(id))])
