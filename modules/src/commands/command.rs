@@ -82,7 +82,7 @@ pub(crate) const NO_COMMAND: &str = "one of the following is required: _raw_para
 /// What is said of the argument that Ansible took until version 2.13.
 pub(crate) const WARN: &str = "the argument `warn` has no effect any more: leave it out";
 
-/// The words to run, and the `cmd` to return.
+/// Returns the argv to run, from `argv`, `cmd` or the free-form line, and the same as the return value `cmd`.
 fn line(args: &Args) -> Result<(Vec<String>, Value), ModuleError> {
     let argv = match (&args.argv, args.cmd.as_ref().or(args.raw_line())) {
         (Some(_), Some(_)) => {
@@ -108,6 +108,7 @@ fn line(args: &Args) -> Result<(Vec<String>, Value), ModuleError> {
 }
 
 impl Args {
+    /// Returns the free-form command line, unless it is missing or blank.
     fn raw_line(&self) -> Option<&String> {
         self._raw_params.as_ref().filter(|l| !l.trim().is_empty())
     }
@@ -131,7 +132,7 @@ pub(crate) struct Reason {
 }
 
 impl Conditions<'_> {
-    /// Decides from files, in plans too.
+    /// Returns why `creates` or `removes` skips the command, or `None` if it has to run. Checks the files in plans too.
     pub(crate) fn nothing_to_do(&self, host: &mut Host) -> Result<Option<Reason>, ModuleError> {
         let did = if host.is_live() { "Did" } else { "Would" };
         if let Some(creates) = self.creates
@@ -155,6 +156,7 @@ impl Conditions<'_> {
         Ok(None)
     }
 
+    /// Returns true if any path matches the glob pattern, which may begin with `~` or be relative to `chdir`.
     fn exists(&self, host: &mut Host, pattern: &str) -> Result<bool, ModuleError> {
         let mut path = host.expand_home(pattern);
         if path.is_relative() {
@@ -165,7 +167,7 @@ impl Conditions<'_> {
     }
 }
 
-/// The paths that a pattern with `*`, `?` and `[…]` stands for.
+/// Expands a glob pattern with `*`, `?` and `[…]` to the paths that exist.
 pub(crate) fn matches(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf>, ModuleError> {
     let magic = |name: &str| name.contains(['*', '?', '[']);
     if !magic(&pattern.to_string_lossy()) {
@@ -191,7 +193,7 @@ pub(crate) fn matches(host: &mut Host, pattern: &Path) -> Result<Vec<PathBuf>, M
     Ok(found)
 }
 
-/// `$NAME` and `${NAME}` replaced; those not set stay as they are.
+/// Expands the environment variables `$NAME` and `${NAME}`; unset ones stay as written.
 fn expand_variables(word: &str, host: &Host) -> String {
     let mut out = String::new();
     let mut rest = word;
@@ -210,7 +212,7 @@ fn expand_variables(word: &str, host: &Host) -> String {
     out + rest
 }
 
-/// Standard input from the arguments.
+/// Returns the bytes for stdin; `add_newline` appends a newline unless the text ends with one.
 pub(crate) fn input(text: Option<&str>, add_newline: bool) -> Option<Vec<u8>> {
     text.map(|t| {
         let mut bytes = t.as_bytes().to_vec();
@@ -221,7 +223,7 @@ pub(crate) fn input(text: Option<&str>, add_newline: bool) -> Option<Vec<u8>> {
     })
 }
 
-/// The answer when conditions say that there is nothing to do.
+/// Builds the result of a command that `creates` or `removes` skipped.
 pub(crate) fn skipped(cmd: Value, why: Reason) -> Outcome {
     let mut outcome = Outcome::new()
         .with("cmd", cmd)
@@ -236,7 +238,8 @@ pub(crate) fn skipped(cmd: Value, why: Reason) -> Outcome {
     outcome
 }
 
-/// What a command that failed is said to have done since ansible-core 2.21; `script` and others keep the shorter words.
+/// Rewords a "non-zero return code" failure as ansible-core does since 2.21; `script` and others keep the shorter words. Other errors pass
+/// unchanged.
 pub(crate) fn exited(halt: ModuleError) -> ModuleError {
     match halt {
         ModuleError::Failed(mut failure) if failure.message == NON_ZERO => {
@@ -249,7 +252,8 @@ pub(crate) fn exited(halt: ModuleError) -> ModuleError {
 
 const NON_ZERO: &str = "non-zero return code";
 
-/// Runs something and returns what Ansible's command modules return.
+/// Calls `execute` and builds the return values of Ansible's command modules (`rc`, `stdout`, `delta` …), failing on a non-zero exit code.
+/// They are unknown if `execute` returns `None`, as in a plan.
 pub(crate) fn run(
     host: &mut Host,
     cmd: Value,
@@ -278,6 +282,7 @@ pub(crate) fn run(
     Err(Failure { returns, ..Failure::new(NON_ZERO) }.into())
 }
 
+/// Adds `cmd`, `rc` 2 and empty `stdout` and `stderr`, where missing, to the failure of a command that could not start.
 fn could_not_start(halt: ModuleError, cmd: &Value) -> ModuleError {
     match halt {
         ModuleError::Failed(mut failure) => {
@@ -290,7 +295,7 @@ fn could_not_start(halt: ModuleError, cmd: &Value) -> ModuleError {
     }
 }
 
-/// `stdout` and `stderr`; their lines are made of them where they arrive.
+/// Returns the return values `stdout` and `stderr`, without trailing newlines if `strip`. The receiver derives their `_lines`.
 pub(crate) fn texts(output: &Output, strip: bool) -> Map {
     let mut returns = Map::default();
     for (name, text) in [("stdout", output.text()), ("stderr", output.errors())] {

@@ -82,6 +82,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
+/// Compiles one entry of `responses`: the prompt's regular expression `shown`, with one answer for every time or a list of answers to give
+/// in turn.
 fn question(shown: &str, answer: &Value) -> Result<Question, ModuleError> {
     let pattern = Pattern::new(shown, Flags { dotall: true, ..Flags::default() }).map_err(ModuleError::failed)?;
     let (answers, always) = match answer.reveal() {

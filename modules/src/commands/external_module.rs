@@ -75,7 +75,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let open = || ["changed", "msg"].iter().fold(Outcome::new(), |outcome, name| outcome.with_unknown(name));
     let Some(output) = host.run_program(&program, args._aware)? else { return Ok(open()) };
-    let outcome = ending(args, host, &output)?;
+    let outcome = parse_result(args, host, &output)?;
     // "Modules that do not support check mode report nothing and do nothing" there:
     // <https://docs.ansible.com/ansible/latest/playbook_guide/playbooks_checkmode.html>
     if outcome.skipped && args._plans && !host.is_live() {
@@ -85,19 +85,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-/// The module's text with its arguments where it wants them.
+/// Returns the module's source with `<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>` replaced by the JSON of its arguments.
 fn inserted(source: &[u8], json: &str) -> Vec<u8> {
     String::from_utf8_lossy(source).replace("<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>", json).into_bytes()
 }
 
-/// Arguments as words that a shell reads back.
+/// Formats arguments as shell-quoted `name='value'` words, secrets revealed.
 fn pairs(arguments: &Map) -> String {
     let word = |(name, value): (&Value, &Value)| format!("{name}='{}'", value.reveal().to_string().replace('\'', r"'\''"));
     arguments.iter().map(word).collect::<Vec<_>>().join(" ")
 }
 
-/// The JSON object in what a module wrote, whatever stands around it.
-fn object(text: &str) -> Option<Map> {
+/// Extracts the JSON object from a module's stdout, ignoring any text around it.
+fn extract_json_object(text: &str) -> Option<Map> {
     let whole = |text: &str| Value::parse_json(text.trim()).ok()?.as_map().cloned();
     let from_brace = || text.find('{').and_then(|at| text.rfind('}').and_then(|end| whole(text.get(at..=end)?)));
     whole(text)
@@ -105,9 +105,11 @@ fn object(text: &str) -> Option<Map> {
         .or_else(from_brace)
 }
 
-fn ending(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome, ModuleError> {
+/// Turns an external module's output into the task's outcome, recording its warnings and change. Fails if it reports failure or prints no
+/// JSON object.
+fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome, ModuleError> {
     let text = output.text();
-    let Some(result) = object(&text) else {
+    let Some(result) = extract_json_object(&text) else {
         let said = if output.stderr.is_empty() { text.clone() } else { output.errors() };
         let last = said.trim_end().lines().last().unwrap_or_default().to_string();
         return Err(Failure::new(format!("the module `{}` ended without a result (exit code {}): {last}", args.module, output.code))
@@ -147,7 +149,7 @@ fn ending(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome, Modu
     Ok(Outcome { returns, skipped: flag("skipped"), warnings: Vec::new() })
 }
 
-/// What the module says that it changed.
+/// Builds the change that an external module reports, named by its argument `path`, `dest` or `name`, with its diff if it has one.
 fn change(args: &Args, result: &Map) -> Change {
     let named = ["path", "dest", "name"].iter().find_map(|name| args.arguments.get(*name)).map(|value| value.redacted().to_string());
     let mut change = Change::new(Action::Update, &args.module, named.unwrap_or_default());

@@ -55,6 +55,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("stdout", output.text().trim_end()).with("stderr", output.errors().trim_end()))
 }
 
+/// Builds the argv of `make`; `question` adds `--question`, which only checks whether the targets are up to date.
 fn words(args: &Args, question: bool) -> Vec<String> {
     let mut words = vec![args.make.clone().unwrap_or_else(|| "make".into())];
     if question {

@@ -73,17 +73,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
         let look = |host: &mut Host| -> Result<Option<()>, ModuleError> {
             let so = match (&args.path, args.port) {
-                (Some(path), _) => file_is(args, host, path, pattern.as_ref(), &groups)?,
-                (None, port) => port_is(args, host, port.unwrap_or_default(), pattern.as_ref(), &groups)?,
+                (Some(path), _) => file_is_ready(args, host, path, pattern.as_ref(), &groups)?,
+                (None, port) => port_is_ready(args, host, port.unwrap_or_default(), pattern.as_ref(), &groups)?,
             };
             Ok(so.then_some(()))
         };
-        if host.wait_until(patience, &format!("whether {}", awaited(args)), look)?.is_none() {
-            let message = args.msg.clone().unwrap_or_else(|| complaint(args));
+        if host.wait_until(patience, &format!("whether {}", describe_condition(args)), look)?.is_none() {
+            let message = args.msg.clone().unwrap_or_else(|| timeout_message(args));
             return Err(Failure::new(message).with("elapsed", began.elapsed().as_secs()).into());
         }
     }
-    answer(args, host, &groups.into_inner(), began)
+    build_outcome(args, host, &groups.into_inner(), began)
 }
 
 /// What a search found, for the result.
@@ -104,30 +104,33 @@ fn refuse_contradictions(args: &Args) -> Result<(), ModuleError> {
     }
 }
 
-fn target(args: &Args) -> String {
+/// Returns `host:port`, for messages.
+fn host_and_port(args: &Args) -> String {
     format!("{}:{}", args.host, args.port.unwrap_or_default())
 }
 
-fn awaited(args: &Args) -> String {
+/// Describes the awaited condition for messages, e.g. `/run/app.pid is there`.
+fn describe_condition(args: &Args) -> String {
     match &args.path {
         Some(path) => format!("{} is {}", path.display(), if args.state == State::Absent { "gone" } else { "there" }),
-        None => format!("{} is {}", target(args), args.state.word()),
+        None => format!("{} is {}", host_and_port(args), args.state.word()),
     }
 }
 
-fn complaint(args: &Args) -> String {
+/// Returns the default failure message for a timeout, in Ansible's words.
+fn timeout_message(args: &Args) -> String {
     match (&args.path, &args.search_regex, args.state) {
         (Some(path), _, State::Absent) => format!("Timeout when waiting for {} to be absent.", path.display()),
         (Some(path), Some(regex), _) => format!("Timeout when waiting for search string {regex} in {}", path.display()),
         (Some(path), None, _) => format!("Timeout when waiting for file {}", path.display()),
-        (None, _, State::Absent | State::Stopped) => format!("Timeout when waiting for {} to stop.", target(args)),
-        (None, _, State::Drained) => format!("Timeout when waiting for {} to drain", target(args)),
-        (None, Some(regex), _) => format!("Timeout when waiting for search string {regex} in {}", target(args)),
-        (None, None, _) => format!("Timeout when waiting for {}", target(args)),
+        (None, _, State::Absent | State::Stopped) => format!("Timeout when waiting for {} to stop.", host_and_port(args)),
+        (None, _, State::Drained) => format!("Timeout when waiting for {} to drain", host_and_port(args)),
+        (None, Some(regex), _) => format!("Timeout when waiting for search string {regex} in {}", host_and_port(args)),
+        (None, None, _) => format!("Timeout when waiting for {}", host_and_port(args)),
     }
 }
 
-/// Looks for the pattern and keeps its groups.
+/// Returns true if the pattern matches in `text`, and then stores its capture groups in `groups`.
 fn search(pattern: &Pattern, text: &str, groups: &RefCell<Groups>) -> bool {
     let Some(found) = pattern.search(text) else {
         return false;
@@ -140,7 +143,8 @@ fn search(pattern: &Pattern, text: &str, groups: &RefCell<Groups>) -> bool {
     true
 }
 
-fn file_is(args: &Args, host: &mut Host, path: &Path, pattern: Option<&Pattern>, groups: &RefCell<Groups>) -> Result<bool, ModuleError> {
+/// Returns true if the file is in the awaited state: absent, or present and matching the pattern, if there is one.
+fn file_is_ready(args: &Args, host: &mut Host, path: &Path, pattern: Option<&Pattern>, groups: &RefCell<Groups>) -> Result<bool, ModuleError> {
     let there = host.files().stat_followed(path)?.is_some();
     if args.state == State::Absent || !there {
         return Ok(there != (args.state == State::Absent));
@@ -150,7 +154,8 @@ fn file_is(args: &Args, host: &mut Host, path: &Path, pattern: Option<&Pattern>,
     Ok(search(pattern, &String::from_utf8_lossy(&bytes), groups))
 }
 
-fn port_is(args: &Args, host: &mut Host, port: u16, pattern: Option<&Pattern>, groups: &RefCell<Groups>) -> Result<bool, ModuleError> {
+/// Returns true if the port is in the awaited state: closed, drained, or open and sending text that matches the pattern, if there is one.
+fn port_is_ready(args: &Args, host: &mut Host, port: u16, pattern: Option<&Pattern>, groups: &RefCell<Groups>) -> Result<bool, ModuleError> {
     let timeout = Duration::from_secs(args.connect_timeout);
     Ok(match (args.state, pattern) {
         (State::Absent | State::Stopped, _) => !host.accepts(&args.host, port, timeout),
@@ -163,18 +168,19 @@ fn port_is(args: &Args, host: &mut Host, port: u16, pattern: Option<&Pattern>, g
     })
 }
 
-/// How many connections of a local port count, from `/proc/net/tcp` and `tcp6`.
+/// Counts the connections that keep a local port from being drained, from `/proc/net/tcp` and `tcp6`.
 fn connections(args: &Args, host: &mut Host, port: u16) -> Result<usize, ModuleError> {
     let mut count = 0;
     for table in ["/proc/net/tcp", "/proc/net/tcp6"] {
         let bytes = host.files().read(Path::new(table))?.unwrap_or_default();
         let excluded: Vec<String> = args.exclude_hosts.iter().flatten().filter_map(|a| hex_address(a)).collect();
-        count += active(&String::from_utf8_lossy(&bytes), port, &args.active_connection_states, &excluded);
+        count += count_active(&String::from_utf8_lossy(&bytes), port, &args.active_connection_states, &excluded);
     }
     Ok(count)
 }
 
-fn active(table: &str, port: u16, states: &[String], excluded: &[String]) -> usize {
+/// Counts the rows of a `/proc/net/tcp` table with this local port, one of these states and a peer not in `excluded` (hex addresses).
+fn count_active(table: &str, port: u16, states: &[String], excluded: &[String]) -> usize {
     const NAMES: [&str; 11] = [
         "ESTABLISHED",
         "SYN_SENT",
@@ -204,7 +210,8 @@ fn hex_address(address: &str) -> Option<String> {
     Some(format!("{:08X}", u32::from_le_bytes(address.octets())))
 }
 
-fn answer(args: &Args, host: &mut Host, groups: &Groups, began: Instant) -> Result<Outcome, ModuleError> {
+/// Builds the return values of a successful wait, with the file's attributes if `path` is given.
+fn build_outcome(args: &Args, host: &mut Host, groups: &Groups, began: Instant) -> Result<Outcome, ModuleError> {
     let path = args.path.as_ref().map(|path| path.display().to_string());
     let outcome = Outcome::new()
         .with("state", args.state.word())
@@ -270,8 +277,8 @@ mod tests {
     fn counts_connections() {
         let table = "  sl  local_address rem_address   st\n   0: 0100007F:270F 0100007F:8000 01 x\n   1: 00000000:270F 00000000:0000 0A x\n   2: 0100007F:0050 0200007F:1 01\n";
         let states = ["ESTABLISHED".to_string()];
-        assert_eq!(active(table, 9999, &states, &[]), 1);
-        assert_eq!(active(table, 9999, &states, &[hex_address("127.0.0.1").unwrap()]), 0);
-        assert_eq!(active(table, 81, &states, &[]), 0);
+        assert_eq!(count_active(table, 9999, &states, &[]), 1);
+        assert_eq!(count_active(table, 9999, &states, &[hex_address("127.0.0.1").unwrap()]), 0);
+        assert_eq!(count_active(table, 81, &states, &[]), 0);
     }
 }

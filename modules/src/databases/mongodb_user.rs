@@ -104,17 +104,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(planned) => {
             Some(User { roles: planned.as_list().unwrap_or_default().iter().map(ToString::to_string).collect(), has_password: true })
         }
-        None => look(args, host)?,
+        None => read_user(args, host)?,
     };
     let user = json!(args.name);
     if args.state == State::Absent {
         if there.is_some() {
             let change = Change::new(Action::Delete, KIND, title).field("state", "present", Value::Null);
-            host.make_so(change, Value::Null, |host| tell(args, &format!("target.dropUser({user});"), host))?;
+            host.make_so(change, Value::Null, |host| run_script(args, &format!("target.dropUser({user});"), host))?;
         }
         return Ok(outcome);
     }
-    let roles = args.roles.as_ref().map(|roles| wanted(roles, &args.database));
+    let roles = args.roles.as_ref().map(|roles| qualified_roles(roles, &args.database));
     let named: Vec<Json> =
         roles.iter().flatten().filter_map(|role| role.rsplit_once('@')).map(|(role, db)| json!({"role": role, "db": db})).collect();
     let secret = |password: &str| Value::str(password).into_secret();
@@ -126,7 +126,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 account["pwd"] = json!(password);
                 change = change.field("password", Value::Null, secret(password));
             }
-            (change.field("roles", Value::Null, shown(roles.as_ref())), format!("target.createUser({account});"))
+            (change.field("roles", Value::Null, roles_value(roles.as_ref())), format!("target.createUser({account});"))
         }
         Some(now) => {
             let (mut change, mut update) = (Change::new(Action::Update, KIND, title.as_str()), json!({}));
@@ -136,7 +136,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
             if roles.as_ref().is_some_and(|roles| *roles != now.roles) {
                 update["roles"] = json!(named);
-                change = change.field("roles", shown(Some(&now.roles)), shown(roles.as_ref()));
+                change = change.field("roles", roles_value(Some(&now.roles)), roles_value(roles.as_ref()));
             }
             if change.fields.is_empty() {
                 return Ok(outcome);
@@ -145,7 +145,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     };
     let becomes = roles.or_else(|| there.map(|now| now.roles)).unwrap_or_default();
-    host.make_so(change, shown(Some(&becomes)), |host| tell(args, &script, host))?;
+    host.make_so(change, roles_value(Some(&becomes)), |host| run_script(args, &script, host))?;
     if let Some(file) = exception {
         use host::files::{Content, Desired, Entry};
         host.files().converge(file, &Desired { entry: Some(Entry::File(Content::of(Vec::new()))), ..Desired::default() })?;
@@ -153,11 +153,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-fn shown(roles: Option<&BTreeSet<String>>) -> Value {
+/// Converts roles to a list value; `None` gives an empty list.
+fn roles_value(roles: Option<&BTreeSet<String>>) -> Value {
     Value::list(roles.into_iter().flatten().map(Value::str))
 }
 
-fn wanted(roles: &[Value], database: &str) -> BTreeSet<String> {
+/// Normalises the task's roles to `ROLE@DATABASE`, with `database` as the default.
+fn qualified_roles(roles: &[Value], database: &str) -> BTreeSet<String> {
     let text = |role: &Value| match role.as_map() {
         Some(map) => format!(
             "{}@{}",
@@ -169,7 +171,7 @@ fn wanted(roles: &[Value], database: &str) -> BTreeSet<String> {
     roles.iter().filter(|role| role.truthy()).map(text).collect()
 }
 
-/// The server's address, without secrets.
+/// Builds the `mongodb://` connection URI, without credentials. Fails on unsupported TLS options.
 fn address(args: &Args) -> Result<String, ModuleError> {
     let mut options: Vec<String> =
         args.replica_set.iter().filter(|name| !name.is_empty()).map(|name| format!("replicaSet={}", escaped(name))).collect();
@@ -198,7 +200,8 @@ fn address(args: &Args) -> Result<String, ModuleError> {
     Ok(format!("mongodb://{}:{}/{query}", args.login_host, args.login_port))
 }
 
-/// The statement that logs in; the older shell answers 0 where the newer one throws.
+/// Returns the JavaScript statement that logs in, or `None` without user and password. It checks the result, as the older shell returns 0
+/// where the newer one throws.
 fn login(args: &Args) -> Option<String> {
     let mut login = json!({"user": args.login_user.as_ref()?, "pwd": args.login_password.as_ref()?});
     if let Some(mechanism) = args.auth_mechanism {
@@ -208,7 +211,8 @@ fn login(args: &Args) -> Option<String> {
     Some(format!("if (!db.getSiblingDB({database}).auth({login})) {{ throw new Error('Authentication failed.'); }}\n"))
 }
 
-/// The shell and what it is to run: after the login, `target` is the user's database.
+/// Writes `script` to a private file and passes `run` the `mongosh` or `mongo` command that executes it. The script runs after the login,
+/// with `target` set to the user's database.
 fn shell(
     args: &Args,
     script: &str,
@@ -226,7 +230,9 @@ fn shell(
     })
 }
 
-fn look(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> {
+/// Returns the user's roles and whether the task's password is theirs. Returns `None` if the user does not exist, or if the server demands
+/// a login and the task has none.
+fn read_user(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> {
     let password = args.password.as_ref().map_or_else(
         || "false".to_string(),
         |password| {
@@ -246,11 +252,11 @@ fn look(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> {
         if closed {
             return Ok(None);
         }
-        return Err(host.premature(Failure::new(format!("MongoDB does not tell of its users: {}", last(&text))).with("rc", output.code)));
+        return Err(host.premature(Failure::new(format!("MongoDB does not tell of its users: {}", error_line(&text))).with("rc", output.code)));
     }
     let answer = text.lines().find_map(|line| line.trim().strip_prefix("engine "));
     let json: Json = serde_json::from_str(answer.unwrap_or_default())
-        .map_err(|_| ModuleError::failed(format!("the shell of MongoDB answers: {}", last(&text))))?;
+        .map_err(|_| ModuleError::failed(format!("the shell of MongoDB answers: {}", error_line(&text))))?;
     if json["user"].is_null() {
         return Ok(None);
     }
@@ -259,16 +265,17 @@ fn look(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> {
     Ok(Some(User { roles: roles.collect(), has_password: json["password"] == true }))
 }
 
-fn tell(args: &Args, script: &str, host: &mut Host) -> Result<(), ModuleError> {
+/// Runs a script that changes something in the MongoDB shell. Fails with the shell's error line.
+fn run_script(args: &Args, script: &str, host: &mut Host) -> Result<(), ModuleError> {
     let output = shell(args, script, host, |host, command| host.perform(command))?.unwrap_or_default();
     if output.success() {
         return Ok(());
     }
-    Err(Failure::new(format!("MongoDB refuses it: {}", last(&(output.text() + &output.errors())))).with("rc", output.code).into())
+    Err(Failure::new(format!("MongoDB refuses it: {}", error_line(&(output.text() + &output.errors())))).with("rc", output.code).into())
 }
 
-/// The line that says what is wrong.
-fn last(text: &str) -> &str {
+/// Returns the first line that contains `Error`, otherwise the last non-empty line.
+fn error_line(text: &str) -> &str {
     let lines = || text.lines().map(str::trim).filter(|line| !line.is_empty());
     lines().find(|line| line.contains("Error")).or_else(|| lines().next_back()).unwrap_or_default()
 }
@@ -328,7 +335,7 @@ esac
     #[test]
     fn roles_have_their_database() {
         let roles = [Value::str("read"), Value::map([("db", Value::str("local")), ("role", Value::str("read"))])];
-        assert_eq!(wanted(&roles, "shop").into_iter().collect::<Vec<_>>(), ["read@local", "read@shop"]);
+        assert_eq!(qualified_roles(&roles, "shop").into_iter().collect::<Vec<_>>(), ["read@local", "read@shop"]);
     }
 
     #[test]

@@ -51,15 +51,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("expired", to < stamp(now)).with("valid_at", Value::map(valid)))
 }
 
-/// What a certificate says.
+/// Parses a certificate in PEM or DER into the return values of `x509_certificate_info`.
 ///
 /// # Errors
-/// [`Unreadable::Other`], if it is none.
+/// [`Unreadable::Other`], if the input is not a certificate.
 pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
     let der = decoded(given, &["CERTIFICATE", "X509 CERTIFICATE", "TRUSTED CERTIFICATE"]);
     der.as_deref().and_then(read).ok_or(Unreadable::Other("a certificate"))
 }
 
+/// Parses a certificate in DER into return values. Returns `None` if it is malformed.
 fn read(der: &[u8]) -> Option<Description> {
     let whole = Row(der).next()?;
     let mut row = whole.row().take_if(SEQUENCE)?.row();
@@ -94,16 +95,16 @@ fn read(der: &[u8]) -> Option<Description> {
     Some(out)
 }
 
-/// A moment as certificates write it, of seconds since 1970.
+/// Formats seconds since 1970 as a certificate's timestamp in UTC, e.g. `20300101000000Z`.
 fn stamp(seconds: i64) -> String {
     let ((year, month, day), rest) = (civil(seconds.div_euclid(86_400)), seconds.rem_euclid(86_400));
     format!("{year:04}{month:02}{day:02}{:02}{:02}{:02}Z", rest / 3600, rest / 60 % 60, rest % 60)
 }
 
-/// The moment that a task means: written out, or so long from now, which is counted from 1970.
+/// Resolves an absolute time (`20300101000000Z`) or one relative to `now` (`+3d12h`) to the absolute form. `now` is in seconds since 1970.
 ///
 /// # Errors
-/// [`Unreadable::Time`], if it is neither.
+/// [`Unreadable::Time`], if the text has neither form.
 pub(crate) fn moment(text: &str, now: i64) -> Result<String, Unreadable> {
     let wrong = || Unreadable::Time(text.to_string());
     let Some((sign, rest)) = text.strip_prefix('+').map(|rest| (1, rest)).or(text.strip_prefix('-').map(|rest| (-1, rest))) else {

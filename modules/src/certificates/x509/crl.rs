@@ -52,19 +52,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(said.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, args.name_encoding.apply(value))))
 }
 
-/// What a list says, with or without its entries.
+/// Parses a certificate revocation list into return values; `entries` adds `revoked_certificates`.
 ///
 /// # Errors
-/// [`Unreadable::Other`], if it is none.
+/// [`Unreadable::Other`], if the input is not a CRL.
 pub fn describe(given: &[u8], entries: bool) -> Result<Description, Unreadable> {
     let packed = STANDARD.decode(given.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect::<Vec<u8>>());
     let is_pem = packed.as_deref().unwrap_or(given).windows(11).any(|part| part == b"-----BEGIN ");
     let der = decoded(given, &["X509 CRL"]);
-    let said = der.as_deref().and_then(|der| read(der, entries)).ok_or(Unreadable::Other("a list of revoked certificates"))?;
+    let said = der.as_deref().and_then(|der| describe_der(der, entries)).ok_or(Unreadable::Other("a list of revoked certificates"))?;
     Ok([("format", Value::str(if is_pem { "pem" } else { "der" }))].into_iter().chain(said).collect())
 }
 
-fn read(der: &[u8], entries: bool) -> Option<Description> {
+/// Parses a CRL in DER into return values; `entries` adds `revoked_certificates`. Returns `None` if it is malformed.
+fn describe_der(der: &[u8], entries: bool) -> Option<Description> {
     let mut row = Row(der).next()?.row().take_if(SEQUENCE)?.row();
     row.take_if(INTEGER);
     let algorithm = row.take_if(SEQUENCE)?;
@@ -84,7 +85,7 @@ fn read(der: &[u8], entries: bool) -> Option<Description> {
     Some(out)
 }
 
-/// The entries of a list in DER: what each says, and itself.
+/// Returns each revoked certificate's entry in a CRL in DER, both parsed and as raw DER.
 pub(crate) fn entries(der: &[u8]) -> Vec<(Value, Vec<u8>)> {
     let revoked = Row(der).next().and_then(|all| all.row().take_if(SEQUENCE)).and_then(|signed| {
         let mut row = signed.row();
@@ -98,7 +99,7 @@ pub(crate) fn entries(der: &[u8]) -> Vec<(Value, Vec<u8>)> {
     each.filter_map(|entry| Some((revocation(&entry)?, entry.whole.to_vec()))).collect()
 }
 
-/// What an entry says.
+/// Parses one CRL entry into a map of serial number, revocation date, reason, invalidity date and issuer.
 pub(crate) fn revocation(entry: &Element<'_>) -> Option<Value> {
     let mut row = entry.row();
     let (serial, when) = (row.take_if(INTEGER)?, row.next()?);

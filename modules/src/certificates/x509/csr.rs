@@ -42,15 +42,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(said.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
 }
 
-/// What a request says.
+/// Parses a certificate signing request in PEM or DER into the return values of `openssl_csr_info`.
 ///
 /// # Errors
-/// [`Unreadable::Other`], if it is none.
+/// [`Unreadable::Other`], if the input is not a CSR.
 pub fn describe(given: &[u8]) -> Result<Description, Unreadable> {
     let der = decoded(given, &["CERTIFICATE REQUEST", "NEW CERTIFICATE REQUEST"]);
     der.as_deref().and_then(read).ok_or(Unreadable::Other("a request for a certificate"))
 }
 
+/// Parses a CSR in DER into return values, verifying its signature for `signature_valid`. Returns `None` if it is malformed.
 fn read(der: &[u8]) -> Option<Description> {
     let mut outer = Row(der).next()?.row();
     let (signed, algorithm, signature) = (outer.take_if(SEQUENCE)?, outer.take_if(SEQUENCE)?, outer.take_if(BITS)?);

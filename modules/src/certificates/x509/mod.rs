@@ -39,7 +39,8 @@ impl From<Unreadable> for ModuleError {
     }
 }
 
-/// Reads what a task is about: a file, or the content itself.
+/// Returns the bytes of the file `path` or of `content`, exactly one of which must be set. In a plan, a file that is yet to be made gives
+/// `ModuleError::Unknown`.
 fn given(path: Option<&Path>, content: Option<&str>, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     match (path, content) {
         (Some(_), Some(_)) => Err(ModuleError::failed("parameters are mutually exclusive: path|content")),
@@ -81,7 +82,7 @@ pub(crate) const SIGNATURES: &[(&str, &str)] = &[
     ("1.3.101.113", "ED448"),
 ];
 
-/// What signed something, e.g. `sha256WithRSAEncryption`.
+/// Returns the name of a signature's AlgorithmIdentifier, e.g. `sha256WithRSAEncryption`, or its OID if unknown.
 fn signature_algorithm(algorithm: &Element<'_>) -> String {
     let oid = algorithm.row().take_if(OID).map(|oid| oid.oid()).unwrap_or_default();
     SIGNATURES.iter().find(|known| known.0 == oid).map_or(oid, |known| known.1.to_string())

@@ -40,6 +40,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(said.into_iter().fold(state, |outcome, (name, value)| outcome.with(name, value)))
 }
 
+/// Inspects a private key with the host's `openssl` and returns the module's return values. Fails if the key cannot be read or, with
+/// `check_consistency`, is inconsistent.
 fn describe(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Description, ModuleError> {
     let passphrase = args.passphrase.as_deref().unwrap_or_default();
     let mut ask = |words: &[&str]| {

@@ -27,7 +27,7 @@ pub enum Strictness {
 }
 
 impl Shape {
-    /// How it compares unless the task says otherwise.
+    /// Returns the default strictness for options of this shape, used unless the task's `comparisons` names another.
     pub fn usual(self) -> Strictness {
         match self {
             Shape::Value | Shape::List => Strictness::Strict,
@@ -67,7 +67,7 @@ pub fn satisfies(shape: Shape, strictness: Strictness, wanted: &Json, there: &Js
     }
 }
 
-/// Whether an item of a set is the other one: a dictionary is, when every key it gives is.
+/// Returns true if the wanted set item matches `other`. Dictionaries are compared only in the keys that `item` has.
 fn within(item: &Json, other: &Json) -> bool {
     match (item, other) {
         (Json::Object(item), Json::Object(other)) => {
@@ -77,6 +77,7 @@ fn within(item: &Json, other: &Json) -> bool {
     }
 }
 
+/// Returns true for null, false, zero and empty strings, lists and objects.
 fn is_nothing(json: &Json) -> bool {
     match json {
         Json::Null => true,
@@ -88,7 +89,7 @@ fn is_nothing(json: &Json) -> bool {
     }
 }
 
-/// Equal, where Docker leaves out what is empty, zero or false.
+/// Returns true if the values are equal, or each is null, empty, zero or false, which Docker omits.
 pub fn same(a: &Json, b: &Json) -> bool {
     a == b || (is_nothing(a) && is_nothing(b))
 }

@@ -169,7 +169,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
-/// Builds an image, unless it is there and not to be built `again`. Returns it, and what the build said.
+/// Builds an image, unless it exists and `again` is false. Returns its inspection data, if known yet, and the build's log, if one ran.
 pub(super) fn build(
     name: &str,
     build: &Map,
@@ -182,13 +182,14 @@ pub(super) fn build(
     let query = query(build, name)?;
     let mut output = None;
     let image = obtain(name, again, engine, host, |host| {
-        output = Some(make(&folder, &query, build, engine, host)?);
+        output = Some(run_build(&folder, &query, build, engine, host)?);
         Ok(())
     })?;
     Ok((image, output))
 }
 
-/// Makes an image be there by `work`, which may give it another content if it is there already.
+/// Runs `work` to build or load an image if it is missing or `again` is set, and records any change. Returns its inspection data, or `None`
+/// if that is known only after apply.
 fn obtain(
     name: &str,
     again: bool,
@@ -219,6 +220,7 @@ fn obtain(
     Ok(if host.is_settled("image", name) { find(name, engine, host)? } else { None })
 }
 
+/// Loads a tar archive on the host into Docker. Fails if the image `name` does not exist afterwards.
 fn load(path: &std::path::Path, name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let content = host
         .files()
@@ -241,12 +243,12 @@ fn load(path: &std::path::Path, name: &str, engine: &Engine, host: &mut Host) ->
     Ok(())
 }
 
-/// A name in a path of the API.
+/// Percent-encodes an image name for a URL path of the API, keeping its slashes.
 pub(crate) fn path_of(name: &str) -> String {
     name.split('/').map(escaped).collect::<Vec<_>>().join("/")
 }
 
-/// What the engine wants to know of a build.
+/// Builds the URL query string of `POST /build` from the option `build` and the image's name.
 fn query(build: &Map, name: &str) -> Result<String, ModuleError> {
     let truth = |key: &str, default: bool| {
         part(build, key).map_or(Ok(default), bool::from_value).map_err(|why| ModuleError::failed(format!("build.{key} {why}")))
@@ -286,7 +288,8 @@ fn query(build: &Map, name: &str) -> Result<String, ModuleError> {
     Ok(query.iter().map(|(key, value)| format!("{key}={}", escaped(value))).collect::<Vec<_>>().join("&"))
 }
 
-fn make(folder: &std::path::Path, query: &str, build: &Map, engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
+/// Sends `folder` to Docker as the build context and builds the image. Returns the build's log.
+fn run_build(folder: &std::path::Path, query: &str, build: &Map, engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
     let dockerfile = part(build, "dockerfile").map_or_else(|| "Dockerfile".to_string(), text);
     let context = host.build_context(folder, &dockerfile)?;
     let patience = part(build, "http_timeout").and_then(Value::as_int).and_then(|s| u64::try_from(s).ok()).map(Duration::from_secs);
@@ -300,12 +303,12 @@ fn make(folder: &std::path::Path, query: &str, build: &Map, engine: &Engine, hos
     Ok(lines.iter().filter_map(|line| line["stream"].as_str()).collect())
 }
 
-/// Keeps an image in a file that docker can load; one that holds this image already stays.
+/// Saves an image as a tar file that Docker can load, unless the file already holds this image under this name.
 fn archive(name: &str, path: &std::path::Path, image: Option<&Json>, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let shown = path.display().to_string();
     let id = image.and_then(|i| i["Id"].as_str()).map(str::to_string);
     if let (Some(id), Some(kept)) = (&id, host.files().read(path)?) {
-        let (ids, names) = archived(&kept);
+        let (ids, names) = archive_contents(&kept);
         if ids.iter().any(|other| other == id.trim_start_matches("sha256:")) && names.iter().any(|other| other == name) {
             return Ok(());
         }
@@ -318,9 +321,9 @@ fn archive(name: &str, path: &std::path::Path, image: Option<&Json>, engine: &En
     })
 }
 
-/// Identities and names of the images in an archive. Where containerd keeps the images, their identities are those that the index tells;
-/// otherwise they are those of their configurations.
-fn archived(content: &[u8]) -> (Vec<String>, Vec<String>) {
+/// Returns the IDs (without `sha256:`) and the tags of the images in a tar archive. With containerd's image store the IDs are the digests
+/// in the index; otherwise those of the configurations.
+fn archive_contents(content: &[u8]) -> (Vec<String>, Vec<String>) {
     let mut archive = tar::Archive::new(content);
     let (mut ids, mut names) = (Vec::new(), Vec::new());
     for mut entry in archive.entries().into_iter().flatten().flatten() {
@@ -344,7 +347,7 @@ fn archived(content: &[u8]) -> (Vec<String>, Vec<String>) {
     (ids, names)
 }
 
-/// Gives an image another name.
+/// Tags the image `name` as `other`. If that tag belongs to another image, it is moved only with `force`.
 fn tag_as(name: &str, image: Option<&Json>, other: &str, force: bool, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let there = find(other, engine, host)?;
     let same = match (&there, image) {
@@ -369,7 +372,7 @@ fn tag_as(name: &str, image: Option<&Json>, other: &str, force: bool, engine: &E
     })
 }
 
-/// Sends an image to its registry; whether that had it already shows only then.
+/// Pushes an image to its registry, recording a change if a layer was uploaded. A plan always shows the push, as it cannot tell.
 fn push(name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let (base, tag) = image_parts(name);
     let auth = credentials(base, host)?.unwrap_or_else(|| "e30=".into());
@@ -399,7 +402,8 @@ pub(super) struct Gone {
     pub(super) deleted: Vec<String>,
 }
 
-/// Removes an image by name or identity.
+/// Removes an image by name or ID, if it exists; `prune` removes its untagged parents too. Returns what was, or in a plan would be,
+/// untagged and deleted.
 pub(super) fn remove(name: &str, force: bool, prune: bool, engine: &Engine, host: &mut Host) -> Result<Gone, ModuleError> {
     let mut gone = Gone { image: Value::map::<&str>([]), actions: Value::list([]), untagged: Vec::new(), deleted: Vec::new() };
     let Some(image) = find(name, engine, host)? else { return Ok(gone) };
@@ -432,7 +436,8 @@ pub(super) fn remove(name: &str, force: bool, prune: bool, engine: &Engine, host
     Ok(gone)
 }
 
-/// In a plan: refuses as the engine would to take the last name from an image that a container has.
+/// Fails a plan, as Docker would fail the apply, if a container that the plan has not touched uses the image whose last tag is to be
+/// removed.
 fn require_unused(name: &str, image: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let planned = host.foreseen("container");
     let listed = host.ask_engine(engine, "/containers/json?all=1")?.unwrap_or_default();
@@ -447,7 +452,7 @@ fn require_unused(name: &str, image: &Json, engine: &Engine, host: &mut Host) ->
     }
 }
 
-/// Gives an image other names, for `docker_image_tag`; those that changed.
+/// Gives a local image further tags, for `docker_image_tag`. Returns the image and the tags that changed.
 pub(super) fn tag_all(
     name: &str,
     others: &[String],
@@ -488,10 +493,10 @@ mod tests {
     fn what_an_archive_holds() {
         let manifest = r#"[{"Config":"blobs/sha256/abc","RepoTags":["app:1"]},{"Config":"def.json","RepoTags":null}]"#;
         let tar = crate::tests::bench::tarball(&[("other", "x", 0o644), ("manifest.json", manifest, 0o644)]);
-        assert_eq!(archived(&tar), (vec!["abc".into(), "def".into()], vec!["app:1".into()]));
+        assert_eq!(archive_contents(&tar), (vec!["abc".into(), "def".into()], vec!["app:1".into()]));
         let index = r#"{"schemaVersion":2,"manifests":[{"digest":"sha256:123"}]}"#;
         let tar = crate::tests::bench::tarball(&[("index.json", index, 0o644), ("manifest.json", manifest, 0o644)]);
-        assert_eq!(archived(&tar).0, ["123", "abc", "def"]);
-        assert_eq!(archived(b"no archive"), (vec![], vec![]));
+        assert_eq!(archive_contents(&tar).0, ["123", "abc", "def"]);
+        assert_eq!(archive_contents(b"no archive"), (vec![], vec![]));
     }
 }

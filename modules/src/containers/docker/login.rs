@@ -58,7 +58,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     if args.state == State::Absent {
         if known.is_some() {
-            keep(None, registry, helper.as_deref(), &config, &file, host)?;
+            store_or_erase_login(None, registry, helper.as_deref(), &config, &file, host)?;
         }
         return Ok(Outcome::new().with("login_result", Value::map::<&str>([])));
     }
@@ -75,7 +75,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let answer = host.tell_engine(&engine, &Call::post("/auth", &body))?;
     let result = answer.map(|a| a.require(&format!("Logging into {registry} for user {user} failed"))).transpose()?;
     if known.as_ref() != Some(&login) {
-        keep(Some(&login), registry, helper.as_deref(), &config, &file, host)?;
+        store_or_erase_login(Some(&login), registry, helper.as_deref(), &config, &file, host)?;
     }
     let outcome = Outcome::new();
     Ok(match result {
@@ -84,8 +84,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
-/// Keeps a login, or forgets it.
-fn keep(
+/// Stores a registry login, or erases it if `login` is `None`: through the credential helper if there is one, otherwise in the
+/// configuration file.
+fn store_or_erase_login(
     login: Option<&(String, String)>,
     registry: &str,
     helper: Option<&str>,
@@ -129,7 +130,7 @@ fn keep(
     Ok(())
 }
 
-/// Where Docker's programs keep their configuration.
+/// Returns the path of Docker's client configuration: `given`, else `$DOCKER_CONFIG/config.json`, else `~/.docker/config.json`.
 pub(crate) fn config_file(host: &Host, given: Option<&str>) -> PathBuf {
     let own = || host.variable("DOCKER_CONFIG").filter(|v| !v.is_empty()).map(|folder| Path::new(&folder).join("config.json"));
     match given {
@@ -138,7 +139,7 @@ pub(crate) fn config_file(host: &Host, given: Option<&str>) -> PathBuf {
     }
 }
 
-/// User and password for a registry in a configuration.
+/// Returns the user name and password stored for a registry under `auths` in Docker's configuration.
 pub(crate) fn stored(config: &Json, registry: &str) -> Option<(String, String)> {
     let plain = |name: &str| name.trim_start_matches("https://").trim_start_matches("http://").trim_end_matches('/').to_string();
     let all = config["auths"].as_object()?;

@@ -47,7 +47,8 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// What the task says, completed by the environment as Docker's own programs do.
+    /// Resolves the Docker daemon's address and TLS settings from the task, then the environment and the Docker context, as Docker's CLI
+    /// does.
     pub fn engine(self, host: &Host) -> Result<Engine, ModuleError> {
         let truth =
             |name: &str| host.variable(name).is_some_and(|v| !matches!(v.to_lowercase().as_str(), "" | "0" | "no" | "false" | "off"));
@@ -77,7 +78,7 @@ impl Connection {
     }
 }
 
-/// The second number of the API's version that an engine speaks with us, e.g. 41 of `1.41`: with it some answers have other forms.
+/// Returns the minor version of the Docker API in use, e.g. 41 for `1.41`, on which the form of some responses depends; 0 if unknown.
 pub(crate) fn api_minor(engine: &Engine, host: &mut Host) -> Result<u32, ModuleError> {
     let version = match &engine.version {
         Some(version) => version.clone(),
@@ -86,7 +87,8 @@ pub(crate) fn api_minor(engine: &Engine, host: &mut Host) -> Result<u32, ModuleE
     Ok(version.split_once('.').and_then(|(_, minor)| minor.parse().ok()).unwrap_or(0))
 }
 
-/// A size in bytes: a number with a unit of `B`, `K`, `M`, `G`, `T` or `P`, in steps of 1024.
+/// Parses a size such as `512M` into bytes; the units `B`, `K`, `M`, `G`, `T` and `P` go in steps of 1024. `option` is for the error
+/// message.
 pub(crate) fn bytes(option: &str, text: &str) -> Result<i64, ModuleError> {
     let wrong = || ModuleError::failed(format!("Failed to convert {option} to bytes: {text:?} is not a size such as 512M"));
     let upper = text.trim().to_uppercase();
@@ -97,7 +99,7 @@ pub(crate) fn bytes(option: &str, text: &str) -> Result<i64, ModuleError> {
     Ok((number * 1024f64.powi(power)) as i64)
 }
 
-/// A size for people, in steps of 1000 as Docker's own programs tell it.
+/// Formats a number of bytes for people, e.g. `1.5 MB`, in steps of 1000 as Docker's CLI does.
 pub(crate) fn size(bytes: i64) -> String {
     let (mut number, mut unit) = (bytes as f64, 0);
     while number >= 1000.0 && unit < 5 {
@@ -108,7 +110,7 @@ pub(crate) fn size(bytes: i64) -> String {
     format!("{number:.digits$} {}", ["B", "kB", "MB", "GB", "TB", "PB"][unit])
 }
 
-/// The beginning of an identity, as Docker's own programs show it.
+/// Returns the first 12 characters of an ID, without `sha256:`, as Docker's CLI shows it.
 pub(crate) fn short_id(id: &str) -> &str {
     let id = id.trim_start_matches("sha256:");
     id.get(..12).unwrap_or(id)
@@ -139,7 +141,7 @@ pub(crate) fn nanoseconds(option: &str, text: &str) -> Result<i64, ModuleError> 
     Ok(total)
 }
 
-/// A value as Docker takes text: truth values and numbers as YAML wrote them.
+/// Converts a value to a string for Docker, revealing secrets: booleans become `true` or `false`, null becomes empty.
 pub(crate) fn text(value: &Value) -> String {
     match value.reveal() {
         Value::Bool(b) => if *b { "true" } else { "false" }.to_string(),
@@ -148,7 +150,7 @@ pub(crate) fn text(value: &Value) -> String {
     }
 }
 
-/// Variables of an environment; as in Ansible only text is taken, since YAML may have read something else than was meant.
+/// Returns `env` as pairs of name and value. Fails on values that are not strings, as Ansible does, since YAML may have misread them.
 pub(crate) fn environment(given: &Map) -> Result<Vec<(String, String)>, ModuleError> {
     let pairs = given.iter().map(|(name, value)| match value.reveal() {
         Value::Str(text) => Ok((name.to_string(), text.to_string())),
@@ -161,17 +163,17 @@ pub(crate) fn environment(given: &Map) -> Result<Vec<(String, String)>, ModuleEr
     pairs.collect()
 }
 
-/// A dictionary of texts as JSON.
+/// Converts a dictionary to a JSON object whose values are all strings.
 pub(crate) fn texts(map: &Map) -> Json {
     Json::Object(map.iter().map(|(k, v)| (k.to_string(), Json::String(text(v)))).collect())
 }
 
-/// A suboption of a task's dictionary, where it is given.
+/// Returns a suboption of a task's dictionary, or `None` if it is missing or null.
 pub(crate) fn part<'a>(map: &'a Map, name: &str) -> Option<&'a Value> {
     map.get(name).filter(|v| !matches!(v.reveal(), Value::Null))
 }
 
-/// The part of JSON at a path of names; null where there is none.
+/// Returns the JSON at a dotted path such as `Config.Image`, or null if there is none.
 pub(crate) fn at<'a>(json: &'a Json, path: &str) -> &'a Json {
     path.split('.').try_fold(json, |json, name| json.get(name)).unwrap_or(&Json::Null)
 }
@@ -181,7 +183,7 @@ pub(crate) fn value(json: &Json) -> Value {
     Value::from_json(json)
 }
 
-/// JSON as a value in which what stands under these names is secret.
+/// Converts JSON to a value, marking the fields with these names as secret in nested objects too (not within arrays).
 pub(crate) fn veiled(json: &Json, names: &[&str]) -> Value {
     match json {
         Json::Object(map) => Value::map(map.iter().map(|(key, inner)| {

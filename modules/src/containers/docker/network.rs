@@ -89,7 +89,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(known) => known.to_json(),
         None => host.ask_engine(&engine, &path)?.unwrap_or_default(),
     };
-    let old = running(&there);
+    let old = running_containers(&there);
     let is = |(id, name): &(String, String), wanted: &str| name == wanted || id == wanted || wanted.len() >= 12 && id.starts_with(wanted);
     let leave = |host: &mut Host, who: &str| disconnect(&args.name, who, &engine, host);
     let remove = |host: &mut Host| {
@@ -107,7 +107,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new().with("network", Value::map::<&str>([])));
     }
     let mut body = body(args)?;
-    args.enable_ipv4.map(|_| heeds_ipv4(&engine, host)).transpose()?;
+    args.enable_ipv4.map(|_| require_ipv4_option(&engine, host)).transpose()?;
     let differing = if there.is_null() { Vec::new() } else { differing(args, &body, &there) };
     let anew = !there.is_null() && (args.force || !differing.is_empty());
     let members = if anew { members(&there, &engine, host)? } else { Vec::new() };
@@ -191,8 +191,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("network", value(&network)))
 }
 
-/// The containers that run in a network: identity and name.
-fn running(network: &Json) -> Vec<(String, String)> {
+/// Returns the ID and name of each running container in an inspected network.
+fn running_containers(network: &Json) -> Vec<(String, String)> {
     let all = network["Containers"].as_object().into_iter().flatten();
     all.map(|(id, c)| (id.clone(), c["Name"].as_str().unwrap_or_default().to_string())).collect()
 }
@@ -205,8 +205,8 @@ fn is_there(name: &str, engine: &Engine, host: &mut Host) -> Result<bool, Module
     }
 }
 
-/// Older engines would not mind what they are told about addresses of IP version 4.
-fn heeds_ipv4(engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+/// Fails if the Docker API is older than 1.47, which would silently ignore `enable_ipv4`.
+fn require_ipv4_option(engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     match api_minor(engine, host)? {
         minor @ 1..47 => Err(ModuleError::failed(format!(
             "Docker API version is 1.{minor}. Minimum version required is 1.47 to set enable_ipv4 option."
@@ -215,7 +215,7 @@ fn heeds_ipv4(engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     }
 }
 
-/// What the engine makes a network of.
+/// Builds the body of the request that creates the network.
 fn body(args: &Args) -> Result<Json, ModuleError> {
     let mut body = json!({"Name": args.name, "Driver": args.driver, "Options": texts(&args.driver_options), "CheckDuplicate": true});
     let mut ipam = json!({});
@@ -256,6 +256,7 @@ fn body(args: &Args) -> Result<Json, ModuleError> {
     Ok(body)
 }
 
+/// Converts one entry of `ipam_config` to the form of Docker's API, validating its subnet.
 fn block(given: &Map) -> Result<Json, ModuleError> {
     let mut out = json!({});
     for (name, key) in [("subnet", "Subnet"), ("iprange", "IPRange"), ("gateway", "Gateway")] {
@@ -283,7 +284,7 @@ fn is_range(text: &str) -> bool {
     bits.parse::<u8>().is_ok_and(|bits| bits <= most)
 }
 
-/// What of a network is not as the task says, with what it is and shall be.
+/// Returns the options in which the network differs from the task, as tuples of name, current and wanted value.
 fn differing(args: &Args, body: &Json, there: &Json) -> Vec<(&'static str, Json, Json)> {
     let mut out = Vec::new();
     let mut look = |option, path: &str, shape| {
@@ -316,6 +317,7 @@ fn shape_strictness(shape: Shape) -> Strictness {
     shape.usual()
 }
 
+/// Predicts the network's inspection data after this task, for later tasks of a plan. `anew` says that it is recreated.
 fn planned(body: &Json, there: &Json, joining: &[&String], leaving: &[&String], anew: bool) -> Json {
     let mut planned = if there.is_null() || anew { body.clone() } else { there.clone() };
     let mut members = if anew { serde_json::Map::new() } else { planned["Containers"].as_object().cloned().unwrap_or_default() };

@@ -94,7 +94,7 @@ struct Gone {
 }
 
 impl Gone {
-    /// Adds what the task returns of it.
+    /// Adds the removed objects to the return values and, if `sized`, the space reclaimed.
     fn tell(self, outcome: Outcome, sized: bool) -> Outcome {
         let kind = format!("{}s", self.kind);
         let outcome = outcome.with(&kind, Value::list(self.shown.iter().map(value)));
@@ -102,6 +102,8 @@ impl Gone {
     }
 }
 
+/// Deletes these unused objects, recording a change for each, and returns what was removed. One that is in use by now is skipped with a
+/// warning.
 fn remove(kind: &'static str, spare: Vec<Spare>, engine: &Engine, host: &mut Host) -> Result<Gone, ModuleError> {
     let mut gone = Gone { kind, shown: Vec::new(), size: 0 };
     for one in spare {
@@ -135,7 +137,8 @@ fn remove(kind: &'static str, spare: Vec<Spare>, engine: &Engine, host: &mut Hos
     Ok(gone)
 }
 
-/// What builds left is a cache of many small records without names: it is told by its size.
+/// Prunes the build cache and adds the return values to `outcome`. The change shows only its size, `unused` bytes, as its many records have
+/// no names.
 fn builder_cache(args: &Args, unused: i64, minor: u32, engine: &Engine, host: &mut Host, outcome: Outcome) -> Result<Outcome, ModuleError> {
     let mut path = format!("/build/prune?filters={}", escaped(&filtered(args.builder_cache_filters.as_ref()).to_string()));
     if args.builder_cache_all {

@@ -87,7 +87,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 // Two volumes cannot have one name, so the old one goes first: but only if there can be such a new one. Other drivers
                 // might take a trial's removal for that of the data that both lead to: they only show that they are there.
                 let trial = format!("{name}.successor-{}", std::process::id());
-                let mut tried = named(&body, &trial);
+                let mut tried = with_name(&body, &trial);
                 if args.driver != "local" {
                     tried["DriverOpts"] = json!({});
                 }
@@ -126,17 +126,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
+/// Creates a volume from this request body.
 fn make(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let answer = host.tell_engine(engine, &Call::post("/volumes/create", body))?;
     answer.map(|a| a.require(&format!("cannot make the volume {}", body["Name"].as_str().unwrap_or_default()))).transpose().map(|_| ())
 }
 
-fn named(body: &Json, name: &str) -> Json {
+/// Returns a copy of the request body with another `Name`.
+fn with_name(body: &Json, name: &str) -> Json {
     let mut body = body.clone();
     body["Name"] = json!(name);
     body
 }
 
+/// Returns the options in which the volume differs from the task, as tuples of name, current and wanted value.
 fn differing(body: &Json, there: &Json) -> Vec<(&'static str, Json, Json)> {
     let looks = [
         ("driver", "Driver", "Driver", Shape::Value),

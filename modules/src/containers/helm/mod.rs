@@ -27,7 +27,7 @@ impl Helm {
         Ok(Helm { program: program.map_or_else(|| "helm".to_string(), |path| path.display().to_string()), ..Helm::default() })
     }
 
-    /// An option for every call, where it is given.
+    /// Adds a command-line option to every later `helm` call, if `value` is given.
     #[must_use]
     pub(crate) fn with(mut self, option: &str, value: Option<String>) -> Helm {
         self.options.extend(value.into_iter().flat_map(|value| [option.to_string(), value]));
@@ -40,8 +40,8 @@ impl Helm {
         self
     }
 
-    /// Hands `work` the program as it works on a cluster. Helm reads kubeconfigs itself, but sends a token along with the kubeconfig's
-    /// certificate, which then counts: so it is given a kubeconfig of its own where the task says more than a context.
+    /// Calls `work` with `helm` set up to connect to this cluster. If the task says more than a context, Helm gets a generated kubeconfig,
+    /// because it would send a token along with the kubeconfig's certificate, which then wins.
     pub(crate) fn on<T>(
         self,
         cluster: &Given<'_>,
@@ -95,7 +95,7 @@ impl Helm {
         Command { environment: self.environment.clone(), ..Command::new(argv) }
     }
 
-    /// Asks for JSON; changes nothing.
+    /// Runs a read-only `helm` command, in plans too, and parses its stdout as JSON.
     pub(crate) fn ask(&self, host: &mut Host, words: &[&str]) -> Result<Value, ModuleError> {
         let output = host.query(&self.command(words.iter().copied()))?.require(&format!("`helm {}` failed", words[0]))?;
         let json: serde_json::Value = serde_json::from_slice(&output.stdout)
@@ -104,7 +104,7 @@ impl Helm {
     }
 }
 
-/// Makes a change by one call of the program; what it said, nothing in a plan.
+/// Records a change and carries it out by running `command`. Returns its output, or `None` in a plan, which remembers `after` instead.
 pub(crate) fn make(host: &mut Host, change: Change, after: Value, command: &Command, doing: &str) -> Result<Option<Output>, ModuleError> {
     let mut output = None;
     host.make_so(change, after, |host| {
@@ -114,7 +114,7 @@ pub(crate) fn make(host: &mut Host, change: Change, after: Value, command: &Comm
     Ok(output)
 }
 
-/// What the program said, by the names that Ansible returns.
+/// Adds the return values `command`, `stdout` and `stderr`; the last two are empty if nothing ran.
 pub(crate) fn told(outcome: Outcome, command: &Command, output: Option<Output>) -> Outcome {
     let output = output.unwrap_or_default();
     outcome.with("command", command.line()).with("stdout", output.text()).with("stderr", output.errors())

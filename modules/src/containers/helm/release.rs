@@ -124,10 +124,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         validate_certs: (!args.validate_certs).then_some(false),
         ..Given::default()
     };
-    helm.on(&cluster, host, |host, helm| settle(args, host, helm))
+    helm.on(&cluster, host, |host, helm| converge_release(args, host, helm))
 }
 
-fn settle(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome, ModuleError> {
+/// Installs, upgrades or uninstalls the release as needed, and builds the return values.
+fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome, ModuleError> {
     if args.update_repo_cache {
         host.carry_out_quietly(&[helm.command(["repo", "update"])])?;
     }
@@ -152,7 +153,7 @@ fn settle(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome, ModuleEr
         let (old, new) = (before.get(field).cloned().unwrap_or_default(), after.get(field).cloned().unwrap_or_default());
         if old != new {
             change =
-                if field == "values" { change.field(field, told_of(args, old), told_of(args, new)) } else { change.field(field, old, new) };
+                if field == "values" { change.field(field, secret_if_given_secret(args, old), secret_if_given_secret(args, new)) } else { change.field(field, old, new) };
         }
     }
     let output = make(host, change, after, &command, "`helm` cannot install the release")?;
@@ -181,7 +182,7 @@ fn uninstall(args: &Args, host: &mut Host, helm: &Helm, name: &str, before: &Val
     Ok(told(Outcome::new(), &command, output))
 }
 
-/// The line of `helm list` about the release.
+/// Returns the release's entry in `helm list`, or `None` if there is none.
 fn listed(args: &Args, host: &mut Host, helm: &Helm) -> Result<Option<Value>, ModuleError> {
     let filter = format!("^{}$", args.release_name.replace('.', "\\."));
     let states = ["--deployed", "--failed", "--pending", "--superseded", "--uninstalled", "--uninstalling"];
@@ -190,7 +191,7 @@ fn listed(args: &Args, host: &mut Host, helm: &Helm) -> Result<Option<Value>, Mo
     Ok(found.as_list().and_then(<[Value]>::last).cloned())
 }
 
-/// What the cluster has: `chart`, `values` and `status`; null without a release.
+/// Returns the installed release's `chart`, `values` and `status`; null if there is no release.
 fn installed(args: &Args, host: &mut Host, helm: &Helm) -> Result<Value, ModuleError> {
     let Some(release) = listed(args, host, helm)? else { return Ok(Value::Null) };
     let text = |field: &str| release.get(field).cloned().unwrap_or_default();
@@ -205,23 +206,25 @@ fn values_or_none(values: Value) -> Value {
     if matches!(values, Value::Null) { Map::default().into() } else { values }
 }
 
+/// Builds the return value `status`: the release's entry in `helm list` with its values; null if there is no release.
 fn status(args: &Args, host: &mut Host, helm: &Helm) -> Result<Value, ModuleError> {
     let Some(release) = listed(args, host, helm)? else { return Ok(Value::Null) };
     let mut status = release.as_map().cloned().unwrap_or_default();
     let version = status.shift_remove("app_version").unwrap_or_default();
     status.insert(Value::str("appversion"), version);
     let values = helm.ask(host, &["get", "values", &args.release_name, "--output", "json"])?;
-    status.insert(Value::str("values"), told_of(args, values_or_none(values)));
+    status.insert(Value::str("values"), secret_if_given_secret(args, values_or_none(values)));
     Ok(status.into())
 }
 
-/// Values of the release for people: secret where any that the task gives is.
-fn told_of(args: &Args, values: Value) -> Value {
+/// Marks the release's values as secret if any value that the task gives is secret.
+fn secret_if_given_secret(args: &Args, values: Value) -> Value {
     let given = args.set_values.iter().chain([&args.release_values]).any(|map| Value::from(map.clone()).has_secret());
     if given { values.into_secret() } else { values }
 }
 
-/// What the release is to be, as a dry run of Helm without the cluster says.
+/// Returns the `chart`, `values` and `status` that the release should have, from `helm install --dry-run`. Updates the chart's dependencies
+/// first if asked.
 fn wanted(args: &Args, host: &mut Host, helm: &Helm, before: &Value) -> Result<Value, ModuleError> {
     if args.dependency_update {
         let chart = args.chart_ref.clone().unwrap_or_default();
@@ -253,7 +256,7 @@ fn wanted(args: &Args, host: &mut Host, helm: &Helm, before: &Value) -> Result<V
     Ok(Value::map([("chart", Value::from(label)), ("values", values), ("status", Value::str("deployed"))]))
 }
 
-/// `over` laid over `under`, map by map, as Helm merges values.
+/// Merges `over` recursively into `under`, as Helm merges values.
 fn merged(under: Value, over: Value) -> Value {
     let (Some(below), Some(above)) = (under.as_map(), over.as_map()) else { return over };
     let mut all = below.clone();
@@ -264,7 +267,7 @@ fn merged(under: Value, over: Value) -> Value {
     all.into()
 }
 
-/// The chart, its values, and what decides how both are read.
+/// Returns the `helm` arguments for the chart, its values, and how both are read.
 fn chart(args: &Args) -> Vec<String> {
     let mut words: Vec<String> = args.chart_ref.iter().cloned().collect();
     let mut option = |name: &str, value: Option<&String>| words.extend(value.into_iter().flat_map(|v| [name.to_string(), v.clone()]));
@@ -295,12 +298,13 @@ fn chart(args: &Args) -> Vec<String> {
     words
 }
 
-/// Values go by standard input: they may be secret.
+/// Passes `release_values` to the command on stdin, as they may be secret.
 fn with_values(args: &Args, command: Command) -> Command {
     let stdin = (!args.release_values.is_empty()).then(|| Value::from(args.release_values.clone()).revealed().to_json().to_string());
     Command { stdin: stdin.map(String::into_bytes), ..command }
 }
 
+/// Builds the `helm install` command, or `helm upgrade --install` if the release exists and `replace` is not set.
 fn install(args: &Args, helm: &Helm, before: &Value) -> Command {
     let is_new = matches!(before, Value::Null) || args.replace;
     let start: &[&str] = if is_new { &["install"] } else { &["upgrade", "--install"] };

@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = args.repo_name.as_str();
     let before = match host.remembered(KIND, name) {
         Some(planned) => planned,
-        None => known(host, &helm, name)?,
+        None => repository_url(host, &helm, name)?,
     };
     let (change, command, after) = match (args.repo_state, &args.repo_url) {
         (State::Absent, _) if matches!(before, Value::Null) => return Ok(Outcome::new()),
@@ -84,14 +84,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(told(Outcome::new(), &command, output))
 }
 
-/// The URL by which Helm knows a name. Without any repository the listing is an error.
-fn known(host: &mut Host, helm: &Helm, name: &str) -> Result<Value, ModuleError> {
+/// Returns the URL of the Helm repository with this name, or null. A failed listing counts as empty, as Helm fails when it has no
+/// repository.
+fn repository_url(host: &mut Host, helm: &Helm, name: &str) -> Result<Value, ModuleError> {
     let output = host.query(&helm.command(["repo", "list", "--output", "json"]))?;
     let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
     let url = json.as_array().into_iter().flatten().find(|entry| entry["name"] == name).and_then(|entry| entry["url"].as_str());
     Ok(url.map_or(Value::Null, Value::str))
 }
 
+/// Builds the `helm repo add` command, with the password on stdin.
 fn add(args: &Args, helm: &Helm, url: &str) -> Command {
     let mut words = vec!["repo", "add", args.repo_name.as_str(), url];
     words.extend(args.repo_username.iter().flat_map(|user| ["--username", user.as_str()]));

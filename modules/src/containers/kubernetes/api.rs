@@ -31,21 +31,22 @@ impl Kind {
         Kind { api_version, kind, plural, namespaced, names: Vec::new(), is_planned: false }
     }
 
-    /// One whose definition the plan makes.
+    /// Creates a kind whose CustomResourceDefinition exists only in this plan.
     pub(super) fn planned(api_version: &str, kind: &str, plural: &str, namespaced: bool) -> Kind {
         Kind { is_planned: true, ..Kind::new(api_version, kind, plural, namespaced) }
     }
 
-    /// The kind of definitions of kinds.
+    /// Returns the kind `CustomResourceDefinition`.
     pub(super) fn definition() -> Kind {
         Kind::new("apiextensions.k8s.io/v1", "CustomResourceDefinition", "customresourcedefinitions", false)
     }
 
-    /// Whether its objects are definitions of kinds.
+    /// Returns true if this kind is `CustomResourceDefinition`.
     pub(super) fn defines_kinds(&self) -> bool {
         self.kind == "CustomResourceDefinition"
     }
 
+    /// Returns true if `name` is this kind's name, plural, singular or short name, ignoring case.
     fn is_called(&self, name: &str) -> bool {
         [&self.kind, &self.plural].into_iter().chain(&self.names).any(|own| own.eq_ignore_ascii_case(name))
     }
@@ -61,7 +62,7 @@ pub(crate) struct Object {
 }
 
 impl Object {
-    /// The namespace of this name.
+    /// Returns a reference to the `Namespace` object with this name.
     pub(super) fn namespace(name: &str) -> Object {
         Object { kind: Kind::new("v1", "Namespace", "namespaces", false), namespace: String::new(), name: name.to_string() }
     }
@@ -104,12 +105,12 @@ impl Api {
         self.kinds.clear();
     }
 
-    /// Notes that a kind goes with its definition.
+    /// Notes that this CustomResourceDefinition was deleted, and its kind with it.
     pub(super) fn give_up(&self, definition: &Json) {
         self.given_up.borrow_mut().push(definition.clone());
     }
 
-    /// Whether a kind goes.
+    /// Returns true if `give_up` noted the deletion of this kind's CustomResourceDefinition.
     pub(super) fn is_given_up(&self, api_version: &str, kind: &str) -> bool {
         self.given_up.borrow().iter().any(|definition| is_defined(definition, api_version, kind))
     }
@@ -119,7 +120,7 @@ impl Api {
         &self.cluster.namespace
     }
 
-    /// What the server says of itself at a path.
+    /// Sends a GET for this path to the API server and returns the JSON response. Fails on an error status.
     pub(crate) fn ask(&self, path: &str, host: &mut Host) -> Result<Json, ModuleError> {
         let answer = host.question(&self.request("GET", path))?;
         require(answer, &format!("the API server does not answer to {path}"))
@@ -149,7 +150,7 @@ impl Api {
         Ok(known().find(|known| known.kind == kind).or_else(|| known().find(|known| known.is_called(kind))).cloned())
     }
 
-    /// Whether the server has a kind by now, whatever it said before.
+    /// Returns true if the server serves this kind now, bypassing the discovery cache.
     pub(super) fn serves(&self, api_version: &str, kind: &str, host: &mut Host) -> Result<bool, ModuleError> {
         let answer = host.question(&self.request("GET", &root(api_version)))?;
         let list: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
@@ -180,7 +181,7 @@ impl Api {
                 query.push(format!("{name}={}", escaped(&selectors.join(","))));
             }
         }
-        let answer = host.question(&self.request("GET", &format!("{}?{}", folder(kind, namespace), query.join("&"))))?;
+        let answer = host.question(&self.request("GET", &format!("{}?{}", collection_path(kind, namespace), query.join("&"))))?;
         let list = require(answer, &format!("cannot list {}", kind.plural))?;
         let mut items = list["items"].as_array().cloned().unwrap_or_default();
         for item in &mut items {
@@ -191,12 +192,12 @@ impl Api {
         Ok(items)
     }
 
-    /// What the server would make of it; it changes nothing.
+    /// Sends the write as a server-side dry run, in plans too, and returns the object that would result.
     pub(crate) fn try_out(&self, object: &Object, write: Write<'_>, body: &Json, host: &mut Host) -> Result<Json, ModuleError> {
-        let answer = host.question(&self.writing(object, write, body, true))?;
-        heed(&answer, host);
+        let answer = host.question(&self.write_request(object, write, body, true))?;
+        report_warnings(&answer, host);
         let status = answer.status;
-        self.written(object, body, answer).map_err(|failure| match status {
+        self.parse_write_response(object, body, answer).map_err(|failure| match status {
             // No earlier task makes a wrong definition right, or the server take another way of merging. What its schema refuses, the
             // server answers with 500.
             Some(400 | 415 | 422 | 500) => failure.into(),
@@ -204,14 +205,15 @@ impl Api {
         })
     }
 
-    /// Writes an object; `None` in a plan.
+    /// Writes an object and returns it as the server stored it. In a plan, sends nothing and returns `None`.
     pub(crate) fn write(&self, object: &Object, write: Write<'_>, body: &Json, host: &mut Host) -> Result<Option<Json>, ModuleError> {
-        let answer = host.tell(&self.writing(object, write, body, false))?;
-        answer.iter().for_each(|answer| heed(answer, host));
-        answer.map(|answer| self.written(object, body, answer)).transpose().map_err(ModuleError::from)
+        let answer = host.tell(&self.write_request(object, write, body, false))?;
+        answer.iter().for_each(|answer| report_warnings(answer, host));
+        answer.map(|answer| self.parse_write_response(object, body, answer)).transpose().map_err(ModuleError::from)
     }
 
-    /// What the cluster last said is wrong with an object or with one of its pods, if it says so.
+    /// Returns why an object is not ready: the problem of one of its pods, else its latest Warning event; `None` if the cluster does not
+    /// say.
     pub(super) fn trouble(&self, object: &Object, there: &Json, host: &mut Host) -> Option<String> {
         self.trouble_of_pods(object, there, host).or_else(|| self.last_warning(&object.kind.kind, &object.name, &object.namespace, host))
     }
@@ -238,6 +240,7 @@ impl Api {
         })
     }
 
+    /// Returns the reason and message of the latest Warning event about an object.
     fn last_warning(&self, kind: &str, name: &str, namespace: &str, host: &mut Host) -> Option<String> {
         let about = format!("involvedObject.name={name},involvedObject.kind={kind},type=Warning");
         let events = Kind::new("v1", "Event", "events", true);
@@ -247,7 +250,7 @@ impl Api {
         Some(format!("{}: {}", last["reason"].as_str()?, last["message"].as_str()?))
     }
 
-    /// Removes an object; in a plan nothing.
+    /// Deletes an object; one that is already gone is no error. In a plan, sends nothing.
     pub(crate) fn remove(&self, object: &Object, options: &Json, host: &mut Host) -> Result<(), ModuleError> {
         let mut request = self.request("DELETE", &path(object));
         request.body = Some(options.to_string().into_bytes());
@@ -260,8 +263,9 @@ impl Api {
         }
     }
 
-    fn writing(&self, object: &Object, write: Write<'_>, body: &Json, dry: bool) -> Request {
-        let place = if write.method == "POST" { folder(&object.kind, &object.namespace) } else { path(object) };
+    /// Builds the HTTP request that writes an object; `dry` makes it a server-side dry run.
+    fn write_request(&self, object: &Object, write: Write<'_>, body: &Json, dry: bool) -> Request {
+        let place = if write.method == "POST" { collection_path(&object.kind, &object.namespace) } else { path(object) };
         let dry = if dry { "&dryRun=All" } else { "" };
         let mut request = self.request(write.method, &format!("{place}?{}{dry}", write.query));
         request.body = Some(body.to_string().into_bytes());
@@ -269,7 +273,8 @@ impl Api {
         request
     }
 
-    fn written(&self, object: &Object, body: &Json, answer: Response) -> Result<Json, Failure> {
+    /// Returns the object in the response to a write, or a failure with a Secret's content redacted.
+    fn parse_write_response(&self, object: &Object, body: &Json, answer: Response) -> Result<Json, Failure> {
         let doing = format!("cannot write {} {}", object.kind.kind, object.title());
         let said = checked(answer, &doing).map_err(|mut failure| {
             if object.kind.kind == "Secret" {
@@ -291,9 +296,9 @@ impl Api {
     }
 }
 
-/// Passes on what the server warns of: what a namespace's security standard will refuse, or kinds that are given up. Each stands behind a
-/// code and an agent, between quotes (RFC 9111, 5.5).
-fn heed(answer: &Response, host: &mut Host) {
+/// Reports the response's `Warning` headers as task warnings, e.g. on pod security or deprecated kinds. Each text stands in quotes after a
+/// code and an agent (RFC 9111, 5.5).
+fn report_warnings(answer: &Response, host: &mut Host) {
     for (_, value) in answer.headers.iter().filter(|(name, _)| name == "warning") {
         let mut rest = value.as_str();
         while let Some((_, quoted)) = rest.split_once('"') {
@@ -317,7 +322,7 @@ fn heed(answer: &Response, host: &mut Host) {
     }
 }
 
-/// Whether a definition makes this kind in this version.
+/// Returns true if this CustomResourceDefinition serves the kind in this API version.
 pub(super) fn is_defined(definition: &Json, api_version: &str, kind: &str) -> bool {
     let spec = &definition["spec"];
     let Some((group, version)) = api_version.split_once('/') else { return false };
@@ -328,12 +333,13 @@ pub(super) fn is_defined(definition: &Json, api_version: &str, kind: &str) -> bo
         && ["kind", "plural", "singular"].iter().any(is_called)
 }
 
-/// Where a group's kinds are.
+/// Returns the URL path of an API version: `/api/v1`, or `/apis/GROUP/VERSION`.
 fn root(api_version: &str) -> String {
     if api_version.contains('/') { format!("/apis/{api_version}") } else { format!("/api/{api_version}") }
 }
 
-fn folder(kind: &Kind, namespace: &str) -> String {
+/// Returns the URL path of a kind's collection: in this namespace, or cluster-wide if that is empty or the kind has none.
+fn collection_path(kind: &Kind, namespace: &str) -> String {
     let root = root(&kind.api_version);
     match (kind.namespaced, namespace) {
         (true, namespace) if !namespace.is_empty() => format!("{root}/namespaces/{}/{}", escaped(namespace), kind.plural),
@@ -341,15 +347,17 @@ fn folder(kind: &Kind, namespace: &str) -> String {
     }
 }
 
+/// Returns the URL path of an object.
 fn path(object: &Object) -> String {
-    format!("{}/{}", folder(&object.kind, &object.namespace), escaped(&object.name))
+    format!("{}/{}", collection_path(&object.kind, &object.namespace), escaped(&object.name))
 }
 
+/// Returns the response's JSON, or fails with the server's message after `doing` if the status is 300 or above.
 fn require(answer: Response, doing: &str) -> Result<Json, ModuleError> {
     checked(answer, doing).map_err(ModuleError::from)
 }
 
-/// The answer's content, or the server's words.
+/// Returns the response's JSON or, for a status of 300 or above, a failure with the server's message, `status` and `reason`.
 fn checked(answer: Response, doing: &str) -> Result<Json, Failure> {
     let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
     let status = answer.status.unwrap_or(200);

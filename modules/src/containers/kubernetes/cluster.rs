@@ -50,7 +50,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("apis", kinds).with("connection", connection).with("version", version))
 }
 
-/// The kinds of a group, by their names.
+/// Converts an API version's resource list to a map from kind to its names and properties, without subresources.
 fn described(list: &Json, preferred: bool) -> Value {
     let resources = list["resources"].as_array().into_iter().flatten();
     // `pods/log` and its like are parts of objects, not kinds.

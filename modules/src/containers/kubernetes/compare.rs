@@ -18,7 +18,7 @@ pub(crate) fn change(kind: &str, title: &str, before: &Json, after: &Json) -> Op
     match action {
         Action::Create => {
             for (name, part) in parts(after) {
-                change = change.field(&name, Value::Null, shown(kind, &name, &part));
+                change = change.field(&name, Value::Null, to_marked_value(kind, &name, &part));
             }
         }
         Action::Delete => change = change.field("state", "present", Value::Null),
@@ -26,7 +26,7 @@ pub(crate) fn change(kind: &str, title: &str, before: &Json, after: &Json) -> Op
             let mut fields = Vec::new();
             differing("", before, after, &mut fields);
             for (name, before, after) in fields {
-                change = change.field(&name, shown(kind, &name, before), shown(kind, &name, after));
+                change = change.field(&name, to_marked_value(kind, &name, before), to_marked_value(kind, &name, after));
             }
             if change.fields.is_empty() {
                 return None;
@@ -36,7 +36,7 @@ pub(crate) fn change(kind: &str, title: &str, before: &Json, after: &Json) -> Op
     Some(change)
 }
 
-/// An object as results show it: a secret's content is one.
+/// Converts an object to a return value, without the `hidden` fields and with a Secret's content marked secret.
 pub(crate) fn returned(object: &Json, hidden: &[String]) -> Value {
     let mut object = object.clone();
     for path in hidden {
@@ -44,10 +44,10 @@ pub(crate) fn returned(object: &Json, hidden: &[String]) -> Value {
     }
     let kind = object["kind"].as_str().unwrap_or_default().to_string();
     let all = object.as_object().into_iter().flatten();
-    Value::map(all.map(|(name, part)| (name, shown(&kind, name, part))))
+    Value::map(all.map(|(name, part)| (name, to_marked_value(&kind, name, part))))
 }
 
-/// Takes a field out. A name with dots stands between brackets: `metadata.annotations[a.b/c]`.
+/// Removes the field at a dotted path. A name with dots stands in brackets: `metadata.annotations[a.b/c]`.
 fn hide(object: &mut Json, path: &str) {
     let path = path.trim_start_matches('.');
     let (first, rest) = match path.strip_prefix('[').and_then(|bracketed| bracketed.split_once(']')) {
@@ -65,7 +65,8 @@ fn hide(object: &mut Json, path: &str) {
     }
 }
 
-fn shown(kind: &str, path: &str, part: &Json) -> Value {
+/// Converts an object's field at `path` to a value, marked secret if it holds a Secret's content.
+fn to_marked_value(kind: &str, path: &str, part: &Json) -> Value {
     let value = Value::from_json(part);
     let content = ["data", "stringData"].iter().any(|n| path == *n || path.strip_prefix(n).is_some_and(|rest| rest.starts_with('.')));
     // What kubectl writes down for itself repeats the content.
@@ -76,7 +77,8 @@ fn shown(kind: &str, path: &str, part: &Json) -> Value {
     value
 }
 
-/// What was declared of an object, in large parts.
+/// Returns the fields to show for a new object: the top-level ones and those of `metadata`, without its identity, `status` and what the
+/// server maintains.
 fn parts(object: &Json) -> Vec<(String, Json)> {
     let all = object.as_object().into_iter().flatten().filter(|(name, _)| !["apiVersion", "kind", "status"].contains(&name.as_str()));
     let mut out = Vec::new();
@@ -92,6 +94,7 @@ fn parts(object: &Json) -> Vec<(String, Json)> {
     out
 }
 
+/// Collects the path, old and new value of every field that differs, ignoring `status` and the metadata that the server maintains.
 fn differing<'a>(path: &str, before: &'a Json, after: &'a Json, out: &mut Vec<(String, &'a Json, &'a Json)>) {
     let beneath = |name: &str| if path.is_empty() { name.to_string() } else { format!("{path}.{name}") };
     match (before, after) {
@@ -115,7 +118,7 @@ fn differing<'a>(path: &str, before: &'a Json, after: &'a Json, out: &mut Vec<(S
     }
 }
 
-/// What a plan expects of an object that is declared again before it is there.
+/// Merges `declared` recursively into `known`, to predict an object that is declared again before it exists.
 pub(crate) fn merged(known: &Json, declared: &Json) -> Json {
     let (Json::Object(known), Json::Object(declared)) = (known, declared) else { return declared.clone() };
     let mut out = known.clone();
@@ -144,7 +147,8 @@ impl Condition {
     }
 }
 
-/// Whether an object is what it shall be: the condition given, else what its kind means by ready.
+/// Returns true if the object meets `condition` or, without one, is ready by the rules of its kind. Kinds without such rules are always
+/// ready.
 pub(crate) fn ready(object: &Json, condition: Option<&Condition>) -> bool {
     if let Some(condition) = condition {
         return condition.holds(object);

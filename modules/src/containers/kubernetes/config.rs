@@ -65,26 +65,28 @@ pub(crate) struct Acting {
     pub(crate) extra: Vec<(String, String)>,
 }
 
-/// What an argument or its variable says, where it says something.
-fn either(given: Option<&str>, name: &str, host: &Host) -> Option<String> {
+/// Returns the argument, else the environment variable `K8S_AUTH_<name>`. Empty values count as unset.
+fn argument_or_env(given: Option<&str>, name: &str, host: &Host) -> Option<String> {
     let given = given.map(str::to_string).filter(|text| !text.is_empty());
     given.or_else(|| variable(name, host))
 }
 
+/// Returns the environment variable `K8S_AUTH_<name>`, unless it is empty.
 fn variable(name: &str, host: &Host) -> Option<String> {
     host.variable(&format!("K8S_AUTH_{name}")).filter(|text| !text.is_empty())
 }
 
 impl Given<'_> {
-    /// What the task says, completed by the environment and the kubeconfig.
+    /// Resolves the API server and its credentials from the task's arguments, then the environment, then the kubeconfig or the pod's
+    /// service account.
     pub(crate) fn cluster(&self, host: &mut Host) -> Result<Cluster, ModuleError> {
-        let address = either(self.host, "HOST", host);
+        let address = argument_or_env(self.host, "HOST", host);
         let login = self.login(host)?;
         let context = self.context(address.is_some(), login.is_some(), host)?;
         let mut cluster = match (&context, &address) {
             (Some(context), _) => context.cluster()?,
             (None, Some(url)) => Cluster { base: plain(url), namespace: "default".into(), acting: Acting::default() },
-            (None, None) => pod(host)?,
+            (None, None) => in_cluster_config(host)?,
         };
         let base = &mut cluster.base;
         if let Some(url) = address.filter(|url| *url != base.url) {
@@ -96,19 +98,19 @@ impl Given<'_> {
             (None, Some(context)) => context.log_in(base, host)?,
             (None, None) => {}
         }
-        self.secure(base, host);
-        self.lead(base, host)?;
+        self.apply_tls_settings(base, host);
+        self.apply_proxy_settings(base, host)?;
         cluster.acting = self.acting(context.map(|context| context.acting()).transpose()?.unwrap_or_default(), host);
         base.headers.extend(cluster.acting.headers()?);
         base.url = base.url.trim_end_matches('/').to_string();
         Ok(cluster)
     }
 
-    /// Who logs in, if the task says it, else the environment.
+    /// Returns the credentials that the task gives, else those in the environment; `None` if neither has any.
     fn login(&self, host: &Host) -> Result<Option<Login>, ModuleError> {
         let text = |given: Option<&str>| given.map(str::to_string).filter(|text| !text.is_empty());
         let path = |given: Option<&Path>| given.map(Path::to_path_buf).filter(|path| !path.as_os_str().is_empty());
-        let password = either(self.password, "PASSWORD", host);
+        let password = argument_or_env(self.password, "PASSWORD", host);
         let key = path(self.client_key).or_else(|| variable("KEY_FILE", host).map(PathBuf::from));
         let of = |token: Option<String>, user: Option<String>, certificate: Option<PathBuf>| Login {
             token,
@@ -131,21 +133,23 @@ impl Given<'_> {
         Ok(Some(login).filter(|login| !login.is_empty()))
     }
 
-    /// Whether a program that reads kubeconfigs itself would not go where the task says, or as somebody else.
+    /// Returns true if the task or environment sets what a kubeconfig and context alone would not convey to another program: credentials,
+    /// impersonation, a proxy, or a server without a kubeconfig.
     pub(crate) fn is_more_than_a_context(&self, host: &Host) -> Result<bool, ModuleError> {
         let names_kubeconfig = self.kubeconfig.is_some_and(Value::truthy)
-            || either(self.context, "CONTEXT", host).is_some()
+            || argument_or_env(self.context, "CONTEXT", host).is_some()
             || variable("KUBECONFIG", host).is_some()
             || host.variable("KUBECONFIG").is_some_and(|paths| !paths.is_empty());
-        let goes_elsewhere = either(self.host, "HOST", host).is_some() && !names_kubeconfig;
+        let goes_elsewhere = argument_or_env(self.host, "HOST", host).is_some() && !names_kubeconfig;
         let acts = self.acting(Acting::default(), host) != Acting::default();
-        let has_proxy = either(self.proxy, "PROXY", host).is_some() || either(self.no_proxy, "NO_PROXY", host).is_some();
+        let has_proxy = argument_or_env(self.proxy, "PROXY", host).is_some() || argument_or_env(self.no_proxy, "NO_PROXY", host).is_some();
         Ok(goes_elsewhere || acts || has_proxy || self.login(host)?.is_some())
     }
 
-    /// The context of a kubeconfig that counts; `None` where no kubeconfig does.
+    /// Loads the kubeconfig and returns the context to use. Returns `None` if the task's address or login makes it unnecessary, or if none
+    /// was asked for and `~/.kube/config` is missing.
     fn context(&self, has_address: bool, has_login: bool, host: &mut Host) -> Result<Option<Context>, ModuleError> {
-        let name = either(self.context, "CONTEXT", host);
+        let name = argument_or_env(self.context, "CONTEXT", host);
         let name = name.as_deref();
         let given = match self.kubeconfig.map(Value::reveal) {
             Some(content @ Value::Map(_)) => {
@@ -193,8 +197,8 @@ impl Given<'_> {
         })
     }
 
-    /// Which servers are trusted.
-    fn secure(&self, base: &mut Request, host: &Host) {
+    /// Applies `ca_cert` and `validate_certs`, or their environment variables, to the base request.
+    fn apply_tls_settings(&self, base: &mut Request, host: &Host) {
         let authorities = self.ca_cert.map(Path::to_path_buf).filter(|path| !path.as_os_str().is_empty());
         if let Some(authorities) = authorities.or_else(|| variable("SSL_CA_CERT", host).map(PathBuf::from)) {
             (base.ca_path, base.pem.authorities) = (Some(authorities), None);
@@ -205,8 +209,8 @@ impl Given<'_> {
         }
     }
 
-    /// Which proxy leads to the server.
-    fn lead(&self, base: &mut Request, host: &Host) -> Result<(), ModuleError> {
+    /// Applies `proxy` and `no_proxy` to the base request. Fails on logins in `proxy_headers`.
+    fn apply_proxy_settings(&self, base: &mut Request, host: &Host) -> Result<(), ModuleError> {
         let logs_in = |name: &str| {
             let given = self.proxy_headers.and_then(|headers| headers.get(name)).is_some_and(Value::truthy);
             given || variable(&format!("PROXY_HEADERS_{}", name.to_uppercase()), host).is_some()
@@ -215,24 +219,24 @@ impl Given<'_> {
             let failure = Failure::new("k8s: logins in `proxy_headers` are not supported");
             return Err(failure.hint("write them into the address: `proxy: http://USER:PASSWORD@HOST:PORT`").into());
         }
-        if let Some(proxy) = either(self.proxy, "PROXY", host) {
+        if let Some(proxy) = argument_or_env(self.proxy, "PROXY", host) {
             base.proxy = Some(proxy);
         }
         let server = base.url.split_once("://").map_or("", |(_, rest)| rest);
         let server = server.split(['/', '?']).next().unwrap_or_default();
         let (server, port) = server.rsplit_once(':').and_then(|(name, port)| Some((name, port.parse().ok()?))).unwrap_or((server, 443));
-        if either(self.no_proxy, "NO_PROXY", host).is_some_and(|list| spares(&list, server, port)) {
+        if argument_or_env(self.no_proxy, "NO_PROXY", host).is_some_and(|list| spares(&list, server, port)) {
             (base.proxy, base.use_proxy) = (None, false);
         }
         Ok(())
     }
 
-    /// As whom the task acts, where the kubeconfig's user acts as `otherwise`.
+    /// Returns the user and groups to impersonate: those of the task or environment, else the kubeconfig's (`otherwise`).
     fn acting(&self, otherwise: Acting, host: &Host) -> Acting {
         let (user, groups) = self.impersonate;
         let listed = || variable("IMPERSONATE_GROUPS", host).map(|list| list.split(',').map(|name| name.trim().to_string()).collect());
         let groups = Some(groups.to_vec()).filter(|groups: &Vec<String>| !groups.is_empty()).or_else(listed);
-        match either(user, "IMPERSONATE_USER", host) {
+        match argument_or_env(user, "IMPERSONATE_USER", host) {
             Some(user) => Acting { user: Some(user), groups: groups.unwrap_or_default(), ..Acting::default() },
             None => Acting { groups: groups.unwrap_or(otherwise.groups.clone()), ..otherwise },
         }
@@ -244,7 +248,7 @@ impl Login {
         self.token.is_none() && self.password.is_none() && self.certificate.is_none()
     }
 
-    /// Takes the place of whoever logs in otherwise.
+    /// Puts these credentials into the base request, replacing any that it has.
     fn enter(self, base: &mut Request) {
         base.headers.retain(|(name, _)| name != "Authorization");
         base.pem.client = None;
@@ -256,6 +260,7 @@ impl Login {
 }
 
 impl Acting {
+    /// Returns the `Impersonate-*` headers. Fails if anything is impersonated without a user.
     fn headers(&self) -> Result<Vec<(String, String)>, ModuleError> {
         if self.user.is_none() && *self != Acting::default() {
             let failure = Failure::new("k8s: groups to act as, but no user: the API server wants one with them");
@@ -270,7 +275,7 @@ impl Acting {
     }
 }
 
-/// The kubeconfigs that a task names: one file, or several with colons between them.
+/// Splits a `kubeconfig` argument into paths at colons, expanding `~`, unless a file of the whole name exists.
 pub(crate) fn named(list: &str, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
     let whole = host.expand_home(list);
     if !list.contains(':') || host.files().stat_followed(&whole)?.is_some() {
@@ -279,17 +284,19 @@ pub(crate) fn named(list: &str, host: &mut Host) -> Result<Vec<PathBuf>, ModuleE
     Ok(list.split(':').filter(|path| !path.is_empty()).map(|path| host.expand_home(path)).collect())
 }
 
+/// Returns a base GET request for an API server, without credentials and following no redirects.
 pub(super) fn plain(url: &str) -> Request {
     Request { agent: "engine".into(), redirects: Redirects::None, ..Request::get(url) }
 }
 
+/// Sets the request's `Authorization` header to this bearer token.
 pub(super) fn bearer(base: &mut Request, token: &str) {
     base.headers.retain(|(name, _)| name != "Authorization");
     base.headers.push(("Authorization".into(), format!("Bearer {}", token.trim())));
 }
 
-/// The cluster that this host is a pod of.
-fn pod(host: &mut Host) -> Result<Cluster, ModuleError> {
+/// Returns the connection of the pod that this host is, from its service account. Fails outside a pod.
+fn in_cluster_config(host: &mut Host) -> Result<Cluster, ModuleError> {
     let account = Path::new(ACCOUNT);
     let address = host.variable("KUBERNETES_SERVICE_HOST").zip(host.variable("KUBERNETES_SERVICE_PORT"));
     let token = host.files().read(&account.join("token"))?;

@@ -50,7 +50,7 @@ pub(super) fn declared(args: &Args, host: &mut Host) -> Result<Vec<Json>, Module
     Ok(found.into_iter().flat_map(items).filter(|document| !document.is_null()).collect())
 }
 
-/// What is in a list; else the document itself. Items of a list of one kind do not repeat what they are.
+/// Returns the items of a `…List` document, filling in the `kind` and `apiVersion` that they omit; any other document is returned alone.
 fn items(document: Json) -> Vec<Json> {
     let kind = document["kind"].as_str().and_then(|kind| kind.strip_suffix("List"));
     let (Some(kind), Some(items)) = (kind, document["items"].as_array()) else { return vec![document] };
@@ -65,12 +65,12 @@ fn items(document: Json) -> Vec<Json> {
     items.iter().map(whole).collect()
 }
 
-/// A text that says something.
+/// Returns the JSON string, or `None` if it is empty or not a string.
 pub(super) fn text(json: &Json) -> Option<String> {
     json.as_str().filter(|text| !text.is_empty()).map(str::to_string)
 }
 
-/// What is added to a name for its content: ten letters and digits of a SHA-256, without those that could make words.
+/// Returns the name suffix for `append_hash`: ten characters of the content's SHA-256, with those that could form words replaced.
 pub(super) fn digest(kind: &str, name: &str, definition: &Json) -> String {
     let sorted =
         |value: &Json| value.as_object().map(|all| all.iter().collect::<BTreeMap<_, _>>()).map_or_else(|| json!(""), |all| json!(all));
@@ -95,8 +95,8 @@ pub(super) fn digest(kind: &str, name: &str, definition: &Json) -> String {
     hex.chars().take(10).map(safe).collect()
 }
 
-/// A Secret's `stringData` as the `data` that the server makes of it. It forgets who declared the first, so that a key would stay
-/// that nobody declares any more.
+/// Moves a Secret's `stringData` into `data`, Base64-encoded. The server does not track who owns `stringData`, so a key that is dropped
+/// from it would stay.
 pub(super) fn encode(kind: &str, title: &str, body: &mut Json) -> Result<(), ModuleError> {
     if kind != "Secret" || !body["stringData"].is_object() {
         return Ok(());
@@ -115,7 +115,7 @@ pub(super) fn encode(kind: &str, title: &str, body: &mut Json) -> Result<(), Mod
     Ok(())
 }
 
-/// Words of a server without what a Secret holds.
+/// Redacts the values of the Secret `body`, plain and Base64, from a message of the server.
 pub(super) fn without_content(words: &str, body: &Json) -> String {
     let mut content = Vec::new();
     for value in ["data", "stringData"].iter().flat_map(|part| body[part].as_object().into_iter().flatten()).map(|(_, value)| value) {

@@ -77,12 +77,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
         }
     };
-    let found = if args.wait { waited(args, host, &look)? } else { look(host)? };
+    let found = if args.wait { wait_until_ready(args, host, &look)? } else { look(host)? };
     let resources = found.iter().map(|object| returned(object, &args.hidden_fields));
     Ok(Outcome::new().with("resources", Value::list(resources)).with("api_found", true))
 }
 
-fn waited(args: &Args, host: &mut Host, look: &dyn Fn(&mut Host) -> Result<Vec<Json>, ModuleError>) -> Result<Vec<Json>, ModuleError> {
+/// Polls `look` until it finds at least one object and all are ready, and returns them. Fails after `wait_timeout`.
+fn wait_until_ready(args: &Args, host: &mut Host, look: &dyn Fn(&mut Host) -> Result<Vec<Json>, ModuleError>) -> Result<Vec<Json>, ModuleError> {
     let text = |name: &str| args.wait_condition.as_ref().and_then(|given| given.get(name)).map(ToString::to_string);
     let condition =
         text("type").map(|kind| Condition { kind, status: text("status").unwrap_or_else(|| "True".into()), reason: text("reason") });

@@ -150,7 +150,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     declare_absent(args, definition, &api, host);
                     return Ok(Value::map::<&str>([]));
                 };
-                let result = settle(args, &object, definition, &api, host)?;
+                let result = converge_object(args, &object, definition, &api, host)?;
                 if object.kind.defines_kinds() {
                     api.forget_kinds();
                 }
@@ -187,7 +187,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("result", result))
 }
 
-/// Which object a definition is about; `None` for one of a kind that is not there, where it shall not be either.
+/// Resolves a definition to its kind, namespace and name. Returns `None` with `state: absent` if the kind does not exist.
 fn object(args: &Args, definition: &Json, api: &mut Api, host: &mut Host) -> Result<Option<Object>, ModuleError> {
     let Some(mut name) = text(&definition["metadata"]["name"]).or_else(|| args.name.clone()) else {
         return Err(incomplete(definition));
@@ -212,12 +212,13 @@ fn declare_absent(args: &Args, definition: &Json, api: &Api, host: &mut Host) {
     }
 }
 
+/// Returns the error for a definition that lacks `kind` or `metadata.name`.
 fn incomplete(definition: &Json) -> ModuleError {
     let shown: String = definition["metadata"].to_string().chars().take(80).collect();
     ModuleError::failed(format!("k8s: a definition needs `kind` and `metadata.name`: {shown}"))
 }
 
-/// The kind of a definition's object, and its namespace; `None` where nothing of it can be there, and nothing shall.
+/// Resolves a definition's kind and namespace. Returns `None` with `state: absent` if its custom kind does not exist or is being deleted.
 fn place(args: &Args, definition: &Json, api: &mut Api, host: &mut Host) -> Result<Option<(Kind, String)>, ModuleError> {
     let version = text(&definition["apiVersion"]).unwrap_or_else(|| args.api_version.clone());
     let kind_name = text(&definition["kind"]).or_else(|| args.kind.clone()).ok_or_else(|| incomplete(definition))?;
@@ -244,14 +245,14 @@ fn place(args: &Args, definition: &Json, api: &mut Api, host: &mut Host) -> Resu
     Ok(Some((kind, namespace)))
 }
 
-/// What the server shall begin a name with, where a new object has none.
+/// Returns the `generateName` prefix if the object is to be present and has no name.
 fn to_be_named(args: &Args, definition: &Json) -> Option<String> {
     let metadata = &definition["metadata"];
     let is_named = args.state != State::Present || args.name.is_some() || text(&metadata["name"]).is_some();
     text(&metadata["generateName"]).or_else(|| args.generate_name.clone()).filter(|_| !is_named)
 }
 
-/// Makes an object that the server names.
+/// Creates an object that the server names from `prefix`, and returns it; unknown in a plan. Does nothing in a drift check.
 fn generated(args: &Args, definition: &Json, prefix: &str, api: &mut Api, host: &mut Host) -> Result<Value, ModuleError> {
     if host.is_remembering() {
         // Each apply makes another one: that there is none of this name is as it was left.
@@ -277,8 +278,8 @@ fn generated(args: &Args, definition: &Json, prefix: &str, api: &mut Api, host: 
     Ok(made.map_or_else(|| Value::unknown("result"), |made| returned(&made, &args.hidden_fields)))
 }
 
-/// Makes one object what it shall be; what is returned of it.
-fn settle(args: &Args, object: &Object, definition: &Json, api: &Api, host: &mut Host) -> Result<Value, ModuleError> {
+/// Applies, patches or deletes one object as `state` says, waits if asked, and returns its `result`.
+fn converge_object(args: &Args, object: &Object, definition: &Json, api: &Api, host: &mut Host) -> Result<Value, ModuleError> {
     let (kind, title) = (object.kind.kind.as_str(), object.title());
     let known = planned::recall(object, api, host);
     let space = space(object, api, host);
@@ -323,7 +324,7 @@ fn settle(args: &Args, object: &Object, definition: &Json, api: &Api, host: &mut
         return Ok(Value::map::<&str>([]));
     }
     let query = query(args, &there, &body, host);
-    let mut write = writing(args, &now, &query);
+    let mut write = write_method(args, &now, &query);
     if write.method == "PUT" {
         body["metadata"]["resourceVersion"] = there["metadata"]["resourceVersion"].clone();
     }
@@ -379,7 +380,7 @@ fn settle(args: &Args, object: &Object, definition: &Json, api: &Api, host: &mut
     Ok(returned(&made, &args.hidden_fields))
 }
 
-/// What was tried out, without what the server only draws for the occasion: an apply draws anew.
+/// Removes from a Service's dry-run result the node ports that the server picked for it, as the real apply picks others.
 fn without_allocated(mut tried: Json, there: &Json, body: &Json) -> Json {
     let is_drawn = |place: &str| there.pointer(place).is_none() && body.pointer(place).is_none();
     if tried["kind"] == "Service" {
@@ -412,6 +413,7 @@ fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), Modu
     Ok(())
 }
 
+/// Builds the query string of a write: `fieldManager`, and `force` if conflicts are to be overridden.
 fn query(args: &Args, there: &Json, body: &Json, host: &Host) -> String {
     let given = |name: &str| args.server_side_apply.as_ref().and_then(|given| given.get(name));
     let manager = given("field_manager").map_or_else(|| manager(&host.declarer, there, body), ToString::to_string);
@@ -431,7 +433,8 @@ fn media(args: &Args) -> Vec<&'static str> {
     given.iter().map(media).collect()
 }
 
-fn writing<'a>(args: &Args, there: &Json, query: &'a str) -> Write<'a> {
+/// Chooses the HTTP method and media type: a patch for `state: patched`, POST or PUT with `force`, otherwise server-side apply.
+fn write_method<'a>(args: &Args, there: &Json, query: &'a str) -> Write<'a> {
     match (args.state, args.force) {
         (State::Patched, _) => Write { method: "PATCH", media: media(args)[0], query },
         (_, true) if there.is_null() => Write { method: "POST", media: "application/json", query },
@@ -440,6 +443,7 @@ fn writing<'a>(args: &Args, there: &Json, query: &'a str) -> Write<'a> {
     }
 }
 
+/// Polls `check` for up to `wait_timeout`. Returns false on timeout, and true on success or if a plan cannot tell.
 fn wait(
     args: &Args,
     host: &mut Host,

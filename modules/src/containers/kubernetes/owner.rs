@@ -7,13 +7,13 @@ use serde_json::{Map, Value as Json};
 /// The manager of tasks that nothing names, and of those that earlier versions wrote for.
 pub(super) const MANAGER: &str = "engine";
 
-/// Whether a manager is a task.
+/// Returns true if a field manager's name is that of one of engine's tasks: `engine` or `engine-…`.
 pub(super) fn is_task(manager: &str) -> bool {
     manager == MANAGER || manager.strip_prefix(MANAGER).is_some_and(|rest| rest.starts_with('-'))
 }
 
-/// The manager for a task that declares `body` of an object that is `there`. One that was renamed or moved goes on as who declared most of
-/// the same: else what it no longer declares would stay.
+/// Returns the field manager under which a task applies `body` to the existing object `there`: `engine-DECLARER`. A renamed or moved task
+/// adopts the manager most of whose fields it declares; otherwise the fields that it drops would stay.
 pub(super) fn manager(declarer: &str, there: &Json, body: &Json) -> String {
     let own = if declarer.is_empty() { MANAGER.to_string() } else { format!("{MANAGER}-{declarer}") };
     let all = there["metadata"]["managedFields"].as_array().into_iter().flatten();
@@ -29,19 +29,21 @@ pub(super) fn manager(declarer: &str, there: &Json, body: &Json) -> String {
     most.map_or(own, |(manager, _)| manager.to_string())
 }
 
-/// How many of a manager's fields a definition declares, and how many there are. Labels and annotations are common to many.
+/// Returns how many of a manager's fields `body` declares, and how many the manager owns. Metadata counts only if it owns nothing else, as
+/// labels and annotations are common to many.
 fn share(fields: &Json, body: &Json) -> (usize, usize) {
     let Some(fields) = fields.as_object() else { return (0, 0) };
     let content: Map<String, Json> = fields.iter().filter(|(name, _)| *name != "f:metadata").map(|(n, f)| (n.clone(), f.clone())).collect();
-    count(if content.is_empty() { fields } else { &content }, Some(body))
+    count_declared_leaves(if content.is_empty() { fields } else { &content }, Some(body))
 }
 
-fn count(fields: &Map<String, Json>, declared: Option<&Json>) -> (usize, usize) {
+/// Returns how many leaves of a `fieldsV1` tree exist in `declared`, and how many leaves there are in all.
+fn count_declared_leaves(fields: &Map<String, Json>, declared: Option<&Json>) -> (usize, usize) {
     let (mut shared, mut all) = (0, 0);
     for (step, below) in fields.iter().filter(|(step, _)| *step != ".") {
         let part = declared.and_then(|declared| at(declared, step));
         let (more, total) = match below.as_object().filter(|below| below.keys().any(|step| step != ".")) {
-            Some(below) => count(below, part),
+            Some(below) => count_declared_leaves(below, part),
             None => (usize::from(part.is_some()), 1),
         };
         (shared, all) = (shared + more, all + total);
@@ -49,7 +51,8 @@ fn count(fields: &Map<String, Json>, declared: Option<&Json>) -> (usize, usize) 
     (shared, all)
 }
 
-/// What a step leads to: `f:NAME` is a field, `k:KEYS` the item of a list that has these, `v:VALUE` an item itself.
+/// Follows one `fieldsV1` path step into a value: `f:NAME` is a field, `k:KEYS` the list item with these keys, `v:VALUE` the list item
+/// equal to it.
 fn at<'a>(value: &'a Json, step: &str) -> Option<&'a Json> {
     let (kind, rest) = step.split_once(':')?;
     let known = || serde_json::from_str::<Json>(rest).ok();

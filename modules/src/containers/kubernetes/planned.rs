@@ -24,27 +24,30 @@ pub(super) enum Space {
     Goes,
 }
 
-/// Objects of several clusters may have the same name.
-fn memory(kind: &Kind, api: &Api) -> String {
+/// Returns the key under which a plan remembers objects of this kind. It includes the server's URL, as several clusters may use the same
+/// names.
+fn overlay_key(kind: &Kind, api: &Api) -> String {
     format!("{}/{} of {}", kind.api_version, kind.kind, api.url())
 }
 
+/// Converts what `keep` stored back into the object's live and planned state.
 fn read(known: &Value) -> Foreseen {
     let known = known.revealed().to_json();
     Foreseen { there: known["there"].clone(), now: known["now"].clone() }
 }
 
-/// What the plan makes of an object; `None` where it does nothing to it.
+/// Returns an object's live and planned state if earlier tasks of this plan change it, otherwise `None`.
 pub(super) fn recall(object: &Object, api: &Api, host: &mut Host) -> Option<Foreseen> {
-    host.remembered(&memory(&object.kind, api), &object.title()).map(|known| read(&known))
+    host.remembered(&overlay_key(&object.kind, api), &object.title()).map(|known| read(&known))
 }
 
-/// Remembers what the plan makes of an object.
+/// Stores an object's live state `there` and planned state `now`, for later tasks of the plan.
 pub(super) fn keep(object: &Object, api: &Api, host: &mut Host, there: &Json, now: &Json) {
     let known = Value::from_json(&json!({"there": there, "now": now})).into_secret();
-    host.foresee(&memory(&object.kind, api), &object.title(), known);
+    host.foresee(&overlay_key(&object.kind, api), &object.title(), known);
 }
 
+/// Returns whether this plan creates the object's namespace, deletes it, or leaves it alone.
 pub(super) fn space(object: &Object, api: &Api, host: &mut Host) -> Space {
     if !object.kind.namespaced {
         return Space::Stays;
@@ -62,32 +65,33 @@ pub(super) fn changes(kind: &Kind, namespace: &str, name: Option<&str>, api: &Ap
     if !namespace.is_empty() && space(&object, api, host) != Space::Stays {
         return true;
     }
-    if host.remembered(&memory(kind, api), &object.title()).is_some() {
+    if host.remembered(&overlay_key(kind, api), &object.title()).is_some() {
         return true;
     }
     // Without a namespace or a name it may be any of them.
     let (inside, called) = (format!("{namespace}/"), format!("/{}", object.name));
     let is_meant = |title: &str| (namespace.is_empty() || title.starts_with(&inside)) && (name.is_none() || title.ends_with(&called));
-    host.overlay().states_of(&memory(kind, api)).any(|(title, _)| is_meant(title))
+    host.overlay().states_of(&overlay_key(kind, api)).any(|(title, _)| is_meant(title))
 }
 
-/// A kind whose definition the plan makes.
+/// Returns the kind with this name if this plan creates or changes its CustomResourceDefinition.
 pub(super) fn kind(api_version: &str, name: &str, api: &Api, host: &mut Host) -> Option<Kind> {
-    let definitions = memory(&Kind::definition(), api);
+    let definitions = overlay_key(&Kind::definition(), api);
     let mut all = host.overlay().states_of(&definitions).map(|(_, known)| read(known).now);
     let definition = all.find(|definition| is_defined(definition, api_version, name))?;
     let (spec, names) = (&definition["spec"], &definition["spec"]["names"]);
     Some(Kind::planned(api_version, names["kind"].as_str()?, names["plural"].as_str()?, spec["scope"] == "Namespaced"))
 }
 
-/// Whether a kind goes with its definition, in this plan or by this task.
+/// Returns true if this plan or this task deletes the kind's CustomResourceDefinition.
 pub(super) fn goes(api_version: &str, name: &str, api: &Api, host: &mut Host) -> bool {
-    let definitions = memory(&Kind::definition(), api);
+    let definitions = overlay_key(&Kind::definition(), api);
     let is_removed = |known: Foreseen| known.now.is_null() && is_defined(&known.there, api_version, name);
     api.is_given_up(api_version, name) || host.overlay().states_of(&definitions).any(|(_, known)| is_removed(read(known)))
 }
 
-/// What an object will be after a change that was tried out on `there`, where the plan has made `now` of that before.
+/// Predicts an object by a three-way merge: applies what the dry run changed from the live `there` to `tried` onto `now`, its state after
+/// earlier tasks of the plan.
 pub(super) fn rebased(there: &Json, tried: &Json, now: &Json) -> Json {
     if there == now || now.is_null() {
         return tried.clone();

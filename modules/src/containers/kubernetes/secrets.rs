@@ -3,7 +3,7 @@
 use super::config::yaml;
 use protocol::value::{Map, Value};
 
-/// Arguments of a task, with that marked as secret.
+/// Returns a task's arguments with the data of Secrets and the credentials of an inline kubeconfig marked secret.
 #[must_use]
 pub fn marked(mut args: Map) -> Map {
     let kind = args.get("kind").and_then(|kind| kind.as_str()).map(str::to_owned);
@@ -17,7 +17,7 @@ pub fn marked(mut args: Map) -> Map {
     args
 }
 
-/// A definition, or several; `kind` is that of one which does not say it.
+/// Marks `data` and `stringData` of the Secrets in one or several definitions as secret. `kind` applies to a definition that names none.
 fn definition(given: &Value, kind: Option<&str>) -> Value {
     match given {
         Value::Str(text) if text.contains("Secret") => match yaml(text) {
@@ -48,7 +48,7 @@ fn definition(given: &Value, kind: Option<&str>) -> Value {
     }
 }
 
-/// A kubeconfig's content.
+/// Marks the tokens, passwords and client keys in a kubeconfig as secret.
 fn login(config: &Value) -> Value {
     match config {
         Value::List(all) => Value::list(all.iter().map(login)),

@@ -49,6 +49,7 @@ impl Server {
     }
 }
 
+/// Reads one HTTP request, records it in `seen`, and answers it from the store.
 fn serve(stream: TcpStream, store: &mut Store, seen: &Mutex<Vec<String>>) -> std::io::Result<()> {
     let mut reader = BufReader::new(stream.try_clone()?);
     let (mut first, mut line, mut length, mut media) = (String::new(), String::new(), 0, String::new());
@@ -75,7 +76,7 @@ fn serve(stream: TcpStream, store: &mut Store, seen: &Mutex<Vec<String>>) -> std
     write!(stream, "HTTP/1.1 {status} x\r\n{warning}Content-Length: {}\r\nConnection: close\r\n\r\n{text}", text.len())
 }
 
-/// What the server says of pods that their namespace's standard will refuse.
+/// Returns a `Warning` header line if the Deployment violates its namespace's pod security standard, otherwise an empty string.
 fn warning(path: &str, body: &Json, store: &Store) -> &'static str {
     let namespace = path.split("/namespaces/").nth(1).and_then(|rest| rest.split_once('/')).map(|(name, _)| name).unwrap_or_default();
     let standard = &store.get(&format!("/api/v1/namespaces/{namespace}")).cloned().unwrap_or_default()["metadata"]["labels"]["pod-security.kubernetes.io/enforce"];
@@ -83,7 +84,8 @@ fn warning(path: &str, body: &Json, store: &Store) -> &'static str {
     if is_refused { "Warning: 299 - \"would violate PodSecurity \\\"restricted:latest\\\": seccompProfile\"\r\n" } else { "" }
 }
 
-/// The kind that a definition makes, once the server has been asked for it a few times.
+/// Returns the discovery document for a stored CustomResourceDefinition at this path, but only from the third request on, to mimic a
+/// server's delay.
 fn defined(path: &str, store: &mut Store) -> Option<Json> {
     let version = path.strip_prefix("/apis/")?.to_string();
     let definition = store.values_mut().find(|object| {
@@ -98,10 +100,12 @@ fn defined(path: &str, store: &mut Store) -> Option<Json> {
     (asked > 1).then(|| json!({"resources": [kind]}))
 }
 
+/// Returns an error response: the status code and a Kubernetes `Status` body.
 fn refused(code: u16, message: &str) -> (u16, Json) {
     (code, json!({"kind": "Status", "message": message, "reason": if code == 409 { "Conflict" } else { "Invalid" }, "code": code}))
 }
 
+/// Handles one API request against the store, and returns the status code and body.
 fn answer(method: &str, path: &str, query: &str, media: &str, body: Json, store: &mut Store) -> (u16, Json) {
     let kind = |name: &str, kind: &str, namespaced: bool| json!({"name": name, "kind": kind, "namespaced": namespaced});
     match path {
@@ -192,7 +196,8 @@ fn answer(method: &str, path: &str, query: &str, media: &str, body: Json, store:
     }
 }
 
-/// The object that a write makes of another: `data` and `spec` key by key, with who owns each.
+/// Simulates a patch or server-side apply on `there`, tracking the owner of each key of `data` and `spec`. Returns the new object, or an
+/// error's status code and message.
 fn written(there: Option<&Json>, query: &str, media: &str, body: Json) -> Result<Json, (u16, String)> {
     // What the schema refuses has no reason, and is an error of the server's own.
     let typed = |why: &str| Err((500, format!("failed to create typed patch object: {why}")));

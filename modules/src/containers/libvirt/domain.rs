@@ -61,18 +61,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let name = || args.name.as_deref().ok_or_else(|| ModuleError::failed("state change requires a guest specified"));
     let mut outcome = Outcome::new();
     match (args.command, args.state) {
-        (Some(verb), _) => outcome.returns = act(&family, host, verb, args)?,
-        (None, Some(state)) => turn(&family, host, name()?, state)?,
+        (Some(verb), _) => outcome.returns = run_command(&family, host, verb, args)?,
+        (None, Some(state)) => set_power_state(&family, host, name()?, state)?,
         (None, None) if args.autostart.is_none() => return Err(ModuleError::failed("expected state or command parameter to be specified")),
         (None, None) => family.require(host, name()?)?,
     }
     if let Some(wanted) = args.autostart.filter(|_| matches!(args.command, None | Some(Verb::Define))) {
-        let name = args.name.clone().or_else(|| args.xml.as_deref().and_then(|xml| named(&read(xml).ok()?)));
+        let name = args.name.clone().or_else(|| args.xml.as_deref().and_then(|xml| domain_name(&read(xml).ok()?)));
         family.start_with_host(host, name.as_deref().map_or_else(name_missing, Ok)?, wanted)?;
     }
     Ok(outcome)
 }
 
+/// Fails with the error that `autostart` needs a machine's name.
 fn name_missing<'a>() -> Result<&'a str, ModuleError> {
     Err(ModuleError::failed("autostart requires a guest specified"))
 }
@@ -81,7 +82,8 @@ fn read(xml: &str) -> Result<Tree, ModuleError> {
     Tree::parse(xml, Reading { no_blanks: true, ..Reading::default() }).map_err(|why| ModuleError::failed(format!("the XML: {why}")))
 }
 
-fn named(tree: &Tree) -> Option<String> {
+/// Returns the machine's name from its XML definition.
+fn domain_name(tree: &Tree) -> Option<String> {
     child(tree, tree.root(), "name").map(|id| tree.string(id).trim().to_string())
 }
 
@@ -89,7 +91,7 @@ fn child(tree: &Tree, id: Id, name: &str) -> Option<Id> {
     tree.nodes[id].children.iter().copied().find(|child| tree.name(*child).is_some_and(|found| found.local == name))
 }
 
-/// What a machine does, in the words of this module's states.
+/// Returns the machine's current or planned state, such as `running`, `paused` or `shutdown`. Fails if it is not defined.
 fn state(family: &Family<'_>, host: &mut Host, name: &str) -> Result<String, ModuleError> {
     if let Some(planned) = host.remembered(KIND, &format!("{name} state")) {
         return Ok(planned.to_string());
@@ -106,7 +108,8 @@ fn state(family: &Family<'_>, host: &mut Host, name: &str) -> Result<String, Mod
     })
 }
 
-fn turn(family: &Family<'_>, host: &mut Host, name: &str, wanted: State) -> Result<(), ModuleError> {
+/// Starts, resumes, pauses, shuts down or destroys the machine to reach the wanted state, unless it is in it.
+fn set_power_state(family: &Family<'_>, host: &mut Host, name: &str, wanted: State) -> Result<(), ModuleError> {
     let is = state(family, host, name)?;
     let off = is == "shutdown" || is == "crashed";
     let (verb, becomes) = match wanted {
@@ -125,7 +128,8 @@ fn turn(family: &Family<'_>, host: &mut Host, name: &str, wanted: State) -> Resu
     host.carry_out_quietly(&[family.command(verb, [name])])
 }
 
-fn act(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) -> Result<Map, ModuleError> {
+/// Carries out the module's `command` and returns its return values.
+fn run_command(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) -> Result<Map, ModuleError> {
     let name = || args.name.as_deref().ok_or_else(|| ModuleError::failed(format!("{} requires 1 argument: guest", verb.word())));
     let answer = match verb {
         Verb::Define => return define(family, host, args),
@@ -149,7 +153,7 @@ fn act(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) -> Result<
             let text = family.ask(host, "freecell", &[])?.require("cannot ask for free memory")?.text();
             Value::Int(text.split_whitespace().find_map(|word| word.parse::<i64>().ok()).unwrap_or(0) * 1024)
         }
-        Verb::NodeInfo => return node(family, host),
+        Verb::NodeInfo => return node_info(family, host),
         Verb::VirtType => {
             let text = family.ask(host, "version", &[])?.require("cannot ask for the version")?.text();
             let line = text.lines().find_map(|line| line.strip_prefix("Running hypervisor: ")).unwrap_or_default();
@@ -173,19 +177,19 @@ fn act(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) -> Result<
             return Ok([(Value::str("command"), Value::Int(0))].into_iter().collect());
         }
         Verb::Create | Verb::Start | Verb::Unpause => {
-            turn(family, host, name()?, State::Running)?;
+            set_power_state(family, host, name()?, State::Running)?;
             Value::Int(0)
         }
         Verb::Pause => {
-            turn(family, host, name()?, State::Paused)?;
+            set_power_state(family, host, name()?, State::Paused)?;
             Value::Int(0)
         }
         Verb::Shutdown | Verb::Stop => {
-            turn(family, host, name()?, State::Shutdown)?;
+            set_power_state(family, host, name()?, State::Shutdown)?;
             Value::Int(0)
         }
         Verb::Destroy => {
-            turn(family, host, name()?, State::Destroyed)?;
+            set_power_state(family, host, name()?, State::Destroyed)?;
             Value::Int(0)
         }
     };
@@ -206,8 +210,8 @@ fn info(family: &Family<'_>, host: &mut Host, name: &str) -> Result<Value, Modul
     ]))
 }
 
-/// What the host has for its machines.
-fn node(family: &Family<'_>, host: &mut Host) -> Result<Map, ModuleError> {
+/// Returns the hypervisor host's CPU and memory figures from `virsh nodeinfo`.
+fn node_info(family: &Family<'_>, host: &mut Host) -> Result<Map, ModuleError> {
     let text = family.ask(host, "nodeinfo", &[])?.require("cannot ask for what the host has")?.text();
     let line = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':')).unwrap_or_default().trim().to_string();
     let number = |name: &str| line(name).split(' ').next().unwrap_or_default().to_string();
@@ -225,7 +229,7 @@ fn node(family: &Family<'_>, host: &mut Host) -> Result<Map, ModuleError> {
     Ok(told.into_iter().map(|(name, text)| (Value::str(name), Value::from(text))).collect())
 }
 
-/// The interfaces of a machine, by what they are connected to.
+/// Returns the network interfaces in a machine's XML, keyed by target device or else MAC address.
 fn interfaces(tree: &Tree) -> Value {
     let of = |id: Id, element: &str, key: &str| child(tree, id, element).and_then(|id| super::attribute(tree, id, key)).map(str::to_string);
     let all = elements(tree, "interface").into_iter().map(|id| {
@@ -257,6 +261,8 @@ fn undefine(family: &Family<'_>, host: &mut Host, name: &str, args: &Args) -> Re
     host.carry_out_quietly(&[command])
 }
 
+/// Defines the machine from `xml`, or redefines it unless its definition already contains all of that. Returns `created` or
+/// `change_reason`, or nothing if unchanged.
 fn define(family: &Family<'_>, host: &mut Host, args: &Args) -> Result<Map, ModuleError> {
     let Some(xml) = &args.xml else { return Err(ModuleError::failed("define requires xml argument")) };
     if args.mutate_flags.iter().any(|flag| *flag != Mutation::Uuid) {
@@ -265,7 +271,7 @@ fn define(family: &Family<'_>, host: &mut Host, args: &Args) -> Result<Map, Modu
             .into());
     }
     let mut tree = read(xml)?;
-    let name = named(&tree).ok_or_else(|| ModuleError::failed("missing required element 'name' in the XML"))?;
+    let name = domain_name(&tree).ok_or_else(|| ModuleError::failed("missing required element 'name' in the XML"))?;
     if args.name.as_ref().is_some_and(|given| *given != name) {
         return Err(ModuleError::failed("given 'name' parameter does not match name in XML"));
     }
@@ -299,7 +305,8 @@ fn define(family: &Family<'_>, host: &mut Host, args: &Args) -> Result<Map, Modu
     Ok([(Value::str("change_reason"), Value::str("domain definition changed"))].into_iter().collect())
 }
 
-/// Whether an element of a definition says all that another one does.
+/// Returns true if the element `at` of `there` has, recursively, all attributes, text and children of the element `id` of `wanted`. Memory
+/// sizes are compared in bytes.
 fn contains(there: &Tree, at: Id, wanted: &Tree, id: Id) -> bool {
     let bytes = |tree: &Tree, id: Id| {
         let unit = match super::attribute(tree, id, "unit").unwrap_or("KiB") {

@@ -34,6 +34,7 @@ pub(crate) enum Goal {
 }
 
 impl Family<'_> {
+    /// Builds a `virsh` command for this kind of object, prefixing the verb: `start` becomes `net-start` for networks.
     pub(crate) fn command<'w>(&self, verb: &str, words: impl IntoIterator<Item = &'w str>) -> Command {
         match (self.prefix, verb) {
             ("", "info") => self.virsh("dominfo", words),
@@ -42,13 +43,13 @@ impl Family<'_> {
         }
     }
 
-    /// A command of `virsh`, whatever it is for.
+    /// Builds a `virsh` command with the verb as given, in the C locale.
     pub(crate) fn virsh<'w>(&self, verb: &str, words: impl IntoIterator<Item = &'w str>) -> Command {
         let argv = ["virsh", "-q", "-c", self.uri, verb].map(str::to_string).into_iter().chain(words.into_iter().map(str::to_string));
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) }
     }
 
-    /// Asks; changes nothing.
+    /// Runs a read-only `virsh` command for this kind of object, in plans too. The caller checks its exit code.
     pub(crate) fn ask(&self, host: &mut Host, verb: &str, words: &[&str]) -> Result<Output, ModuleError> {
         if !host.has_program("virsh") {
             return Err(host.missing_program("virsh", "install the package `libvirt-clients` or `libvirt-client`"));
@@ -61,7 +62,7 @@ impl Family<'_> {
         Ok(output.text().lines().map(str::trim).filter(|name| !name.is_empty()).map(str::to_string).collect())
     }
 
-    /// The lines `Name: value` about an object; nothing where it is not defined.
+    /// Returns the `Name: value` lines that `virsh` prints about an object, as pairs; none if it is not defined.
     pub(crate) fn info(&self, host: &mut Host, name: &str) -> Result<Vec<(String, String)>, ModuleError> {
         if !self.names(host)?.iter().any(|known| known == name) {
             return Ok(Vec::new());
@@ -80,6 +81,7 @@ impl Family<'_> {
         host.setting(self.setting(name, "definition"), |host| self.definition(host, name)).map(|value| value != Value::Null)
     }
 
+    /// Returns the string `defined` if libvirt has the object, otherwise null.
     fn definition(&self, host: &mut Host, name: &str) -> Result<Value, ModuleError> {
         Ok(if self.names(host)?.iter().any(|known| known == name) { Value::str("defined") } else { Value::Null })
     }
@@ -95,7 +97,7 @@ impl Family<'_> {
         })
     }
 
-    /// The XML of what is defined; a plan that is to define it does not know it yet.
+    /// Returns the object's XML from `virsh dumpxml`. Gives `ModuleError::Unknown` if only this plan defines it.
     pub(crate) fn xml(&self, host: &mut Host, name: &str) -> Result<String, ModuleError> {
         let output = self.ask(host, "dumpxml", &[name])?;
         if !output.success() && host.remembered(self.kind, &format!("{name} definition")).is_some() {
@@ -104,7 +106,7 @@ impl Family<'_> {
         Ok(output.require(&format!("cannot read the definition of {name}"))?.text())
     }
 
-    /// Defines it by its XML where it is missing.
+    /// Defines the object from its XML if it is missing. Returns true if it was missing.
     pub(crate) fn define(&self, host: &mut Host, name: &str, xml: Option<&str>) -> Result<bool, ModuleError> {
         if self.is_defined(host, name)? {
             return Ok(false);
@@ -123,7 +125,7 @@ impl Family<'_> {
         Ok(true)
     }
 
-    /// Starts or stops it.
+    /// Starts the object if `active`, otherwise stops it, unless it is already so.
     pub(crate) fn run(&self, host: &mut Host, name: &str, active: bool) -> Result<(), ModuleError> {
         let word = |active: bool| Value::str(if active { "active" } else { "inactive" });
         let observe = |host: &mut Host| Ok(word(is_active(&self.info(host, name)?)));
@@ -131,7 +133,7 @@ impl Family<'_> {
         host.converge_setting(self.setting(name, "state"), &word(active), observe, act).map(drop)
     }
 
-    /// Whether it starts with the host.
+    /// Enables or disables the object's autostart.
     pub(crate) fn start_with_host(&self, host: &mut Host, name: &str, wanted: bool) -> Result<(), ModuleError> {
         let observe = |host: &mut Host| Ok(Value::Bool(is_autostart(&self.info(host, name)?)));
         let words = [name, "--disable"];
@@ -150,7 +152,7 @@ impl Family<'_> {
         host.converge_setting(self.setting(name, "definition"), &Value::Null, observe, |_| steps).map(drop)
     }
 
-    /// Brings it to a state.
+    /// Brings the object to the state `goal`. Returns the return values: `created` if it was newly defined.
     pub(crate) fn converge(&self, host: &mut Host, name: &str, goal: Goal, xml: Option<&str>) -> Result<Map, ModuleError> {
         let mut returns = Map::default();
         match goal {
@@ -173,7 +175,7 @@ pub(crate) fn field<'i>(info: &'i [(String, String)], name: &str) -> Option<&'i 
     info.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
 }
 
-/// Whether it starts with the host, which `virsh` tells in other words of machines.
+/// Returns true if `virsh` reports autostart as on: `yes`, or `enable` for machines.
 pub(crate) fn is_autostart(info: &[(String, String)]) -> bool {
     field(info, "Autostart").is_some_and(|text| text == "yes" || text == "enable")
 }
@@ -191,7 +193,7 @@ pub(crate) fn attribute<'t>(tree: &'t Tree, id: Id, name: &str) -> Option<&'t st
     tree.attributes(id).iter().find(|(known, _)| known.local == name).map(|(_, value)| value.as_str())
 }
 
-/// What `facts` and `info` say of every object, by its name.
+/// Returns the facts of every object of this kind, by name: the common ones plus those that `describe` adds.
 pub(crate) fn all(
     family: &Family<'_>,
     host: &mut Host,

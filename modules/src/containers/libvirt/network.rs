@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             };
             returns = family.converge(host, name()?, goal, xml)?;
         }
-        (None, Some(verb)) => returns = act(&family, host, verb, args)?,
+        (None, Some(verb)) => returns = run_command(&family, host, verb, args)?,
         (None, None) if args.autostart.is_none() => return Err(ModuleError::failed("expected state or command parameter to be specified")),
         (None, None) => family.require(host, name()?)?,
     }
@@ -71,7 +71,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome { returns, ..Outcome::new() })
 }
 
-fn act(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) -> Result<Map, ModuleError> {
+/// Carries out the module's `command` and returns its return values.
+fn run_command(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) -> Result<Map, ModuleError> {
     let name = || args.name.as_deref().ok_or_else(|| ModuleError::failed(format!("{} requires 1 argument: name", verb.word())));
     let answer = match verb {
         Verb::List => Value::from(family.names(host)?),
@@ -109,7 +110,7 @@ fn act(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) -> Result<
     Ok([(Value::str(verb.word()), answer)].into_iter().collect())
 }
 
-/// Gives a machine its address and name by the network's DHCP.
+/// Adds or updates the network's static DHCP `host` entry with the MAC address in `xml`, live too if the network is active.
 fn modify(family: &Family<'_>, host: &mut Host, name: &str, xml: &str) -> Result<(), ModuleError> {
     family.require(host, name)?;
     let text = family.xml(host, name)?;
@@ -134,6 +135,7 @@ fn modify(family: &Family<'_>, host: &mut Host, name: &str, xml: &str) -> Result
     host.carry_out(change, &[family.command("update", words)])
 }
 
+/// Returns a network's own facts: bridge, forward mode, MAC address, domain and DHCP leases.
 fn describe(family: &Family<'_>, host: &mut Host, name: &str, info: &[(String, String)], tree: &Tree) -> Result<Map, ModuleError> {
     let of = |element: &str, key: &str| elements(tree, element).into_iter().find_map(|id| attribute(tree, id, key)).map(Value::str);
     let leases = if field(info, "Active") == Some("yes") { family.ask(host, "dhcp-leases", &[name])?.text() } else { String::new() };
@@ -147,7 +149,7 @@ fn describe(family: &Family<'_>, host: &mut Host, name: &str, info: &[(String, S
     Ok(told.into_iter().filter_map(|(key, value)| Some((Value::str(key), value?))).collect())
 }
 
-/// `DATE TIME MAC PROTOCOL ADDRESS/PREFIX HOSTNAME CLIENT`.
+/// Parses a line of `virsh net-dhcp-leases`: `DATE TIME MAC PROTOCOL ADDRESS/PREFIX HOSTNAME CLIENT`.
 fn lease(line: &str) -> Option<Value> {
     let words: Vec<&str> = line.split_whitespace().collect();
     let [_, _, mac, protocol, address, name, client, ..] = words.as_slice() else { return None };

@@ -69,7 +69,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             };
             returns = family.converge(host, name()?, goal, xml)?;
         }
-        (None, Some(verb)) => returns = act(&family, host, verb, args)?,
+        (None, Some(verb)) => returns = run_command(&family, host, verb, args)?,
         (None, None) if args.autostart.is_none() => return Err(ModuleError::failed("expected state or command parameter to be specified")),
         (None, None) => family.require(host, name()?)?,
     }
@@ -79,7 +79,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome { returns, ..Outcome::new() })
 }
 
-fn act(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) -> Result<Map, ModuleError> {
+/// Carries out the module's `command` and returns its return values.
+fn run_command(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) -> Result<Map, ModuleError> {
     let name = || args.name.as_deref().ok_or_else(|| ModuleError::failed(format!("{} requires 1 argument: name", verb.word())));
     if !matches!(verb, Verb::List | Verb::Info | Verb::Facts | Verb::Define) {
         family.require(host, name()?)?;
@@ -123,7 +124,7 @@ fn act(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) -> Result<
     Ok([(Value::str(verb.word()), answer)].into_iter().collect())
 }
 
-/// Makes what the pool stands on: a folder, a file system, a group of volumes.
+/// Runs `virsh pool-build`, which creates the pool's underlying directory, file system or volume group.
 fn build(family: &Family<'_>, host: &mut Host, args: &Args, name: &str) -> Result<(), ModuleError> {
     let option = match args.mode {
         None | Some(Mode::New) => None,
@@ -135,6 +136,7 @@ fn build(family: &Family<'_>, host: &mut Host, args: &Args, name: &str) -> Resul
     host.execute(&command)?.map(|output| output.require("cannot build the pool")).transpose().map(drop)
 }
 
+/// Returns a pool's own facts: status, type, path, sizes and volumes.
 fn describe(family: &Family<'_>, host: &mut Host, name: &str, info: &[(String, String)], tree: &Tree) -> Result<Map, ModuleError> {
     let text = |element: &str| elements(tree, element).first().map(|id| Value::from(tree.string(*id).trim().to_string()));
     let state = field(info, "State").unwrap_or("inactive");

@@ -232,7 +232,7 @@ fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let own = &args.own;
     let Some(image) = &own.image else { return Err(ModuleError::failed("Cannot create a quadlet when image is not specified!")) };
     let mut options = vec![("name".to_string(), own.name.clone()), ("image".to_string(), image.clone())];
-    options.extend(own.env.iter().map(|(name, value)| ("env".to_string(), format!("{name}={}", variable(value)))));
+    options.extend(own.env.iter().map(|(name, value)| ("env".to_string(), format!("{name}={}", env_value(value)))));
     let given = args.options.iter().filter_map(|option| option.strip_prefix("--")?.split_once('='));
     options.extend(given.map(|(name, value)| (name.to_string(), value.to_string())));
     let words = command_words(own);
@@ -251,7 +251,7 @@ fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("actions", Value::list([])).with("container", Map::default()).with("podman_quadlet", text))
 }
 
-/// What the task returns, and the units that it asks for.
+/// Builds the return values, and generates the systemd units if `generate_systemd` asks for them.
 fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome, ModuleError> {
     let own = &args.own;
     let secret = Value::from(own.env.clone()).has_secret();
@@ -273,6 +273,7 @@ fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome,
     Ok(outcome.with("container", shown(container)))
 }
 
+/// Carries out `state: absent`: removes the container, unless `before` is null.
 fn absent(args: &Args, host: &mut Host, before: &Value) -> Result<Outcome, ModuleError> {
     let name = args.own.name.as_str();
     if matches!(before, Value::Null) {
@@ -285,6 +286,7 @@ fn absent(args: &Args, host: &mut Host, before: &Value) -> Result<Outcome, Modul
     Ok(Outcome::new().with("actions", Value::list([Value::from(format!("deleted {name}"))])).with("container", Map::default()))
 }
 
+/// Builds a `podman container …` command with the task's global options.
 pub(super) fn podman<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item = S>) -> Command {
     let own = &args.own;
     let level = own.log_level.iter().map(|level| format!("--log-level={level}"));
@@ -292,6 +294,7 @@ pub(super) fn podman<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item 
     Command::new(head.chain(["container".to_string()]).chain(tail.into_iter().map(Into::into)))
 }
 
+/// Builds the `podman container rm` command for the container `name`, with the task's `delete_*` options.
 pub(super) fn remove_called(args: &Args, name: &str) -> Command {
     let own = &args.own;
     let mut tail = vec!["rm".to_string()];
@@ -303,14 +306,16 @@ pub(super) fn remove_called(args: &Args, name: &str) -> Command {
     podman(args, tail)
 }
 
-/// Variables that Podman would take for itself if they stood in its environment.
+/// Returns true if an environment variable of this name would affect Podman itself, so that its value cannot be passed through Podman's
+/// environment.
 fn is_podmans(name: &str) -> bool {
     let begins = ["CONTAINER", "DOCKER", "GO", "LD_", "LC_", "PODMAN", "REGISTRY", "SSL_", "XDG_", "_"];
     let lower = name.to_lowercase();
     lower.ends_with("_proxy") || matches!(name, "PATH" | "HOME" | "TMPDIR" | "LANG" | "USER") || begins.iter().any(|b| name.starts_with(b))
 }
 
-/// The volumes of a container that have no name but a number: what they hold stays with the container when it is made anew.
+/// Returns the anonymous volumes of the container `called` that its replacement should keep, as `NAME:PATH[:ro]`. Leaves out paths that the
+/// task mounts, and all with `delete_volumes`.
 fn unnamed_volumes(args: &Args, called: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     if args.own.delete_volumes || !host.is_settled(KIND, &args.own.name) {
         return Ok(Vec::new());
@@ -327,12 +332,14 @@ fn unnamed_volumes(args: &Args, called: &str, host: &mut Host) -> Result<Vec<Str
     Ok(kept.map(|(name, place, read_only)| format!("{name}:{place}{}", if read_only { ":ro" } else { "" })).collect())
 }
 
+/// Builds the `podman container create` command with these additional volumes. Values of `env` go through the environment where possible,
+/// to keep them off the command line.
 pub(super) fn create(args: &Args, image: &str, volumes: &[String]) -> Command {
     let own = &args.own;
     let mut tail = vec!["create".to_string(), format!("--name={}", own.name)];
     let mut environment = Vec::new();
     for (name, value) in &own.env {
-        let (name, text) = (name.to_string(), variable(value));
+        let (name, text) = (name.to_string(), env_value(value));
         if is_podmans(&name) {
             tail.push(format!("--env={name}={text}"));
         } else {
@@ -348,8 +355,8 @@ pub(super) fn create(args: &Args, image: &str, volumes: &[String]) -> Command {
     Command { environment, ..podman(args, tail) }
 }
 
-/// What a variable holds, with `True` and `False` as Ansible writes them.
-fn variable(value: &Value) -> String {
+/// Formats an environment variable's value, with booleans as `True` and `False`, as Ansible writes them.
+fn env_value(value: &Value) -> String {
     match value.reveal() {
         Value::Bool(on) => if *on { "True" } else { "False" }.to_string(),
         _ => text(value),
@@ -364,9 +371,10 @@ fn command_words(own: &Own) -> Vec<String> {
     }
 }
 
+/// Returns the container's desired state as a map to compare with that of `observe`: options, image, command, `env`, `running` and `name`.
 fn wanted(args: &Args, running: bool) -> Value {
     let mut map = spec::parse(&create(args, args.own.image.as_deref().unwrap_or_default(), &[]).argv);
-    let env: Map = args.own.env.iter().map(|(name, value)| (name.clone(), Value::from(variable(value)))).collect();
+    let env: Map = args.own.env.iter().map(|(name, value)| (name.clone(), Value::from(env_value(value)))).collect();
     map.insert(Value::str("env"), env.into());
     map.insert(Value::str("running"), running.into());
     map.insert(Value::str("name"), Value::str(&args.own.name));
@@ -383,7 +391,8 @@ fn inspect(args: &Args, name: &str, host: &mut Host) -> Result<Option<Json>, Mod
     Ok(Some(json[0].clone()))
 }
 
-/// What there is, in the form of `wanted`; of its environment what a task named, not what the image brings.
+/// Returns the container's current state in the form of `wanted`, or null if there is none. `env` has only the variables that a task named,
+/// not those of the image.
 fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     // A run that was killed while it put a new one in its place left the old one under another name.
     let (mut name, mut found) = (args.own.name.clone(), inspect(args, &args.own.name, host)?);
@@ -417,7 +426,8 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     Ok(map.into())
 }
 
-/// What differs but for whether it runs: name, before, after.
+/// Returns the settings that differ, apart from `running`, as tuples of name, before and after. For a new container, returns only its
+/// image.
 fn difference(args: &Args, before: &Value, wanted: &Value) -> Vec<(String, Value, Value)> {
     let (Some(is), Some(to_be)) = (before.as_map(), wanted.as_map()) else {
         let image = args.own.image.iter().map(|image| ("image".to_string(), Value::Null, Value::str(image)));

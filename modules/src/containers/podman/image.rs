@@ -203,7 +203,7 @@ fn with_login(
 }
 
 fn pull(args: &Args, name: &str, host: &mut Host) -> Result<(), ModuleError> {
-    let more = extra("pull_extra_args", args.pull_extra_args.as_deref())?;
+    let more = split_extra_args("pull_extra_args", args.pull_extra_args.as_deref())?;
     with_login(args, name, host, |host, options| {
         let arch = args.arch.iter().map(|arch| format!("--arch={arch}"));
         let argv = ["pull".to_string(), "--quiet".into()].into_iter().chain(options).chain(arch).chain(more).chain([name.to_string()]);
@@ -211,11 +211,12 @@ fn pull(args: &Args, name: &str, host: &mut Host) -> Result<(), ModuleError> {
     })
 }
 
-fn extra(argument: &str, line: Option<&str>) -> Result<Vec<String>, ModuleError> {
+/// Splits an argument such as `extra_args` into words, as a shell would.
+fn split_extra_args(argument: &str, line: Option<&str>) -> Result<Vec<String>, ModuleError> {
     words(line.unwrap_or_default()).map_err(|why| ModuleError::failed(format!("{argument}: {why}")))
 }
 
-/// The digest of the file that the image is built of.
+/// Returns the SHA-256 of the Containerfile that the image is to be built from, or `None` if none is found.
 fn recipe(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let given = |key: &str| args.build.get(key).filter(|value| !matches!(value, Value::Null)).map(|value| value.reveal().to_string());
     if let Some(text) = given("container_file") {
@@ -230,7 +231,7 @@ fn recipe(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     Ok(None)
 }
 
-/// What an image says that it was built of.
+/// Returns the image's `containerfile.hash` label, the digest of the Containerfile that it was built from.
 fn label(args: &Args, name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let format = format!("--format={{{{index .Config.Labels {LABEL:?}}}}}");
     let output = host.query(&podman(args, ["image", "inspect", &format, name]))?;
@@ -251,7 +252,7 @@ fn build(args: &Args, name: &str, recipe: Option<&str>, host: &mut Host) -> Resu
     );
     options.extend(args.arch.iter().map(|arch| format!("--arch={arch}")));
     options.extend(recipe.map(|hash| format!("--label={LABEL}={hash}")));
-    options.extend(extra("extra_args", given("extra_args").map(ToString::to_string).as_deref())?);
+    options.extend(split_extra_args("extra_args", given("extra_args").map(ToString::to_string).as_deref())?);
     let text = given("container_file").map(ToString::to_string);
     let context = |file: &Path| args.path.clone().unwrap_or_else(|| file.parent().unwrap_or(file).to_path_buf()).display().to_string();
     with_login(args, name, host, |host, login| match (text, given("file"), &args.path) {
@@ -288,7 +289,7 @@ fn push_options(args: &Args) -> Result<Vec<String>, ModuleError> {
     let flags = [("compress", "compress"), ("format", "format"), ("remove_signatures", "remove-signatures"), ("sign_by", "sign-by")];
     let given = |key: &str| args.push_args.get(key).filter(|value| !matches!(value, Value::Null));
     let options = flags.iter().filter_map(|(key, option)| Some(format!("--{option}={}", super::options::text(given(key)?))));
-    Ok(options.chain(extra("extra_args", given("extra_args").map(ToString::to_string).as_deref())?).collect())
+    Ok(options.chain(split_extra_args("extra_args", given("extra_args").map(ToString::to_string).as_deref())?).collect())
 }
 
 #[cfg(test)]

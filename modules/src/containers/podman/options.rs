@@ -29,6 +29,7 @@ pub(super) struct Row(
 );
 
 impl Row {
+    /// Returns the declaration of the module argument for this option.
     pub(super) fn argument(&self) -> Argument {
         let Row(name, aliases, shape, _, doc) = self;
         let kind = match shape {
@@ -40,7 +41,7 @@ impl Row {
         Argument { name, aliases, kind, required: false, default: None, choices: &[], doc }
     }
 
-    /// The texts that a task gives for it.
+    /// Returns the values that a task gives for this option, one for each time that it is passed to `podman`.
     fn values(&self, module: &str, given: &Map) -> Result<Vec<String>, ArgumentError> {
         fn read<T: FromValue>(module: &str, given: &Map, row: &Row) -> Result<Option<T>, ArgumentError> {
             arguments::read(module, given, &row.argument())
@@ -61,7 +62,7 @@ impl Row {
     }
 }
 
-/// The arguments of a task: a module's own, and as options of `podman` those that have one.
+/// Parses a task's arguments into the module's own ones and the `--option=value` words for `podman`.
 pub(super) fn parsed<'r, Own: Arguments>(
     module: &str,
     given: &Map,
@@ -71,11 +72,11 @@ pub(super) fn parsed<'r, Own: Arguments>(
     let is_own = |name: &str| declared.iter().any(|argument| argument.name == name || argument.aliases.contains(&name));
     let own = given.iter().filter(|(name, _)| name.as_str().is_some_and(is_own));
     let own = own.map(|(name, value)| (name.clone(), value.clone())).collect();
-    Ok((Own::parse(module, &own)?, written(module, given, rows)?))
+    Ok((Own::parse(module, &own)?, to_cli_options(module, given, rows)?))
 }
 
-/// The arguments of a task as options of `podman`.
-fn written<'r>(module: &str, given: &Map, rows: impl IntoIterator<Item = &'r Row>) -> Result<Vec<String>, ArgumentError> {
+/// Converts a task's arguments to `--option=value` words for `podman`.
+fn to_cli_options<'r>(module: &str, given: &Map, rows: impl IntoIterator<Item = &'r Row>) -> Result<Vec<String>, ArgumentError> {
     let mut options = Vec::new();
     for row in rows {
         options.extend(row.values(module, given)?.into_iter().map(|value| format!("--{}={value}", row.3)));
@@ -83,7 +84,7 @@ fn written<'r>(module: &str, given: &Map, rows: impl IntoIterator<Item = &'r Row
     Ok(options)
 }
 
-/// A value as `podman` reads it.
+/// Formats a value for `podman`, revealing secrets, with booleans as `true` and `false`.
 pub(super) fn text(value: &Value) -> String {
     match value.reveal() {
         Value::Bool(on) => on.to_string(),

@@ -89,6 +89,7 @@ const OWN: &[Row] = &[
     Row("share_parent", &[], Shape::Flag, "share-parent", "Whether its cgroup is above those of its containers."),
 ];
 
+/// Returns the table of pod options: their own, and those shared with containers.
 fn rows() -> impl Iterator<Item = &'static Row> {
     let shared = |row: &&Row| SHARED.split_whitespace().any(|name| name == row.0);
     OWN.iter().chain(OPTIONS.iter().filter(shared))
@@ -183,7 +184,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("actions", Value::list(actions)).with("podman_actions", lines))
 }
 
-/// What brings a pod from one state to another, and what Podman calls that.
+/// Returns the `podman pod` verb that takes a pod from the state `is` to the wanted one, and the state that Podman then reports; `None` if
+/// nothing is to do.
 fn step(wanted: State, is: &str) -> Option<(&'static str, &'static str)> {
     let runs = matches!(is, "Running" | "Degraded" | "Paused");
     match wanted {
@@ -197,6 +199,7 @@ fn step(wanted: State, is: &str) -> Option<(&'static str, &'static str)> {
     }
 }
 
+/// Builds a `podman pod …` command.
 fn pod<S: Into<String>>(args: &Args, tail: impl IntoIterator<Item = S>) -> Command {
     Command::new([args.own.executable.clone(), "pod".to_string()].into_iter().chain(tail.into_iter().map(Into::into)))
 }
@@ -212,6 +215,7 @@ fn inspect(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError> {
     Ok(Some(if json.is_array() { json[0].clone() } else { json }))
 }
 
+/// Returns the options that the pod was created with and its `state`, or null if there is no such pod.
 fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     let Some(pod) = inspect(args, host)? else { return Ok(Value::Null) };
     let words: Vec<String> = pod["CreateCommand"].as_array().into_iter().flatten().filter_map(Json::as_str).map(str::to_string).collect();
@@ -220,6 +224,7 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     Ok(is.into())
 }
 
+/// Builds the return values, and generates the systemd units if asked. `made` says that the task changed the pod.
 fn finish(args: &Args, made: bool, host: &mut Host) -> Result<Outcome, ModuleError> {
     let own = &args.own;
     let (planned, mut outcome) = (!host.is_settled(KIND, &own.name), Outcome::new());

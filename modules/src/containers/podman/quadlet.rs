@@ -85,13 +85,13 @@ pub(super) struct Place<'a> {
     pub(super) secret: bool,
 }
 
-/// The text of a quadlet: options by their names, and lines as people wrote them.
+/// Renders a quadlet's `[Container]` section from pairs of Podman option and value, followed by the verbatim lines `more`.
 pub(super) fn text(options: &[(String, String)], more: &[String]) -> String {
     let mut rows: Vec<(usize, String)> = Vec::new();
     let mut add = |name: &str, value: &str| match LINES.iter().position(|(option, _)| *option == name) {
         Some(at) => {
             let key = LINES[at].1;
-            let value = if matches!(name, "env" | "label" | "annotation") { word(value) } else { value.replace(['\n', '\r'], " ") };
+            let value = if matches!(name, "env" | "label" | "annotation") { systemd_quoted(value) } else { value.replace(['\n', '\r'], " ") };
             rows.push((at, format!("{key}={value}")));
         }
         None => rows.push((usize::MAX, format!("PodmanArgs=--{name}{}", passed_on(name, value)))),
@@ -111,22 +111,23 @@ pub(super) fn text(options: &[(String, String)], more: &[String]) -> String {
     std::iter::once("[Container]").chain(lines).map(|line| format!("{line}\n")).collect()
 }
 
-/// A word as systemd reads it back (systemd.syntax(7)): it splits lines at blanks, and a line break would begin another one.
-fn word(value: &str) -> String {
+/// Quotes and escapes a value, where needed, so that systemd reads it as one word (systemd.syntax(7)): it splits at blanks, and a line
+/// break would begin another line.
+fn systemd_quoted(value: &str) -> String {
     if !value.contains(|c: char| c.is_whitespace() || matches!(c, '\'' | '"' | '\\')) {
         return value.to_string();
     }
     format!("'{}'", value.replace('\\', r"\\").replace('\'', r"\'").replace('\n', r"\n").replace('\r', r"\r"))
 }
 
-/// The value of an option that has no line of its own.
+/// Formats what follows `--name` in a `PodmanArgs=` line, for an option that has no quadlet key of its own.
 fn passed_on(name: &str, value: &str) -> String {
     match value {
         "true" => String::new(),
         "false" => "=false".into(),
         _ if name == "systemd" => format!("={value}"),
         // What has several lines is still one word of this one.
-        _ if value.contains(['\n', '\r']) => format!(" {}", word(value)),
+        _ if value.contains(['\n', '\r']) => format!(" {}", systemd_quoted(value)),
         _ => format!(" {value}"),
     }
 }
@@ -159,6 +160,6 @@ mod tests {
         let wanted = "[Container]\nContainerName=web\nEnvironment='B=x y'\nGroup=5\nImage=app:1\nUser=0\nPodmanArgs=--privileged\n\
                       PodmanArgs=--memory 64m\n[Install]\nWantedBy=default.target\n";
         assert_eq!(text, wanted);
-        assert_eq!(word("A=it's\nB=\\"), r"'A=it\'s\nB=\\'");
+        assert_eq!(systemd_quoted("A=it's\nB=\\"), r"'A=it\'s\nB=\\'");
     }
 }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 /// How long a container is watched that takes over from one that ran: what cannot read its configuration or its data ends at once.
 const TRIAL: Duration = Duration::from_secs(2);
 
-/// What a container is called while its successor proves itself.
+/// Returns the temporary name of the old container during a replacement: `NAME.replaced`.
 pub(super) fn name_of_old(name: &str) -> String {
     format!("{name}.replaced")
 }
@@ -33,7 +33,8 @@ impl Replacement<'_> {
         &self.args.own.name
     }
 
-    /// What is told to Podman, in order: what keeps the old one, what makes the new one, what lets the old one go.
+    /// Returns the Podman commands in three phases: rename the old container aside; create the new one, stop the old and start the new;
+    /// remove the old.
     fn parts(&self) -> [Vec<Command>; 3] {
         let (name, aside) = (self.name(), name_of_old(self.name()));
         let keep = (self.called != aside).then(|| podman(self.args, ["rename", name, &aside]));
@@ -47,11 +48,12 @@ impl Replacement<'_> {
         [keep.into_iter().collect(), make, vec![remove_called(self.args, &aside)]]
     }
 
-    /// All of it, as lines.
+    /// Returns the command lines of all phases, for `podman_actions`.
     pub(super) fn lines(&self) -> Vec<String> {
         self.parts().iter().flatten().map(Command::line).collect()
     }
 
+    /// Replaces the container, and rolls back to the old one if that fails.
     pub(super) fn carry_out(&self, host: &mut Host) -> Result<(), ModuleError> {
         let [keep, make, dismiss] = self.parts();
         host.carry_out_quietly(&keep)?;
@@ -71,6 +73,7 @@ impl Replacement<'_> {
         Err(ModuleError::Failed(failure))
     }
 
+    /// Removes the new container, gives the old one its name back, and starts it if it was running.
     fn put_back(&self, host: &mut Host) -> Result<(), ModuleError> {
         let (name, aside) = (self.name(), name_of_old(self.name()));
         // It may not even have been made.

@@ -31,12 +31,13 @@ fn is_flag(name: &str) -> bool {
     FLAGS.contains(&name) || OPTIONS.iter().any(|Row(_, _, shape, option, _)| *option == name && *shape == Shape::Flag)
 }
 
-/// Whether a volume has no name but the number that Podman gave it.
+/// Returns true if the name is that of an anonymous volume: 64 hex digits.
 pub(super) fn is_unnamed(volume: &str) -> bool {
     volume.len() == 64 && volume.bytes().all(|b| b.is_ascii_hexdigit())
 }
 
-/// Options by their long names, the `image`, and the `command`. Of the environment only the names count here.
+/// Parses a `podman create` or `podman run` command line into a map of long option names, `image` and `command`. Keeps only the names of
+/// `env`, and drops options that do not describe the result.
 pub(super) fn parse(argv: &[String]) -> Map {
     let mut options: BTreeMap<String, Vec<String>> = BTreeMap::new();
     let verb = argv.iter().position(|word| word == "create" || word == "run").map_or(argv.len(), |at| at + 1);
@@ -87,7 +88,7 @@ pub(super) fn parse(argv: &[String]) -> Map {
     found
 }
 
-/// What differs between two of them, but for some names: name, before, after.
+/// Returns the keys whose values differ between two maps, except those in `but`, as tuples of name, before and after.
 pub(super) fn difference(is: &Map, to_be: &Map, but: &[&str]) -> Vec<(String, Value, Value)> {
     let names: BTreeSet<String> = is.keys().chain(to_be.keys()).map(ToString::to_string).collect();
     let values = |name: String| {

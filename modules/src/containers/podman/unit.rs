@@ -37,8 +37,8 @@ pub(super) struct Source<'a> {
 }
 
 impl Source<'_> {
-    /// Writes the units into the folder `path` of `given`; their texts by name. A plan that is still to make what they are for
-    /// does not know them.
+    /// Generates the systemd units, writes them into the folder `path` of `given` if set, and returns their texts by name. Returns `None`
+    /// if `planned`, that is, if a plan has yet to create or change the container or pod.
     pub(super) fn generate(&self, given: &Map, planned: bool, host: &mut Host) -> Result<Option<Map>, ModuleError> {
         let command = self.command(given);
         let folder: Option<PathBuf> = given.get("path").map(|folder| host.expand_home(&folder.to_string()));

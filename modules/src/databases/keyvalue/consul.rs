@@ -77,11 +77,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
             Ok(outcome)
         }
-        State::Present | State::Acquire | State::Release => settle(args, &there, host, outcome),
+        State::Present | State::Acquire | State::Release => converge_key(args, &there, host, outcome),
     }
 }
 
-fn settle(args: &Args, there: &[Json], host: &mut Host, outcome: Outcome) -> Result<Outcome, ModuleError> {
+/// Writes the key's value, flags and lock where they differ from the entries `there`, and adds the return value `data`. Only reads if there
+/// is neither a value nor a lock to set.
+fn converge_key(args: &Args, there: &[Json], host: &mut Host, outcome: Outcome) -> Result<Outcome, ModuleError> {
     let now = there.iter().find(|one| one["Key"] == *args.key);
     // A lock changes hands with the value as it is.
     let kept = || (args.state != State::Present).then(|| now.map(text).unwrap_or_default());
@@ -119,17 +121,20 @@ fn settle(args: &Args, there: &[Json], host: &mut Host, outcome: Outcome) -> Res
     Ok(outcome.with("data", data.first().map_or(Value::Null, told)))
 }
 
+/// Returns an entry's `Value`, decoded from Base64.
 fn text(one: &Json) -> String {
     let bytes = one["Value"].as_str().and_then(|coded| STANDARD.decode(coded).ok()).unwrap_or_default();
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
+/// Converts an entry to a return value, with its `Value` decoded from Base64.
 fn told(one: &Json) -> Value {
     let mut map = Value::from_json(one).as_map().cloned().unwrap_or_default();
     map.insert(Value::str("Value"), text(one).into());
     map.into()
 }
 
+/// Builds the HTTP request for the task's key; `more` holds query parameters, of which those with `None` are left out.
 fn request(args: &Args, method: &str, more: &[(&str, Option<&str>)]) -> Request {
     let mut query = Vec::new();
     for (name, value) in more.iter().chain(&[("dc", args.datacenter.as_deref())]) {
@@ -147,12 +152,14 @@ fn request(args: &Args, method: &str, more: &[(&str, Option<&str>)]) -> Request 
     }
 }
 
+/// Builds the failure for an error response from Consul.
 fn refused(answer: &Response, doing: &str, key: &str) -> Failure {
     let words = String::from_utf8_lossy(&answer.body).trim().to_string();
     let failure = Failure::new(format!("Consul cannot {doing} {key}: {} {words}", answer.status.unwrap_or(0)));
     if answer.status == Some(403) { failure.hint("give `token`, of somebody who may") } else { failure }
 }
 
+/// Returns the key's entry, or with `recurse` all entries with that prefix; none if it does not exist.
 fn read(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
     let answer = host.question(&request(args, "GET", &[]))?;
     match answer.status {
@@ -162,7 +169,7 @@ fn read(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
     }
 }
 
-/// `put`: a value and its flags.
+/// Sends a PUT or DELETE for the key; `put` holds the value and its flags. Fails if Consul rejects the check-and-set or lock.
 fn write(args: &Args, method: &str, put: Option<(&String, Option<&str>)>, host: &mut Host) -> Result<(), ModuleError> {
     let session = args.session.as_deref();
     let more = [

@@ -78,13 +78,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             None => post(args, token.as_deref(), "kv/deleterange", &json!({"key": key})),
         };
         match host.tell(&request)? {
-            Some(answer) => answered(&answer, &format!("etcd cannot write {}", args.key)).map(|_| ()).map_err(ModuleError::from),
+            Some(answer) => parse_response(&answer, &format!("etcd cannot write {}", args.key)).map(|_| ()).map_err(ModuleError::from),
             None => Ok(()),
         }
     })?;
     Ok(outcome)
 }
 
+/// Builds, without sending it, a JSON POST request for a path of etcd's `/v3` gateway.
 fn post(args: &Args, token: Option<&str>, path: &str, body: &Json) -> Request {
     let scheme = if args.ca_cert.is_some() || args.client_cert.is_some() { "https" } else { "http" };
     let mut headers = vec![("Content-Type".to_string(), "application/json".to_string())];
@@ -101,7 +102,8 @@ fn post(args: &Args, token: Option<&str>, path: &str, body: &Json) -> Request {
     }
 }
 
-fn answered(answer: &Response, doing: &str) -> Result<Json, Failure> {
+/// Returns the JSON of a response with status 200, otherwise a failure that begins with `doing`.
+fn parse_response(answer: &Response, doing: &str) -> Result<Json, Failure> {
     let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
     match answer.status {
         Some(200) => Ok(json),
@@ -113,17 +115,17 @@ fn answered(answer: &Response, doing: &str) -> Result<Json, Failure> {
     }
 }
 
-/// The token of who logs in; a login changes no key, so plans do it too.
+/// Authenticates and returns the token, or `None` if no user is given. A login changes no key, so plans do it too.
 fn login(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let (Some(user), Some(password)) = (&args.user, &args.password) else { return Ok(None) };
     let answer = host.question(&post(args, None, "auth/authenticate", &json!({"name": user, "password": password})))?;
-    let json = answered(&answer, &format!("etcd does not let {user} in")).map_err(|failure| host.premature(failure))?;
+    let json = parse_response(&answer, &format!("etcd does not let {user} in")).map_err(|failure| host.premature(failure))?;
     Ok(json["token"].as_str().map(str::to_string))
 }
 
 fn read(args: &Args, token: Option<&str>, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let answer = host.question(&post(args, token, "kv/range", &json!({"key": STANDARD.encode(&args.key)})))?;
-    let json = answered(&answer, &format!("etcd cannot read {}", args.key)).map_err(|failure| host.premature(failure))?;
+    let json = parse_response(&answer, &format!("etcd cannot read {}", args.key)).map_err(|failure| host.premature(failure))?;
     // A value that is empty is left out.
     let found = json["kvs"].as_array().and_then(|all| all.first()).map(|one| one["value"].as_str().unwrap_or_default().to_string());
     Ok(found.map(|coded| String::from_utf8_lossy(&STANDARD.decode(coded).unwrap_or_default()).into_owned()))

@@ -62,7 +62,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let outcome = Outcome::new().with("znode", path).with("name", path);
     if let Some(known) = host.remembered("znode", path) {
-        return foreseen(args, path, &known, host, outcome);
+        return converge_planned(args, path, &known, host, outcome);
     }
     let login = args.auth_credential.as_deref().map(|credential| ("digest", credential));
     let mut session = host.open_zookeeper(&servers(&args.hosts)?, login, Duration::from_secs(args.timeout))?;
@@ -73,9 +73,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         (Some(Operation::Get), _) => {
             let node = session.read(path)?.ok_or_else(|| host.premature(missing(path)))?;
-            Ok(told(outcome, &node))
+            Ok(with_node(outcome, &node))
         }
-        (Some(Operation::Wait), _) => wait(args, path, session, host).map(|node| told(outcome, &node)),
+        (Some(Operation::Wait), _) => wait(args, path, session, host).map(|node| with_node(outcome, &node)),
         (None, state) => {
             let there = session.read(path)?;
             let now = there.as_ref().map(|node| String::from_utf8_lossy(&node.data).into_owned());
@@ -89,7 +89,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
-/// Makes a node what the task says; `work` gets its value, nothing to remove it, and whether it is there.
+/// Records and makes the change from the node's value `now` to what the task wants, if they differ. `work` gets the new value (`None` to
+/// delete) and whether the node exists.
 fn settle(
     args: &Args,
     path: &str,
@@ -112,8 +113,8 @@ fn settle(
     host.make_so(change, wanted.clone().into(), |_| work(wanted.as_deref(), there))
 }
 
-/// A plan has seen to the node already.
-fn foreseen(args: &Args, path: &str, known: &Value, host: &mut Host, outcome: Outcome) -> Result<Outcome, ModuleError> {
+/// Handles the task without asking ZooKeeper, for a node that an earlier task of this plan changes to `known`.
+fn converge_planned(args: &Args, path: &str, known: &Value, host: &mut Host, outcome: Outcome) -> Result<Outcome, ModuleError> {
     let now = known.as_str().map(str::to_string);
     match (args.op, args.state) {
         (Some(Operation::Get | Operation::Wait), _) if now.is_some() => Ok(outcome.with("value", now).with_unknown("stat")),
@@ -125,6 +126,7 @@ fn foreseen(args: &Args, path: &str, known: &Value, host: &mut Host, outcome: Ou
     }
 }
 
+/// Polls once a second until the node exists, and returns it. Fails after `timeout`.
 fn wait(args: &Args, path: &str, mut session: Session, host: &mut Host) -> Result<Node, ModuleError> {
     let (timeout, interval) = (Duration::from_secs(args.timeout), Duration::from_secs(1));
     let found = host.wait_until(Patience { delay: Duration::ZERO, timeout, interval }, &format!("what ZooKeeper has at {path}"), |_| {
@@ -137,7 +139,8 @@ fn missing(path: &str) -> Failure {
     Failure::new(format!("The requested node does not exist: {path}"))
 }
 
-fn told(outcome: Outcome, node: &Node) -> Outcome {
+/// Adds the node's `value` and `stat` to the return values.
+fn with_node(outcome: Outcome, node: &Node) -> Outcome {
     let stat = Value::map(node.stat.iter().map(|(name, number)| (name, Value::Int(*number))));
     outcome.with("value", String::from_utf8_lossy(&node.data).into_owned()).with("stat", stat)
 }

@@ -30,7 +30,7 @@ pub struct Account {
     pub grants: Grants,
 }
 
-/// The words of a statement, quoted ones marked.
+/// Splits an SQL statement into unquoted words, each with whether it was quoted.
 fn words(text: &str) -> Vec<(String, bool)> {
     let mut out = Vec::new();
     let mut chars = text.chars().peekable();
@@ -65,25 +65,26 @@ fn words(text: &str) -> Vec<(String, bool)> {
 }
 
 impl Account {
-    /// Whether somebody may log in with it and manage other accounts.
+    /// Returns true if the account is unlocked and may manage others: it has `GRANT OPTION` and `ALL` or `CREATE USER` on `*.*`.
     pub(super) fn administers(&self) -> bool {
         let everywhere = self.grants.get("*.*");
         let may = |privilege: &str| everywhere.is_some_and(|all| all.contains(privilege));
         !self.locked && may("GRANT") && (may("ALL") || may("CREATE USER"))
     }
 
-    /// All ways to log in, the first one first.
+    /// Returns all authentication methods, the primary one first, as pairs of plugin and stored credential.
     pub(super) fn ways(&self) -> Vec<(String, Option<String>)> {
         self.plugin.iter().map(|plugin| (plugin.clone(), self.secret.clone())).chain(self.others.iter().cloned()).collect()
     }
 
+    /// Sets the authentication methods from pairs of plugin and stored credential, the primary one first.
     pub(super) fn set_ways(&mut self, ways: Vec<(String, Option<String>)>) {
         let mut ways = ways.into_iter();
         (self.plugin, self.secret) = ways.next().map_or((None, None), |(plugin, secret)| (Some(plugin), secret));
         self.others = ways.collect();
     }
 
-    /// Reads both statements' answers.
+    /// Parses the output of `SHOW CREATE USER` and `SHOW GRANTS`. `case_sensitive` applies to column names.
     pub fn parse(created: &str, grants: &[String], case_sensitive: bool) -> Account {
         let mut account = Account { expires: "default".into(), ..Account::default() };
         let words = words(created);
@@ -146,7 +147,7 @@ impl Account {
     }
 }
 
-/// What a plugin keeps: as text, or as hexadecimal digits where it may hold any byte.
+/// Returns a plugin's stored credential from a word of a statement, decoding an unquoted `0x…` hex literal.
 fn secret((word, quoted): (&str, bool)) -> String {
     let digits = word.strip_prefix("0x").filter(|_| !quoted);
     let byte = |at: usize| digits.and_then(|digits| u8::from_str_radix(digits.get(at..at + 2)?, 16).ok());
@@ -154,7 +155,7 @@ fn secret((word, quoted): (&str, bool)) -> String {
     bytes.and_then(|bytes| String::from_utf8(bytes).ok()).unwrap_or_else(|| word.to_string())
 }
 
-/// Reads a line of `SHOW GRANTS`. Roles have none of what it is on, and whom an account may stand for is no privilege on anything.
+/// Adds the privileges in a line of `SHOW GRANTS` to `grants`. Ignores grants of roles and `PROXY`, which are on no database object.
 fn read_grant(line: &str, case_sensitive: bool, grants: &mut Grants) {
     let Some(rest) = line.strip_prefix("GRANT ") else { return };
     let Some((privileges, rest)) = rest.split_once(" ON ") else { return };
@@ -170,12 +171,13 @@ fn read_grant(line: &str, case_sensitive: bool, grants: &mut Grants) {
     }
 }
 
-/// What privileges are on, without quotes: `app.*`, `PROCEDURE app.run`.
+/// Removes the backticks from a grant's object, giving e.g. `app.*` or `PROCEDURE app.run`.
 pub fn plain_object(text: &str) -> String {
     text.replace('`', "").trim().to_string()
 }
 
-/// Privileges as a set: upper case, columns in order, `ALL` for all.
+/// Parses a comma-separated list of privileges into a normalised set: upper case, columns sorted, `ALL` and `GRANT` for their long forms,
+/// no `USAGE`.
 pub fn privileges_of(text: &str, case_sensitive: bool) -> BTreeSet<String> {
     let mut parts = Vec::new();
     let (mut depth, mut from) = (0, 0);
@@ -210,7 +212,7 @@ pub fn privileges_of(text: &str, case_sensitive: bool) -> BTreeSet<String> {
     parts.into_iter().map(one).filter(|p| !p.is_empty() && p != "USAGE").collect()
 }
 
-/// The privileges that a task asks for: `app.*:SELECT,INSERT/other.*:ALL`, or a dictionary.
+/// Parses a task's `priv`, either `app.*:SELECT,INSERT/other.*:ALL` or a dictionary, into grants.
 pub fn asked(priv_: &Value, case_sensitive: bool) -> Result<Grants, ModuleError> {
     let mut out = Grants::new();
     let mut add = |on: &str, privileges: &str| {
@@ -237,6 +239,7 @@ pub fn asked(priv_: &Value, case_sensitive: bool) -> Result<Grants, ModuleError>
     Ok(out)
 }
 
+/// Calls `add` with each object and its comma-separated privileges in the dictionary form of `priv`.
 fn from_map(map: &Map, add: &mut impl FnMut(&str, &str) -> Result<(), ModuleError>) -> Result<(), ModuleError> {
     for (on, privileges) in map {
         let privileges = match privileges.as_list() {
@@ -248,7 +251,7 @@ fn from_map(map: &Map, add: &mut impl FnMut(&str, &str) -> Result<(), ModuleErro
     Ok(())
 }
 
-/// What privileges are on, as a statement takes it.
+/// Quotes a grant's object, such as `app.*` or `PROCEDURE app.run`, for a GRANT or REVOKE statement.
 pub fn quoted_object(on: &str) -> String {
     let (kind, rest) = match on.split_once(' ') {
         Some((kind, rest)) if matches!(kind.to_uppercase().as_str(), "PROCEDURE" | "FUNCTION" | "PACKAGE") => {

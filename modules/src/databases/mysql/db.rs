@@ -125,6 +125,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("db", args.name.join(" ")).with("db_list", names).with("executed_commands", executed))
 }
 
+/// Returns the `CREATE DATABASE` statement, with the task's encoding and collation.
 fn create(args: &Args, name: &str) -> String {
     let mut sql = format!("CREATE DATABASE {}", identifier(name));
     if !args.encoding.is_empty() {
@@ -136,7 +137,7 @@ fn create(args: &Args, name: &str) -> String {
     sql
 }
 
-/// The programs that pack and unpack what a file's name says.
+/// Returns the commands that compress and decompress a file with this extension, or `None` if it is not a compressed one.
 fn packer(target: &Path) -> Option<(&'static str, &'static str)> {
     match target.extension().and_then(|e| e.to_str()) {
         Some("gz") => Some(("gzip -c", "gzip -dc")),
@@ -184,7 +185,7 @@ fn import(
         Some((_, unpack)) => format!("{unpack} -- \"$0\" | \"$@\""),
         None => "exec \"$@\" <\"$0\"".to_string(),
     };
-    pipe(args, "import", &script, target, &program, client, host, executed)
+    run_dump_or_import(args, "import", &script, target, &program, client, host, executed)
 }
 
 fn dump(
@@ -223,11 +224,13 @@ fn dump(
         }
     }
     let script = into_file(packer(target).map_or("cat", |(pack, _)| pack));
-    pipe(args, "dump", &script, target, &program, client, host, executed)
+    run_dump_or_import(args, "dump", &script, target, &program, client, host, executed)
 }
 
+/// Records a dump or import (`word`) and runs it: the shell `script` gets `target` as `$0` and `program`, with the login, as its arguments.
+/// An import first checks that the dump is complete.
 #[expect(clippy::too_many_arguments, reason = "it joins what both directions have found out")]
-fn pipe(
+fn run_dump_or_import(
     args: &Args,
     word: &str,
     script: &str,

@@ -60,7 +60,8 @@ pub(crate) struct Client {
 }
 
 impl Login {
-    /// Finds a client and logs in once.
+    /// Finds the client program and tests the login. A plan that assumes a server yet to come gets a client that answers every query with
+    /// nothing.
     ///
     /// # Errors
     /// Without a client, and when the server refuses; in a plan both may come by what stands before.
@@ -100,7 +101,7 @@ impl Login {
         Err(host.premature(Failure::new(message)))
     }
 
-    /// The client's options as a file: nothing of it may be seen in a list of processes.
+    /// Returns the content of a client option file with this login, which keeps it out of the process list.
     fn options(&self, host: &Host, user: Option<&str>, password: Option<&str>) -> String {
         let mut text = String::new();
         let config = host.expand_home(&self.config);
@@ -141,7 +142,7 @@ fn is_file(path: &Path) -> bool {
     rustix::fs::stat(path).is_ok_and(|stat| rustix::fs::FileType::from_raw_mode(stat.st_mode).is_file())
 }
 
-/// A value in an option file.
+/// Quotes and escapes a value for an option file.
 fn option(value: &str) -> String {
     format!("\"{}\"", value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n"))
 }
@@ -165,7 +166,7 @@ impl Client {
         host.with_private_file("client.cnf", self.options.as_bytes(), |host, file| host.query(&self.command(file, sql, database)))
     }
 
-    /// The tables that statements give, which change nothing.
+    /// Runs read-only statements and returns their result tables. Fails if the server reports an error.
     pub(crate) fn read(&self, sql: &str, host: &mut Host) -> Result<Vec<Table>, ModuleError> {
         let output = self.ask(sql, None, host)?.require("the server refuses a question")?;
         Ok(tables(&output.text()))
@@ -176,7 +177,7 @@ impl Client {
         host.with_private_file("client.cnf", self.options.as_bytes(), |host, file| host.perform(&self.command(file, sql, database)))
     }
 
-    /// Runs another of the client's programs with the same login.
+    /// Calls `work` with the path of a private option file that holds this login, for other client programs such as `mysqldump`.
     pub(crate) fn with<T>(&self, host: &mut Host, work: impl FnOnce(&mut Host, &Path) -> Result<T, ModuleError>) -> Result<T, ModuleError> {
         host.with_private_file("client.cnf", self.options.as_bytes(), work)
     }
@@ -187,7 +188,7 @@ impl Client {
         (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)) >= (major, minor)
     }
 
-    /// The same client with the login that stands after a change, where the one it had does not work any more.
+    /// Returns a client that logs in with this user and password if the current login has stopped working, otherwise a copy of this one.
     pub(crate) fn renewed(&self, user: &str, password: Option<&str>, host: &mut Host) -> Result<Client, ModuleError> {
         let Some(password) = password.filter(|_| host.is_live()) else { return Ok(self.clone()) };
         if self.ask("SELECT 1", None, host)?.success() {
@@ -203,7 +204,7 @@ impl Client {
     }
 }
 
-/// Text as a literal; sessions begin with a mode in which the backslash escapes.
+/// Quotes text as an SQL string literal. Assumes backslash escapes, which the session's `sql_mode` enables.
 pub(crate) fn literal(text: &str) -> String {
     let mut out = String::from("'");
     for c in text.chars() {
@@ -217,7 +218,7 @@ pub(crate) fn literal(text: &str) -> String {
     out + "'"
 }
 
-/// A name as an identifier.
+/// Quotes a name as an SQL identifier, in backticks.
 pub(crate) fn identifier(name: &str) -> String {
     format!("`{}`", name.replace('`', "``"))
 }

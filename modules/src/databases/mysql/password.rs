@@ -25,6 +25,7 @@ struct Wanted {
     ways: Vec<Way>,
 }
 
+/// Adds to `steps` the `CREATE USER` for a new account, or the `ALTER USER` if an existing one's password or plugin has to change.
 pub(super) fn password(
     args: &Args,
     who: &str,
@@ -90,6 +91,7 @@ fn is_met(args: &Args, now: &[Way], wanted: &Wanted) -> bool {
     }
 }
 
+/// Returns the `IDENTIFIED` clause and resulting authentication method for a task that names a `plugin`.
 fn by_plugin(args: &Args, plugin: &str, client: &Client) -> Wanted {
     let name = identifier(plugin);
     let (clause, kept) = match (&args.plugin_hash_string, &args.plugin_auth_string) {
@@ -106,8 +108,8 @@ fn by_plugin(args: &Args, plugin: &str, client: &Client) -> Wanted {
     Wanted { clause, ways: vec![(plugin.to_string(), kept)] }
 }
 
-/// A password takes the place of another one. The ways to log in without one stay: the host's root and the package's own scripts come by
-/// the socket.
+/// Returns the `IDENTIFIED` clause and resulting methods for setting a password on MariaDB. From 10.4 on, methods without a password stay,
+/// as the host's root and the package's scripts log in by socket.
 fn of_mariadb(args: &Args, password: &str, now: &[Way], client: &Client) -> Wanted {
     let own = (NATIVE.to_string(), Some(native(args, password)));
     let keeps = |way: &Way| OTHER_WAYS.contains(&way.0.as_str()) && client.is_at_least(10, 4);
@@ -133,7 +135,8 @@ fn of_mariadb(args: &Args, password: &str, now: &[Way], client: &Client) -> Want
     Wanted { clause, ways }
 }
 
-/// MySQL 9 has no `mysql_native_password` any more, and 8.4 only where somebody turned it on; an account that has the newer one keeps it.
+/// Returns the `IDENTIFIED` clause and resulting method for setting a password on MySQL: `mysql_native_password` where available (not in 9;
+/// in 8.4 only if enabled), otherwise `caching_sha2_password`, which an account that has it keeps unless `encrypted` is set.
 fn of_mysql(args: &Args, password: &str, now: &[Way], client: &Client, host: &mut Host) -> Result<Wanted, ModuleError> {
     let is_newer = now.first().is_some_and(|(plugin, _)| plugin == SHA2);
     if args.encrypted || !is_newer && has_native(client, host)? {
@@ -149,6 +152,7 @@ fn of_mysql(args: &Args, password: &str, now: &[Way], client: &Client, host: &mu
     Ok(Wanted { clause, ways: vec![(SHA2.into(), Some(caching_sha2::kept(password)))] })
 }
 
+/// Returns true if the server has the plugin `mysql_native_password` active.
 fn has_native(client: &Client, host: &mut Host) -> Result<bool, ModuleError> {
     if !client.is_at_least(8, 4) {
         return Ok(true);
@@ -157,6 +161,7 @@ fn has_native(client: &Client, host: &mut Host) -> Result<bool, ModuleError> {
     Ok(client.read(&sql, host)?.first().and_then(super::Table::single).as_deref() == Some("ACTIVE"))
 }
 
+/// Returns the password's `mysql_native_password` hash; with `encrypted`, the password is that hash already.
 fn native(args: &Args, password: &str) -> String {
     if args.encrypted { password.to_uppercase() } else { native_hash(password) }
 }

@@ -43,7 +43,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Value::List(list) => list.iter().map(ToString::to_string).collect(),
         other => vec![other.to_string()],
     };
-    let queries = given.iter().map(|query| filled(query, args)).collect::<Result<Vec<_>, _>>()?;
+    let queries = given.iter().map(|query| with_arguments(query, args)).collect::<Result<Vec<_>, _>>()?;
     let mut first = String::new();
     for (name, value) in args.session_vars.iter().flatten() {
         first += &format!("SET SESSION {}={};\n", super::identifier(&name.to_string()), quoted(value));
@@ -69,12 +69,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome.with_unknown("query_result").with_unknown("rowcount").with_unknown("execution_time_ms"));
     };
     if !output.success() {
-        let message = format!("Cannot execute SQL '{}' args [{}]: {}", queries.join("; "), shown(args), output.errors().trim());
+        let message = format!("Cannot execute SQL '{}' args [{}]: {}", queries.join("; "), redacted_arguments(args), output.errors().trim());
         // In a plan, what it asks for may come by what stands before.
         return Err(if reads { host.premature(Failure::new(message)) } else { Failure::new(message).into() });
     }
     let answers = answers(&tables(&output.text()));
-    let changed = queries.iter().zip(&answers).any(|(query, (_, rows))| !only_asks(query) && (defines(query) || *rows > 0));
+    let changed = queries.iter().zip(&answers).any(|(query, (_, rows))| !only_asks(query) && (is_ddl(query) || *rows > 0));
     if changed {
         host.unpredicted(change());
     }
@@ -86,6 +86,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("execution_time_ms", Value::list(answers.iter().map(|_| time.into()))))
 }
 
+/// Joins the queries into one script, each followed by a query for its row count. `reads` puts them in a read-only transaction.
 fn script(args: &Args, queries: &[String], reads: bool) -> String {
     let (begin, end) = match (reads, args.single_transaction) {
         (true, _) => ("START TRANSACTION READ ONLY;\n", ""),
@@ -96,14 +97,15 @@ fn script(args: &Args, queries: &[String], reads: bool) -> String {
     format!("{begin}{body}{end}")
 }
 
-fn shown(args: &Args) -> String {
+/// Lists the query's arguments for an error message, without their values.
+fn redacted_arguments(args: &Args) -> String {
     let list = args.positional_args.iter().flatten().map(|_| "…".to_string());
     list.chain(args.named_args.iter().flatten().map(|(name, _)| name.to_string())).collect::<Vec<_>>().join(", ")
 }
 
 type Rows = Vec<Vec<(String, Option<String>)>>;
 
-/// The rows and the count of rows of each statement.
+/// Returns each statement's rows, and its count of rows returned or affected.
 fn answers(tables: &[Table]) -> Vec<(Rows, i64)> {
     let mut out = Vec::new();
     let mut rows: Option<Rows> = None;
@@ -119,10 +121,12 @@ fn answers(tables: &[Table]) -> Vec<(Rows, i64)> {
     out
 }
 
+/// Converts a result row to a map from column name to value.
 fn row(row: &[(String, Option<String>)]) -> Value {
     Value::map(row.iter().map(|(name, value)| (name, value.as_deref().map_or(Value::Null, typed))))
 }
 
+/// Converts a column's text to an integer if it is exactly one, otherwise to a string.
 fn typed(text: &str) -> Value {
     match text.parse::<i64>() {
         Ok(number) if number.to_string() == text => Value::Int(number),
@@ -140,13 +144,14 @@ fn only_asks(query: &str) -> bool {
         && !upper.contains("FOR UPDATE")
 }
 
-fn defines(query: &str) -> bool {
+/// Returns true if the statement begins with CREATE, DROP, ALTER, RENAME or TRUNCATE.
+fn is_ddl(query: &str) -> bool {
     let word = query.trim_start().split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default().to_uppercase();
     matches!(word.as_str(), "CREATE" | "DROP" | "ALTER" | "RENAME" | "TRUNCATE")
 }
 
-/// A statement with the values that it leaves out.
-fn filled(query: &str, args: &Args) -> Result<String, ModuleError> {
+/// Replaces the placeholders `%s` and `%(name)s` in a query with the task's quoted arguments.
+fn with_arguments(query: &str, args: &Args) -> Result<String, ModuleError> {
     if args.positional_args.is_none() && args.named_args.is_none() {
         return Ok(query.to_string());
     }
@@ -174,6 +179,7 @@ fn filled(query: &str, args: &Args) -> Result<String, ModuleError> {
     Ok(out + rest)
 }
 
+/// Formats a value as an SQL literal; a list becomes `(a,b)`.
 fn quoted(value: &Value) -> String {
     match value.reveal() {
         Value::Null => "NULL".into(),
@@ -194,7 +200,7 @@ mod tests {
     fn values_in_statements() {
         let of = |json: serde_json::Value| {
             let args = Args::parse("mysql_query", Value::from_json(&json).as_map().unwrap()).unwrap();
-            filled(&args.query.to_string(), &args).map_err(|_| ())
+            with_arguments(&args.query.to_string(), &args).map_err(|_| ())
         };
         assert_eq!(of(json!({"query": "a % b"})).unwrap(), "a % b");
         assert_eq!(
@@ -218,7 +224,7 @@ mod tests {
         ] {
             assert_eq!(only_asks(query), asks, "{query}");
         }
-        assert!(defines("create table x (a int)") && !defines("insert into x values (1)"));
+        assert!(is_ddl("create table x (a int)") && !is_ddl("insert into x values (1)"));
         assert_eq!((typed("12"), typed("012"), typed("x")), (Value::Int(12), Value::str("012"), Value::str("x")));
     }
 }

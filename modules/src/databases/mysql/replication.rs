@@ -90,6 +90,7 @@ struct Words {
 }
 
 impl Words {
+    /// Returns the replication keywords for this server's flavour and version.
     fn of(client: &Client) -> Words {
         let number = |at: usize| client.version.split(['.', '-']).nth(at).and_then(|text| text.parse::<u32>().ok()).unwrap_or(0);
         let version = (number(0), number(1), number(2));
@@ -216,7 +217,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
-/// The only row of an answer, numbers as such; nothing where there is none.
+/// Runs a read-only query and returns its first row as a map, with integers parsed; empty if there is no row.
 fn row(client: &Client, sql: &str, host: &mut Host) -> Result<Map, ModuleError> {
     let tables = client.read(sql, host)?;
     let row = tables.into_iter().next().and_then(|table| table.rows.into_iter().next()).unwrap_or_default();
@@ -245,12 +246,12 @@ fn password(args: &Args, client: &Client, status: &Map, host: &mut Host) -> Opti
     kept(&String::from_utf8_lossy(&text), status).map(str::to_string)
 }
 
-/// The only value that a question gives, if the server answers it.
+/// Runs a read-only query and returns its first value; `None` if there is none or the query fails.
 fn single(client: &Client, sql: &str, host: &mut Host) -> Option<String> {
     client.read(sql, host).ok()?.first().and_then(Table::single)
 }
 
-/// The password in MariaDB's file about a primary, if that is the one that the status names.
+/// Returns the password in the text of MariaDB's `master.info`, if the host and user there match the replica's status.
 fn kept<'a>(info: &'a str, status: &Map) -> Option<&'a str> {
     let mut lines = info.lines().skip(3);
     let is = |column: &str, line: &str| status.get(column).is_some_and(|value| value.to_string() == line);
@@ -258,6 +259,7 @@ fn kept<'a>(info: &'a str, status: &Map) -> Option<&'a str> {
     lines.next().filter(|_| same)
 }
 
+/// Returns a status row as return values, with `flag` saying whether there is one; if not, `msg` is `otherwise`.
 fn told(status: Map, flag: &str, otherwise: &str) -> Outcome {
     let there = !status.is_empty();
     let outcome = Outcome { returns: status, ..Outcome::new() }.with(flag, there).with("queries", Value::list([]));
@@ -275,7 +277,8 @@ struct Setting {
     column: Option<&'static str>,
 }
 
-/// What a replica has to be told. Naming its primary makes it forget its place, so that is left out where it follows that one already.
+/// Returns the settings to send in `CHANGE MASTER`. Naming the primary resets the replica's log position, so that is left out if it follows
+/// that one already.
 fn differing<'a>(settings: &'a [Setting], status: &Map, password: Option<&str>) -> Vec<&'a Setting> {
     let threads = ["Slave_IO_Running", "Slave_SQL_Running", "Replica_IO_Running", "Replica_SQL_Running"];
     let runs = threads.iter().filter_map(|column| status.get(*column)).any(|value| value.as_str() != Some("No"));
@@ -292,12 +295,13 @@ fn differing<'a>(settings: &'a [Setting], status: &Map, password: Option<&str>) 
 }
 
 impl Setting {
+    /// Formats the setting as `PREFIX_NAME=value` for `CHANGE MASTER`; `hide` redacts the password.
     fn sql(&self, prefix: &str, hide: bool) -> String {
         let value = if hide && self.name == "PASSWORD" { "'********'" } else { &self.value };
         if self.name.starts_with("RELAY") { format!("{}={value}", self.name) } else { format!("{prefix}_{}={value}", self.name) }
     }
 
-    /// Whether it is something that a running replica changes by itself or that cannot be compared.
+    /// Returns true for a log position, which a running replica advances by itself, and for the password, which no status shows.
     fn moves(&self) -> bool {
         self.column.is_none() || self.name.contains("LOG")
     }

@@ -16,17 +16,19 @@ pub(super) struct Steps {
     pub(super) account: Account,
 }
 
+/// Works out, without running it, the SQL that turns the account `there` into what the task wants, with the fields that differ and the
+/// resulting account. `who` is the quoted `'user'@'host'`.
 pub(super) fn steps(args: &Args, who: &str, there: Option<&Account>, client: &Client, host: &mut Host) -> Result<Steps, ModuleError> {
     let mut steps = Steps { sql: String::new(), fields: Vec::new(), account: there.cloned().unwrap_or_default() };
     super::password::password(args, who, there, client, host, &mut steps)?;
     if let Some(given) = &args.tls_requires {
-        let wanted: BTreeMap<String, String> = given.iter().map(|(k, v)| required(&k.to_string(), v)).collect();
+        let wanted: BTreeMap<String, String> = given.iter().map(|(k, v)| tls_requirement(&k.to_string(), v)).collect();
         if there.map(|t| &t.require) != Some(&wanted) {
             let clause =
                 |(name, value): (&String, &String)| if value.is_empty() { name.clone() } else { format!("{name} {}", literal(value)) };
             let text = wanted.iter().map(clause).collect::<Vec<_>>().join(" AND ");
             steps.sql += &format!("ALTER USER {who} REQUIRE {};\n", if text.is_empty() { "NONE" } else { &text });
-            steps.fields.push(("tls_requires", shown(there.map(|t| &t.require)), shown(Some(&wanted))));
+            steps.fields.push(("tls_requires", map_value(there.map(|t| &t.require)), map_value(Some(&wanted))));
             steps.account.require = wanted;
         }
     }
@@ -58,12 +60,13 @@ pub(super) fn steps(args: &Args, who: &str, there: Option<&Account>, client: &Cl
         grants(args, given, who, there, &mut steps)?;
     }
     if let Some(attributes) = &args.attributes {
-        notes(args, attributes, who, client, host, &mut steps)?;
+        add_attributes(args, attributes, who, client, host, &mut steps)?;
     }
     Ok(steps)
 }
 
-fn required(name: &str, value: &Value) -> (String, String) {
+/// Normalises one entry of `tls_requires` to an upper-case name and its value, which is empty for `SSL` and `X509`.
+fn tls_requirement(name: &str, value: &Value) -> (String, String) {
     let name = name.to_uppercase();
     let text = match value.reveal() {
         Value::Null | Value::Bool(_) => String::new(),
@@ -73,10 +76,12 @@ fn required(name: &str, value: &Value) -> (String, String) {
     (name, text)
 }
 
-fn shown(map: Option<&BTreeMap<String, String>>) -> Value {
+/// Converts a map of strings to a value; null for `None`.
+fn map_value(map: Option<&BTreeMap<String, String>>) -> Value {
     map.map_or(Value::Null, |map| Value::map(map.iter().map(|(k, v)| (k, Value::str(v)))))
 }
 
+/// Adds to `steps` the `ALTER USER … WITH` for the resource limits that differ.
 fn limits(args: &Args, who: &str, there: Option<&Account>, steps: &mut Steps) -> Result<(), ModuleError> {
     let mut clauses = Vec::new();
     for (name, value) in args.resource_limits.iter().flatten() {
@@ -100,6 +105,7 @@ fn limits(args: &Args, who: &str, there: Option<&Account>, steps: &mut Steps) ->
     Ok(())
 }
 
+/// Adds to `steps` the REVOKE and GRANT statements that apply `priv`, honouring `append_privs` and `subtract_privs`.
 fn grants(args: &Args, given: &Value, who: &str, there: Option<&Account>, steps: &mut Steps) -> Result<(), ModuleError> {
     let asked = asked(given, args.column_case_sensitive == Some(true))?;
     let empty = BTreeSet::new();
@@ -163,7 +169,7 @@ fn grants(args: &Args, given: &Value, who: &str, there: Option<&Account>, steps:
     }
     if steps.sql.len() != before {
         after.retain(|_, set| !set.is_empty());
-        steps.fields.push(("privileges", granted(now), granted(&after)));
+        steps.fields.push(("privileges", grants_value(now), grants_value(&after)));
         steps.account.grants = after;
     }
     Ok(())
@@ -180,12 +186,14 @@ fn statement_privilege(privilege: &str) -> String {
     }
 }
 
-fn granted(grants: &Grants) -> Value {
+/// Converts grants to a map from object to comma-separated privileges, for the diff.
+fn grants_value(grants: &Grants) -> Value {
     let all = grants.iter().filter(|(_, set)| !set.is_empty());
     Value::map(all.map(|(on, set)| (on, Value::from(set.iter().cloned().collect::<Vec<_>>().join(",")))))
 }
 
-fn notes(args: &Args, wanted: &Map, who: &str, client: &Client, host: &mut Host, steps: &mut Steps) -> Result<(), ModuleError> {
+/// Adds to `steps` the `ALTER USER … ATTRIBUTE` if the account's attributes differ. Fails on MariaDB, which has none.
+fn add_attributes(args: &Args, wanted: &Map, who: &str, client: &Client, host: &mut Host, steps: &mut Steps) -> Result<(), ModuleError> {
     if client.is_mariadb() {
         return Err(ModuleError::failed("user attributes were specified but the server does not support user attributes"));
     }

@@ -109,7 +109,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut client = args.login(first, args.check_implicit_admin).open(host)?;
     let hosts = hosts(args, &client, host)?;
     for from in &hosts {
-        one(args, from, &mut client, host)?;
+        converge_account(args, from, &mut client, host)?;
     }
     let word = match (args.state, host.changes().first()) {
         (_, None) => "unchanged",
@@ -121,7 +121,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("user", args.name.as_str()).with("msg", format!("User {word}")).with("password_changed", password))
 }
 
-/// From where the accounts come that the task means.
+/// Returns the host parts of the accounts that the task means: its `host`, or with `host_all` all that the user has.
 fn hosts(args: &Args, client: &Client, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     if !args.host_all {
         return Ok(vec![args.host.to_lowercase()]);
@@ -134,38 +134,41 @@ fn hosts(args: &Args, client: &Client, host: &mut Host) -> Result<Vec<String>, M
     Ok(found)
 }
 
+/// Returns the quoted account name `'user'@'host'`.
 fn who(user: &str, from: &str) -> String {
     format!("{}@{}", literal(user), literal(from))
 }
 
-/// The account as the server shows it; `None` where there is none.
-fn look(args: &Args, from: &str, client: &Client, host: &mut Host) -> Result<Option<Account>, ModuleError> {
+/// Reads the user's account for the host `from`; `None` if there is none.
+fn read_account(args: &Args, from: &str, client: &Client, host: &mut Host) -> Result<Option<Account>, ModuleError> {
     let sql = format!("SELECT COUNT(*) FROM mysql.user WHERE User={} AND Host={}", literal(&args.name), literal(from));
     if client.read(&sql, host)?.first().and_then(super::Table::single).as_deref() == Some("0") {
         return Ok(None);
     }
     let who = who(&args.name, from);
-    Ok(Some(shown(args, &client.read(&show(&who, client), host)?)))
+    Ok(Some(parse_account(args, &client.read(&show(&who, client), host)?)))
 }
 
-/// What shows an account. Hashes of MySQL 8 hold bytes that are no text; older versions know no other way, and pass over the first line.
+/// Returns the SQL that shows an account: `SHOW CREATE USER` and `SHOW GRANTS`. It asks MySQL 8 for hashes in hex, as they hold binary
+/// data; older versions skip that line.
 fn show(who: &str, client: &Client) -> String {
     let hex = if client.is_mariadb() { "" } else { "/*!80017 SET SESSION print_identified_with_as_hex=1 */;\n" };
     format!("{hex}SHOW CREATE USER {who};\nSHOW GRANTS FOR {who};")
 }
 
-/// The account that these tables show.
-fn shown(args: &Args, tables: &[super::Table]) -> Account {
+/// Parses the result tables of `SHOW CREATE USER` and `SHOW GRANTS` into an account.
+fn parse_account(args: &Args, tables: &[super::Table]) -> Account {
     let created = tables.first().and_then(super::Table::single).unwrap_or_default();
     let grants: Vec<String> = tables.iter().skip(1).flat_map(super::Table::column).collect();
     Account::parse(&created, &grants, args.column_case_sensitive == Some(true))
 }
 
-fn one(args: &Args, from: &str, client: &mut Client, host: &mut Host) -> Result<(), ModuleError> {
+/// Creates, alters or drops the user's account for the host `from`. Updates `client` if that changes its own password.
+fn converge_account(args: &Args, from: &str, client: &mut Client, host: &mut Host) -> Result<(), ModuleError> {
     let name = format!("{}@{from}", args.name);
     let there = match host.remembered("database user", &name) {
         Some(known) => serde_json::from_value(known.to_json()).ok(),
-        None => look(args, from, client, host)?,
+        None => read_account(args, from, client, host)?,
     };
     let who = who(&args.name, from);
     if args.state == State::Absent {
@@ -197,7 +200,7 @@ fn one(args: &Args, from: &str, client: &mut Client, host: &mut Host) -> Result<
     host.make_so(change, becomes, |host| {
         // Asked over the same connection: the login may be the one that has just been changed.
         let after = match client.tell(&format!("{}{}", steps.sql, show(&who, client)), None, host)? {
-            Some(output) => Some(shown(args, &super::tables(&output.require("the server refuses it")?.text()))),
+            Some(output) => Some(parse_account(args, &super::tables(&output.require("the server refuses it")?.text()))),
             None => None,
         };
         *client = client.renewed(&args.name, args.password.as_deref(), host)?;
@@ -212,8 +215,8 @@ fn one(args: &Args, from: &str, client: &mut Client, host: &mut Host) -> Result<
     })
 }
 
-/// Refuses to take away the last account that may manage the others: nobody could give that right again. Says so where only the login of
-/// this task ends.
+/// Fails if the change would remove the last account that may manage others, as nobody could grant that again. Only warns if others remain
+/// but the task's own login loses the right.
 fn require_administrator(
     args: &Args,
     from: &str,
@@ -243,17 +246,19 @@ fn require_administrator(
     Ok(())
 }
 
+/// Runs SQL that changes something, and fails if the server refuses it.
 fn tell(client: &Client, sql: &str, host: &mut Host) -> Result<(), ModuleError> {
     client.tell(sql, None, host)?.map(|o| o.require("the server refuses it")).transpose().map(|_| ())
 }
 
-/// The task with the login that the same user has elsewhere, if all accounts that there are have the same.
+/// Returns the task's arguments with the plugin and hash that the user's accounts on other hosts share, for `on_new_username`; `None` if
+/// there are none or they differ.
 fn as_elsewhere(args: &Args, client: &Client, host: &mut Host) -> Result<Option<Args>, ModuleError> {
     let sql = format!("SELECT Host FROM mysql.user WHERE User={}", literal(&args.name));
     let hosts: Vec<String> = client.read(&sql, host)?.iter().flat_map(super::Table::column).collect();
     let mut logins = Vec::new();
     for from in &hosts {
-        logins.extend(look(args, from, client, host)?.map(|account| (account.plugin, account.secret.filter(|secret| !secret.is_empty()))));
+        logins.extend(read_account(args, from, client, host)?.map(|account| (account.plugin, account.secret.filter(|secret| !secret.is_empty()))));
     }
     logins.dedup();
     let [(plugin, secret)] = &logins[..] else { return Ok(None) };

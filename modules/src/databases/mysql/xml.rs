@@ -22,7 +22,7 @@ impl Table {
     }
 }
 
-/// Reads what the client wrote.
+/// Parses the client's `--xml` output into one table for each result set.
 pub(crate) fn tables(text: &str) -> Vec<Table> {
     let mut out: Vec<Table> = Vec::new();
     let mut rest = text;
@@ -44,7 +44,7 @@ pub(crate) fn tables(text: &str) -> Vec<Table> {
             } else {
                 let close = after.find("</field>").unwrap_or(after.len());
                 rest = &after[close..];
-                Some(plain(&after[..close]))
+                Some(unescape_xml(&after[..close]))
             };
             open.push_back((name, value));
         }
@@ -55,10 +55,11 @@ pub(crate) fn tables(text: &str) -> Vec<Table> {
 fn attribute(tag: &str, name: &str) -> Option<String> {
     let from = tag.find(&format!("{name}=\""))? + name.len() + 2;
     let to = tag[from..].find('"')? + from;
-    Some(plain(&tag[from..to]))
+    Some(unescape_xml(&tag[from..to]))
 }
 
-fn plain(text: &str) -> String {
+/// Decodes the XML entities that the client writes.
+fn unescape_xml(text: &str) -> String {
     text.replace("&lt;", "<").replace("&gt;", ">").replace("&quot;", "\"").replace("&#x0;", "\0").replace("&amp;", "&")
 }
 

@@ -63,7 +63,8 @@ module! {
     ],
 }
 
-fn look(name: &str, client: &Client, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+/// Returns a database's owner, encoding, locale and other settings from `pg_database`; `None` if it does not exist.
+fn read_database(name: &str, client: &Client, host: &mut Host) -> Result<Option<Json>, ModuleError> {
     let provider = if client.version >= 150_000 { "d.datlocprovider::text" } else { "'c'" };
     let icu = match client.version {
         170_000.. => "d.datlocale",
@@ -97,7 +98,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let find = |name: &str, host: &mut Host| match host.remembered("database", name) {
         Some(Value::Null) => Ok(None),
         Some(known) => Ok(Some(known.to_json())),
-        None => look(name, &client, host),
+        None => read_database(name, &client, host),
     };
     let there = find(&args.name, host)?;
     let name = identifier(&args.name);
@@ -141,12 +142,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             if there.is_none() {
                 return Err(host.premature(Failure::new(format!("the database {} does not exist", args.name))));
             }
-            outcome = carry(args, &client, host, &mut sql)?;
+            outcome = dump_or_restore(args, &client, host, &mut sql)?;
         }
     }
     Ok(outcome.with("db", args.name.as_str()).with("executed_commands", sql))
 }
 
+/// Carries out `state: present`: creates or alters the database, adding the statements to `sql`. Fails if the encoding or locale would have
+/// to change.
 fn present(args: &Args, there: Option<Json>, client: &Client, host: &mut Host, sql: &mut Vec<String>) -> Result<(), ModuleError> {
     let name = identifier(&args.name);
     let limit: Option<i64> = match args.conn_limit.trim() {
@@ -235,8 +238,7 @@ fn present(args: &Args, there: Option<Json>, client: &Client, host: &mut Host, s
     host.make_so(change, Value::from_json(&becomes), |host| client.tell_alone(sql, host))
 }
 
-/// Which options a restoration gets so that it does all or nothing, as far as those of the task allow it; with them it stops at the first
-/// error.
+/// Returns the extra options that make a restore stop at the first error and run in one transaction, as far as the task's `options` allow.
 fn all_or_nothing(program: &str, options: &[String]) -> Vec<&'static str> {
     let has = |names: &[&str]| options.iter().any(|option| names.iter().any(|name| option.starts_with(name)));
     match program {
@@ -249,8 +251,8 @@ fn all_or_nothing(program: &str, options: &[String]) -> Vec<&'static str> {
     }
 }
 
-/// Dumps or restores.
-fn carry(args: &Args, client: &Client, host: &mut Host, sql: &mut Vec<String>) -> Result<Outcome, ModuleError> {
+/// Runs the dump or restore, choosing program, format and compression by the target's extension, and adds the command line to `sql`.
+fn dump_or_restore(args: &Args, client: &Client, host: &mut Host, sql: &mut Vec<String>) -> Result<Outcome, ModuleError> {
     let target = args.target.as_str();
     let words = |text: &str, name: &str| host::processes::command::words(text).map_err(|why| ModuleError::failed(format!("{name}: {why}")));
     let mut options = words(&args.target_opts, "target_opts")?;
@@ -316,7 +318,7 @@ fn carry(args: &Args, client: &Client, host: &mut Host, sql: &mut Vec<String>) -
     Ok(Outcome::new().with("rc", 0).with("msg", output.text()).with("stderr", output.errors()))
 }
 
-/// The first error that a program told, and how many there were.
+/// Returns the first error line in a program's stderr, with the count if there are several; `None` if there is none.
 fn errors_in(said: &str) -> Option<String> {
     let mut errors = said.lines().filter(|line| line.contains("ERROR:") || line.contains("error:"));
     let first = errors.next()?.trim();

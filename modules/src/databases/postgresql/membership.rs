@@ -59,7 +59,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let (groups, members) = (known(&args.groups, host)?, known(&args.target_roles, host)?);
     if members.is_empty() {
-        return Ok(told(args, outcome, &groups, &members, &[], Vec::new()));
+        return Ok(build_outcome(args, outcome, &groups, &members, &[], Vec::new()));
     }
 
     let question = format!(
@@ -98,16 +98,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.make_so(change, becomes, |host| client.tell(&sql, host))?;
         queries.extend(sql);
     }
-    Ok(told(args, outcome, &groups, &members, &steps, queries))
+    Ok(build_outcome(args, outcome, &groups, &members, &steps, queries))
 }
 
-/// A membership in words.
+/// Returns a membership's name in changes: `MEMBER in GROUP`.
 fn name(group: &str, member: &str) -> String {
     format!("{member} in {group}")
 }
 
-/// What the task did: by group who came to it and who left. With `exact` only groups where something did.
-fn told(
+/// Builds the return values, with `granted` and `revoked` members by group; with `exact`, only for groups that changed. Each step is a
+/// group, a member, and whether it was granted.
+fn build_outcome(
     args: &Args,
     outcome: Outcome,
     groups: &[String],

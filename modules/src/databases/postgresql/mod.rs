@@ -60,7 +60,7 @@ pub(crate) struct Client {
 }
 
 impl Login {
-    /// Finds the client and logs in once.
+    /// Finds `psql` and tests the login to a database. A plan that assumes a server yet to come gets a client that finds no rows.
     ///
     /// # Errors
     /// Without the client, and when the server refuses; in a plan both may come by what stands before.
@@ -96,6 +96,7 @@ impl Login {
         Ok(client)
     }
 
+    /// Builds a client whose `PG*` environment variables hold this login, without connecting.
     fn client(&self, database: &str) -> Client {
         let mut environment: Vec<(String, String)> = Vec::new();
         let mut set = |name: &str, value: &str| environment.push((name.to_string(), value.to_string()));
@@ -136,11 +137,12 @@ impl Login {
     }
 }
 
+/// Returns `psql`'s stderr without its `psql: error: ` prefix.
 fn said(output: &Output) -> String {
     output.errors().trim().trim_start_matches("psql: ").trim_start_matches("error: ").to_string()
 }
 
-/// Whether a text looks as if it were to end a statement and begin another one.
+/// Returns true if a text looks like SQL injection: a quote followed by `--`, by `union` and `select`, or by `or` and `=`.
 pub(crate) fn is_suspicious(text: &str) -> bool {
     let lower = text.to_lowercase();
     let Some((_, rest)) = lower.split_once(['\'', '"']) else { return false };
@@ -149,7 +151,8 @@ pub(crate) fn is_suspicious(text: &str) -> bool {
 }
 
 impl Client {
-    /// Takes what the task's environment says, as the server's own programs do, where the task says nothing itself.
+    /// Takes `PGUSER` and `PGPORT` from the task's environment where the arguments have their defaults, as PostgreSQL's own programs do,
+    /// and appends its `PGOPTIONS`.
     fn heed_environment(&mut self, host: &Host) {
         for (name, value) in &mut self.environment {
             let usual = [("PGUSER", "postgres"), ("PGPORT", "5432")].contains(&(name.as_str(), value.as_str()));
@@ -167,11 +170,12 @@ impl Client {
         Command { stdin: Some(stdin), environment: self.environment.clone(), cwd: Some("/".into()), ..Command::new(argv) }
     }
 
+    /// Runs read-only SQL with `psql`, in plans too. The caller checks the exit code.
     fn query(&self, sql: &str, host: &mut Host) -> Result<Output, ModuleError> {
         host.query(&self.command(sql))
     }
 
-    /// The rows of a question as JSON objects; in plans too.
+    /// Runs a read-only query, in plans too, and returns its rows as JSON objects; none if the plan assumes a server yet to come.
     pub(crate) fn rows(&self, question: &str, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
         if self.is_awaited {
             return Ok(Vec::new());
@@ -184,7 +188,7 @@ impl Client {
         Ok(json.as_array().cloned().unwrap_or_default())
     }
 
-    /// The first row of a question.
+    /// Runs a read-only query and returns its first row, if any.
     pub(crate) fn row(&self, question: &str, host: &mut Host) -> Result<Option<Json>, ModuleError> {
         Ok(self.rows(question, host)?.into_iter().next())
     }
@@ -195,7 +199,8 @@ impl Client {
         self.perform(&format!("BEGIN;\n{body}COMMIT;"), host).map(drop)
     }
 
-    /// The same, and then the first row of a question, over the same connection: the login may be what was changed.
+    /// Runs statements in one transaction, then returns the first row of the query `question`. Uses one connection, as the statements may
+    /// change the login.
     pub(crate) fn tell_and_ask(&self, statements: &[String], question: &str, host: &mut Host) -> Result<Option<Json>, ModuleError> {
         let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
         let said = self.perform(&format!("BEGIN;\n{body}COMMIT;\n{}", as_json(question)), host)?;
@@ -203,12 +208,14 @@ impl Client {
         Ok(json.as_array().and_then(|rows| rows.first()).cloned())
     }
 
-    /// Runs statements that stand outside transactions.
+    /// Runs statements outside a transaction, as `CREATE DATABASE` needs; nothing in a plan.
     pub(crate) fn tell_alone(&self, statements: &[String], host: &mut Host) -> Result<(), ModuleError> {
         let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
         self.perform(&body, host).map(drop)
     }
 
+    /// Runs SQL that changes something and returns its stdout, or fails with the server's error. In a plan, runs nothing and returns an
+    /// empty string.
     fn perform(&self, sql: &str, host: &mut Host) -> Result<String, ModuleError> {
         match host.perform(&self.command(sql))? {
             Some(output) if !output.success() => {
@@ -220,19 +227,20 @@ impl Client {
         }
     }
 
-    /// Another of the client's programs with the same login.
+    /// Builds a command for another client program, such as `pg_dump`, with this login in its environment.
     pub(crate) fn program(&self, argv: Vec<String>) -> Command {
         Command { environment: self.environment.clone(), cwd: Some("/".into()), ..Command::new(argv) }
     }
 }
 
-/// The rows of a question as one value.
+/// Wraps a query so that it returns all its rows as one JSON array.
 fn as_json(question: &str) -> String {
     format!("SELECT coalesce(json_agg(row_to_json(t)), '[]') FROM ({question}) t;")
 }
 
-/// What takes roles out of groups. From version 16 on a membership is its grantor's, and there may be several: `REVOKE` ends only that of who
-/// runs it, with a warning where there is none, unless it names the other (<https://www.postgresql.org/docs/16/sql-revoke.html>).
+/// Returns, without running them, the REVOKE statements that take `members` out of `groups`. From version 16 on there is one per grantor,
+/// as a plain `REVOKE` ends only the membership that the current user granted and merely warns if there is none
+/// (<https://www.postgresql.org/docs/16/sql-revoke.html>).
 pub(crate) fn leave(client: &Client, groups: &[String], members: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let all = |names: &[String], how: fn(&str) -> String| names.iter().map(|name| how(name)).collect::<Vec<_>>().join(", ");
     let plain = format!("REVOKE {} FROM {}", all(groups, identifier), all(members, role));
@@ -251,17 +259,17 @@ pub(crate) fn leave(client: &Client, groups: &[String], members: &[String], host
     Ok(if found.is_empty() { vec![plain] } else { found })
 }
 
-/// Text as a literal.
+/// Quotes text as an SQL string literal, dropping NUL characters.
 pub(crate) fn literal(text: &str) -> String {
     format!("'{}'", text.replace('\0', "").replace('\'', "''"))
 }
 
-/// A name as an identifier.
+/// Quotes a name as an SQL identifier.
 pub(crate) fn identifier(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
-/// A role in a statement: the words that mean a role stand without quotes.
+/// Quotes a role's name as an identifier, except for keywords such as `PUBLIC` and `CURRENT_USER`.
 pub(crate) fn role(name: &str) -> String {
     match name.to_uppercase().as_str() {
         word @ ("PUBLIC" | "CURRENT_USER" | "SESSION_USER" | "CURRENT_ROLE") => word.to_string(),
@@ -269,13 +277,13 @@ pub(crate) fn role(name: &str) -> String {
     }
 }
 
-/// A name that may have been written as an identifier already: `"a.b"`.
+/// Unquotes a name that is written as a quoted identifier, such as `"a.b"`; other names stay as they are.
 pub(crate) fn bare(name: &str) -> String {
     let inner = name.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).filter(|inner| !inner.replace("\"\"", "").contains('"'));
     inner.map_or_else(|| name.to_string(), |inner| inner.replace("\"\"", "\""))
 }
 
-/// A comment's statement; an empty one is none.
+/// Returns the `COMMENT ON` statement for an object; an empty text removes the comment.
 pub(crate) fn comment_on(what: &str, text: &str) -> String {
     format!("COMMENT ON {what} IS {}", literal(text))
 }

@@ -55,12 +55,13 @@ module! {
     ],
 }
 
-fn listed(text: &str) -> Vec<String> {
+/// Splits a comma-separated list, trimming items and dropping empty ones.
+fn split_commas(text: &str) -> Vec<String> {
     text.split(',').map(str::trim).filter(|part| !part.is_empty()).map(str::to_string).collect()
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    let mut roles = listed(&args.roles);
+    let mut roles = split_commas(&args.roles);
     if args.kind != Kind::Group && args.privs.is_none() {
         return Err(ModuleError::failed("argument \"privs\" is required except for type \"group\""));
     }
@@ -97,14 +98,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let objects = match args.objs.as_deref() {
         None => vec![args.login_db.clone()],
         Some(text) if matches!(args.kind, Kind::Function | Kind::Procedure) => split_functions(text),
-        Some(text) => listed(text),
+        Some(text) => split_commas(text),
     };
     let job = Job { args, client: &client, roles: &roles, objects };
     let sql = if args.kind == Kind::DefaultPrivs { job.defaults(host)? } else { job.objects(host)? };
     Ok(outcome.with("queries", sql))
 }
 
-/// Functions with their arguments, at commas outside parentheses; between arguments a colon stands for the comma.
+/// Splits a list of function signatures at commas outside parentheses. Inside them, colons between arguments become commas.
 fn split_functions(text: &str) -> Vec<String> {
     let (mut out, mut depth, mut word) = (Vec::new(), 0, String::new());
     for c in text.chars() {
@@ -153,6 +154,7 @@ type Looked = (Vec<String>, Vec<String>, BTreeSet<Entry>);
 type Entry = (String, String, String, bool);
 
 impl Job<'_> {
+    /// Returns the schema to work in: `public` by default, `None` for `not-specified`.
     fn schema(&self) -> Option<&str> {
         match self.args.schema.as_deref() {
             Some("not-specified") => None,
@@ -161,18 +163,18 @@ impl Job<'_> {
         }
     }
 
-    /// The privileges of the task, spelled out.
+    /// Returns the task's privileges in upper case, with `ALL` expanded for this kind of object.
     fn privileges(&self, kind: Kind) -> Vec<String> {
         let all = || all_on(kind, self.client.version).into_iter().map(str::to_string).collect::<Vec<_>>();
         let Some(text) = &self.args.privs else { return all() };
-        let words = listed(&text.to_uppercase());
+        let words = split_commas(&text.to_uppercase());
         if words.iter().any(|w| matches!(w.as_str(), "ALL" | "ALL PRIVILEGES")) {
             return all();
         }
         words.into_iter().map(|w| if w == "TEMP" { "TEMPORARY".into() } else { w.replace('_', " ") }).collect()
     }
 
-    /// A question for names of objects, their lists of access, and the statement's words for them.
+    /// Returns the SQL query for the task's objects, with the columns `name`, `words` (the name quoted for statements) and `acl`.
     fn question(&self) -> Result<String, ModuleError> {
         let schema = || self.schema().map_or("true".to_string(), |schema| format!("n.nspname = {}", literal(schema)));
         let names = |column: &str| {
@@ -253,7 +255,7 @@ impl Job<'_> {
         })
     }
 
-    /// What the roles have on the objects, and the words for these.
+    /// Returns the names of the task's objects that exist, the same quoted for statements, and their current ACL entries.
     fn look(&self, host: &mut Host) -> Result<Looked, ModuleError> {
         let question = self.question()?;
         let mut objects = self.client.rows(&format!("SELECT name, words FROM ({question}) q ORDER BY words"), host)?;
@@ -274,6 +276,7 @@ impl Job<'_> {
         Ok((all("name"), all("words"), entries_of(&rows)))
     }
 
+    /// Returns a role's name as ACLs list it, resolving `CURRENT_USER` and the like to the login user.
     fn role_name(&self, name: &str) -> String {
         match role(name).as_str() {
             "PUBLIC" => "PUBLIC".into(),
@@ -282,6 +285,7 @@ impl Job<'_> {
         }
     }
 
+    /// Grants or revokes the privileges on existing objects where they differ. Returns the statements, even if none had to run.
     fn objects(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let kind = self.args.kind;
         let whole = self.objects.iter().any(|name| name == "ALL_IN_SCHEMA");
@@ -311,7 +315,8 @@ impl Job<'_> {
         Ok(statements)
     }
 
-    /// Whether something has to be granted or revoked, and the privilege to pass on taken away; and what, for people.
+    /// Compares the ACL entries `there` with the task, for the objects `keys`. Returns whether a grant (for `state: absent`, a revoke) is
+    /// needed, whether the grant option has to be revoked, and a description of each difference.
     fn missing(&self, privileges: &[String], keys: &[String], there: &BTreeSet<Entry>) -> ((bool, bool), Vec<String>) {
         let (mut grant, mut keep_from_passing, mut shown) = (false, false, Vec::new());
         for key in keys {
@@ -340,6 +345,8 @@ impl Job<'_> {
         ((grant, keep_from_passing), shown)
     }
 
+    /// Records the change and runs the statements, then fails if `left` still finds a difference. Does nothing if this plan already has the
+    /// same statements.
     fn carry_out(
         &self,
         statements: Vec<String>,
@@ -369,10 +376,10 @@ impl Job<'_> {
         })
     }
 
-    /// Default privileges of objects to come.
+    /// Grants or revokes default privileges for future objects where they differ, and returns the statements.
     fn defaults(&self, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let targets = match &self.args.target_roles {
-            Some(text) => listed(text),
+            Some(text) => split_commas(text),
             None => vec![self.args.login_user.clone()],
         };
         let mut all = Vec::new();
@@ -401,6 +408,8 @@ impl Job<'_> {
         Ok(all)
     }
 
+    /// Runs `ALTER DEFAULT PRIVILEGES` for the role `target` and one type of object if needed, and returns the statements. `of` is the
+    /// type's `defaclobjtype` letter and its keyword, e.g. `TABLES`.
     fn default_of(&self, target: &str, of: (char, &str), privileges: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let (letter, plural) = of;
         let schema = self.schema().filter(|_| letter != 'n');
@@ -444,7 +453,8 @@ fn entries_of(rows: &[Json]) -> BTreeSet<Entry> {
     rows.iter().map(|row| (text(row, "name"), text(row, "role"), text(row, "privilege"), row["passes"] == true)).collect()
 }
 
-/// As the original words them.
+/// Returns the GRANT and REVOKE statements, worded as Ansible's module words them. `todo` says whether to grant, and whether to revoke the
+/// grant option.
 fn statements(args: &Args, kind: Kind, privileges: &[String], words: &[String], roles: &[String], todo: (bool, bool)) -> Vec<String> {
     let (grant, stop) = todo;
     let (objects, roles, list) = (words.join(","), roles.join(","), privileges.join(","));

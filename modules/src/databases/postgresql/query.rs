@@ -91,6 +91,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("execution_time_ms", Value::list(answers.iter().map(|_| time.into()))))
 }
 
+/// Builds the `psql` script that runs the queries with CSV output, markers between the results and the column types of each. `reads` makes
+/// the transaction read-only.
 fn script(args: &Args, queries: &[String], reads: bool) -> String {
     let mut out = String::from("\\set QUIET off\n\\pset format csv\n\\pset tuples_only off\n\\pset footer off\n");
     out += &format!("\\pset null '{NONE}'\n");
@@ -130,6 +132,7 @@ struct Answer {
 }
 
 impl Answer {
+    /// Splits the output of the `psql` script into one answer for each query.
     fn all(text: &str, queries: &[String]) -> Vec<Answer> {
         let parts: Vec<&str> = text.split(&format!("{MARK}\n")).collect();
         // What stood before the first, then two for each, then what stands behind the last.
@@ -138,7 +141,8 @@ impl Answer {
         pairs.zip(queries).map(|(pair, query)| Answer::read(pair[0], pair[1], only_asks(query))).collect()
     }
 
-    /// `asks`: of a question, whose answer has rows alone.
+    /// Parses one statement's CSV output, typing its values by `types`, the output of `\gdesc`. `asks` marks a read-only query, whose
+    /// output has no command tag.
     fn read(types: &str, text: &str, asks: bool) -> Answer {
         let types: Vec<String> = csv(types).into_iter().skip(1).filter_map(|row| row.into_iter().nth(1).flatten()).collect();
         let text = text.strip_suffix('\n').unwrap_or(text);
@@ -166,7 +170,7 @@ impl Answer {
         Answer { rows: has_rows.then_some(rows), count, status }
     }
 
-    /// The rows as a list; as an empty dictionary where there can be none.
+    /// Returns the rows as a list, or an empty dictionary for a statement that returns no result set.
     fn shown(&self) -> Value {
         self.rows.as_ref().map_or_else(|| Value::from(Map::default()), |rows| Value::list(rows.clone()))
     }
@@ -182,6 +186,7 @@ impl Answer {
     }
 }
 
+/// Returns true if a line of output is a command tag, such as `INSERT 0 1`.
 fn is_tag(line: &str) -> bool {
     let mut words = line.split(' ');
     let first = words.next().unwrap_or_default();
@@ -227,19 +232,20 @@ const COMMANDS: &[&str] = &[
     "VACUUM",
 ];
 
+/// Converts a column's text to a value according to its PostgreSQL type `kind`; what cannot be converted stays a string.
 fn typed(text: &str, kind: &str) -> Value {
     let number = || text.parse().ok().map(Value::Int);
     let float = || text.parse().ok().map(Value::Float);
     let json = || serde_json::from_str(text).ok().map(|json| Value::from_json(&json));
     if let Some(element) = kind.strip_suffix("[]") {
-        return elements(text, element);
+        return parse_array(text, element);
     }
     let kind = kind.split('(').next().unwrap_or(kind);
     let read = match kind {
         "smallint" | "integer" | "bigint" | "oid" => number(),
         "real" | "double precision" | "numeric" => float(),
-        "interval" => Some(Value::from(span(text))),
-        kind if kind.starts_with("timestamp") => Some(Value::from(moment(text))),
+        "interval" => Some(Value::from(python_interval(text))),
+        kind if kind.starts_with("timestamp") => Some(Value::from(iso_timestamp(text))),
         "boolean" => Some(Value::Bool(text == "t")),
         "json" | "jsonb" => json(),
         _ => None,
@@ -247,13 +253,13 @@ fn typed(text: &str, kind: &str) -> Value {
     read.unwrap_or_else(|| Value::str(text))
 }
 
-/// An array as the server writes it: `{1,"a b",NULL,{2,3}}`.
-fn elements(text: &str, kind: &str) -> Value {
+/// Parses an array literal such as `{1,"a b",NULL,{2,3}}` into a list of values of the type `kind`.
+fn parse_array(text: &str, kind: &str) -> Value {
     let Some(inner) = text.strip_prefix('{').and_then(|text| text.strip_suffix('}')) else { return Value::str(text) };
     let (mut all, mut word, mut depth, mut quoted, mut was_quoted) = (Vec::new(), String::new(), 0, false, false);
     let one = |word: &str, was_quoted: bool| match word {
         "NULL" if !was_quoted => Value::Null,
-        nested if !was_quoted && nested.starts_with('{') => elements(nested, kind),
+        nested if !was_quoted && nested.starts_with('{') => parse_array(nested, kind),
         word => typed(word, kind),
     };
     let mut chars = inner.chars();
@@ -279,15 +285,15 @@ fn elements(text: &str, kind: &str) -> Value {
     Value::list(all)
 }
 
-/// A point in time as ISO 8601 has it: `2024-02-03T04:05:06+00:00`.
-fn moment(text: &str) -> String {
+/// Converts a PostgreSQL timestamp to ISO 8601, e.g. `2024-02-03T04:05:06+00:00`.
+fn iso_timestamp(text: &str) -> String {
     let Some((date, time)) = text.split_once(' ').filter(|(_, time)| !time.contains(' ')) else { return text.to_string() };
     let zone = time.rfind(['+', '-']).map_or("", |at| &time[at..]);
     format!("{date}T{time}{}", if zone.len() == 3 { ":00" } else { "" })
 }
 
-/// An interval as Python shows it: `1 day, 2:03:04`. Months stay as the server has them.
-fn span(text: &str) -> String {
+/// Formats an interval as Python's `timedelta` does: `1 day, 2:03:04`. One with months stays as the server wrote it.
+fn python_interval(text: &str) -> String {
     let (days, time) = match text.split_once(" day") {
         Some((days, rest)) => (Some(days), rest.trim_start_matches('s').trim()),
         None => (None, text),
@@ -302,7 +308,7 @@ fn span(text: &str) -> String {
     }
 }
 
-/// Rows of values that commas separate (RFC 4180).
+/// Parses CSV (RFC 4180) into rows of cells, with `None` for NULL.
 fn csv(text: &str) -> Vec<Vec<Option<String>>> {
     let mut rows = Vec::new();
     let (mut row, mut cell, mut quoted) = (Vec::new(), String::new(), false);
@@ -407,7 +413,7 @@ fn refuse_commands(query: &str) -> Result<(), ModuleError> {
     Ok(())
 }
 
-/// A statement with the values that it leaves out.
+/// Replaces the placeholders `%s` and `%(name)s` in a query with the task's quoted arguments.
 fn filled(query: &str, args: &Args) -> Result<String, ModuleError> {
     if args.positional_args.is_none() && args.named_args.is_none() {
         return Ok(query.to_string());
@@ -434,7 +440,7 @@ fn filled(query: &str, args: &Args) -> Result<String, ModuleError> {
     Ok(out + rest)
 }
 
-/// `{1, "a b"}`.
+/// Formats a list as the text of a PostgreSQL array, e.g. `{1, "a b"}`, without SQL quotes around it.
 fn array(value: &Value) -> String {
     match value.reveal() {
         Value::List(items) => format!("{{{}}}", items.iter().map(array).collect::<Vec<_>>().join(", ")),
@@ -444,6 +450,7 @@ fn array(value: &Value) -> String {
     }
 }
 
+/// Formats a value as an SQL literal; lists become array literals, dictionaries JSON.
 fn quoted(value: &Value) -> String {
     match value.reveal() {
         Value::Null => "NULL".into(),

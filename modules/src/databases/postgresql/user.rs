@@ -80,7 +80,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let there = match host.remembered("database role", &args.name) {
         Some(Value::Null) => None,
         Some(known) => Some(known.to_json()),
-        None => look(args, &client, host)?,
+        None => read_role(args, &client, host)?,
     };
     let mut queries = Vec::new();
     let outcome = Outcome::new().with("user", args.name.as_str());
@@ -162,7 +162,7 @@ fn require_administrator(
     Err(host.premature(failure.hint("make another superuser first, and log in with that")))
 }
 
-/// The attributes that are asked for, by the server's columns.
+/// Parses `role_attr_flags` into tuples of keyword, its column in `pg_roles`, and whether it is on.
 fn flags(text: &str) -> Result<Vec<(&'static str, &'static str, bool)>, ModuleError> {
     let words = text.split([',', ' ']).map(str::trim).filter(|w| !w.is_empty());
     words
@@ -183,12 +183,13 @@ fn flags(text: &str) -> Result<Vec<(&'static str, &'static str, bool)>, ModuleEr
         .collect()
 }
 
-/// The role as the server shows it.
-fn look(args: &Args, client: &Client, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+/// Reads the role's attributes from the server; `None` if it does not exist.
+fn read_role(args: &Args, client: &Client, host: &mut Host) -> Result<Option<Json>, ModuleError> {
     client.row(&question(args, client, host)?, host)
 }
 
-/// What asks for the role.
+/// Returns the SQL query for the role's attributes. It includes the password hash only if that is to be compared and, as a check on the
+/// server shows, may be read.
 fn question(args: &Args, client: &Client, host: &mut Host) -> Result<String, ModuleError> {
     let compares = args.password.is_some() && !args.no_password_changes;
     // Only the server's administrator may read what it keeps of passwords.
@@ -218,6 +219,8 @@ struct Steps {
     becomes: Json,
 }
 
+/// Works out, without running it, the SQL that turns the role `there` into what the task wants, with the fields that differ and the
+/// resulting role.
 fn steps(args: &Args, flags: &[(&str, &str, bool)], there: Option<&Json>) -> Steps {
     let name = identifier(&args.name);
     let mut steps = Steps {
@@ -278,6 +281,7 @@ fn steps(args: &Args, flags: &[(&str, &str, bool)], there: Option<&Json>) -> Ste
     steps
 }
 
+/// Adds to `steps` the `ALTER USER … SET` and `RESET` statements that apply `configuration`.
 fn configure(args: &Args, name: &str, now: &Json, steps: &mut Steps) {
     let lines = now["config"].as_array().into_iter().flatten().filter_map(Json::as_str);
     let current: Vec<(String, String)> = lines.filter_map(|l| l.split_once('=')).map(|(k, v)| (k.to_string(), v.to_string())).collect();
@@ -317,7 +321,7 @@ fn configure(args: &Args, name: &str, now: &Json, steps: &mut Steps) {
     steps.becomes["config"] = json!(after.iter().map(|(k, v)| format!("{k}={v}")).collect::<Vec<_>>());
 }
 
-/// Whether the server keeps this value: it writes lists with other spaces and quotes.
+/// Returns true if two values of a parameter are equal apart from whitespace and quotes, which the server rewrites in lists.
 fn same_setting(kept: &str, wanted: &str) -> bool {
     let plain = |text: &str| text.chars().filter(|c| !c.is_whitespace() && !matches!(c, '"' | '\'')).collect::<String>();
     kept == wanted || plain(kept) == plain(wanted)
@@ -333,7 +337,8 @@ fn is_hash(password: &str) -> bool {
         || password.len() == 35 && password.starts_with("md5") && password[3..].chars().all(|c| c.is_ascii_hexdigit())
 }
 
-/// What a plan expects the server to keep: any hash that the password fits.
+/// Returns a stand-in for the password hash that the server will store, for plans: the MD5 hash, or the password itself if it is a hash or
+/// empty.
 fn kept(user: &str, password: &str) -> String {
     match password {
         "" => String::new(),
@@ -342,7 +347,7 @@ fn kept(user: &str, password: &str) -> String {
     }
 }
 
-/// Whether what the server keeps is of this password.
+/// Returns true if the stored MD5 or SCRAM hash `kept` matches this password, which may itself be a hash.
 fn is_password(user: &str, password: &str, kept: &str) -> bool {
     if password.is_empty() || kept.is_empty() || is_hash(password) {
         return password == kept;
@@ -353,7 +358,7 @@ fn is_password(user: &str, password: &str, kept: &str) -> bool {
     is_scram(password, kept).unwrap_or(false)
 }
 
-/// Compares with `SCRAM-SHA-256$ITERATIONS:SALT$STORED:SERVER` (RFC 5803).
+/// Checks a password against a stored `SCRAM-SHA-256$ITERATIONS:SALT$STORED:SERVER` (RFC 5803). Returns `None` if `kept` has another form.
 fn is_scram(password: &str, kept: &str) -> Option<bool> {
     let (front, keys) = kept.strip_prefix("SCRAM-SHA-256$")?.split_once('$')?;
     let (iterations, salt) = front.split_once(':')?;

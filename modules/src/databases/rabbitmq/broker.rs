@@ -83,7 +83,7 @@ impl Broker {
         Ok(Broker::Program(node.to_string()))
     }
 
-    /// The name of something, which another broker may have too.
+    /// Returns a resource's name for changes, with the broker's URL appended if it is reached by the management interface.
     pub(super) fn named(&self, name: &str) -> String {
         match self {
             Broker::Program(_) => name.to_string(),
@@ -109,7 +109,7 @@ impl Broker {
                     let message = format!("the broker {node} does not answer to `{verb}`: {}", said.trim());
                     return Err(host.premature(Failure::new(message).with("rc", output.code)));
                 }
-                listed(&output.text()).map_err(|why| ModuleError::failed(format!("`rabbitmqctl {verb}` answers no JSON: {why}")))?
+                parse_listing(&output.text()).map_err(|why| ModuleError::failed(format!("`rabbitmqctl {verb}` answers no JSON: {why}")))?
             }
         };
         Ok(Value::from_json(&json).as_list().unwrap_or_default().to_vec())
@@ -128,7 +128,7 @@ impl Broker {
         matches!(self, Broker::Interface(request) if request.login.as_ref().is_some_and(|(own, _)| own == user))
     }
 
-    /// The same broker for who logs in with another password from now on.
+    /// Returns a copy of this broker that logs in to the management interface with another password.
     pub(super) fn with_password(&self, password: &str) -> Broker {
         match self {
             Broker::Interface(request) => {
@@ -139,7 +139,7 @@ impl Broker {
         }
     }
 
-    /// Tells it to do something, as part of a change that is recorded.
+    /// Carries out the orders in turn, as part of a recorded change. Switches to the new password if one changes the login's own.
     pub(super) fn tell(&self, orders: &[Order<'_>], host: &mut Host) -> Result<(), ModuleError> {
         let mut broker = self.clone();
         for order in orders {
@@ -159,6 +159,7 @@ impl Broker {
 }
 
 impl Order<'_> {
+    /// Returns the `rabbitmqctl` commands that carry out this order.
     fn commands(&self, node: &str) -> Vec<Command> {
         let run = |verb: &str, options: &[&str], words: &[&str]| program(node, verb, options, words);
         let one = match self {
@@ -189,6 +190,7 @@ impl Order<'_> {
         vec![one]
     }
 
+    /// Carries out this order through the management API.
     fn send(&self, to: &Request, host: &mut Host) -> Result<(), ModuleError> {
         let mut put = |path: &[&str], body: Json| tell(to, "PUT", path, Some(body), host);
         match self {
@@ -206,13 +208,13 @@ impl Order<'_> {
                 put(&["topic-permissions", vhost, user], json!({"exchange": exchange, "write": write, "read": read}))
             }
             Order::AddUser(name, password) => {
-                let mut body = secret(password);
+                let mut body = password_body(password);
                 body["tags"] = json!("");
                 put(&["users", name], body)
             }
             // A user is always put as a whole.
             Order::SetPassword(name, password) => {
-                let mut body = secret(password);
+                let mut body = password_body(password);
                 body["tags"] = json!(tags(&Value::from_json(&ask(to, &["users", name], host)?)).join(","));
                 tell(to, "PUT", &["users", name], Some(body), host)
             }
@@ -231,8 +233,8 @@ impl Order<'_> {
     }
 }
 
-/// The list that the program printed. Newer versions of Erlang put warnings about the program's own code before it.
-fn listed(said: &str) -> Result<Json, serde_json::Error> {
+/// Parses the JSON list that `rabbitmqctl` printed, skipping the warnings that newer versions of Erlang put before it.
+fn parse_listing(said: &str) -> Result<Json, serde_json::Error> {
     let whole = serde_json::from_str(said);
     let mut starts = said.match_indices('[').map(|(at, _)| at).filter(|at| *at == 0 || said.as_bytes()[at - 1] == b'\n');
     match whole {
@@ -241,7 +243,7 @@ fn listed(said: &str) -> Result<Json, serde_json::Error> {
     }
 }
 
-/// Options come first; what stands in `words` is never taken for one.
+/// Builds a `rabbitmqctl` command. `words` follow `--`, so they are never taken for options.
 fn program(node: &str, verb: &str, options: &[&str], words: &[&str]) -> Command {
     // Left to itself it finds the node also where the broker's own configuration names it.
     let node: &[&str] = if node == "rabbit" { &[] } else { &["-n", node] };
@@ -249,13 +251,13 @@ fn program(node: &str, verb: &str, options: &[&str], words: &[&str]) -> Command 
     Command::new(head.chain(["--"]).chain(words.iter().copied()))
 }
 
-/// The same with a password, which only the program gets to see.
+/// Passes the password to the command on stdin, which keeps it out of the process list.
 fn with_password(command: Command, password: &str) -> Command {
     Command { stdin: Some(format!("{password}\n").into_bytes()), ..command }
 }
 
-/// What a user put by the interface logs in with.
-fn secret(password: &str) -> Json {
+/// Returns the password field for a user in the management API; an empty password becomes an empty hash, which means none.
+fn password_body(password: &str) -> Json {
     if password.is_empty() { json!({"password_hash": ""}) } else { json!({"password": password}) }
 }
 
@@ -289,12 +291,14 @@ fn request(to: &Request, method: &str, path: &[&str], body: Option<Json>) -> Req
     }
 }
 
+/// Sends a GET to the management API and returns the JSON. Fails unless the status is 200.
 fn ask(to: &Request, path: &[&str], host: &mut Host) -> Result<Json, ModuleError> {
     let answer = host.question(&request(to, "GET", path, None))?;
     let json = serde_json::from_slice(&answer.body).unwrap_or_default();
     if answer.status == Some(200) { Ok(json) } else { Err(host.premature(refusal(to, answer.status, &json))) }
 }
 
+/// Sends a request that changes something to the management API, and fails unless the status is 2xx. In a plan, sends nothing.
 fn tell(to: &Request, method: &str, path: &[&str], body: Option<Json>, host: &mut Host) -> Result<(), ModuleError> {
     match host.tell(&request(to, method, path, body))? {
         Some(answer) if !matches!(answer.status, Some(200..=299)) => {
@@ -348,9 +352,9 @@ mod tests {
     #[test]
     fn warnings_before_a_list() {
         for said in ["[1]\n", "Warning: the module x is [deprecated]\n[1]\n", "[warning] x\n[1]\n"] {
-            assert_eq!(listed(said).ok(), Some(json!([1])), "{said}");
+            assert_eq!(parse_listing(said).ok(), Some(json!([1])), "{said}");
         }
-        assert!(listed("Error").is_err());
+        assert!(parse_listing("Error").is_err());
     }
 
     #[test]

@@ -48,13 +48,13 @@ use std::path::PathBuf;
 crate::choices! { pub enum State { Present = "present", Absent = "absent" } }
 crate::choices! { pub enum Protocol { Http = "http", Https = "https" } }
 
-/// A management interface with the certificates to trust, and the client's own with its key.
+/// Adds the CA file, client certificate and client key to the management interface's base request, if there is one.
 fn secured(interface: Option<Request>, [authority, own, key]: [&Option<PathBuf>; 3]) -> Option<Request> {
     let client_certificate = own.clone().map(|own| (own, key.clone()));
     interface.map(|request| Request { ca_path: authority.clone(), client_certificate, ..request })
 }
 
-/// Makes something of a broker have the value that is wanted.
+/// Brings a broker's setting to the `wanted` value: sends `order` if `observe` finds another one.
 fn settle(
     broker: &Broker,
     setting: Setting<'_>,

@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("enabled", on).with("disabled", off))
 }
 
-/// The plugins that somebody enabled, not those that came with them.
+/// Returns the explicitly enabled plugins, without their dependencies, taking earlier tasks of a plan into account.
 fn enabled(program: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let output = host.query(&Command::new([program, "list", "--silent", "--enabled", "--minimal"]))?;
     let text = output.require("cannot list the plugins")?.text();

@@ -19,12 +19,12 @@ pub(crate) struct Element<'a> {
 }
 
 impl<'a> Element<'a> {
-    /// The elements that it holds.
+    /// Returns an iterator over the DER elements nested in this one.
     pub(crate) fn row(&self) -> Row<'a> {
         Row(self.content)
     }
 
-    /// An object identifier, e.g. `2.5.4.3`.
+    /// Decodes the content as an object identifier in dotted form, e.g. `2.5.4.3`.
     pub(crate) fn oid(&self) -> String {
         let mut numbers: Vec<u64> = Vec::new();
         let mut number = 0u64;
@@ -44,7 +44,7 @@ impl<'a> Element<'a> {
         numbers.iter().map(u64::to_string).collect::<Vec<_>>().join(".")
     }
 
-    /// The bits of a row of bits, which fill whole bytes in keys and signatures.
+    /// Returns the bytes of a BIT STRING without its leading count of unused bits; keys and signatures fill whole bytes.
     pub(crate) fn bits(&self) -> &'a [u8] {
         self.content.get(1..).unwrap_or_default()
     }
@@ -73,7 +73,7 @@ impl<'a> Iterator for Row<'a> {
 }
 
 impl<'a> Row<'a> {
-    /// The next element, if it is of this kind; else it stays.
+    /// Consumes and returns the next element if it has this tag; otherwise consumes nothing.
     pub(crate) fn take_if(&mut self, tag: u8) -> Option<Element<'a>> {
         let mut ahead = self.clone();
         let element = ahead.next().filter(|element| element.tag == tag)?;
@@ -82,13 +82,14 @@ impl<'a> Row<'a> {
     }
 }
 
-/// What a file or text holds: the first part of PEM with one of these labels, or DER as it is; either also as Base64.
+/// Returns the DER of the first PEM block with one of these labels, or the input itself if it is DER. Either may also be wrapped in Base64.
 pub(crate) fn decoded(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
     let packed = || STANDARD.decode(given.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect::<Vec<u8>>()).ok();
-    bare(given, labels).or_else(|| bare(&packed()?, labels))
+    der_of_pem_or_der(given, labels).or_else(|| der_of_pem_or_der(&packed()?, labels))
 }
 
-fn bare(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
+/// Returns the DER of the first PEM block with one of these labels, or the input itself if it is exactly one DER SEQUENCE.
+fn der_of_pem_or_der(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
     let text = String::from_utf8_lossy(given);
     for part in text.split("-----BEGIN ").skip(1) {
         let (label, rest) = part.split_once("-----")?;
@@ -101,14 +102,14 @@ fn bare(given: &[u8], labels: &[&str]) -> Option<Vec<u8>> {
     is_der(given).then(|| given.to_vec())
 }
 
-/// PEM, in lines of 64 characters (RFC 7468).
+/// Encodes DER as a PEM block with this label, in lines of 64 characters (RFC 7468).
 pub(crate) fn pem(label: &str, der: &[u8]) -> String {
     let text = STANDARD.encode(der);
     let lines: String = text.as_bytes().chunks(64).map(|line| String::from_utf8_lossy(line).into_owned() + "\n").collect();
     format!("-----BEGIN {label}-----\n{lines}-----END {label}-----\n")
 }
 
-/// A whole number; one that needs more than 64 bits is a text of its digits.
+/// Converts an unsigned big-endian integer to a value: an integer if it fits `i64`, otherwise a string of its decimal digits.
 pub(crate) fn number(bytes: &[u8]) -> Value {
     // Nine digits at a time, which is as much as fits beside a word.
     const NINE: u64 = 1_000_000_000;
@@ -127,19 +128,19 @@ pub(crate) fn number(bytes: &[u8]) -> Value {
     text.parse().map_or_else(|_| Value::from(text), Value::Int)
 }
 
-/// How many bits a number needs.
+/// Returns the bit length of an unsigned big-endian integer.
 pub(super) fn size(number: &[u8]) -> i64 {
     let first = number.iter().position(|byte| *byte != 0).unwrap_or(number.len());
     let bits = number.get(first).map_or(0, |byte| 8 - byte.leading_zeros() as usize);
     (bits + 8 * number.len().saturating_sub(first + 1)) as i64
 }
 
-/// `00:ff:…`.
+/// Formats bytes as colon-separated lower-case hex, e.g. `00:ff`.
 pub(crate) fn colons(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(":")
 }
 
-/// A time, as `20300101000000Z`; the older form has two digits for the year (RFC 5280, section 4.1.2.5).
+/// Returns a UTCTime or GeneralizedTime as `20300101000000Z`, expanding the former's two-digit year (RFC 5280, section 4.1.2.5).
 pub(crate) fn time(element: &Element<'_>) -> String {
     let text = String::from_utf8_lossy(element.content).into_owned();
     match element.tag {

@@ -11,7 +11,7 @@ const ASCII: u8 = 0x16;
 const UTF8: u8 = 0x0c;
 const SET: u8 = 0x31;
 
-/// An element that holds this.
+/// Encodes a DER element: tag, length and content.
 pub(crate) fn element(tag: u8, content: &[u8]) -> Vec<u8> {
     let length = content.len();
     let bytes = length.to_be_bytes();
@@ -20,12 +20,12 @@ pub(crate) fn element(tag: u8, content: &[u8]) -> Vec<u8> {
     [&head, content].concat()
 }
 
-/// An element that holds others.
+/// Encodes a DER element whose content is these encoded elements, concatenated.
 pub(crate) fn holding(tag: u8, parts: impl IntoIterator<Item = Vec<u8>>) -> Vec<u8> {
     element(tag, &parts.into_iter().collect::<Vec<_>>().concat())
 }
 
-/// A whole number that is not negative.
+/// Encodes an unsigned big-endian number as a DER INTEGER.
 pub(crate) fn natural(bytes: &[u8]) -> Vec<u8> {
     let first = bytes.iter().position(|byte| *byte != 0).unwrap_or(bytes.len());
     let bytes = &bytes[first..];
@@ -34,7 +34,7 @@ pub(crate) fn natural(bytes: &[u8]) -> Vec<u8> {
     element(INTEGER, &[zero, bytes].concat())
 }
 
-/// An object identifier such as `2.5.4.3`; `None` if it is none.
+/// Encodes a dotted object identifier such as `2.5.4.3` as DER. Returns `None` if the text is not a valid one.
 pub(crate) fn identifier(text: &str) -> Option<Vec<u8>> {
     let numbers = text.split('.').map(|number| number.parse::<u64>().ok()).collect::<Option<Vec<_>>>()?;
     let [first @ 0..=2, second, rest @ ..] = &numbers[..] else { return None };
@@ -47,7 +47,7 @@ pub(crate) fn identifier(text: &str) -> Option<Vec<u8>> {
     Some(element(OID, &content))
 }
 
-/// A moment such as `20300101000000Z`; until 2049 the year has two digits.
+/// Encodes a time such as `20300101000000Z` as DER: UTCTime for the years 1950 to 2049, otherwise GeneralizedTime.
 pub(crate) fn moment(text: &str) -> Vec<u8> {
     match text.get(..4).and_then(|year| year.parse::<u16>().ok()) {
         Some(1950..=2049) => element(0x17, &text.as_bytes()[2..]),
@@ -55,13 +55,13 @@ pub(crate) fn moment(text: &str) -> Vec<u8> {
     }
 }
 
-/// A name of these parts, e.g. `O` and `CN`.
+/// Encodes pairs of attribute (e.g. `O`, `CN`) and value as a distinguished name in DER.
 pub(crate) fn distinguished(parts: &[(String, String)]) -> Result<Vec<u8>, ModuleError> {
     let sets = parts.iter().map(|pair| Ok(element(SET, &part(pair)?))).collect::<Result<Vec<_>, ModuleError>>()?;
     Ok(holding(SEQUENCE, sets))
 }
 
-/// A part of a name.
+/// Encodes one attribute of a distinguished name, given by name or OID, and its value as a DER SEQUENCE.
 pub(crate) fn part((name, text): &(String, String)) -> Result<Vec<u8>, ModuleError> {
     let aliases = [("E", "emailAddress"), ("S", "ST"), ("T", "title"), ("SERIALNUMBER", "serialNumber"), ("STREET", "street")];
     let name = aliases.iter().find(|(alias, _)| alias == name).map_or(name.as_str(), |(_, known)| known);
@@ -75,12 +75,12 @@ pub(crate) fn part((name, text): &(String, String)) -> Result<Vec<u8>, ModuleErr
     Ok(holding(SEQUENCE, [oid, element(tag, text.as_bytes())]))
 }
 
-/// Names in a row.
+/// Encodes names such as `DNS:www.example.org` as GeneralNames in a DER element with this tag.
 pub(crate) fn general_names(tag: u8, names: &[String]) -> Result<Vec<u8>, ModuleError> {
     Ok(holding(tag, names.iter().map(|name| general(name)).collect::<Result<Vec<_>, _>>()?))
 }
 
-/// A name such as `DNS:www.example.org`.
+/// Encodes a name such as `DNS:www.example.org` as a GeneralName in DER.
 pub(crate) fn general(name: &str) -> Result<Vec<u8>, ModuleError> {
     let (kind, text) = name.split_once(':').ok_or_else(|| {
         Failure::new(format!("Cannot parse Subject Alternative Name \"{name}\" (potentially unsupported by cryptography backend)"))
@@ -88,7 +88,7 @@ pub(crate) fn general(name: &str) -> Result<Vec<u8>, ModuleError> {
     Ok(match kind {
         "email" | "URI" if !text.is_ascii() => return general(&Encoding::Idna.apply(Value::str(name)).to_string()),
         "email" => element(0x81, text.as_bytes()),
-        "DNS" => element(0x82, domain(text)?.as_bytes()),
+        "DNS" => element(0x82, punycode_domain(text)?.as_bytes()),
         "URI" => element(0x86, text.as_bytes()),
         "IP" => element(0x87, &network(text).ok_or_else(|| ModuleError::failed(format!("{text:?} is no address of IP")))?),
         "RID" => {
@@ -105,8 +105,8 @@ pub(crate) fn general(name: &str) -> Result<Vec<u8>, ModuleError> {
     })
 }
 
-/// A domain as DNS has it: `bücher.example` is `xn--bcher-kva.example` (RFC 3492).
-fn domain(text: &str) -> Result<String, ModuleError> {
+/// Converts a domain name to Punycode: `bücher.example` becomes `xn--bcher-kva.example` (RFC 3492).
+fn punycode_domain(text: &str) -> Result<String, ModuleError> {
     let label = |label: &str| match label.is_ascii() {
         true => Ok(label.to_string()),
         false => punycode::encode(&label.to_lowercase()).map(|label| format!("xn--{label}")),
@@ -115,7 +115,7 @@ fn domain(text: &str) -> Result<String, ModuleError> {
     labels.map(|labels| labels.join(".")).map_err(|()| ModuleError::failed(format!("{text:?} cannot be the name of a domain")))
 }
 
-/// The bytes of an address, or of a network and its mask: `10.0.0.0/8` or `10.0.0.0/255.0.0.0`.
+/// Parses an IP address into its bytes, or a network (`10.0.0.0/8` or `10.0.0.0/255.0.0.0`) into those of address and mask.
 fn network(text: &str) -> Option<Vec<u8>> {
     let bytes = |address: &str| {
         Some(match address.parse().ok()? {
@@ -136,7 +136,7 @@ fn network(text: &str) -> Option<Vec<u8>> {
     Some([address, mask].concat())
 }
 
-/// `1.2.3;UTF8:text`, or the element itself in hex: `1.2.3;0c:04:74:65:78:74`.
+/// Encodes an `otherName` as DER, from `1.2.3;UTF8:text` or from the element itself in hex: `1.2.3;0c:04:74:65:78:74`.
 fn other_name(text: &str) -> Result<Vec<u8>, ModuleError> {
     let read = || {
         let (kind, value) = text.split_once(';')?;
@@ -150,7 +150,8 @@ fn other_name(text: &str) -> Result<Vec<u8>, ModuleError> {
     read().ok_or_else(|| failure().hint("give a text, as in 1.2.3;UTF8:text, or an element in hex, as in 1.2.3;0c:02:68:69").into())
 }
 
-/// The parts of `CN=a, O=b` or `/CN=a/O=b`, which begin with the last one (RFC 4514), as Ansible reads both.
+/// Parses `CN=a, O=b` or `/CN=a/O=b` into pairs of attribute and value, in reverse order (RFC 4514), as Ansible reads both. `name` is only
+/// for the error message.
 pub(crate) fn directory_name(name: &str, text: &str) -> Result<Vec<(String, String)>, ModuleError> {
     let parts = text.split(if text.starts_with('/') { '/' } else { ',' }).filter(|part| !part.trim().is_empty());
     let pair = |part: &str| match part.split_once('=') {
@@ -160,7 +161,7 @@ pub(crate) fn directory_name(name: &str, text: &str) -> Result<Vec<(String, Stri
     parts.rev().map(pair).collect()
 }
 
-/// The bytes of `00:11:22`.
+/// Parses hex such as `00:11:22` into bytes; the colons are optional.
 pub(crate) fn hex(text: &str) -> Result<Vec<u8>, ModuleError> {
     let digits = text.replace(':', "");
     let byte = |pair: &[u8]| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();

@@ -54,14 +54,14 @@ const PURPOSES: &[(&str, &str)] = &[
     ("2.16.840.1.113730.4.1", "Netscape Server Gated Crypto"),
 ];
 
-/// Texts in order, as a value.
+/// Sorts the strings and returns them as a list value.
 fn sorted(mut texts: Vec<String>) -> Value {
     texts.sort();
     texts.into()
 }
 
 impl<'a> Extensions<'a> {
-    /// Reads a row of extensions; none where there is none.
+    /// Parses a SEQUENCE of X.509 extensions, skipping malformed ones. `None` gives an empty set.
     pub(crate) fn of(all: Option<Element<'a>>) -> Extensions<'a> {
         let each = all.into_iter().flat_map(|all| all.row()).filter_map(|extension| {
             let mut row = extension.row();
@@ -76,12 +76,12 @@ impl<'a> Extensions<'a> {
         self.0.iter().find(|extension| extension.oid == oid)
     }
 
-    /// What an extension holds, and whether who does not know it has to refuse the whole.
+    /// Returns the value of the extension with this OID, if present, and whether it is marked critical.
     pub(crate) fn value(&self, oid: &str) -> (Option<Element<'a>>, bool) {
         self.find(oid).map_or((None, false), |extension| (Row(extension.value).next(), extension.critical))
     }
 
-    /// What certificates and requests have in common, by the names that tasks know.
+    /// Returns the extensions common to certificates and CSRs as Ansible's return values (`subject_alt_name`, `key_usage` …).
     pub(crate) fn described(&self) -> Vec<(&'static str, Value)> {
         let mut out = Vec::new();
         let mut say = |name, critical_name, oid: &str, read: &dyn Fn(Element<'a>) -> Value| {
@@ -123,7 +123,7 @@ impl<'a> Extensions<'a> {
         out
     }
 
-    /// The first address that a certificate names for something about its authority.
+    /// Returns the first URI in the Authority Information Access extension for the access method with this OID, or null.
     pub(crate) fn authority_address(&self, method: &str) -> Value {
         let all = self.value("1.3.6.1.5.5.7.1.1").0;
         let address = all.into_iter().flat_map(|all| all.row()).find_map(|description| {
@@ -134,7 +134,7 @@ impl<'a> Extensions<'a> {
         address.map(|address| String::from_utf8_lossy(address.content).into_owned()).into()
     }
 
-    /// The names that an authority may sign for and those that it may not.
+    /// Returns the Name Constraints extension as return values: permitted names, excluded names and whether it is critical.
     pub(crate) fn constraints(&self) -> Vec<(&'static str, Value)> {
         let (all, critical) = self.value("2.5.29.30");
         let trees = |tag: u8| {

@@ -30,6 +30,7 @@ pub(crate) struct PublicKey<'a> {
 }
 
 impl<'a> PublicKey<'a> {
+    /// Parses a SubjectPublicKeyInfo element. Returns `None` if it is malformed.
     pub(crate) fn of(key: &Element<'a>) -> Option<PublicKey<'a>> {
         let mut row = key.row();
         let mut algorithm = row.take_if(SEQUENCE)?.row();
@@ -37,7 +38,7 @@ impl<'a> PublicKey<'a> {
         Some(PublicKey { whole: key.whole, algorithm: oid, parameters, bits: row.take_if(BITS)?.bits() })
     }
 
-    /// `RSA`, `ECC`, …
+    /// Returns the key type: `RSA`, `ECC` and so on.
     pub(crate) fn kind(&self) -> String {
         kind(&self.algorithm)
     }
@@ -50,7 +51,8 @@ impl<'a> PublicKey<'a> {
         fingerprints(self.whole)
     }
 
-    /// Its numbers, by their names.
+    /// Returns the key's public parameters as a map (`modulus`, `exponent`, `curve` …): empty for types other than RSA, DSA and ECC, null
+    /// if the key is malformed.
     pub(crate) fn numbers(&self) -> Value {
         let integers = |row: Row<'a>| row.filter(|part| part.tag == INTEGER).map(|part| part.content).collect::<Vec<_>>();
         let inner = || Row(self.bits).next().map(|all| integers(all.row())).unwrap_or_default();
@@ -91,7 +93,7 @@ impl<'a> PublicKey<'a> {
         }
     }
 
-    /// Whether it signed this, for algorithms that can be told: `None` for others, such as DSA and the curve P-521.
+    /// Verifies a signature of `message` with this key. Returns `None` for unsupported algorithms, such as DSA and the curve P-521.
     pub(crate) fn has_signed(&self, algorithm: &str, message: &[u8], signature: &[u8]) -> Option<bool> {
         use ring::signature as by;
         let curve = self.parameters.filter(|_| self.kind() == "ECC").map(|curve| curve.oid()).unwrap_or_default();
@@ -111,6 +113,7 @@ impl<'a> PublicKey<'a> {
     }
 }
 
+/// Returns the key type (`RSA`, `ECC` …) for an algorithm's OID.
 fn kind(algorithm: &str) -> String {
     match algorithm {
         "1.2.840.113549.1.1.1" => "RSA".into(),
@@ -140,7 +143,7 @@ pub(crate) fn private_numbers(key: &[u8]) -> Option<Value> {
     })
 }
 
-/// Digests of a public key, by their names.
+/// Returns a map from the name of each hash algorithm to the digest of `der`, in colon-separated hex.
 pub(crate) fn fingerprints(der: &[u8]) -> Value {
     const NAMES: [&str; 12] =
         ["blake2b", "blake2s", "md5", "sha1", "sha224", "sha256", "sha384", "sha3_224", "sha3_256", "sha3_384", "sha3_512", "sha512"];

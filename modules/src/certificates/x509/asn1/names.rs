@@ -37,7 +37,7 @@ pub(super) const PARTS: &[(&str, &str, &str)] = &[
     ("1.3.6.1.4.1.311.60.2.1.3", "jurisdictionCountryName", "jurisdictionC"),
 ];
 
-/// The parts of a name in order, each with its identifier.
+/// Returns the attributes of a distinguished name in order, as pairs of OID and value.
 fn parts(name: &Element<'_>) -> Vec<(String, String)> {
     let pairs = name.row().flat_map(|set| set.row()).filter_map(|pair| {
         let mut row = pair.row();
@@ -46,7 +46,7 @@ fn parts(name: &Element<'_>) -> Vec<(String, String)> {
     pairs.collect()
 }
 
-/// A text in whichever of its encodings.
+/// Decodes an ASN.1 string: BMPString as UTF-16, UniversalString as UTF-32, any other as UTF-8.
 fn text(element: &Element<'_>) -> String {
     match element.tag {
         // Two bytes a character, and four.
@@ -62,7 +62,7 @@ fn text(element: &Element<'_>) -> String {
     }
 }
 
-/// A name as a dictionary, of whose repeated parts the last one stays, and as a list of pairs.
+/// Returns a distinguished name both as a dictionary, in which the last of repeated attributes wins, and as an ordered list of pairs.
 pub(crate) fn distinguished(name: &Element<'_>) -> (Value, Value) {
     let long = |oid: String| PARTS.iter().find(|part| part.0 == oid).map_or(oid, |part| part.1.to_string());
     let parts: Vec<(String, String)> = parts(name).into_iter().map(|(oid, text)| (long(oid), text)).collect();
@@ -70,8 +70,8 @@ pub(crate) fn distinguished(name: &Element<'_>) -> (Value, Value) {
     (Value::map(parts.iter().map(|(part, text)| (part, Value::str(text)))), Value::list(pairs))
 }
 
-/// A name in one line, its last part first (RFC 4514).
-fn line(name: &Element<'_>) -> String {
+/// Formats a distinguished name as one escaped string, its last attribute first (RFC 4514).
+fn rfc4514_string(name: &Element<'_>) -> String {
     let short = |oid: &str| PARTS.iter().find(|part| part.0 == oid).map_or(oid.to_string(), |part| part.2.to_string());
     let escaped = |text: &str| {
         let mut out = String::new();
@@ -88,12 +88,12 @@ fn line(name: &Element<'_>) -> String {
     all.iter().rev().map(|(oid, text)| format!("{}={}", short(oid), escaped(text))).collect::<Vec<_>>().join(",")
 }
 
-/// Names as tasks write them, e.g. `DNS:www.example.org`.
+/// Decodes GeneralNames into a list of strings such as `DNS:www.example.org`.
 pub(crate) fn general(names: Row<'_>) -> Value {
     Value::list(names.map(|name| Value::from(one(&name))))
 }
 
-/// One of them.
+/// Decodes one GeneralName into a string such as `DNS:www.example.org`.
 pub(super) fn one(name: &Element<'_>) -> String {
     let text = || String::from_utf8_lossy(name.content).into_owned();
     match name.tag {
@@ -102,7 +102,7 @@ pub(super) fn one(name: &Element<'_>) -> String {
         0x86 => format!("URI:{}", text()),
         0x87 => format!("IP:{}", address(name.content)),
         0x88 => format!("RID:{}", name.oid()),
-        0xa4 => format!("dirName:{}", name.row().next().map_or_else(String::new, |name| line(&name))),
+        0xa4 => format!("dirName:{}", name.row().next().map_or_else(String::new, |name| rfc4514_string(&name))),
         0xa0 => {
             let mut row = name.row();
             let kind = row.take_if(OID).map(|oid| oid.oid()).unwrap_or_default();
@@ -112,7 +112,7 @@ pub(super) fn one(name: &Element<'_>) -> String {
     }
 }
 
-/// An address, or a network: its address and mask.
+/// Formats bytes as an IP address, or as a network in CIDR notation if they hold address and mask.
 fn address(bytes: &[u8]) -> String {
     let shown = |bytes: &[u8]| match (<[u8; 4]>::try_from(bytes), <[u8; 16]>::try_from(bytes)) {
         (Ok(four), _) => Ipv4Addr::from(four).to_string(),
@@ -134,7 +134,7 @@ crate::choices! {
 }
 
 impl Encoding {
-    /// The names in what is said, each as `DNS:…`, `email:…` or `URI:…`.
+    /// Converts the domain labels of all `DNS:…`, `email:…` and `URI:…` strings within a value to this encoding.
     pub(crate) fn apply(self, value: Value) -> Value {
         match &value {
             Value::Str(text) if self != Encoding::Ignore && ["DNS:", "email:", "URI:"].iter().any(|kind| text.starts_with(kind)) => {
@@ -143,7 +143,7 @@ impl Encoding {
                 let mut rest = text.as_ref();
                 while !rest.is_empty() {
                     let end = rest.find(|c: char| !is_within(c)).unwrap_or(rest.len());
-                    out += &self.label(&rest[..end]);
+                    out += &self.convert_label(&rest[..end]);
                     let next = rest[end..].chars().next().map_or(0, char::len_utf8);
                     out += &rest[end..end + next];
                     rest = &rest[end + next..];
@@ -156,7 +156,8 @@ impl Encoding {
         }
     }
 
-    fn label(self, label: &str) -> String {
+    /// Converts one domain label to or from Punycode, as this encoding asks. Returns it unchanged if that is not needed or fails.
+    fn convert_label(self, label: &str) -> String {
         let other = match (self, label.strip_prefix("xn--")) {
             (Encoding::Unicode, Some(packed)) => punycode::decode(packed).ok(),
             (Encoding::Idna, None) if !label.is_ascii() => punycode::encode(label).ok().map(|label| format!("xn--{label}")),

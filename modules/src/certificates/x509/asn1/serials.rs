@@ -3,7 +3,7 @@
 use crate::certificates::x509::asn1::decode::{colons, number};
 use protocol::value::Value;
 
-/// A number in digits as `30:39`.
+/// Converts a decimal serial number to colon-separated hex: `12345` becomes `30:39`. Returns `None` unless it is all digits.
 pub fn written(digits: &str) -> Option<String> {
     if digits.is_empty() || !digits.bytes().all(|digit| digit.is_ascii_digit()) {
         return None;
@@ -22,13 +22,13 @@ pub fn written(digits: &str) -> Option<String> {
     Some(if bytes.is_empty() { "00".into() } else { colons(&bytes) })
 }
 
-/// The number that `30:39` means.
+/// Parses a serial number in colon-separated hex, such as `30:39`, into a number.
 pub fn read(text: &str) -> Option<Value> {
     let byte = |part: &str| (1..=2).contains(&part.len()).then(|| u8::from_str_radix(part, 16).ok()).flatten();
     text.split(':').map(byte).collect::<Option<Vec<u8>>>().map(|bytes| number(&bytes))
 }
 
-/// The parts of a file in PEM, each by itself.
+/// Splits PEM text into its blocks, each with its BEGIN and END lines.
 pub fn parts(text: &str) -> Vec<String> {
     let mut out: Vec<String> = Vec::new();
     let mut is_within = false;

@@ -33,7 +33,7 @@ pub(super) struct Making<'a> {
 }
 
 impl Job<'_> {
-    /// Makes a container that does not run yet; its identity.
+    /// Creates a container named `called` and connects its networks, without starting it. Returns its ID.
     pub(super) fn create(&self, called: &str, making: &Making<'_>, host: &mut Host) -> Result<String, ModuleError> {
         let args = self.args;
         let mut body = json!({"HostConfig": {}});
@@ -97,7 +97,7 @@ impl Job<'_> {
         Ok(id)
     }
 
-    /// Changes what the engine changes in place.
+    /// Applies the differing options to an existing container in place, through Docker's update endpoint.
     pub(super) fn update(&self, id: &str, differing: &[&Wish], container: &Json, host: &mut Host) -> Result<(), ModuleError> {
         let mut body = json!({});
         for wish in differing {
@@ -120,7 +120,8 @@ impl Job<'_> {
         Ok(())
     }
 
-    /// Starts, stops, freezes or restarts a container; whether it was started.
+    /// Starts, stops, pauses or unpauses a container to take it from `now` to `after`, or only restarts it if `restart`. Returns true if it
+    /// was started; a restart does not count.
     pub(super) fn run(&self, id: &str, now: Status, after: Status, restart: bool, host: &mut Host) -> Result<bool, ModuleError> {
         let tell = |host: &mut Host, what: &str, doing: &str| {
             let call = Call::new("POST", format!("/containers/{id}/{what}"));
@@ -147,7 +148,7 @@ impl Job<'_> {
         Ok(start)
     }
 
-    /// Waits until a container ends; its status and output.
+    /// Waits for a container to exit, and removes it if `cleanup` is set. Returns its exit code and logs.
     pub(super) fn wait(&self, id: &str, host: &mut Host) -> Result<(i64, String), ModuleError> {
         let call = Call { patience: Some(Duration::ZERO), ..Call::new("POST", format!("/containers/{id}/wait")) };
         let ended = host.tell_engine(&self.engine, &call)?.unwrap_or_default().require("Error waiting for container")?.json();
@@ -159,7 +160,8 @@ impl Job<'_> {
         Ok((ended["StatusCode"].as_i64().unwrap_or(0), output))
     }
 
-    /// What a container wrote; `more` narrows it down.
+    /// Returns a container's logs, stdout before stderr, or a note on why they cannot be read. `more` is appended to the query string, e.g.
+    /// `&tail=10`.
     pub(super) fn output(&self, container: &Json, more: &str, host: &mut Host) -> Result<String, ModuleError> {
         let driver = at(container, "HostConfig.LogConfig.Type").as_str().unwrap_or_default();
         if self.args.auto_remove == Some(true) {
@@ -176,12 +178,14 @@ impl Job<'_> {
         Ok(String::from_utf8_lossy(&[out, err].concat()).into_owned())
     }
 
+    /// Returns the API timeout for stopping or restarting: the usual one plus `stop_timeout` (10 seconds by default).
     fn patience(&self) -> Option<Duration> {
         // The engine answers when the container has stopped.
         let stop = u64::try_from(self.args.stop_timeout.unwrap_or(10)).unwrap_or(0);
         Some(self.engine.timeout + Duration::from_secs(stop))
     }
 
+    /// Stops a container, or kills it with `force_kill`; a paused one is unpaused first.
     pub(super) fn stop(&self, id: &str, now: Status, host: &mut Host) -> Result<(), ModuleError> {
         if now == Status::Paused {
             // What is frozen cannot be told to end.
@@ -200,6 +204,8 @@ impl Job<'_> {
         if answer.status == 409 { Ok(()) } else { answer.require("Error stopping container").map(|_| ()) }
     }
 
+    /// Carries out `state: absent`: records the deletion and removes the container and any leftovers of an interrupted replacement. Does
+    /// nothing if `container` is null.
     pub(super) fn remove_for_good(&self, container: &Json, host: &mut Host) -> Result<(), ModuleError> {
         if container.is_null() {
             return Ok(());

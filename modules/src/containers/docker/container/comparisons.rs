@@ -13,6 +13,7 @@ pub(super) struct Comparisons {
 }
 
 impl Comparisons {
+    /// Parses and validates `comparisons`, together with the older `ignore_image` and `purge_networks`.
     pub(super) fn read(args: &Args) -> Result<Comparisons, ModuleError> {
         let mut read = Comparisons::default();
         let declared = Args::declared();
@@ -31,7 +32,7 @@ impl Comparisons {
             let name = declared.iter().find(|a| a.name == key || a.aliases.contains(&key.as_str())).map(|a| a.name);
             let name = name.ok_or_else(|| ModuleError::failed(format!("Unknown module option '{key}' in comparisons!")))?;
             if strictness == Strictness::AllowMorePresent
-                && declared.iter().any(|a| a.name == name && is_plain(a.kind) && name != "command")
+                && declared.iter().any(|a| a.name == name && is_scalar(a.kind) && name != "command")
             {
                 let message = format!("Option '{key}' is a value and not a set/list/dict, so its comparison cannot be {word}");
                 return Err(ModuleError::failed(message));
@@ -47,6 +48,7 @@ impl Comparisons {
         Ok(read)
     }
 
+    /// Returns how strictly an option is compared: by its own entry, else by `*`, else by its default.
     pub(super) fn of(&self, option: &str, shape: Shape) -> Strictness {
         let own = self.each.iter().find(|(name, _)| *name == option).map(|(_, strictness)| *strictness);
         // How long a container may take to stop is no reason to make another one.
@@ -55,6 +57,7 @@ impl Comparisons {
     }
 }
 
-fn is_plain(kind: Kind) -> bool {
+/// Returns true if an argument of this kind is a string, number or boolean.
+fn is_scalar(kind: Kind) -> bool {
     [String::KIND, i64::KIND, bool::KIND, f64::KIND].contains(&kind)
 }

@@ -26,6 +26,8 @@ pub(super) struct Kept {
 }
 
 impl Kept {
+    /// Works out which mounts and networks a recreated container takes over from `old`. If `old` is null, it has only the `wanted`
+    /// networks.
     pub(super) fn of(
         args: &Args,
         old: &Json,
@@ -58,7 +60,8 @@ impl Kept {
         Ok(kept)
     }
 
-    /// Volumes without a name stay with their container, and so does what lies where the image keeps its data: as Compose does it.
+    /// Sorts the old container's mounts at paths not in `taken` into those carried over and those left behind. Anonymous volumes and mounts
+    /// at the image's volume paths are carried over by default, as Compose does.
     fn mount(&mut self, args: &Args, old: &Json, taken: &[String], comparisons: &Comparisons) {
         let strict = |option: &str, given: bool| given && comparisons.of(option, Shape::Set) == Strictness::Strict;
         let exact = strict("volumes", args.volumes.is_some()) || strict("mounts", args.mounts.is_some());
@@ -80,7 +83,8 @@ impl Kept {
         }
     }
 
-    /// Others find a container by the networks it is in, by its names there and by addresses that it was given.
+    /// Carries over the old container's networks, aliases and static addresses, by which others find it, unless `strict`. The task's
+    /// settings win.
     fn join(&mut self, old: &Json, mode: Option<&str>, strict: bool) {
         let Some(there) = at(old, "NetworkSettings.Networks").as_object().filter(|_| !strict) else { return };
         let id = old["Id"].as_str().unwrap_or_default();
@@ -114,7 +118,7 @@ impl Kept {
         }
     }
 
-    /// Puts the mounts into what a container is made of.
+    /// Adds the carried-over mounts to the body of a request to create a container.
     pub(super) fn mount_in(&self, body: &mut Json) {
         let mounts = &mut body["HostConfig"]["Mounts"];
         let mut all = mounts.as_array().cloned().unwrap_or_default();
@@ -131,19 +135,19 @@ impl Kept {
     }
 }
 
-/// Whether a volume has no name but the number that the engine gave it.
+/// Returns true if the name is that of an anonymous volume: 64 hex digits.
 pub(super) fn is_unnamed(volume: &str) -> bool {
     volume.len() == 64 && volume.bytes().all(|b| b.is_ascii_hexdigit())
 }
 
-/// The places for which the task says what is there.
+/// Returns the paths in the container at which the task says what to mount, by `volumes`, `tmpfs`, `mounts` or `volumes_from`.
 fn places(args: &Args, engine: &Engine, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let volumes = args.volumes.iter().flatten().filter_map(|volume| volume.split(':').nth(1));
     let tmpfs = args.tmpfs.iter().flatten().map(|tmpfs| tmpfs.split(':').next().unwrap_or_default());
-    let mut places: Vec<String> = volumes.chain(tmpfs).map(|place| plain(place).to_string()).collect();
+    let mut places: Vec<String> = volumes.chain(tmpfs).map(|place| without_trailing_slash(place).to_string()).collect();
     for mount in args.mounts.iter().flatten() {
         let named = part(mount, "source").is_some() || part(mount, "type").is_some_and(|kind| text(kind) != "volume");
-        places.extend(part(mount, "target").filter(|_| named).map(|place| plain(&text(place)).to_string()));
+        places.extend(part(mount, "target").filter(|_| named).map(|place| without_trailing_slash(&text(place)).to_string()));
     }
     for other in args.volumes_from.iter().flatten() {
         if let Other::There(other) | Other::ToCome(other) = others::find(other.split(':').next().unwrap_or_default(), engine, host)? {
@@ -154,11 +158,13 @@ fn places(args: &Args, engine: &Engine, host: &mut Host) -> Result<Vec<String>, 
     Ok(places)
 }
 
-fn plain(place: &str) -> &str {
+/// Strips trailing slashes from a path other than `/`.
+fn without_trailing_slash(place: &str) -> &str {
     if place.len() > 1 { place.trim_end_matches('/') } else { place }
 }
 
-/// What somebody set for a container in a network, without what the engine gave it.
+/// Returns the user-set part of a network endpoint (static addresses, links, driver options, aliases), without what Docker assigned to the
+/// container `id`.
 pub(crate) fn settings(endpoint: &Json, id: &str) -> Json {
     let mut out = json!({});
     for key in ["IPAMConfig", "Links", "DriverOpts"] {

@@ -6,7 +6,7 @@ use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 
-/// A mount as the engine takes it.
+/// Converts one entry of `mounts` to a mount of Docker's API.
 pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
     let target = part(given, "target").map(text).ok_or_else(|| Failure::new("mounts: `target` is needed"))?;
     let kind = part(given, "type").map_or_else(|| "volume".to_string(), text);
@@ -23,7 +23,7 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
         ("volume_driver", "VolumeOptions.DriverConfig.Name", "volume"),
         ("subpath", if kind == "image" { "ImageOptions.Subpath" } else { "VolumeOptions.Subpath" }, "volume image"),
     ] {
-        if let Some(value) = allowed(given, name, needs, &kind)? {
+        if let Some(value) = option_for_type(given, name, needs, &kind)? {
             super::put(&mut out, path, json!(text(value)));
         }
     }
@@ -35,24 +35,24 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
         ("read_only_non_recursive", "BindOptions.ReadOnlyNonRecursive", "bind"),
         ("no_copy", "VolumeOptions.NoCopy", "volume"),
     ] {
-        if let Some(value) = allowed(given, name, needs, &kind)? {
+        if let Some(value) = option_for_type(given, name, needs, &kind)? {
             let truth = bool::from_value(value).map_err(|why| ModuleError::failed(format!("mounts: {name} {why}")))?;
             super::put(&mut out, path, json!(truth));
         }
     }
     for (name, path) in [("labels", "VolumeOptions.Labels"), ("volume_options", "VolumeOptions.DriverConfig.Options")] {
-        if let Some(map) = allowed(given, name, "volume", &kind)?.and_then(Value::as_map) {
+        if let Some(map) = option_for_type(given, name, "volume", &kind)?.and_then(Value::as_map) {
             super::put(&mut out, path, texts(map));
         }
     }
-    if let Some(size) = allowed(given, "tmpfs_size", "tmpfs", &kind)? {
+    if let Some(size) = option_for_type(given, "tmpfs_size", "tmpfs", &kind)? {
         super::put(&mut out, "TmpfsOptions.SizeBytes", json!(bytes("mounts: tmpfs_size", &text(size))?));
     }
-    if let Some(mode) = allowed(given, "tmpfs_mode", "tmpfs", &kind)? {
+    if let Some(mode) = option_for_type(given, "tmpfs_mode", "tmpfs", &kind)? {
         let bits = u32::from_str_radix(&text(mode), 8).map_err(|_| Failure::new("mounts: tmpfs_mode must be an octal number"))?;
         super::put(&mut out, "TmpfsOptions.Mode", json!(bits));
     }
-    if let Some(options) = allowed(given, "tmpfs_options", "tmpfs", &kind)?.and_then(Value::as_list) {
+    if let Some(options) = option_for_type(given, "tmpfs_options", "tmpfs", &kind)?.and_then(Value::as_list) {
         let pairs = options.iter().filter_map(Value::as_map).flatten();
         let words: Vec<Json> =
             pairs.map(|(k, v)| if matches!(v, Value::Null) { json!([k.to_string()]) } else { json!([k.to_string(), text(v)]) }).collect();
@@ -61,7 +61,9 @@ pub(super) fn mount(given: &Map) -> Result<Json, ModuleError> {
     Ok(out)
 }
 
-fn allowed<'a>(given: &'a Map, name: &str, kinds: &str, kind: &str) -> Result<Option<&'a Value>, ModuleError> {
+/// Returns the mount option `name`, if given. Fails if the mount's type `kind` is not among the space-separated `kinds`; empty `kinds`
+/// allows any.
+fn option_for_type<'a>(given: &'a Map, name: &str, kinds: &str, kind: &str) -> Result<Option<&'a Value>, ModuleError> {
     let Some(value) = part(given, name) else { return Ok(None) };
     if !kinds.is_empty() && !kinds.split(' ').any(|k| k == kind) {
         return Err(ModuleError::failed(format!("{name} cannot be specified for mount of type \"{kind}\" (needs type {kinds:?})")));

@@ -20,7 +20,7 @@ pub(super) struct Wanted {
     pub(super) endpoint: Json,
 }
 
-/// The networks of a task.
+/// Converts the task's `networks` to names with endpoint settings for Docker's API.
 pub(super) fn wanted(args: &Args) -> Result<Vec<Wanted>, ModuleError> {
     let mut all = Vec::new();
     for map in args.networks.iter().flatten() {
@@ -60,7 +60,7 @@ impl Steps {
         self.leave.is_empty() && self.join.is_empty()
     }
 
-    /// Compares the networks of a container with those of the task.
+    /// Returns the networks to leave and join so that an existing container matches the task, honouring `comparisons`.
     pub(super) fn between(args: &Args, wanted: &[Wanted], container: &Json, comparisons: &Comparisons) -> Steps {
         let strictness = comparisons.of("networks", Shape::Set);
         if args.networks.is_none() && strictness != Strictness::Strict || strictness == Strictness::Ignore {
@@ -69,7 +69,8 @@ impl Steps {
         Steps::to(wanted, container, strictness == Strictness::Strict && args.networks.is_some())
     }
 
-    /// What brings a container into these networks; and out of all others, if only these are meant.
+    /// Returns the steps that connect a container to the `wanted` networks, reconnecting where settings differ; `only` also disconnects it
+    /// from all others.
     pub(super) fn to(wanted: &[Wanted], container: &Json, only: bool) -> Steps {
         let mut steps = Steps::default();
         // A container that shares another one's network, or the host's, is in none of its own.
@@ -97,7 +98,7 @@ impl Steps {
         steps
     }
 
-    /// Joins and leaves.
+    /// Carries out the steps: disconnects the container from `leave`, then connects it to `join`.
     pub(super) fn take(&self, id: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
         for name in &self.leave {
             leave(name, id, engine, host)?;
@@ -152,7 +153,8 @@ fn join(network: &Wanted, id: &str, engine: &Engine, host: &mut Host) -> Result<
     host.tell_engine(engine, &call)?.map(|a| a.require(&doing)).transpose().map(|_| ())
 }
 
-/// The address where a container's ports are published unless they name one: the first bridge among its networks may say.
+/// Returns the host address for published ports that name none: `default_host_ip`, else the first binding address set on a bridge network,
+/// else `0.0.0.0`. Empty if no ports are published.
 pub(super) fn default_ip(args: &Args, wanted: &[Wanted], engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
     if args.published_ports.is_none() {
         return Ok(String::new());
@@ -181,7 +183,7 @@ pub(super) fn mode(args: &Args) -> Option<String> {
     args.network_mode.clone().or_else(|| first.and_then(|map| part(map, "name").map(text)))
 }
 
-/// The networks that a plan's container would be in.
+/// Predicts, for a plan, the container's map from network name to endpoint settings.
 pub(super) fn foreseen(wanted: &[Wanted], mode: Option<&str>) -> Value {
     let plain = mode.filter(|m| !m.starts_with("container:")).map(|m| if m == "default" { "bridge" } else { m });
     let first = plain.or(wanted.is_empty().then_some("bridge")).map(|name| (name.to_string(), Value::map::<&str>([])));

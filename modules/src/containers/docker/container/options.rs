@@ -64,23 +64,26 @@ struct Wishes<'a> {
 }
 
 impl Wishes<'_> {
+    /// Returns the container's current value for this path of a create request.
     fn there(&self, path: &str) -> Json {
         let path = if path.starts_with("HostConfig.") { path.to_string() } else { format!("Config.{path}") };
         at(self.container, &path).clone()
     }
 
+    /// Adds an option to compare, with its wanted value and the container's current one.
     fn add(&mut self, option: &'static str, path: &'static str, shape: Shape, wanted: Json) {
         let there = self.there(path);
         self.all.push(Wish { option, path, sent: wanted.clone(), wanted, there, shape, in_place: false, to_come: None });
     }
 
+    /// Adds a scalar option, if the task gives it.
     fn value(&mut self, option: &'static str, path: &'static str, wanted: Option<impl Into<Json>>) {
         if let Some(wanted) = wanted {
             self.add(option, path, Shape::Value, wanted.into());
         }
     }
 
-    /// An option that the engine changes in place.
+    /// Adds a scalar option that Docker can update in place, if the task gives it.
     fn limit(&mut self, option: &'static str, path: &'static str, wanted: Option<impl Into<Json>>) {
         if let Some(wanted) = wanted {
             self.add(option, path, Shape::Value, wanted.into());
@@ -90,19 +93,21 @@ impl Wishes<'_> {
         }
     }
 
+    /// Adds a list or set option, if the task gives it.
     fn list(&mut self, option: &'static str, path: &'static str, shape: Shape, wanted: Option<&Vec<String>>) {
         if let Some(wanted) = wanted {
             self.add(option, path, shape, json!(wanted));
         }
     }
 
+    /// Adds a dictionary option, if the task gives it.
     fn dict(&mut self, option: &'static str, path: &'static str, wanted: Option<&Map>) {
         if let Some(wanted) = wanted {
             self.add(option, path, Shape::Dict, texts(wanted));
         }
     }
 
-    /// A namespace, of which the engine may show another name.
+    /// Adds a namespace option such as `pid_mode`, if given. A shared container matches by name or ID.
     fn shared(&mut self, option: &'static str, path: &'static str, namespace: Option<&Namespace>) {
         let Some(namespace) = namespace else { return };
         self.add(option, path, Shape::Value, json!(namespace.mode));
@@ -114,20 +119,21 @@ impl Wishes<'_> {
         });
     }
 
+    /// Applies `change` to the option added last.
     fn last(&mut self, change: impl FnOnce(&mut Wish)) {
         self.all.last_mut().map(change);
     }
 }
 
-/// Everything that the task wants of the container, but for its image, networks and state.
+/// Returns every option that the task sets, with wanted and current value, except image, networks and state.
 pub(super) fn wishes(args: &Args, ground: &Ground<'_>, host: &mut Host) -> Result<Vec<Wish>, ModuleError> {
     let mut wishes = Wishes { container: ground.container, all: Vec::new() };
-    process(args, &mut wishes)?;
+    add_process_options(args, &mut wishes)?;
     limits(args, &mut wishes)?;
-    isolation(args, &mut wishes, ground);
+    add_isolation_options(args, &mut wishes, ground);
     devices(args, &mut wishes)?;
-    inherited(args, &mut wishes, ground, host)?;
-    storage(args, &mut wishes, ground, host)?;
+    add_inherited_options(args, &mut wishes, ground, host)?;
+    add_storage_options(args, &mut wishes, ground, host)?;
     // A plan's container shows what the plan made of it.
     for wish in &mut wishes.all {
         if let Some(planned) = ground.container.get("Planned").and_then(|planned| planned.get(wish.path)) {
@@ -137,7 +143,8 @@ pub(super) fn wishes(args: &Args, ground: &Ground<'_>, host: &mut Host) -> Resul
     Ok(wishes.all)
 }
 
-fn process(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
+/// Adds the options for the container's process: command, user, health check and so on.
+fn add_process_options(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
     let handled = |words: Vec<String>| match args.command_handling {
         // To the engine, no words are those of the image.
         _ if words.is_empty() => Ok(None),
@@ -167,6 +174,7 @@ fn process(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
     Ok(())
 }
 
+/// Converts the option `healthcheck` to the form of Docker's API.
 fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
     let mut out = serde_json::Map::new();
     let compatible = part(given, "test_cli_compatible").map(bool::from_value).transpose().map_err(ModuleError::failed)?.unwrap_or(false);
@@ -198,6 +206,7 @@ fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
     Ok(Json::Object(out))
 }
 
+/// Adds the resource limits and the restart policy.
 fn limits(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
     let size = |option: &'static str, given: &Option<String>| given.as_deref().map(|text| bytes(option, text)).transpose();
     wishes.limit("blkio_weight", "HostConfig.BlkioWeight", args.blkio_weight);
@@ -251,7 +260,8 @@ fn ulimit(text: &str) -> Result<Json, ModuleError> {
     Ok(json!({"Name": name, "Soft": soft, "Hard": hard}))
 }
 
-fn isolation(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>) {
+/// Adds the options for namespaces, security, DNS, links and logging.
+fn add_isolation_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>) {
     wishes.value("auto_remove", "HostConfig.AutoRemove", args.auto_remove);
     wishes.list("capabilities", "HostConfig.CapAdd", Shape::Set, args.capabilities.as_ref());
     wishes.list("cap_drop", "HostConfig.CapDrop", Shape::Set, args.cap_drop.as_ref());
@@ -270,7 +280,7 @@ fn isolation(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>) {
     wishes.list("groups", "HostConfig.GroupAdd", Shape::Set, args.groups.as_ref());
     wishes.value("init", "HostConfig.Init", args.init);
     wishes.shared("ipc_mode", "HostConfig.IpcMode", ground.ipc_mode.as_ref());
-    let links: Option<Vec<String>> = args.links.as_ref().map(|links| links.iter().map(|link| linked(link)).collect());
+    let links: Option<Vec<String>> = args.links.as_ref().map(|links| links.iter().map(|link| link_with_alias(link)).collect());
     wishes.list("links", "HostConfig.Links", Shape::Set, links.as_ref());
     if links.is_some() {
         wishes.last(|wish| {
@@ -301,16 +311,18 @@ fn isolation(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>) {
     wishes.value("uts", "HostConfig.UTSMode", args.uts.clone());
 }
 
+/// Normalises capability names to upper case without `CAP_`.
 fn plain_capabilities(list: &Json) -> Json {
     let names = list.as_array().into_iter().flatten().filter_map(Json::as_str);
     names.map(|name| name.to_uppercase().trim_start_matches("CAP_").to_string()).collect()
 }
 
-fn linked(link: &str) -> String {
+/// Returns a link as `name:alias`; the alias defaults to the name.
+fn link_with_alias(link: &str) -> String {
     if link.contains(':') { link.to_string() } else { format!("{link}:{link}") }
 }
 
-/// A link as the engine shows it, `/other:/name/alias`, in a task's words.
+/// Converts a link as Docker reports it, `/other:/name/alias`, to a task's `other:alias`.
 fn shown_link(link: &str) -> String {
     let (other, alias) = link.split_once(':').unwrap_or((link, link));
     format!("{}:{}", other.trim_start_matches('/'), alias.rsplit('/').next().unwrap_or(alias))
@@ -369,8 +381,8 @@ fn device_request(map: &Map) -> Result<Json, ModuleError> {
     Ok(Json::Object(out))
 }
 
-/// Options to which the image adds its own.
-fn inherited(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>, host: &mut Host) -> Result<(), ModuleError> {
+/// Adds the options that the image contributes to: environment, labels and ports.
+fn add_inherited_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>, host: &mut Host) -> Result<(), ModuleError> {
     let config = at(ground.image, "Config");
     let mut environment: Vec<(String, String)> = Vec::new();
     if let Some(file) = &args.env_file {
@@ -418,10 +430,10 @@ fn inherited(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>, host: &m
     Ok(())
 }
 
-fn storage(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>, host: &mut Host) -> Result<(), ModuleError> {
+fn add_storage_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>, host: &mut Host) -> Result<(), ModuleError> {
     if let Some(volumes) = &args.volumes {
         let (binds, anonymous): (Vec<&String>, Vec<&String>) = volumes.iter().partition(|volume| volume.contains(':'));
-        let binds: Vec<String> = binds.into_iter().map(|bind| bound(bind, host)).collect();
+        let binds: Vec<String> = binds.into_iter().map(|bind| expand_bind(bind, host)).collect();
         wishes.list("volumes", "HostConfig.Binds", Shape::Set, Some(&binds));
         wishes.last(|wish| {
             let plain = |json: &Json| json.as_array().into_iter().flatten().filter_map(Json::as_str).map(comparable).collect::<Json>();
@@ -462,15 +474,15 @@ fn storage(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>, host: &mut
     Ok(())
 }
 
-/// A bind with the path of this host in full and its mode.
-fn bound(bind: &str, host: &Host) -> String {
+/// Returns a bind as `source:target:mode`, with `~` expanded and `rw` as the default mode.
+fn expand_bind(bind: &str, host: &Host) -> String {
     let mut parts = bind.splitn(3, ':');
     let (outside, inside) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
     let outside = if outside.starts_with('~') { host.expand_home(outside).display().to_string() } else { outside.to_string() };
     format!("{outside}:{inside}:{}", parts.next().unwrap_or("rw"))
 }
 
-/// A bind for comparisons: its modes in one order, `rw` always said.
+/// Normalises a bind for comparison: modes sorted, `rw` explicit, no trailing slash on the source.
 fn comparable(bind: &str) -> String {
     let mut parts = bind.splitn(3, ':');
     let (outside, inside) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());

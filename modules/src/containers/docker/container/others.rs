@@ -18,7 +18,7 @@ pub(super) enum Other {
     Missing,
 }
 
-/// Finds a container by its name, its identity or the beginning of that.
+/// Looks up a container by name, ID or ID prefix, taking into account what earlier tasks of a plan would do to it.
 pub(super) fn find(name: &str, engine: &Engine, host: &mut Host) -> Result<Other, ModuleError> {
     let foreseen = |host: &mut Host, name: &str| {
         host.remembered("container", name).map(|known| match known {
@@ -34,7 +34,7 @@ pub(super) fn find(name: &str, engine: &Engine, host: &mut Host) -> Result<Other
     Ok(foreseen(host, own_name(&there)).unwrap_or(Other::There(there)))
 }
 
-/// The name that a container has.
+/// Returns an inspected container's name without the leading `/`.
 pub(super) fn own_name(container: &Json) -> &str {
     container["Name"].as_str().unwrap_or_default().trim_start_matches('/')
 }
@@ -51,6 +51,7 @@ pub(super) struct Namespace {
 }
 
 impl Namespace {
+    /// Resolves a namespace mode: `container:NAME` becomes `container:ID` if that container exists; other modes stay as they are.
     pub(super) fn find(mode: &str, engine: &Engine, host: &mut Host) -> Result<Namespace, ModuleError> {
         let plain = Namespace { mode: mode.to_string(), ..Namespace::default() };
         let Some(name) = mode.strip_prefix("container:") else { return Ok(plain) };
@@ -66,13 +67,14 @@ impl Namespace {
         })
     }
 
-    /// Whether this is what the engine shows.
+    /// Returns true if `shown`, the mode that Docker reports, means this namespace.
     pub(super) fn is(&self, shown: &str) -> bool {
         self.mode == shown || self.to_come.is_none() && self.same.iter().any(|same| same == shown)
     }
 }
 
-/// Whether a container has the volumes of another one that it is to share: whoever was made anew since may have new ones.
+/// Returns false if `container` has another volume than `other` at a path that it takes from it by `volumes_from`, as happens when `other`
+/// was recreated.
 pub(super) fn shares(container: &Json, other: &Json) -> bool {
     let list = |path: &str| at(container, path).as_array().into_iter().flatten();
     // At a place where it has something of its own it does not share.

@@ -3,7 +3,7 @@
 use protocol::outcome::{Failure, ModuleError};
 use serde_json::{Value as Json, json};
 
-/// Port bindings as the engine keeps them: `{"80/tcp": [{"HostIp": …, "HostPort": …}]}`.
+/// Parses `published_ports` into Docker's port bindings: `{"80/tcp": [{"HostIp": …, "HostPort": …}]}`.
 pub(super) fn bindings(published: &[String], default_ip: &str) -> Result<Json, ModuleError> {
     let mut all = serde_json::Map::new();
     for text in published.iter().filter(|text| !text.is_empty()) {
@@ -17,7 +17,7 @@ pub(super) fn bindings(published: &[String], default_ip: &str) -> Result<Json, M
     Ok(ordered(&Json::Object(all)))
 }
 
-/// Bindings whose order says nothing, in one order.
+/// Sorts each port's list of bindings, so that their order does not affect comparisons.
 pub(super) fn ordered(bindings: &Json) -> Json {
     let Json::Object(map) = bindings else { return json!({}) };
     let sorted = map.iter().map(|(port, list)| {
@@ -28,35 +28,39 @@ pub(super) fn ordered(bindings: &Json) -> Json {
     Json::Object(sorted.collect())
 }
 
-/// The ports, each with its protocol, that `8000`, `8000-8002/udp` name.
+/// Expands ports and ranges such as `8000` and `8000-8002/udp` into single `port/protocol` strings.
 pub(super) fn exposed(ports: &[String]) -> Result<Vec<String>, ModuleError> {
     let mut all = Vec::new();
     for port in ports {
-        let (range, protocol) = with_protocol(port);
+        let (range, protocol) = split_protocol(port);
         let (from, to) = range_of(range, port)?;
         all.extend((from..=to).map(|p| format!("{p}/{protocol}")));
     }
     Ok(all)
 }
 
-fn with_protocol(text: &str) -> (&str, String) {
+/// Splits `80/udp` into the ports and the lower-case protocol, which defaults to `tcp`.
+fn split_protocol(text: &str) -> (&str, String) {
     text.split_once('/').map_or((text, "tcp".into()), |(port, protocol)| (port, protocol.to_lowercase()))
 }
 
-fn wrong(text: &str) -> ModuleError {
+/// Returns the error for an invalid port specification.
+fn invalid_port_error(text: &str) -> ModuleError {
     Failure::new(format!("Invalid port description \"{text}\" - expected e.g. 8000, 9000:8000 or 127.0.0.1:9000:8000")).into()
 }
 
+/// Parses `8000` or `8000-8002` into the first and last port. `whole` is only for the error message.
 fn range_of(range: &str, whole: &str) -> Result<(u16, u16), ModuleError> {
     let (from, to) = range.split_once('-').unwrap_or((range, range));
     match (from.parse::<u16>(), to.parse::<u16>()) {
         (Ok(from), Ok(to)) if from <= to => Ok((from, to)),
-        _ => Err(wrong(whole)),
+        _ => Err(invalid_port_error(whole)),
     }
 }
 
+/// Expands one published port specification into tuples of container `port/protocol`, host IP and host port (empty for any).
 fn expand(text: &str, default_ip: &str) -> Result<Vec<(String, String, String)>, ModuleError> {
-    let (ports, protocol) = with_protocol(text);
+    let (ports, protocol) = split_protocol(text);
     let (front, container) = match ports.rsplit_once(':') {
         None => (None, ports),
         Some((front, container)) => (Some(front), container),

@@ -17,18 +17,18 @@ use std::time::{Duration, Instant};
 /// How long a container is watched that takes over from one that ran: what cannot read its configuration or its data ends at once.
 const TRIAL: Duration = Duration::from_secs(2);
 
-/// What a container is called while its successor proves itself.
+/// Returns the temporary name of the old container during a replacement: `NAME.replaced`.
 pub(super) fn name_of_old(name: &str) -> String {
     format!("{name}.replaced")
 }
 
-/// What a container is called until it takes over.
+/// Returns the temporary name of the new container until it takes over: `NAME.successor`.
 fn name_of_new(name: &str) -> String {
     format!("{name}.successor")
 }
 
 impl Job<'_> {
-    /// Makes a new container in the place of the old one. Returns its identity, and whether it was started.
+    /// Replaces the old container with a new one, rolling back on failure. Returns the new ID, and whether it was started.
     pub(super) fn replace(&self, old: &Json, making: &Making<'_>, after: Status, host: &mut Host) -> Result<(String, bool), ModuleError> {
         let new = name_of_new(&self.args.name);
         self.clear(&new, host)?;
@@ -39,13 +39,15 @@ impl Job<'_> {
         });
         match done {
             Ok(done) => {
-                self.dismiss(old, host);
+                self.remove_replaced(old, host);
                 Ok(done)
             }
             Err(why) => Err(self.restore(old, why, host)),
         }
     }
 
+    /// Stops the old container and renames it aside, gives the new one (`id`) its name, brings that to the status `after` and checks that
+    /// it works. Returns true if it was started.
     fn take_over(&self, old: &Json, id: &str, after: Status, host: &mut Host) -> Result<bool, ModuleError> {
         let (name, status, former) = (self.args.name.as_str(), Status::of(old), old["Id"].as_str().unwrap_or_default());
         if status.runs() {
@@ -68,7 +70,7 @@ impl Job<'_> {
         Ok(started)
     }
 
-    /// Gives a container another name; one that is removed when it ends (`auto_remove`) is gone by then.
+    /// Renames a container. Succeeds too if it is gone or being removed, as with `auto_remove`.
     fn rename(&self, id: &str, name: &str, host: &mut Host) -> Result<(), ModuleError> {
         let call = Call::new("POST", format!("/containers/{id}/rename?name={}", escaped(name)));
         let answer = host.tell_engine(&self.engine, &call)?.unwrap_or_default();
@@ -103,7 +105,7 @@ impl Job<'_> {
         Ok(())
     }
 
-    /// Removes what a run that was killed left under one of the names used here: nothing that runs.
+    /// Removes the container with exactly this name, if any, as a leftover of a killed run. Fails if it is running.
     pub(super) fn clear(&self, name: &str, host: &mut Host) -> Result<(), ModuleError> {
         let Some(there) = host.ask_engine(&self.engine, &format!("/containers/{}/json", escaped(name)))? else { return Ok(()) };
         if own_name(&there) != name {
@@ -124,15 +126,15 @@ impl Job<'_> {
         [name, &name_of_old(name), &name_of_new(name)].into_iter().try_for_each(|name| self.clear(name, host))
     }
 
-    /// Removes a container that failed; its own new volumes too, if asked to.
+    /// Force-removes a container, if it exists; `volumes` removes its anonymous volumes too.
     fn discard(&self, id: &str, volumes: bool, host: &mut Host) -> Result<(), ModuleError> {
         let call = Call::new("DELETE", format!("/containers/{}?force=1&v={}", escaped(id), u8::from(volumes)));
         let answer = host.tell_engine(&self.engine, &call)?.unwrap_or_default();
         if answer.status == 404 { Ok(()) } else { answer.require("Error removing container").map(|_| ()) }
     }
 
-    /// The new container runs: what is left of the old one is no reason to fail.
-    fn dismiss(&self, old: &Json, host: &mut Host) {
+    /// Removes the old container after a successful replacement. A failure to do so is only a warning.
+    fn remove_replaced(&self, old: &Json, host: &mut Host) {
         let mut stopped = old.clone();
         stopped["State"] = json!({"Status": "exited"});
         if let Err(ModuleError::Failed(why)) = self.remove(&stopped, host) {
@@ -141,7 +143,7 @@ impl Job<'_> {
         }
     }
 
-    /// Puts the old container back, and says so in the failure.
+    /// Rolls back a failed replacement, and returns the error `why` with a note on whether the rollback worked.
     fn restore(&self, old: &Json, why: ModuleError, host: &mut Host) -> ModuleError {
         let ModuleError::Failed(mut failure) = why else { return why };
         let name = &self.args.name;
@@ -158,6 +160,7 @@ impl Job<'_> {
         ModuleError::Failed(failure)
     }
 
+    /// Removes the new container and gives the old one its name and running state back, recreating it if it is gone.
     fn put_back(&self, old: &Json, host: &mut Host) -> Result<(), ModuleError> {
         let (name, status) = (self.args.name.as_str(), Status::of(old));
         self.discard(&name_of_new(name), true, host)?;
@@ -182,7 +185,7 @@ impl Job<'_> {
         Ok(())
     }
 
-    /// Makes a container as it was that was removed when it ended.
+    /// Recreates the old container from its inspection data after `auto_remove` deleted it. Returns the new ID.
     fn make_again(&self, old: &Json, host: &mut Host) -> Result<String, ModuleError> {
         let id = old["Id"].as_str().unwrap_or_default();
         let mut body = old["Config"].clone();

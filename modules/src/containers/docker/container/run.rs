@@ -65,7 +65,8 @@ pub(super) fn converge(given: &Args, host: &mut Host) -> Result<Outcome, ModuleE
 }
 
 impl Job<'_> {
-    /// The container as it is, or as this plan would have made it; null where there is none.
+    /// Returns the container's inspection data, as it is or as this plan would have left it; null if there is none. Also finds one that a
+    /// killed replacement left renamed.
     pub(super) fn inspect(&self, host: &mut Host) -> Result<Json, ModuleError> {
         let name = &self.args.name;
         let there = match others::find(name, &self.engine, host)? {
@@ -80,6 +81,7 @@ impl Job<'_> {
         Ok(there)
     }
 
+    /// Handles every state but `absent`: creates, recreates or updates the container as needed, and brings it to the wanted status.
     fn present(&self, container: Json, host: &mut Host) -> Result<Outcome, ModuleError> {
         let args = self.args;
         let image = self.image(&container, host)?;
@@ -181,7 +183,8 @@ impl Job<'_> {
         self.finish(ended, host)
     }
 
-    /// What the task returns.
+    /// Waits for health if `state: healthy`, then builds the return values. `ended` is the exit code and output of a container that was
+    /// waited for; a non-zero code fails the task.
     fn finish(&self, ended: Option<(i64, String)>, host: &mut Host) -> Result<Outcome, ModuleError> {
         if self.args.state == State::Healthy && host.is_live() {
             self.wait_until_healthy(host)?;
@@ -202,7 +205,8 @@ impl Job<'_> {
         Ok(outcome.with("container", value(&container)))
     }
 
-    /// The image that the container shall have; `None` where none is given, or a plan would pull it.
+    /// Returns the inspection data of the image that the container should have, pulling it as `pull` says. Returns `None` if it is not
+    /// there, as when a plan would pull it.
     fn image(&self, container: &Json, host: &mut Host) -> Result<Option<Json>, ModuleError> {
         let Some(name) = &self.args.image else {
             if container.is_null() {
@@ -222,7 +226,7 @@ impl Job<'_> {
         pull::ensure(&full_name(name), self.args.platform.as_deref(), policy, &self.engine, host)
     }
 
-    /// The images before and after, where the container has another one than it shall have.
+    /// Returns the old and new image, for the diff, if the container's image has to change; otherwise `None`.
     fn other_image(&self, container: &Json, image: Option<&Json>, host: &mut Host) -> Result<Option<(Value, Value)>, ModuleError> {
         let Some(name) = self.args.image.as_ref().filter(|_| !container.is_null()) else { return Ok(None) };
         if self.comparisons.of("image", Shape::Value) == Strictness::Ignore {
@@ -251,12 +255,13 @@ impl Job<'_> {
         Ok(Some((numbered(&old, old_id), numbered(&new, image["Id"].as_str().unwrap_or_default()))))
     }
 
-    /// A name that an image has; its identity where it has none any more.
+    /// Returns the first tag of the image with this ID, or the ID if it has none.
     fn name_of(&self, id: &str, host: &mut Host) -> Result<String, ModuleError> {
         let image = pull::find(id, &self.engine, host)?.unwrap_or_default();
         Ok(tag_of(&image).unwrap_or(id).to_string())
     }
 
+    /// Fails if the image has labels that the task lacks, given `image_label_mismatch: fail` and strict comparison of labels.
     fn refuse_labels(&self, image: &Json) -> Result<(), ModuleError> {
         let strict = self.comparisons.of("labels", Shape::Dict) == Strictness::Strict;
         let Some(labels) = self.args.labels.as_ref().filter(|_| strict && self.args.image_label_mismatch == LabelMismatch::Fail) else {
@@ -273,7 +278,8 @@ impl Job<'_> {
         )))
     }
 
-    /// How the container stands in the end.
+    /// Returns the status that the container should have after the task. `basis` is the container, or null if it is created or recreated;
+    /// `status` is its status before the task.
     fn status_after(&self, basis: &Json, status: Status) -> Status {
         let now = Status::of(basis);
         match self.args.state {
@@ -300,13 +306,13 @@ fn tag_of(image: &Json) -> Option<&str> {
     image["RepoTags"].as_array()?.iter().filter_map(Json::as_str).find(|tag| !tag.starts_with("<none>"))
 }
 
-/// An image's name with its tag; identities stay as they are.
+/// Adds the tag `latest` to an image name that has none; IDs stay as they are.
 pub(super) fn full_name(name: &str) -> String {
     let (repository, tag) = image_parts(name);
     if is_image_id(name) { name.to_string() } else { image_name(repository, tag.unwrap_or("latest")) }
 }
 
-/// The container as this plan would leave it, for its later tasks. One that is new has no identity yet.
+/// Predicts the container's inspection data after this task, for later tasks of the plan. A new container has no ID yet.
 fn foresee(basis: &Json, making: &Making<'_>, ground: &Ground<'_>, job: &Job<'_>, after: Status) -> Json {
     let mut container = if basis.is_null() { json!({}) } else { basis.clone() };
     let mut planned = container["Planned"].take();
@@ -325,7 +331,7 @@ fn foresee(basis: &Json, making: &Making<'_>, ground: &Ground<'_>, job: &Job<'_>
         put(&mut container, "Config.Image", json!(name));
     }
     if basis.is_null() {
-        container["Mounts"] = mounted(making, ground.image);
+        container["Mounts"] = predict_mounts(making, ground.image);
     } else if own_name(basis) != job.args.name {
         container["Name"] = json!(format!("/{}", job.args.name));
     }
@@ -341,8 +347,8 @@ fn foresee(basis: &Json, making: &Making<'_>, ground: &Ground<'_>, job: &Job<'_>
     container
 }
 
-/// The volumes of a container to come, for those that are to share them: new ones have no name yet.
-fn mounted(making: &Making<'_>, image: &Json) -> Json {
+/// Predicts the `Mounts` of a container yet to be created, for those that share its volumes. New volumes have no name yet.
+fn predict_mounts(making: &Making<'_>, image: &Json) -> Json {
     let kept = making.kept.mounts.iter().map(|m| json!({"Type": m["Type"], "Name": m["Source"], "Destination": m["Target"]}));
     let of_image = at(image, "Config.Volumes").as_object().into_iter().flatten().map(|(place, _)| place);
     let fresh = of_image.filter(|place| !making.kept.mounts.iter().any(|m| m["Target"] == **place));

@@ -14,6 +14,7 @@ pub(super) enum Status {
 }
 
 impl Status {
+    /// Returns the status in a container's inspection data; `Missing` for null.
     pub(super) fn of(container: &Json) -> Status {
         let state = at(container, "State");
         match (container.is_null(), state["Status"].as_str().unwrap_or_default()) {
@@ -24,6 +25,7 @@ impl Status {
             _ => Status::Stopped,
         }
     }
+    /// Returns true if the container is running or paused.
     pub(super) fn runs(self) -> bool {
         matches!(self, Status::Running | Status::Paused)
     }

@@ -92,7 +92,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
-/// The build as `docker_image` has it.
+/// Converts the arguments to the `build` option of `docker_image`.
 fn build(args: &Args) -> Map {
     let text = |text: &Option<String>| text.as_deref().map(Value::str);
     let map = |map: &Option<Map>| map.clone().map(Value::from);

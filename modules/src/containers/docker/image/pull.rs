@@ -49,6 +49,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
+/// Returns the return value `actions`: `Pulled image NAME` if the task changed anything, otherwise an empty list.
 fn actions(host: &Host, name: &str) -> Value {
     Value::list(host.changed().then(|| Value::from(format!("Pulled image {name}"))))
 }
@@ -64,7 +65,7 @@ pub(crate) enum Policy {
     Always { foresee: bool },
 }
 
-/// An image by name or identity; null in a plan that would pull or make it.
+/// Inspects an image by name or ID. Returns `None` if it does not exist, and JSON null if this plan would pull or build it.
 pub(crate) fn find(name: &str, engine: &Engine, host: &mut Host) -> Result<Option<Json>, ModuleError> {
     if let Some(known) = host.remembered("image", name) {
         return Ok(match known {
@@ -76,7 +77,8 @@ pub(crate) fn find(name: &str, engine: &Engine, host: &mut Host) -> Result<Optio
     host.ask_engine(engine, &format!("/images/{}/json", name.split('/').map(escaped).collect::<Vec<_>>().join("/")))
 }
 
-/// Makes an image be there; `None` in a plan that would pull it.
+/// Pulls an image as `policy` says and returns its inspection data; `None` in a plan that would pull it. Fails if it is missing and may not
+/// be pulled.
 pub(crate) fn ensure(
     name: &str,
     platform: Option<&str>,
@@ -150,7 +152,7 @@ fn has_digest(image: &Json, digest: &str) -> bool {
     image["RepoDigests"].as_array().into_iter().flatten().filter_map(Json::as_str).any(|known| known.ends_with(digest))
 }
 
-/// The digest that the registry has under a name; `None` where it cannot be asked.
+/// Returns the image's digest in its registry, or `None` if the registry cannot be queried.
 fn remote_digest(name: &str, engine: &Engine, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let path = format!("/distribution/{}/json", name.split('/').map(escaped).collect::<Vec<_>>().join("/"));
     let headers = credentials(image_parts(name).0, host)?.map(|auth| ("X-Registry-Auth", auth)).into_iter().collect();
@@ -159,7 +161,7 @@ fn remote_digest(name: &str, engine: &Engine, host: &mut Host) -> Result<Option<
     Ok(digest.filter(|_| answer.status < 400))
 }
 
-/// Pulls an image; what it is then.
+/// Pulls an image and returns its inspection data.
 fn fetch(name: &str, platform: Option<&str>, engine: &Engine, host: &mut Host) -> Result<Json, ModuleError> {
     let (repository, tag) = image_parts(name);
     let mut path = format!("/images/create?fromImage={}&tag={}", escaped(repository), escaped(tag.unwrap_or("latest")));
@@ -175,7 +177,7 @@ fn fetch(name: &str, platform: Option<&str>, engine: &Engine, host: &mut Host) -
     find(name, engine, host)?.ok_or_else(|| ModuleError::failed(format!("{doing}: it was pulled and is not there")))
 }
 
-/// What an engine said line by line while it worked; an error ends it.
+/// Parses Docker's progress stream of one JSON object per line. Fails, prefixing the message with `doing`, if a line reports an error.
 pub(crate) fn said(body: &[u8], doing: &str) -> Result<Vec<Json>, ModuleError> {
     let text = String::from_utf8_lossy(body);
     let lines: Vec<Json> = text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
@@ -186,7 +188,7 @@ pub(crate) fn said(body: &[u8], doing: &str) -> Result<Vec<Json>, ModuleError> {
     }
 }
 
-/// The registry that an image's name leads to.
+/// Returns the registry host in a repository's name, or Docker Hub's URL if it has none.
 fn registry(repository: &str) -> &str {
     match repository.split_once('/') {
         Some((first, _)) if first.contains(['.', ':']) || first == "localhost" => first,
@@ -194,30 +196,33 @@ fn registry(repository: &str) -> &str {
     }
 }
 
-/// What a registry wants to know of this user, as the engine passes it on (`X-Registry-Auth`): from `docker login`.
+/// Returns the `X-Registry-Auth` header for the repository's registry, from what `docker login` stored; `None` without a login.
 pub(crate) fn credentials(repository: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let registry = registry(repository);
-    let config = configuration(host)?;
-    Ok(login(&config, registry, host)?.map(|login| encoded(&told(&login, registry))))
+    let config = read_docker_config(host)?;
+    Ok(login(&config, registry, host)?.map(|login| base64_json(&auth_config(&login, registry))))
 }
 
-/// All logins of this user, for builds, whose images may come from any registry (`X-Registry-Config`).
+/// Returns the `X-Registry-Config` header with all of this user's logins, for builds, whose images may come from any registry; `None`
+/// without any.
 pub(crate) fn all_credentials(host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let config = configuration(host)?;
+    let config = read_docker_config(host)?;
     let mut all = serde_json::Map::new();
     for registry in ["auths", "credHelpers"].iter().flat_map(|key| config[key].as_object().into_iter().flatten()).map(|(name, _)| name) {
         if let Some(login) = login(&config, registry, host)? {
-            all.insert(registry.clone(), told(&login, registry));
+            all.insert(registry.clone(), auth_config(&login, registry));
         }
     }
-    Ok((!all.is_empty()).then(|| encoded(&Json::Object(all))))
+    Ok((!all.is_empty()).then(|| base64_json(&Json::Object(all))))
 }
 
-fn configuration(host: &mut Host) -> Result<Json, ModuleError> {
+/// Reads the user's Docker `config.json`; null if it is missing or invalid.
+fn read_docker_config(host: &mut Host) -> Result<Json, ModuleError> {
     let file = crate::containers::docker::login::config_file(host, None);
     Ok(host.files().read(&file)?.and_then(|content| serde_json::from_slice(&content).ok()).unwrap_or_default())
 }
 
+/// Returns the user name and password for a registry, from the configured credential helper or, without one, from `config` itself.
 fn login(config: &Json, registry: &str, host: &mut Host) -> Result<Option<(String, String)>, ModuleError> {
     match config["credHelpers"][registry].as_str().or(config["credsStore"].as_str()) {
         Some(helper) => crate::containers::docker::login::ask_helper(helper, registry, host),
@@ -225,15 +230,17 @@ fn login(config: &Json, registry: &str, host: &mut Host) -> Result<Option<(Strin
     }
 }
 
-/// A login in the engine's words. Helpers name a user `<token>` where they keep a token in the place of a password.
-fn told(login: &(String, String), registry: &str) -> Json {
+/// Converts a login to Docker's AuthConfig. The user name `<token>` is how credential helpers mark an identity token in place of a
+/// password.
+fn auth_config(login: &(String, String), registry: &str) -> Json {
     match login.0.as_str() {
         "<token>" => json!({"identitytoken": login.1, "serveraddress": registry}),
         user => json!({"username": user, "password": login.1, "serveraddress": registry}),
     }
 }
 
-fn encoded(json: &Json) -> String {
+/// Encodes JSON as URL-safe Base64, for Docker's authentication headers.
+fn base64_json(json: &Json) -> String {
     base64::engine::general_purpose::URL_SAFE.encode(json.to_string())
 }
 

@@ -73,12 +73,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let path = format!("/{folder}?filters={}{more}", escaped(&filtered(filters.as_ref()).to_string()));
         let answer = host.ask_engine(&engine, &path)?.unwrap_or_default();
         let list = if name == "volumes" { &answer["Volumes"] } else { &answer };
-        let shown = list.as_array().into_iter().flatten().map(|item| if args.verbose_output { value(item) } else { some(item, keys) });
+        let shown = list.as_array().into_iter().flatten().map(|item| if args.verbose_output { value(item) } else { pick_keys(item, keys) });
         outcome = outcome.with(name, Value::list(shown));
     }
     Ok(outcome)
 }
 
-fn some(item: &Json, keys: &[&str]) -> Value {
+/// Returns a map of just these keys of a JSON object.
+fn pick_keys(item: &Json, keys: &[&str]) -> Value {
     Value::map(keys.iter().filter_map(|key| Some((*key, value(item.get(key)?)))))
 }

@@ -11,7 +11,8 @@ pub use ::host::Host;
 use ::host::clients::docker::{Engine, escaped};
 use protocol::outcome::{ModuleError, Outcome};
 
-/// Answers with one thing of the engine and whether it is there.
+/// Inspects `/FOLDER/NAME` plus `tail` and builds an info module's result: `exists`, and the data under the key `kind`. The data is unknown
+/// if this plan creates or changes the object.
 fn one(kind: &str, folder: &str, name: &str, tail: &str, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(known) = host.remembered(kind, name) {
         // What this plan makes of it is known only afterwards.

@@ -21,24 +21,24 @@ pub(super) struct Member {
 const ADDRESSES: [&str; 2] = ["IPv4Address", "IPv6Address"];
 
 impl Member {
-    /// Its fixed addresses that are in none of the ranges of the network to come.
+    /// Returns the container's static addresses outside all subnets of the new network `body`, each as `NAME ADDRESS`.
     pub(super) fn misfits(&self, body: &Json) -> Vec<String> {
         let given = ADDRESSES.iter().filter_map(|key| self.endpoint["IPAMConfig"][key].as_str()).filter(|ip| !ip.is_empty());
-        given.filter(|ip| !offers(body, ip)).map(|ip| format!("{} {ip}", self.name)).collect()
+        given.filter(|ip| !has_subnet_for(body, ip)).map(|ip| format!("{} {ip}", self.name)).collect()
     }
 
-    /// What it takes along into the network to come.
+    /// Returns the container's endpoint settings without static addresses outside the subnets of the new network `body`.
     pub(super) fn fitting(&self, body: &Json) -> Json {
         let mut endpoint = self.endpoint.clone();
         if let Some(addresses) = endpoint["IPAMConfig"].as_object_mut() {
-            addresses.retain(|_, ip| ip.as_str().is_none_or(|ip| offers(body, ip)));
+            addresses.retain(|_, ip| ip.as_str().is_none_or(|ip| has_subnet_for(body, ip)));
         }
         endpoint
     }
 }
 
-/// Whether a network has an address among those that it was given.
-fn offers(body: &Json, address: &str) -> bool {
+/// Returns true if the address lies in one of the network's configured subnets.
+fn has_subnet_for(body: &Json, address: &str) -> bool {
     let blocks = at(body, "IPAM.Config").as_array().into_iter().flatten();
     blocks.filter_map(|block| block["Subnet"].as_str()).any(|subnet| is_within(address, subnet))
 }
@@ -71,7 +71,8 @@ pub(super) fn members(network: &Json, engine: &Engine, host: &mut Host) -> Resul
     Ok(members)
 }
 
-/// What the task does not say stays as it is, the range of addresses first of all.
+/// Copies into `body` the old network's settings that the task leaves unsaid, above all its subnets. Does nothing if the driver changes, or
+/// with `config_from` or `config_only`.
 pub(super) fn keep(args: &Args, body: &mut Json, old: &Json) {
     if args.config_from.is_some() || args.config_only == Some(true) || old["Driver"] != body["Driver"] {
         return;
@@ -118,13 +119,14 @@ pub(super) fn disconnect(network: &str, who: &str, engine: &Engine, host: &mut H
     host.tell_engine(engine, &call)?.map(|a| a.require(&format!("{who} cannot leave the network"))).transpose().map(|_| ())
 }
 
+/// Disconnects the members from a network and deletes it.
 fn remove(network: &str, members: &[Member], engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     members.iter().try_for_each(|member| disconnect(network, &member.id, engine, host))?;
     let answer = host.tell_engine(engine, &Call::new("DELETE", format!("/networks/{}", escaped(network))))?;
     answer.map(|a| a.require(&format!("cannot remove the network {network}"))).transpose().map(|_| ())
 }
 
-/// Puts a new network in the place of the old one, with these containers in it.
+/// Recreates a network from `body` and connects the `joining` containers. On failure, restores the old network with its `members`.
 pub(super) fn replace(
     old: &Json,
     members: &[Member],

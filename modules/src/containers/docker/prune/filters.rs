@@ -19,7 +19,8 @@ pub(super) struct Filters {
 }
 
 impl Filters {
-    /// Reads the filters of one kind of things, for which the engine knows these.
+    /// Parses the filter option named `option`, rejecting filters not in `known`. `minutes_east` is the UTC offset for dates without a
+    /// zone.
     pub(super) fn read(option: &str, given: Option<&Map>, known: &[&str], minutes_east: i64) -> Result<Filters, ModuleError> {
         let mut filters = Filters::default();
         for (name, value) in given.into_iter().flatten() {
@@ -39,7 +40,7 @@ impl Filters {
             }
             for text in &texts {
                 match name.as_str() {
-                    "until" => filters.until = Some(moment(text, minutes_east).ok_or_else(|| wrong(text))?),
+                    "until" => filters.until = Some(parse_timestamp(text, minutes_east).ok_or_else(|| wrong(text))?),
                     "label" => filters.labels.push(text.clone()),
                     "label!" => filters.without.push(text.clone()),
                     "dangling" => filters.dangling = Some(truth(text)?),
@@ -50,9 +51,9 @@ impl Filters {
         Ok(filters)
     }
 
-    /// Whether something with this moment of its making and these labels is meant.
+    /// Returns true if an object with this creation time and these labels passes the `until` and label filters.
     pub(super) fn admit(&self, created: &Json, labels: &Json) -> bool {
-        let created = created.as_f64().or_else(|| created.as_str().and_then(|text| moment(text, 0)));
+        let created = created.as_f64().or_else(|| created.as_str().and_then(|text| parse_timestamp(text, 0)));
         let old_enough = self.until.is_none_or(|until| created.is_some_and(|created| created < until));
         let has = |label: &String| match label.split_once('=') {
             Some((name, value)) => labels[name] == value,
@@ -62,8 +63,8 @@ impl Filters {
     }
 }
 
-/// A moment as the engine reads it: a time before now, seconds since 1970, or a date, with or without time and zone.
-fn moment(text: &str, minutes_east: i64) -> Option<f64> {
+/// Parses a time as Docker does, into seconds since 1970: a duration before now, a Unix timestamp, or a date with optional time and zone.
+fn parse_timestamp(text: &str, minutes_east: i64) -> Option<f64> {
     if let Ok(seconds) = text.parse() {
         return Some(seconds);
     }
@@ -96,7 +97,7 @@ fn moment(text: &str, minutes_east: i64) -> Option<f64> {
     Some((days * 86400 - east * 60) as f64 + seconds)
 }
 
-/// What the engine is asked with: lists of texts by name.
+/// Converts a task's filters to the JSON of Docker's `filters` parameter: a list of strings per name.
 pub(crate) fn filtered(given: Option<&Map>) -> Json {
     let all = given.into_iter().flatten().map(|(name, value): (&Value, &Value)| {
         let texts: Vec<String> = match value.as_list() {
@@ -122,11 +123,11 @@ mod tests {
             ("2023-11-15T00:13:20.5+02:00", 1_700_000_000.5),
             ("2023-11-14T23:13:20", 1_700_000_000.0),
         ] {
-            assert_eq!(moment(text, 60), Some(seconds), "{text}");
+            assert_eq!(parse_timestamp(text, 60), Some(seconds), "{text}");
         }
-        let hour = moment("1h", 0).unwrap() - moment("2h", 0).unwrap();
+        let hour = parse_timestamp("1h", 0).unwrap() - parse_timestamp("2h", 0).unwrap();
         assert!((hour - 3600.0).abs() < 1.0, "{hour}");
-        assert_eq!(moment("soon", 0), None);
+        assert_eq!(parse_timestamp("soon", 0), None);
     }
 
     #[test]

@@ -46,7 +46,7 @@ impl Containers {
         Ok(Containers(all))
     }
 
-    /// Those that do not run.
+    /// Returns the containers to prune: those that do not run and pass the filters.
     pub(super) fn spare(&self, filters: &Filters, sizes: &Sizes) -> Vec<Spare> {
         let ended =
             |c: &&Json| matches!(c["State"].as_str(), Some("created" | "exited" | "dead")) && filters.admit(&c["Created"], &c["Labels"]);
@@ -71,6 +71,7 @@ impl Containers {
         self.0.iter().any(|c| c["Mounts"].as_array().into_iter().flatten().any(|mount| mount["Name"] == name))
     }
 
+    /// Returns true if any container is attached to the network.
     fn are_in(&self, network: &Json) -> bool {
         let is = |(name, endpoint): (&String, &Json)| network["Name"] == **name || endpoint["NetworkID"] == network["Id"];
         self.0.iter().any(|c| at(c, "NetworkSettings.Networks").as_object().into_iter().flatten().any(is))
@@ -98,18 +99,18 @@ fn as_listed(name: &str, planned: &Value, listed: &Json) -> Json {
 pub(super) struct Sizes(HashMap<String, i64>);
 
 impl Sizes {
-    /// Asks the engine, which looks at all files of volumes for it.
+    /// Queries Docker's disk usage, for which it scans all files of volumes. An error response gives no sizes.
     pub(super) fn ask(minor: u32, engine: &Engine, host: &mut Host) -> Result<Sizes, ModuleError> {
         // Before 1.52 the lists stand at the top; since then they are told only to who asks for them.
         let path = if minor >= 52 { "/system/df?verbose=1" } else { "/system/df" };
         let call = Call { patience: Some(engine.timeout.max(Duration::from_secs(600))), ..Call::new("GET", path) };
         let mut sizes = HashMap::new();
         // Where it cannot be told, things go all the same.
-        read(&host.question_engine(engine, &call)?.json(), &mut sizes);
+        collect_sizes(&host.question_engine(engine, &call)?.json(), &mut sizes);
         Ok(Sizes(sizes))
     }
 
-    /// What builds left behind that is not in use.
+    /// Returns the size in bytes of the unused build cache.
     pub(super) fn cache(&self) -> i64 {
         self.0.get(CACHE).copied().unwrap_or(0)
     }
@@ -118,9 +119,10 @@ impl Sizes {
 /// The key under which the sizes of all unused build records are summed up.
 const CACHE: &str = "build cache";
 
-fn read(json: &Json, sizes: &mut HashMap<String, i64>) {
+/// Walks a `/system/df` response and collects the reclaimable bytes of containers, images, volumes and the build cache into `sizes`.
+fn collect_sizes(json: &Json, sizes: &mut HashMap<String, i64>) {
     match json {
-        Json::Array(items) => items.iter().for_each(|item| read(item, sizes)),
+        Json::Array(items) => items.iter().for_each(|item| collect_sizes(item, sizes)),
         Json::Object(fields) => {
             let number = |key: &str| json[key].as_i64().filter(|size| *size >= 0);
             let text = |key: &str| json[key].as_str().map(str::to_string);
@@ -135,7 +137,7 @@ fn read(json: &Json, sizes: &mut HashMap<String, i64>) {
             } else if json.get("SharedSize").is_some() {
                 text("Id").zip(number("Size").map(|size| size - number("SharedSize").unwrap_or(0)))
             } else {
-                fields.values().for_each(|field| read(field, sizes));
+                fields.values().for_each(|field| collect_sizes(field, sizes));
                 None
             };
             sizes.extend(found);
@@ -144,7 +146,7 @@ fn read(json: &Json, sizes: &mut HashMap<String, i64>) {
     }
 }
 
-/// Images that no container has: those without a name, or all.
+/// Returns the images to prune: those that no container uses and that pass the filters; only untagged ones unless `dangling` is false.
 pub(super) fn images(
     containers: &Containers,
     filters: &Filters,
@@ -181,7 +183,8 @@ pub(super) fn images(
     Ok(out)
 }
 
-/// Networks in which nobody is; also who does not run is in one, and could not start without it.
+/// Returns the networks to prune: those that pass the filters and that no container or service uses. A stopped container counts, as it
+/// could not start without its network.
 pub(super) fn networks(containers: &Containers, filters: &Filters, engine: &Engine, host: &mut Host) -> Result<Vec<Spare>, ModuleError> {
     let listed = host.ask_engine(engine, "/networks")?.unwrap_or_default();
     let foreseen = host.foreseen("network");
@@ -214,7 +217,8 @@ pub(super) fn networks(containers: &Containers, filters: &Filters, engine: &Engi
     Ok(out)
 }
 
-/// Volumes that no container has. Since version 1.42 of the API those with a name only go when `all` is asked for.
+/// Returns the volumes to prune: those that no container uses and that pass the filters. Since API 1.42, named ones only with the filter
+/// `all`.
 pub(super) fn volumes(
     containers: &Containers,
     filters: &Filters,
@@ -260,7 +264,7 @@ mod tests {
                 "BuildCacheUsage": {"Items": records}}),
         ] {
             let mut sizes = HashMap::new();
-            read(&answer, &mut sizes);
+            collect_sizes(&answer, &mut sizes);
             assert_eq!(["c", "i", "v", CACHE].map(|key| sizes[key]), [5, 5, 7, 3]);
         }
     }

@@ -87,7 +87,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let state = match host.remembered("swarm", "swarm") {
         Some(known) if known.as_str() == Some(JOINED) => "active".to_string(),
         Some(known) => known.to_string(),
-        None => local(&engine, host)?,
+        None => local_node_state(&engine, host)?,
     };
     match args.state {
         State::Present => present(args, &state, &engine, host),
@@ -103,13 +103,13 @@ const JOINED: &str = "joined";
 /// What lets others in.
 pub(super) const SECRETS: [&str; 2] = ["JoinTokens", "UnlockKey"];
 
-/// How this engine stands to swarms: `inactive`, `active`, `pending`, `locked`, …
-fn local(engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
+/// Returns this node's swarm state: `inactive`, `active`, `pending`, `locked` and so on.
+fn local_node_state(engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
     let info = host.ask_engine(engine, "/info")?.unwrap_or_default();
     Ok(at(&info, "Swarm.LocalNodeState").as_str().unwrap_or("inactive").to_string())
 }
 
-/// The settings that the task gives, at their places in the swarm's specification.
+/// Returns the swarm settings that the task gives, as tuples of option name, path in the spec and value.
 fn wanted(args: &Args) -> Vec<(&'static str, &'static str, Json)> {
     let number = |given: Option<i64>| given.map(|n| json!(n));
     let all = [
@@ -134,7 +134,7 @@ fn wanted(args: &Args) -> Vec<(&'static str, &'static str, Json)> {
 /// Where the certificate that signs is set; the engine never says there what it is.
 const SIGNING: &str = "CAConfig.SigningCACert";
 
-/// What a swarm has at a place of its specification.
+/// Returns the swarm's current value for a path of its spec.
 fn present_setting<'a>(swarm: &'a Json, path: &str) -> &'a Json {
     if path == SIGNING { at(swarm, "TLSInfo.TrustRoot") } else { at(&swarm["Spec"], path) }
 }
@@ -147,6 +147,7 @@ fn set(args: &Args, spec: &mut Json, path: &str, value: &Json) {
     }
 }
 
+/// Sets the value at a dotted path, creating objects on the way.
 fn put(json: &mut Json, path: &str, value: Json) {
     let mut here = json;
     for name in path.split('.') {
@@ -158,6 +159,8 @@ fn put(json: &mut Json, path: &str, value: Json) {
     *here = value;
 }
 
+/// Carries out `state: present`: initialises a swarm if the node is in none or `force` is set; otherwise updates its settings and rotates
+/// tokens as asked.
 fn present(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
     let settings = wanted(args);
     let ended = |outcome: Outcome, host: &mut Host| facts(outcome, engine, host);
@@ -220,13 +223,13 @@ fn present(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result
     );
     host.make_so(change, Value::str("active"), |host| {
         host.tell_engine(engine, &Call::post(path, &after))?.map(|a| a.require("Can not update a Swarm Cluster")).transpose()?;
-        settled(engine, host)
+        await_ca_rotation(engine, host)
     })?;
     ended(Outcome::new().with("actions", vec!["Swarm cluster updated".to_string()]), host)
 }
 
-/// Waits until all nodes have certificates of the authority that signs now: before that the swarm tells of the last one.
-fn settled(engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+/// Waits for a root CA rotation to finish, before which the swarm reports the old CA. Only warns on timeout.
+fn await_ca_rotation(engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     for _ in 0..engine.timeout.as_secs() {
         if swarm(engine, host)?.is_none_or(|swarm| swarm["RootRotationInProgress"] != true) {
             return Ok(());
@@ -237,13 +240,13 @@ fn settled(engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     Ok(())
 }
 
-/// The swarm, as its managers tell; `None` where this engine is none of them.
+/// Inspects the swarm. Returns `None` if this node is not a manager.
 fn swarm(engine: &Engine, host: &mut Host) -> Result<Option<Json>, ModuleError> {
     let answer = host.question_engine(engine, &Call::new("GET", "/swarm"))?;
     Ok(if answer.status == 200 { Some(answer.json()) } else { None })
 }
 
-/// The answer with what the swarm is and its tokens.
+/// Adds `swarm_facts` to the outcome, with join tokens and unlock key marked secret; unknown if this plan changes the swarm.
 fn facts(outcome: Outcome, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
     if host.remembered("swarm", "swarm").is_some() {
         return Ok(outcome.with_unknown("swarm_facts"));
@@ -278,7 +281,7 @@ fn join(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result<Ou
         host.tell_engine(engine, &call)?.map(|a| a.require("Can not join the Swarm Cluster")).transpose()?;
         // The engine goes on joining by itself.
         for _ in 0..100 {
-            match local(engine, host)?.as_str() {
+            match local_node_state(engine, host)?.as_str() {
                 "active" => return Ok(()),
                 "error" => break,
                 _ => host.pause(Duration::from_millis(200))?,
@@ -301,6 +304,7 @@ fn leave(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result<O
     Ok(Outcome::new().with("actions", vec!["Node has left the swarm cluster".to_string()]))
 }
 
+/// Carries out `state: remove`: removes the node `node_id` from the swarm, if it is in it.
 fn remove(args: &Args, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(id) = &args.node_id else {
         return Err(ModuleError::failed("state is remove but all of the following are missing: node_id"));

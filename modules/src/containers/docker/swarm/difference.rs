@@ -28,6 +28,7 @@ pub(super) struct Stack {
 }
 
 impl Stack {
+    /// Returns true if the stack `name` has no services, secrets, configs or networks of its own.
     pub(super) fn is_empty(&self, name: &str) -> bool {
         let own = |network: &Json| network["Labels"]["com.docker.stack.namespace"] == name;
         self.services.is_empty() && self.secrets.is_empty() && self.configs.is_empty() && !self.networks.iter().any(own)
@@ -38,11 +39,12 @@ impl Stack {
         self.services.iter().map(|s| (at(s, "Spec.Name").as_str().unwrap_or_default().to_string(), s["Spec"].clone())).collect()
     }
 
-    /// Adds a field for each wish that is not as it is already.
+    /// Adds to `change` a field for everything that these intercepted API requests of Docker's CLI would alter.
     pub(super) fn differences(&self, wishes: &[Wish], change: Change) -> Change {
         wishes.iter().fold(change, |change, wish| self.difference(wish, change))
     }
 
+    /// Adds to `change` what one intercepted API request would create, delete or alter.
     fn difference(&self, wish: &Wish, change: Change) -> Change {
         let mut parts = wish.path.trim_start_matches('/').split(['/', '?']);
         let (kind, id) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default());
@@ -63,7 +65,7 @@ impl Stack {
         if wish.method == "DELETE" {
             return change.field(&title, "present", Value::Null);
         }
-        let (mut before, mut after) = (self.essence("", there), self.essence("", &wish.body));
+        let (mut before, mut after) = (self.normalise("", there), self.normalise("", &wish.body));
         if kind == "secrets" {
             // Nobody tells what is in one; it cannot be changed either.
             (before, after) = (before["Labels"].take(), after["Labels"].take());
@@ -71,12 +73,13 @@ impl Stack {
         differing(&title, &before, &after, change)
     }
 
-    /// A specification without what means nothing, and by names where the engine has identities of its own.
-    fn essence(&self, key: &str, json: &Json) -> Json {
+    /// Normalises a spec for comparison: drops empty values, defaults and secret and config IDs, and replaces network IDs by names. `key`
+    /// is the field that holds `json`.
+    fn normalise(&self, key: &str, json: &Json) -> Json {
         match json {
             Json::Object(map) => {
                 let kept = map.iter().filter(|(key, _)| !matches!(key.as_str(), "SecretID" | "ConfigID"));
-                let mut out: Map<String, Json> = kept.map(|(key, inner)| (key.clone(), self.essence(key, inner))).collect();
+                let mut out: Map<String, Json> = kept.map(|(key, inner)| (key.clone(), self.normalise(key, inner))).collect();
                 out.retain(|_, inner| !inner.is_null());
                 if key == "EndpointSpec" && out.get("Mode").is_some_and(|mode| mode == "vip") {
                     out.remove("Mode");
@@ -87,7 +90,7 @@ impl Stack {
                 if out.is_empty() { Json::Null } else { Json::Object(out) }
             }
             Json::Array(items) if items.is_empty() => Json::Null,
-            Json::Array(items) => Json::Array(items.iter().map(|item| self.essence(key, item)).collect()),
+            Json::Array(items) => Json::Array(items.iter().map(|item| self.normalise(key, item)).collect()),
             Json::String(text) if text.is_empty() || USUAL.contains(&(key, text.as_str())) => Json::Null,
             Json::String(_) if key == "Target" => {
                 let network = self.networks.iter().find(|network| network["Id"] == *json);
@@ -104,7 +107,7 @@ fn text(json: &Json) -> &str {
     json.as_str().unwrap_or_default()
 }
 
-/// A field for each part that differs, named by the way to it.
+/// Compares two JSON values recursively and adds a field to `change` for each difference, named by its path.
 fn differing(name: &str, before: &Json, after: &Json, change: Change) -> Change {
     if before == after {
         return change;
@@ -124,7 +127,7 @@ fn differing(name: &str, before: &Json, after: &Json, change: Change) -> Change 
                 differing(&name, before.get(key).unwrap_or(&Json::Null), after.get(key).unwrap_or(&Json::Null), change)
             })
         }
-        _ if name.ends_with(" Env") => variables(name, before, after, change),
+        _ if name.ends_with(" Env") => env_differences(name, before, after, change),
         (Json::Array(before), Json::Array(after)) if before.len() == 1 && after.len() == 1 && after[0].is_object() => {
             differing(name, &before[0], &after[0], change)
         }
@@ -132,8 +135,8 @@ fn differing(name: &str, before: &Json, after: &Json, change: Change) -> Change 
     }
 }
 
-/// Variables of an environment, whose values may be secret.
-fn variables(name: &str, before: &Json, after: &Json, change: Change) -> Change {
+/// Adds a field to `change` for each environment variable that differs, with its values marked secret.
+fn env_differences(name: &str, before: &Json, after: &Json, change: Change) -> Change {
     let pairs = |json: &Json| -> Vec<(String, String)> {
         let lines = json.as_array().into_iter().flatten().map(text);
         lines.map(|line| line.split_once('=').unwrap_or((line, ""))).map(|(k, v)| (k.to_string(), v.to_string())).collect()

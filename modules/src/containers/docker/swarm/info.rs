@@ -116,7 +116,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-/// What Docker's own program lists of a node, service or task.
+/// Summarises a node, service or task in the columns that Docker's CLI lists. `what` is `nodes`, `services` or `tasks`.
 fn brief(what: &str, item: &Json, nodes: &Json) -> Json {
     let nodes = nodes.as_array().map_or(&[][..], Vec::as_slice);
     match what {

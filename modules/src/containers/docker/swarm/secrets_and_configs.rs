@@ -111,7 +111,7 @@ pub(super) fn converge(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) ->
             // The name is free only once the old one is gone, and nobody can tell what a secret held: first it shows whether there can be
             // such a new one at all.
             let trial =
-                There { id: make(kind, &named(&body, &trial_name(&full)), engine, host)?, name: trial_name(&full), ..There::default() };
+                There { id: make(kind, &with_name(&body, &trial_name(&full)), engine, host)?, name: trial_name(&full), ..There::default() };
             remove(&trial, host)?;
         }
         old.iter().try_for_each(|one| remove(one, host))?;
@@ -132,25 +132,27 @@ pub(super) fn converge(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) ->
     })
 }
 
-/// Makes one; its identity.
+/// Creates a secret or config and returns its ID.
 fn make(kind: &str, body: &Json, engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
     let answer = host.tell_engine(engine, &Call::post(format!("/{kind}s/create"), body))?.unwrap_or_default();
     let made = answer.require(&format!("Error creating {kind} {}", body["Name"].as_str().unwrap_or_default()))?.json();
     Ok(made["ID"].as_str().unwrap_or_default().to_string())
 }
 
-fn named(body: &Json, name: &str) -> Json {
+/// Returns a copy of the request body with another `Name`.
+fn with_name(body: &Json, name: &str) -> Json {
     let mut body = body.clone();
     body["Name"] = json!(name);
     body
 }
 
-/// A name for a trial: swarms take 64 characters.
+/// Returns the temporary name under which a new secret or config is tried out, within the swarm's limit of 64 characters.
 fn trial_name(name: &str) -> String {
     format!("{}.successor", name.chars().take(54).collect::<String>())
 }
 
-/// Makes configs again as they were, since their content can be read.
+/// Recreates the deleted old configs after a failed replacement; secrets cannot be, as their content is unreadable. Returns `why` with a
+/// note on each.
 fn put_back(why: ModuleError, kind: &str, old: &[There], engine: &Engine, host: &mut Host) -> ModuleError {
     let ModuleError::Failed(mut failure) = why else { return why };
     for one in old {
@@ -161,10 +163,12 @@ fn put_back(why: ModuleError, kind: &str, old: &[There], engine: &Engine, host: 
     ModuleError::Failed(failure)
 }
 
+/// Returns the SHA-224 of the content, in hex.
 fn digest(content: &[u8]) -> String {
     Sha224::digest(content).iter().map(|b| format!("{b:02x}")).collect()
 }
 
+/// Returns the bytes given by `data`, Base64-decoded if asked, or read from `data_src`; `None` if neither is set.
 fn content(wanted: &Wanted<'_>, host: &mut Host) -> Result<Option<Vec<u8>>, ModuleError> {
     match (wanted.data, wanted.data_src) {
         (Some(_), Some(_)) => Err(ModuleError::failed("parameters are mutually exclusive: data|data_src")),
@@ -181,7 +185,7 @@ fn content(wanted: &Wanted<'_>, host: &mut Host) -> Result<Option<Vec<u8>>, Modu
     }
 }
 
-/// Those that the swarm has under this name, the newest last.
+/// Returns the swarm's secrets or configs with this name, or its `NAME_vN` versions if rolling, the newest last.
 fn list(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) -> Result<Vec<There>, ModuleError> {
     let filter = json!({"name": [wanted.name]}).to_string();
     let answer = host.question_engine(engine, &Call::new("GET", format!("/{}s?filters={}", wanted.kind, escaped(&filter))))?;

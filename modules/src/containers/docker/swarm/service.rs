@@ -260,7 +260,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let key = args.name.as_str();
     let there = match host.remembered("swarm service", key) {
         Some(known) => known.to_json(),
-        None => look(key, &engine, host)?,
+        None => find_service(key, &engine, host)?,
     };
     let answer = |changes: Vec<String>, rebuilt: bool, service: Value| {
         Outcome::new().with("changes", changes).with("rebuilt", rebuilt).with("swarm_service", service)
@@ -357,7 +357,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         for warning in answer.map(|a| a.json()).iter().flat_map(|a| a["Warnings"].as_array().cloned().unwrap_or_default()) {
             host.warn(format!("Docker warning: {}", warning.as_str().unwrap_or_default()));
         }
-        let after = look(key, &engine, host)?;
+        let after = find_service(key, &engine, host)?;
         match parts.iter().find(|part| !satisfies(part.shape, part.strictness(), &part.wanted, &part.read(&after["Spec"]))) {
             Some(part) => {
                 Err(Failure::new(format!("the service {key} did not converge: its {} is {}", part.name, part.read(&after["Spec"]))).into())
@@ -368,7 +368,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(answer(changes, anew, service))
 }
 
-fn look(name: &str, engine: &Engine, host: &mut Host) -> Result<Json, ModuleError> {
+/// Returns the service with this name, or null if there is none.
+fn find_service(name: &str, engine: &Engine, host: &mut Host) -> Result<Json, ModuleError> {
     let filter = json!({"name": [name]}).to_string();
     let answer = host.question_engine(engine, &Call::new("GET", format!("/services?filters={}", escaped(&filter))))?;
     if answer.status == 503 {

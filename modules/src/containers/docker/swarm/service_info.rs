@@ -71,20 +71,20 @@ pub(super) const ROLLBACK: [(&str, &str); 6] = [
     ("order", "Order"),
 ];
 
-/// Where a part stands, and as what it compares.
+/// Returns the path of a service option in Docker's spec, and the shape by which it is compared.
 pub(super) fn place(name: &str) -> (&'static str, Shape) {
     PARTS.iter().find(|(known, ..)| *known == name).map_or(("", Value), |(_, path, shape)| (path, *shape))
 }
 
-/// What a service has though the task does not say so, and loses when it is changed.
+/// Returns the non-default options that the service has but the task omits, with their values: an update drops them.
 pub(super) fn spare(given: &[Part], spec: &Json) -> Vec<(&'static str, Json)> {
     let others = PARTS.iter().filter(|(name, ..)| *name != "replicas" && given.iter().all(|part| part.name != *name));
     let set = others.map(|(name, path, _)| (*name, at(spec, path).clone()));
-    set.filter(|(name, is)| !same(is, &Json::Null) && *is != usual(name)).collect()
+    set.filter(|(name, is)| !same(is, &Json::Null) && *is != default_value(name)).collect()
 }
 
-/// What Docker's own program writes down where nothing is said.
-fn usual(name: &str) -> Json {
+/// Returns the default that Docker's CLI writes for a service option, or null.
+fn default_value(name: &str) -> Json {
     match name {
         "endpoint_mode" => json!("vip"),
         "restart_policy" => json!("any"),
@@ -100,11 +100,11 @@ fn usual(name: &str) -> Json {
     }
 }
 
-/// All parts as the task wants them, as its options are written.
+/// Builds the return value `swarm_service`: every option as the task wants it, null where not given.
 pub(super) fn told(parts: &[Part], mode: &str, replicas: &Json) -> Json {
     let wanted = |name: &str| parts.iter().find(|part| part.name == name).map(|part| &part.wanted);
     let mut out: serde_json::Map<String, Json> =
-        PARTS.iter().map(|(name, ..)| (name.to_string(), wanted(name).map_or(Json::Null, |wanted| written(name, wanted)))).collect();
+        PARTS.iter().map(|(name, ..)| (name.to_string(), wanted(name).map_or(Json::Null, |wanted| to_task_form(name, wanted)))).collect();
     out.insert("mode".into(), json!(mode));
     out.insert("replicas".into(), replicas.clone());
     let disabled = wanted("healthcheck").map(|check| check["Test"] == json!(["NONE"]));
@@ -115,8 +115,8 @@ pub(super) fn told(parts: &[Part], mode: &str, replicas: &Json) -> Json {
     Json::Object(out)
 }
 
-/// A part as its option is written.
-fn written(name: &str, wanted: &Json) -> Json {
+/// Converts an option's value from the form of Docker's spec to that of a task.
+fn to_task_form(name: &str, wanted: &Json) -> Json {
     let one = |from: &Json, names: &[(&str, &str)]| names.iter().map(|(name, path)| (name.to_string(), at(from, path).clone())).collect();
     let each = |names: &[(&str, &str)]| wanted.as_array().into_iter().flatten().map(|item| one(item, names)).collect::<Json>();
     let given = |mut all: Json| {

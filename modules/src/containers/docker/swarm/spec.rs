@@ -24,7 +24,7 @@ pub(super) struct Part {
 }
 
 impl Part {
-    /// What a service has of it.
+    /// Returns this option's current value in a service's spec. The image's digest is dropped unless the wanted image has one.
     pub(super) fn read(&self, spec: &Json) -> Json {
         let there = at(spec, self.path);
         match (self.name, there.as_str()) {
@@ -33,7 +33,7 @@ impl Part {
             _ => there.clone(),
         }
     }
-    /// A task's lists and dictionaries are all of them, but for settings.
+    /// Returns how this option is compared: strictly, except that `healthcheck` and `rollback_config` may have further keys.
     pub(super) fn strictness(&self) -> Strictness {
         match self.name {
             "healthcheck" | "rollback_config" => Strictness::AllowMorePresent,
@@ -57,6 +57,7 @@ pub(super) fn put(json: &mut Json, path: &str, value: Json) {
 struct Parts(Vec<Part>);
 
 impl Parts {
+    /// Adds the option `name` with its wanted value, if the task gives one.
     fn add(&mut self, name: &'static str, wanted: Option<Json>) {
         if let Some(wanted) = wanted {
             let (path, shape) = place(name);
@@ -65,7 +66,7 @@ impl Parts {
     }
 }
 
-/// Everything that the task wants of the service.
+/// Converts every option that the task gives to its wanted value in the service's spec.
 pub(super) fn parts(args: &Args, engine: &Engine, host: &mut Host) -> Result<Vec<Part>, ModuleError> {
     let mut parts = Parts(Vec::new());
     let text_of = |given: &Option<String>| given.as_ref().map(|t| json!(t));
@@ -79,7 +80,7 @@ pub(super) fn parts(args: &Args, engine: &Engine, host: &mut Host) -> Result<Vec
     };
     parts.add("command", command.map(|c| json!(c)));
     parts.add("args", list_of(&args.args));
-    parts.add("env", variables(args, host)?);
+    parts.add("env", merged_env(args, host)?);
     parts.add("working_dir", text_of(&args.working_dir));
     parts.add("user", text_of(&args.user));
     parts.add("groups", list_of(&args.groups));
@@ -112,14 +113,14 @@ pub(super) fn parts(args: &Args, engine: &Engine, host: &mut Host) -> Result<Vec
         parts.add("replicas", Some(json!(args.replicas)));
     }
     parts.add("endpoint_mode", args.endpoint_mode.map(|m| json!(m.word())));
-    parts.add("publish", each(&args.publish, published)?);
+    parts.add("publish", convert_each(&args.publish, published)?);
     let networks =
         args.networks.as_ref().map(|list| list.iter().map(|n| network(n, engine, host)).collect::<Result<Vec<_>, _>>()).transpose()?;
     parts.add("networks", networks.map(Json::Array));
-    parts.add("mounts", each(&args.mounts, mount)?);
+    parts.add("mounts", convert_each(&args.mounts, mount)?);
     for (name, kind, given) in [("configs", "config", &args.configs), ("secrets", "secret", &args.secrets)] {
         let all =
-            given.as_ref().map(|list| list.iter().map(|map| kept(kind, map, engine, host)).collect::<Result<Vec<_>, _>>()).transpose()?;
+            given.as_ref().map(|list| list.iter().map(|map| secret_or_config_ref(kind, map, engine, host)).collect::<Result<Vec<_>, _>>()).transpose()?;
         parts.add(name, all.map(Json::Array));
     }
     for (option, cpus, memory, given) in
@@ -165,7 +166,7 @@ pub(super) fn parts(args: &Args, engine: &Engine, host: &mut Host) -> Result<Vec
     Ok(parts.0)
 }
 
-/// An image's name, with the digest that the registry has if it is asked for.
+/// Returns the image reference for the spec; with `resolve`, pinned to the digest that the registry has.
 fn image(name: &str, resolve: bool, engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
     let (repository, tag) = crate::containers::docker::image_parts(name);
     let full = crate::containers::docker::image_name(repository, tag.unwrap_or("latest"));
@@ -182,7 +183,8 @@ fn image(name: &str, resolve: bool, engine: &Engine, host: &mut Host) -> Result<
     Ok(digest.map_or(full.clone(), |digest| format!("{full}@{digest}")))
 }
 
-fn variables(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError> {
+/// Merges `env_files` and `env` into a sorted list of `NAME=value`, later ones winning; `None` if neither is given.
+fn merged_env(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError> {
     if args.env.is_none() && args.env_files.is_none() {
         return Ok(None);
     }
@@ -213,6 +215,7 @@ fn variables(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError> 
     Ok(Some(json!(all.iter().map(|(k, v)| format!("{k}={v}")).collect::<Vec<_>>())))
 }
 
+/// Converts the option `healthcheck` to the form of Docker's API.
 fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
     let mut out = json!({});
     match part(given, "test").map(Value::reveal) {
@@ -231,10 +234,12 @@ fn healthcheck(given: &Map) -> Result<Json, ModuleError> {
     Ok(out)
 }
 
-fn each(given: &Option<Vec<Map>>, one: impl Fn(&Map) -> Result<Json, ModuleError>) -> Result<Option<Json>, ModuleError> {
+/// Converts each entry of a list option with `one` into a JSON array; `None` if the option is not given.
+fn convert_each(given: &Option<Vec<Map>>, one: impl Fn(&Map) -> Result<Json, ModuleError>) -> Result<Option<Json>, ModuleError> {
     given.as_ref().map(|list| list.iter().map(one).collect::<Result<Vec<_>, _>>().map(Json::Array)).transpose()
 }
 
+/// Converts one entry of `publish` to a port of the service's spec.
 fn published(map: &Map) -> Result<Json, ModuleError> {
     let port =
         |name: &str| part(map, name).map(u16::from_value).transpose().map_err(|why| ModuleError::failed(format!("publish: {name} {why}")));
@@ -249,7 +254,7 @@ fn published(map: &Map) -> Result<Json, ModuleError> {
     Ok(out)
 }
 
-/// A network by its identity: services show no names.
+/// Converts one entry of `networks` to a network attachment, looking up its ID, as services show no names.
 fn network(given: &Value, engine: &Engine, host: &mut Host) -> Result<Json, ModuleError> {
     let (name, map) = match given.as_map() {
         Some(map) => (
@@ -274,6 +279,7 @@ fn network(given: &Value, engine: &Engine, host: &mut Host) -> Result<Json, Modu
     Ok(out)
 }
 
+/// Converts one entry of `mounts` to a mount of the service's spec.
 fn mount(map: &Map) -> Result<Json, ModuleError> {
     let target = part(map, "target").map(text).ok_or_else(|| Failure::new("missing required arguments: target found in mounts"))?;
     let kind = part(map, "type").map_or("bind".to_string(), text);
@@ -318,8 +324,8 @@ fn mount(map: &Map) -> Result<Json, ModuleError> {
     Ok(out)
 }
 
-/// A secret or configuration, by the identity that the swarm gave it.
-fn kept(kind: &str, map: &Map, engine: &Engine, host: &mut Host) -> Result<Json, ModuleError> {
+/// Converts one entry of `secrets` or `configs` to a reference in the service's spec, looking up its ID unless given.
+fn secret_or_config_ref(kind: &str, map: &Map, engine: &Engine, host: &mut Host) -> Result<Json, ModuleError> {
     let (id_key, name_key) = (format!("{kind}_id"), format!("{kind}_name"));
     let name =
         part(map, &name_key).map(text).ok_or_else(|| Failure::new(format!("missing required arguments: {name_key} found in {kind}s")))?;
@@ -343,6 +349,7 @@ fn kept(kind: &str, map: &Map, engine: &Engine, host: &mut Host) -> Result<Json,
     Ok(json!({format!("{title}ID"): id, format!("{title}Name"): name, "File": file}))
 }
 
+/// Adds the suboptions of `placement` to `parts`.
 fn placement(given: &Map, parts: &mut Parts) -> Result<(), ModuleError> {
     if let Some(list) = part(given, "constraints") {
         let list = Vec::<String>::from_value(list).map_err(|why| ModuleError::failed(format!("placement.constraints {why}")))?;
@@ -365,6 +372,7 @@ fn capital(word: &str) -> String {
     chars.next().map_or(String::new(), |c| c.to_uppercase().chain(chars).collect())
 }
 
+/// Converts the option `rollback_config` to the form of Docker's API.
 fn rollback(given: &Map) -> Result<Json, ModuleError> {
     let mut out = json!({});
     for (name, key) in ROLLBACK {
@@ -375,7 +383,7 @@ fn rollback(given: &Map) -> Result<Json, ModuleError> {
     Ok(out)
 }
 
-/// A setting of how tasks are started again or changed.
+/// Converts one suboption of `restart_config`, `update_config` or `rollback_config`, if given; durations become nanoseconds.
 fn setting(option: &str, name: &str, given: &Map) -> Result<Option<Json>, ModuleError> {
     let Some(given) = part(given, name) else { return Ok(None) };
     let wrong = |why: String| ModuleError::failed(format!("{option}.{name} {why}"));

@@ -73,7 +73,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let private = PrivateFolder::new()?;
     let files = files(args, private.path())?;
-    let before = look(&args.name, &engine, host)?;
+    let before = inspect_stack(&args.name, &engine, host)?;
     let wishes = rehearse(args, &program, &files, &engine, host)?;
     let action = if before.services.is_empty() { Action::Create } else { Action::Update };
     let change = before.differences(&wishes, Change::new(action, "stack", args.name.as_str()));
@@ -89,7 +89,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if host.remembered("stack", &args.name).is_some() {
         return Ok(Outcome::new().with_unknown("stack_spec_diff"));
     }
-    let (before, after) = (before.specs(), look(&args.name, &engine, host)?.specs());
+    let (before, after) = (before.specs(), inspect_stack(&args.name, &engine, host)?.specs());
     let differing = after.iter().filter(|service| !before.contains(service)).map(|(name, spec)| (name, veiled(spec, &["Env"])));
     Ok(Outcome::new()
         .with("stack_spec_diff", Value::map(differing))
@@ -112,7 +112,7 @@ fn files(args: &Args, folder: &Path) -> Result<Vec<PathBuf>, ModuleError> {
     args.compose.iter().enumerate().map(file).collect()
 }
 
-/// The engine that a context of the program names.
+/// Returns `usual` with the daemon address and TLS settings of a Docker CLI context.
 fn of_context(context: &str, program: &str, usual: Engine, host: &mut Host) -> Result<Engine, ModuleError> {
     let output = host.query(&Command::new([program, "context", "inspect", context]))?;
     if !output.success() {
@@ -134,7 +134,7 @@ fn of_context(context: &str, program: &str, usual: Engine, host: &mut Host) -> R
     })
 }
 
-/// How the program is told where the engine is.
+/// Returns the Docker CLI flags that select the daemon: `--context`, or `--host` with its TLS flags.
 fn place(args: &Args, engine: &Engine) -> Vec<String> {
     if let Some(context) = &args.cli_context {
         return vec!["--context".into(), context.clone()];
@@ -148,6 +148,7 @@ fn place(args: &Args, engine: &Engine) -> Vec<String> {
         .collect()
 }
 
+/// Builds the `docker stack deploy` command; `place` holds the flags that select the daemon.
 fn deployment(args: &Args, program: &str, place: &[String], detach: bool, files: &[PathBuf]) -> Command {
     let mut argv = vec![program.to_string()];
     argv.extend_from_slice(place);
@@ -161,7 +162,7 @@ fn deployment(args: &Args, program: &str, place: &[String], detach: bool, files:
     Command { timeout: Some(Duration::from_secs(600)), ..Command::new(argv) }
 }
 
-/// What a deployment would change.
+/// Dry-runs `docker stack deploy` against a stand-in for the daemon, and returns the API requests by which it would change things.
 fn rehearse(args: &Args, program: &str, files: &[PathBuf], engine: &Engine, host: &mut Host) -> Result<Vec<Wish>, ModuleError> {
     let stage = host.files().stage(files)?;
     let places: Vec<PathBuf> = files.iter().map(|file| stage.place(file)).collect();
@@ -174,8 +175,8 @@ fn rehearse(args: &Args, program: &str, files: &[PathBuf], engine: &Engine, host
     Ok(wishes.into_iter().map(real).collect())
 }
 
-/// What the swarm has of a stack; nothing where the plan makes the swarm.
-fn look(stack: &str, engine: &Engine, host: &mut Host) -> Result<Stack, ModuleError> {
+/// Returns the stack's services, secrets and configs, and all networks; nothing if this plan creates the swarm.
+fn inspect_stack(stack: &str, engine: &Engine, host: &mut Host) -> Result<Stack, ModuleError> {
     if host.remembered("swarm", "swarm").is_some_and(|state| state.as_str() == Some("active")) {
         return Ok(Stack::default());
     }
@@ -199,7 +200,7 @@ fn look(stack: &str, engine: &Engine, host: &mut Host) -> Result<Stack, ModuleEr
 fn remove(args: &Args, program: &str, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
     let there = match host.remembered("stack", &args.name) {
         Some(known) => known.truthy(),
-        None => !look(&args.name, engine, host)?.is_empty(&args.name),
+        None => !inspect_stack(&args.name, engine, host)?.is_empty(&args.name),
     };
     if !there {
         return Ok(Outcome::new());
@@ -210,7 +211,7 @@ fn remove(args: &Args, program: &str, engine: &Engine, host: &mut Host) -> Resul
     host.make_so(change, Value::Bool(false), |host| {
         let mut done = host.perform(&command)?.unwrap_or_default();
         for _ in 0..args.absent_retries {
-            if look(&args.name, engine, host)?.is_empty(&args.name) {
+            if inspect_stack(&args.name, engine, host)?.is_empty(&args.name) {
                 return Ok(());
             }
             host.pause(Duration::from_secs(args.absent_retries_interval))?;

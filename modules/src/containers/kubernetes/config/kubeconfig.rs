@@ -65,7 +65,7 @@ struct Entry {
 }
 
 impl Kubeconfig {
-    /// Adds the content of a file after those that count before it.
+    /// Adds a parsed kubeconfig file, with lower precedence than those added before. Its relative paths start at `folder`.
     pub(crate) fn add(&mut self, content: Json, folder: &Path) {
         self.files.push((content, folder.to_path_buf()));
     }
@@ -85,7 +85,8 @@ impl Kubeconfig {
         })
     }
 
-    /// An entry by its name, of the first file that has one: those of later files do not add to it.
+    /// Returns the context, cluster or user (`part`) with this name from the first file that has it; later files do not add to it. Fails on
+    /// fields not in `known`.
     fn entry(&self, part: &str, name: &str, known: &[&str]) -> Result<Entry, ModuleError> {
         let title = format!("{part} {name:?}");
         for (file, folder) in &self.files {
@@ -107,6 +108,7 @@ impl Kubeconfig {
 }
 
 impl Entry {
+    /// Returns the error that a field has to be of the `wanted` form.
     fn wrong(&self, field: &str, wanted: &str) -> ModuleError {
         ModuleError::failed(format!("the kubeconfig's {}: `{field}` has to be {wanted}", self.title))
     }
@@ -143,7 +145,7 @@ impl Entry {
         Ok(self.text(field)?.map(|path| self.folder.join(path)))
     }
 
-    /// What stands there in Base64.
+    /// Returns a field decoded from Base64, or `None` if it is unset.
     fn data(&self, field: &str) -> Result<Option<Vec<u8>>, ModuleError> {
         let decoded = self.text(field)?.map(|text| STANDARD.decode(text.split_whitespace().collect::<String>()));
         decoded.transpose().map_err(|_| self.wrong(field, "in Base64: it is not Base64"))
@@ -167,7 +169,7 @@ impl Context {
         Ok(Cluster { base, namespace: self.namespace.clone().unwrap_or_else(|| "default".into()), acting: Acting::default() })
     }
 
-    /// Logs in as its user does.
+    /// Adds the credentials of the context's user to the base request. Fails for `exec` and `auth-provider`, which are not run.
     pub(crate) fn log_in(&self, base: &mut Request, host: &mut Host) -> Result<(), ModuleError> {
         let Some(user) = &self.user else { return Ok(()) };
         if let Some(way) = ["exec", "auth-provider"].iter().find(|way| !user.fields[**way].is_null()) {
@@ -192,7 +194,7 @@ impl Context {
         certificate(user, base, host)
     }
 
-    /// As whom its user acts.
+    /// Returns the impersonation settings (`as`, `as-groups` …) of the context's user.
     pub(crate) fn acting(&self) -> Result<Acting, ModuleError> {
         let Some(user) = &self.user else { return Ok(Acting::default()) };
         let mut extra = Vec::new();
@@ -207,7 +209,7 @@ impl Context {
     }
 }
 
-/// The user's token. What the file holds counts before what stands beside it, which may have run out.
+/// Returns the user's token: that in `tokenFile`, else the inline `token`, which may have expired.
 fn token(user: &Entry, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let beside = user.text("token")?;
     let Some(path) = user.path("tokenFile")? else { return Ok(beside) };
@@ -220,7 +222,7 @@ fn token(user: &Entry, host: &mut Host) -> Result<Option<String>, ModuleError> {
     }
 }
 
-/// The user's certificate and its key, each of which stands in the kubeconfig or in a file.
+/// Adds the user's client certificate and key, each inline or in a file, to the base request.
 fn certificate(user: &Entry, base: &mut Request, host: &mut Host) -> Result<(), ModuleError> {
     let (certificate, key) = (user.data("client-certificate-data")?, user.data("client-key-data")?);
     let (certificate_path, key_path) = (user.path("client-certificate")?, user.path("client-key")?);
@@ -245,7 +247,7 @@ fn certificate(user: &Entry, base: &mut Request, host: &mut Host) -> Result<(), 
     Ok(())
 }
 
-/// A kubeconfig that says nothing but this cluster and this login, for programs that read one.
+/// Builds a kubeconfig with only this cluster and its credentials, for programs that read one.
 pub(crate) fn alone(cluster: &Cluster) -> Json {
     let Cluster { base, namespace, acting } = cluster;
     let path = |path: &PathBuf| std::path::absolute(path).unwrap_or_else(|_| path.clone()).display().to_string();

@@ -7,7 +7,7 @@ pub(super) fn is_leaving(object: &Json) -> bool {
     !object["metadata"]["deletionTimestamp"].is_null()
 }
 
-/// Whether an object goes without being removed itself.
+/// Returns true if the object's namespace is being deleted, or would be by this plan.
 pub(super) fn leaves_with_its_namespace(object: &Object, api: &Api, host: &mut Host) -> bool {
     if !object.kind.namespaced || space(object, api, host) == Space::Goes {
         return object.kind.namespaced;
@@ -43,6 +43,7 @@ pub(super) fn remove_all(args: &Args, host: &mut Host) -> Result<Outcome, Module
     Ok(Outcome::new().with("result", Value::map::<&str>([])))
 }
 
+/// Deletes an object with the task's `delete_options`, and records that for later tasks of a plan.
 pub(super) fn remove(args: &Args, object: &Object, there: &Json, api: &Api, host: &mut Host) -> Result<(), ModuleError> {
     let mut options = args.delete_options.clone().map_or_else(|| json!({}), |given| Value::from(given).revealed().to_json());
     options["apiVersion"] = json!("v1");
@@ -60,6 +61,7 @@ pub(super) fn remove(args: &Args, object: &Object, there: &Json, api: &Api, host
     Ok(())
 }
 
+/// Waits until the object is gone, if `wait` is set. Fails on timeout.
 pub(super) fn wait_gone(args: &Args, object: &Object, api: &Api, host: &mut Host) -> Result<(), ModuleError> {
     if !args.wait {
         return Ok(());
@@ -71,6 +73,7 @@ pub(super) fn wait_gone(args: &Args, object: &Object, api: &Api, host: &mut Host
     Err(still_there(args, object))
 }
 
+/// Returns the error for a deletion that timed out.
 pub(super) fn still_there(args: &Args, object: &Object) -> ModuleError {
     let why = format!("{} {}: Resource deletion timed out after {} seconds", object.kind.kind, object.title(), args.wait_timeout);
     Failure::new(why).hint("a finalizer may hold it: look at metadata.finalizers").into()

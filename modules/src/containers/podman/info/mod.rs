@@ -8,7 +8,8 @@ use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::Value as Json;
 
-/// Those of a kind with these names, or all of them, as the return value `returns`.
+/// Inspects the named containers or images (`kind`), or all of them, and returns them as the return value `returns`. Missing ones are left
+/// out.
 fn inspected(program: &str, kind: &str, names: Option<&[String]>, returns: &str, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !program.contains('/') && !host.has_program(program) {
         return Err(host.missing_program(program, "install the package `podman`"));

@@ -13,11 +13,12 @@ fn digest(parts: &[&[u8]]) -> [u8; 32] {
     parts.iter().fold(Sha256::new(), |digest, part| digest.chain_update(part)).finalize().into()
 }
 
-/// So many bytes of a text that repeats itself.
+/// Repeats `text` cyclically to exactly `length` bytes.
 fn repeated(text: &[u8], length: usize) -> Vec<u8> {
     text.iter().copied().cycle().take(length).collect()
 }
 
+/// Computes the SHA-256 crypt hash of a password, in crypt's Base64, without prefix or salt.
 fn crypt(password: &[u8], salt: &[u8], rounds: u32) -> String {
     let length = password.len();
     let other = digest(&[password, salt, password]);
@@ -57,13 +58,13 @@ fn crypt(password: &[u8], salt: &[u8], rounds: u32) -> String {
     out
 }
 
-/// What a server would keep of a password with this salt.
+/// Returns the `caching_sha2_password` authentication string for a password, with a fixed salt; empty for an empty password.
 pub(crate) fn kept(password: &str) -> String {
     let salt = "0123456789abcdefghij";
     if password.is_empty() { String::new() } else { format!("{HEAD}005${salt}{}", crypt(password.as_bytes(), salt.as_bytes(), 5000)) }
 }
 
-/// Whether what a server keeps is of this password.
+/// Returns true if the stored authentication string `kept` is a hash of this password.
 pub(super) fn is_of(password: &str, kept: &str) -> bool {
     if password.is_empty() || kept.is_empty() {
         return password == kept;
