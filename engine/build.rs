@@ -35,7 +35,7 @@ fn main() -> Result<(), Box<dyn Error>> {
                 let built = build_agents(&modules, &out)?;
                 carried.push(carry_both(&own, &built.join("engine-agent"), &built.join("engine-core-agent"), &out)?);
             }
-            for (name, file) in others()? {
+            for (name, file) in prebuilt_agents()? {
                 if !linux || name != own {
                     carried.push(carry_both(&name, &file, &file.with_file_name(format!("engine-core-agent-{name}")), &out)?);
                 }
@@ -46,7 +46,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// The name of a machine in the names of agents, by what Rust calls its processor.
+/// Returns the architecture name used in agents' file names for a Rust `target_arch`: `i686` for `x86`, `armv7` for `arm`.
 fn machine(processor: &str) -> String {
     match processor {
         "x86" => "i686",
@@ -56,8 +56,8 @@ fn machine(processor: &str) -> String {
     .to_owned()
 }
 
-/// The agents for other machines in the folder `ENGINE_AGENTS`: files such as `engine-agent-aarch64`.
-fn others() -> Result<Vec<(String, PathBuf)>, Box<dyn Error>> {
+/// Returns the architecture and path of each agent in the folder `ENGINE_AGENTS`: files such as `engine-agent-aarch64`.
+fn prebuilt_agents() -> Result<Vec<(String, PathBuf)>, Box<dyn Error>> {
     let Some(folder) = std::env::var_os("ENGINE_AGENTS").filter(|folder| !folder.is_empty()) else { return Ok(Vec::new()) };
     let mut found = Vec::new();
     for entry in std::fs::read_dir(&folder).map_err(|e| format!("ENGINE_AGENTS names the folder `{}`: {e}", folder.display()))? {
@@ -114,7 +114,7 @@ fn build_agents(modules: &Path, out: &Path) -> Result<PathBuf, Box<dyn Error>> {
     let mut build = Command::new(std::env::var("CARGO")?);
     build.args(["build", "--profile", "agent", "--bins", "--features", "agent", "--target", &target]);
     build.arg("--manifest-path").arg(modules.join("Cargo.toml")).arg("--target-dir").arg(&folder).env("CARGO_BUILD_BUILD_DIR", &folder);
-    build.args(passed_on());
+    build.args(inherited_cargo_flags());
     let given = std::env::var("CARGO_ENCODED_RUSTFLAGS").unwrap_or_default();
     let mut flags: Vec<&str> = given.split('\u{1f}').filter(|flag| !flag.is_empty()).collect();
     // With frame pointers, the tables that tell how each function uses the stack are a third smaller, and the agent, packed, by 100 kB.
@@ -134,14 +134,16 @@ fn build_agents(modules: &Path, out: &Path) -> Result<PathBuf, Box<dyn Error>> {
     Ok(folder.join(target).join("agent"))
 }
 
-/// The options of the outer cargo that hold for the inner one as well. It tells build scripts nothing of them.
-fn passed_on() -> Vec<String> {
+/// Returns those of `--offline`, `--locked` and `--frozen` that the outer cargo was given, for the inner one. They are read from its
+/// command line, since cargo does not tell build scripts.
+fn inherited_cargo_flags() -> Vec<String> {
     let line = std::fs::read(format!("/proc/{}/cmdline", std::os::unix::process::parent_id())).unwrap_or_default();
     let words = line.split(|byte| *byte == 0).map(|word| String::from_utf8_lossy(word).into_owned());
     words.take_while(|word| word != "--").filter(|word| matches!(word.as_str(), "--offline" | "--locked" | "--frozen")).collect()
 }
 
-/// Packs a full agent, and its core agent if that file is there. Returns an expression for `remote/startup/executable.rs`.
+/// Compresses a full agent, and its core agent if that file exists. Returns the Rust expression that embeds them in
+/// `remote/startup/executable.rs`.
 fn carry_both(machine: &str, full: &Path, core: &Path, out: &Path) -> Result<String, Box<dyn Error>> {
     let core = match core.is_file() {
         true => format!("Some(&Carried {{ {}, core: None }})", carry(machine, ("core", CORE_LIMIT), core, out)?),
@@ -150,7 +152,8 @@ fn carry_both(machine: &str, full: &Path, core: &Path, out: &Path) -> Result<Str
     Ok(format!("Carried {{ {}, core: {core} }}", carry(machine, ("full", AGENT_LIMIT), full, out)?))
 }
 
-/// Packs an agent of a kind, and returns the fields that say what it is.
+/// Compresses an agent, warns if it exceeds `limit` bytes, and returns the Rust source of its `Carried` fields: machine, hash, size and
+/// both archives.
 fn carry(machine: &str, (kind, limit): (&str, u64), agent: &Path, out: &Path) -> Result<String, Box<dyn Error>> {
     let bytes = std::fs::read(agent)?;
     let [zstd, xz] = ["zst", "xz"].map(|form| out.join(format!("{machine}-{kind}.{form}")));
@@ -166,13 +169,14 @@ fn carry(machine: &str, (kind, limit): (&str, u64), agent: &Path, out: &Path) ->
     Ok(format!("machine: {machine:?}, hash: {hash:?}, size: {size}, zstd: include_bytes!({zstd:?}), xz: include_bytes!({xz:?})"))
 }
 
-/// Has `engine-packer` pack an agent in two forms. It runs here, whatever machine the program is for.
+/// Runs `engine-packer` to compress an agent to the zstd and xz files in `forms`. The packer runs on the build host, whatever the target
+/// is.
 fn pack(machine: &str, agent: &Path, forms: [&Path; 2], out: &Path) -> Result<(), Box<dyn Error>> {
     let packer = Path::new(&std::env::var("CARGO_MANIFEST_DIR")?).join("packer");
     println!("cargo::rerun-if-changed={}", packer.display());
     let folder = out.join("packer");
     let mut run = Command::new(std::env::var("CARGO")?);
-    run.args(["run", "--quiet", "--release", "--target", &std::env::var("HOST")?]).args(passed_on());
+    run.args(["run", "--quiet", "--release", "--target", &std::env::var("HOST")?]).args(inherited_cargo_flags());
     run.arg("--manifest-path").arg(packer.join("Cargo.toml")).arg("--target-dir").arg(&folder).env("CARGO_BUILD_BUILD_DIR", &folder);
     run.args(["--", machine]).arg(agent).args(forms);
     // Flags may be for the other machine.

@@ -76,23 +76,23 @@ impl Diagnostic {
     pub fn input(summary: impl Into<String>) -> Diagnostic {
         Diagnostic::new(Kind::Input, summary)
     }
-    /// Returns what a plan cannot know, and what that depends on.
+    /// Returns a diagnostic of kind `Unknown`, which says that a plan cannot know `what` because it depends on `cause`.
     pub fn unknown(what: &str, cause: &str) -> Diagnostic {
         Diagnostic::new(Kind::Unknown, format!("`{what}` depends on {cause}"))
     }
-    /// Says where, unless a more exact place is known already.
+    /// Sets the source location, unless the diagnostic has one already.
     #[must_use]
     pub fn at(mut self, place: &Place) -> Diagnostic {
         self.place.get_or_insert_with(|| place.clone());
         self
     }
-    /// Says it in Ansible's words, for results.
+    /// Sets Ansible's wording of the error, which a task result shows as `msg`.
     #[must_use]
     pub fn said(mut self, words: impl Into<String>) -> Diagnostic {
         self.said = Some(words.into());
         self
     }
-    /// Says before Ansible's words what was done when it went wrong.
+    /// Prefixes Ansible's wording of the error with `doing`, the step that failed.
     #[must_use]
     pub fn said_while(mut self, doing: &str) -> Diagnostic {
         self.said = Some(format!("{doing}: {}", self.words()));
@@ -102,7 +102,7 @@ impl Diagnostic {
     pub fn words(&self) -> &str {
         self.said.as_ref().unwrap_or(&self.summary)
     }
-    /// Says what the marked text is.
+    /// Sets the text shown under the marked source text.
     #[must_use]
     pub fn label(mut self, label: impl Into<String>) -> Diagnostic {
         self.label = Some(label.into());

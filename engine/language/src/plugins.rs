@@ -30,7 +30,7 @@ impl Kind {
     /// All of them.
     pub const ALL: [Kind; 4] = [Kind::Filter, Kind::Test, Kind::Lookup, Kind::Action];
 
-    /// Returns the word for it, also in names of folders.
+    /// Returns the kind's name (`filter`, `test`, `lookup`, `action`), as used in plugin folder names.
     pub fn word(self) -> &'static str {
         match self {
             Kind::Filter => "filter",
@@ -87,10 +87,11 @@ pub struct Plugin {
 }
 
 impl Plugin {
-    /// Returns what it makes of these arguments. Secrets and unknown values are the caller's to mind.
+    /// Runs the plugin in Python with these arguments and returns its result; `answers` serves its callbacks. Secrets and unknown values
+    /// are the caller's to handle.
     ///
     /// # Errors
-    /// What it raises, and where no Python can run it.
+    /// The plugin raises an exception, or Python cannot be run.
     pub fn call(&self, args: &[Value], named: &[(String, Value)], answers: &mut Answers<'_>) -> Result<Value> {
         let request = messages::call(self, args, named);
         // An action may take long: others do not wait for it.
@@ -155,6 +156,7 @@ enum Trouble {
 }
 
 impl Trouble {
+    /// Converts the failure of a plugin call to a diagnostic that names the plugin and its file.
     fn of(self, kind: Kind, name: &str, path: &Path) -> Diagnostic {
         let what = format!("the {} `{name}`", kind.word());
         match self {
@@ -167,6 +169,7 @@ impl Trouble {
         }
     }
 
+    /// Converts the failure to load a plugin file to a diagnostic.
     fn of_file(self, kind: Kind, path: &Path) -> Diagnostic {
         let what = format!("the {}s of `{}`", kind.word(), path.display());
         match self {
@@ -176,6 +179,7 @@ impl Trouble {
     }
 }
 
+/// Returns the error for a plugin (`what`) that cannot run because Python is missing or exited; `words` is the cause.
 fn without_python(what: &str, words: &str, path: &Path) -> Diagnostic {
     let error = Diagnostic::new(ErrorKind::System, format!("{what} is written in Python, which does not run here"));
     let error = error.note(words.to_owned()).note(format!("it is in {}", path.display()));

@@ -16,7 +16,7 @@ const SIGN: &str = "\\u{";
 /// What the runners of GitHub, Azure and TeamCity obey anywhere in a line.
 const ORDERS: [&str; 3] = ["##[", "##vso[", "##teamcity["];
 
-/// Returns a value on one line, shortened to `most` characters, fit to be shown.
+/// Returns a value on one line, truncated to `most` characters and escaped for the terminal.
 pub fn brief(value: &Value, most: usize) -> String {
     let text = match value {
         Value::Null => "(none)".to_string(),
@@ -29,7 +29,7 @@ pub fn brief(value: &Value, most: usize) -> String {
     line(&text).into_owned()
 }
 
-/// Returns a text of several lines, fit to be shown.
+/// Escapes control characters, invisible characters and CI runner commands as `\u{…}`, keeping line breaks.
 pub fn lines(text: &str) -> Cow<'_, str> {
     if is_plain(text, true) {
         return Cow::Borrowed(text);
@@ -39,7 +39,7 @@ pub fn lines(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// Returns a text on one line, fit to be shown.
+/// Escapes a text as `lines` does, and puts it on one line with `↵` for each line break.
 pub fn line(text: &str) -> Cow<'_, str> {
     if is_plain(text, false) {
         return Cow::Borrowed(text);
@@ -50,7 +50,7 @@ pub fn line(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// Returns a value on one line: text as it is, all else as JSON.
+/// Returns a value escaped and on one line: a string without quotes, all else as JSON with secrets redacted.
 pub fn value(value: &Value) -> Cow<'_, str> {
     match value {
         Value::Str(text) => line(text),
@@ -58,7 +58,7 @@ pub fn value(value: &Value) -> Cow<'_, str> {
     }
 }
 
-/// Returns JSON without such characters: its strings have escapes of their own for them.
+/// Rewrites control characters, invisible characters and CI runner commands in JSON text as JSON's `\uXXXX` escapes.
 pub fn json(text: &str) -> Cow<'_, str> {
     if is_plain(text, true) {
         return Cow::Borrowed(text);
@@ -66,7 +66,7 @@ pub fn json(text: &str) -> Cow<'_, str> {
     let mut out = String::with_capacity(text.len() + 16);
     let mut before = None;
     for (at, c) in text.char_indices() {
-        let sign = is_hidden(before, c) || begins_order(&text[at..]);
+        let sign = is_hidden(before, c) || starts_with_ci_command(&text[at..]);
         match sign {
             true => c.encode_utf16(&mut [0; 2]).iter().for_each(|unit| push_unit(&mut out, *unit)),
             false => out.push(c),
@@ -76,7 +76,7 @@ pub fn json(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// Returns what a shown text was.
+/// Undoes the escaping of `line` or `lines`.
 pub fn original(shown: &str) -> String {
     let mut out = String::with_capacity(shown.len());
     let mut rest = shown;
@@ -92,34 +92,36 @@ pub fn original(shown: &str) -> String {
     out + rest
 }
 
-/// Returns true if there is nothing to do, told quickly: most text is plain.
+/// Returns true if a quick check shows that the text needs no escaping; `breaks` allows line breaks.
 fn is_plain(text: &str, breaks: bool) -> bool {
     let plain = |b: u8| matches!(b, b' '..=b'~' | b'\t') || breaks && b == b'\n';
     text.bytes().all(plain) && !text.contains(SIGN) && !text.contains("::") && !text.contains("##")
 }
 
-/// Adds one character of a text, or its sign; `before` is the one that stands before it.
+/// Appends a character, as a `\u{…}` escape if it is a control or invisible one; `before` is the preceding character.
 pub fn push(out: &mut String, before: Option<char>, c: char) {
     if is_hidden(before, c) { write_sign(out, c) } else { out.push(c) }
 }
 
+/// Appends a UTF-16 code unit as a JSON `\uXXXX` escape.
 fn push_unit(out: &mut String, unit: u16) {
     let _ = write!(out, "\\u{unit:04x}");
 }
 
-/// Adds the sign that stands for a character.
+/// Appends a character as a `\u{…}` escape.
 pub fn write_sign(out: &mut String, c: char) {
     // Writing into a String cannot fail.
     let _ = write!(out, "{SIGN}{:x}}}", u32::from(c));
 }
 
+/// Appends one line, escaping hidden characters, CI runner commands and whatever already looks like an escape.
 fn write_line(out: &mut String, line: &str) {
     let start = line.len() - line.trim_start().len();
     let mut before = None;
     for (at, c) in line.char_indices() {
         let rest = &line[at..];
         let looks_like_one = c == BREAK || c == '\\' && rest.starts_with(SIGN);
-        let sign = looks_like_one || is_hidden(before, c) || at == start && is_command(rest) || begins_order(rest);
+        let sign = looks_like_one || is_hidden(before, c) || at == start && is_command(rest) || starts_with_ci_command(rest);
         if sign {
             write_sign(out, c)
         } else {
@@ -135,7 +137,8 @@ fn is_command(line: &str) -> bool {
     line.strip_prefix("::").is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_alphabetic()) && rest.contains("::"))
 }
 
-fn begins_order(text: &str) -> bool {
+/// Returns true if the text starts with a `##…[` command of a GitHub, Azure or TeamCity runner.
+fn starts_with_ci_command(text: &str) -> bool {
     text.starts_with("##") && ORDERS.iter().any(|order| text.starts_with(order))
 }
 

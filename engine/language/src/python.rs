@@ -11,7 +11,7 @@ const ELSEWHERE: &str = "import sys; sys.path[:] = filter(None, sys.path); ";
 /// Runs a module as `-m` does; its name is the first argument.
 const MODULE: &str = "import runpy; runpy.run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)";
 
-/// Returns a Python that runs this code, after options of its own.
+/// Builds the command `python OPTIONS -c CODE`, with the current folder removed from Python's module search path.
 pub fn code(python: impl AsRef<OsStr>, options: &[&str], code: &str) -> Command {
     let mut command = Command::new(python);
     command.args(options).args(["-c", &format!("{ELSEWHERE}{code}")]);
@@ -21,14 +21,14 @@ pub fn code(python: impl AsRef<OsStr>, options: &[&str], code: &str) -> Command 
     command
 }
 
-/// Returns a Python that runs a module.
+/// Builds a command that runs a Python module as `-m` does, without the current folder on the module search path.
 pub fn module(python: impl AsRef<OsStr>, name: &str) -> Command {
     let mut command = code(python, &[], MODULE);
     command.arg(name);
     command
 }
 
-/// Returns a list of folders without its empty entries; nothing where it has none.
+/// Returns a search path without its empty entries; `None` if there are none to remove.
 fn without_empty(path: &OsStr) -> Option<OsString> {
     let folders: Vec<_> = std::env::split_paths(path).collect();
     let named = folders.iter().filter(|folder| !folder.as_os_str().is_empty());

@@ -27,7 +27,7 @@ impl Source {
         let text = text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text);
         Source(Arc::new(Text { path, text, secret }))
     }
-    /// Returns true if both are the same text, read once.
+    /// Returns true if both are clones of one `Source`; equal text is not enough.
     pub fn is(&self, other: &Source) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }

@@ -60,11 +60,12 @@ impl Templates {
         Templates { environments: Arc::new(Environments::new(vault)), ..Templates::default() }
     }
 
-    /// Returns what opens encrypted values.
+    /// Returns the vault that decrypts encrypted values.
     pub fn vault(&self) -> &Arc<Vault> {
         self.environments.vault()
     }
 
+    /// Starts a rendering: clears the recorded undefined names and returns a new frame over this scope.
     fn frame(&self, scope: &Arc<dyn Scope>) -> Arc<Frame> {
         errors::forget_misses();
         Frame::new(scope.clone(), self.environments.clone())
@@ -81,7 +82,7 @@ impl Templates {
             Some(value) => Ok(value),
             None => {
                 let render = || evaluate::node_value(node, &self.frame(scope));
-                heard(self.values.of(NodeKey(node.clone()), scope, render), scope)
+                report_secrets(self.values.of(NodeKey(node.clone()), scope, render), scope)
             }
         }
     }
@@ -95,24 +96,24 @@ impl Templates {
         if node.as_str().is_some() { self.conditions.of(NodeKey(node.clone()), scope, judge) } else { judge() }
     }
 
-    /// Checks that every template in a value can be read. Nothing is rendered.
+    /// Checks the syntax of every template in a node, without rendering.
     ///
     /// # Errors
-    /// The first that cannot.
+    /// The first syntax error.
     pub fn readable(&self, node: &Node) -> Result<()> {
         self.environments.check(node)
     }
 
-    /// Checks that a value can be a condition, and that its expression can be read.
+    /// Checks that a node can be a condition and that its expression parses.
     ///
     /// # Errors
-    /// Why it cannot.
+    /// It is a list or dictionary, or has a syntax error.
     pub fn readable_condition(&self, node: &Node) -> Result<()> {
         self.environments.check_condition(node)
     }
 
-    /// Returns what keeps a condition from being true or false, without evaluating it; `variable` tells the types of variables, as far as
-    /// they are known.
+    /// Returns why a condition cannot evaluate to a boolean, by static analysis; `None` if it may, or if broken conditionals are allowed.
+    /// `variable` gives the types of variables, as far as they are known.
     pub fn no_truth_value(&self, condition: &str, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<NoTruthValue> {
         syntax::truth_values::missing(condition, variable).filter(|_| !scope::configured::allows_broken_conditions())
     }
@@ -133,33 +134,34 @@ impl Templates {
     /// # Errors
     /// As for [`Templates::value`], at the place in the file; `place` is the file's start.
     pub fn text(&self, text: &str, place: &Place, scope: &Arc<dyn Scope>) -> Result<Value> {
-        heard(files::render_file(text, &[], place, &self.frame(scope)), scope)
+        report_secrets(files::render_file(text, &[], place, &self.frame(scope)), scope)
     }
 
-    /// Renders a whole file, read with Jinja's options (`trim_blocks`, `block_start_string`, …) where its header has none. For scopes
-    /// that say the same of all that it reads, a file is rendered once.
+    /// Renders a template file, with Jinja's options (`trim_blocks`, `block_start_string`, …) where its header has none. The result is
+    /// cached for scopes that agree on every variable that it reads.
     ///
     /// # Errors
     /// As for [`Templates::text`].
     pub fn file(&self, file: &Source, options: &[(&'static str, String)], scope: &Arc<dyn Scope>) -> Result<Value> {
         let place = Place { source: file.clone(), line: 1, column: 1, length: 0 };
         let render = || files::render_file(file.text(), options, &place, &self.frame(scope));
-        heard(self.files.of(FileKey(file.clone(), options.to_vec()), scope, render), scope)
+        report_secrets(self.files.of(FileKey(file.clone(), options.to_vec()), scope, render), scope)
     }
 
-    /// Returns the text of an argument of which some values are known only after apply: [`modules::value::GAP`] stands for each of them, and
-    /// for parts that depend on them. [`crate::vault::REDACTED`] stands for secrets. `None` where the rest cannot be told either.
+    /// Renders an argument partially, for a plan: [`modules::value::GAP`] stands for each value known only after apply and for parts that
+    /// depend on one, [`crate::vault::REDACTED`] for secrets. Returns `None` if the rest cannot be rendered either.
     pub fn sketch(&self, node: &Node, scope: &Arc<dyn Scope>) -> Option<String> {
         gaps::text_with_gaps(node, &self.frame(scope))
     }
 
-    /// Renders a template file in the same way.
+    /// Renders a template file partially, as `sketch` does, with placeholders for unknown values and secrets.
     pub fn sketch_file(&self, file: &Source, options: &[(&'static str, String)], scope: &Arc<dyn Scope>) -> Option<String> {
         let place = Place { source: file.clone(), line: 1, column: 1, length: 0 };
         gaps::file_with_gaps(file.text(), options, &place, &self.frame(scope))
     }
 
-    /// Answers what a plugin asks for that runs outside of templates; nothing for what there is not.
+    /// Answers a question of a Python plugin that runs outside a template, such as a variable's value; `None` if what it asks for does not
+    /// exist.
     ///
     /// # Errors
     /// As for [`Templates::value`].
@@ -171,7 +173,7 @@ impl Templates {
             missing = answer.is_none();
             Ok(convert::to_jinja(answer.unwrap_or(Value::Null)))
         };
-        let value = heard(evaluate::as_data(&place, &frame, || frame.run(answer)), scope)?;
+        let value = report_secrets(evaluate::as_data(&place, &frame, || frame.run(answer)), scope)?;
         Ok(Some(value).filter(|_| !missing))
     }
 
@@ -180,7 +182,7 @@ impl Templates {
     /// # Errors
     /// Those of rendering `terms`, and what the lookup cannot find.
     pub fn lookup(&self, name: &str, terms: &Node, module: &str, scope: &Arc<dyn Scope>) -> Result<Value> {
-        heard(lookups::with(name, terms, module, &self.frame(scope)), scope)
+        report_secrets(lookups::with(name, terms, module, &self.frame(scope)), scope)
     }
 }
 
@@ -189,7 +191,8 @@ pub fn glob(pattern: &std::path::Path) -> Vec<PathBuf> {
     filters::text::paths::glob(pattern)
 }
 
-fn heard(value: Result<Value>, scope: &Arc<dyn Scope>) -> Result<Value> {
+/// Returns the result unchanged, after reporting it to the scope if it contains a secret.
+fn report_secrets(value: Result<Value>, scope: &Arc<dyn Scope>) -> Result<Value> {
     if let Ok(secret) = &value
         && secret.has_secret()
     {

@@ -63,7 +63,7 @@ pub fn is_encrypted(bytes: &[u8]) -> bool {
     bytes.starts_with(MARK.as_bytes())
 }
 
-/// Encrypts for a vault id; a text of several lines, the last one ended.
+/// Encrypts with a random salt, and returns the text in Ansible Vault's format, ending with a line break.
 ///
 /// # Errors
 /// A system that has no random numbers.
@@ -83,6 +83,7 @@ pub fn seal_with(plain: &[u8], secret: &Secret, salt: Option<&[u8]>) -> Result<S
     Ok(sealed(plain, secret, &salt))
 }
 
+/// Encrypts with this salt and formats the result as Ansible Vault text.
 fn sealed(plain: &[u8], secret: &Secret, salt: &[u8]) -> String {
     let (text, digest) = cipher::encrypt(plain, &secret.password, salt);
     let id = Some(secret.id.clone()).filter(|id| id != DEFAULT_ID);
@@ -95,7 +96,7 @@ impl Vault {
         Vault { secrets, ..Vault::default() }
     }
 
-    /// Opens a text that names an id by the passwords of that id alone (`vault_id_match`).
+    /// Sets `vault_id_match`: whether a text that names a vault id is decrypted only with the passwords of that id.
     #[must_use]
     pub fn only_own(self, only_own: bool) -> Vault {
         Vault { only_own, ..self }
@@ -147,7 +148,7 @@ impl Vault {
         text.parse::<Envelope>().ok()?.id
     }
 
-    /// Decrypts a text in UTF-8 and remembers that it is to be hidden.
+    /// Decrypts to UTF-8 text, and remembers the plaintext for redaction.
     ///
     /// # Errors
     /// As for [`Vault::open`], and what is not text.
@@ -161,7 +162,7 @@ impl Vault {
         Ok(plain)
     }
 
-    /// Returns the encrypted text that was found to say this, if there is one.
+    /// Returns the ciphertext that was decrypted to this plaintext earlier, if there is one.
     pub fn sealed(&self, plain: &str) -> Option<Arc<str>> {
         locked(&self.sealed).get(plain).cloned()
     }
@@ -171,12 +172,12 @@ impl Vault {
         locked(&self.texts).insert(text);
     }
 
-    /// Returns the remembered texts that occur in `text`.
+    /// Returns the remembered secret texts that occur in `text`.
     pub fn within(&self, text: &str) -> Vec<Arc<str>> {
         locked(&self.texts).iter().filter(|t| !t.is_empty() && text.contains(t.as_ref())).cloned().collect()
     }
 
-    /// Reads a file of text, decrypted if need be; the source knows whether it is secret. One that stays as it is is read once.
+    /// Reads a text file, decrypted if need be; the source knows whether it is secret. The result is cached until the file changes.
     ///
     /// # Errors
     /// As for [`Source::read`] and [`Vault::open`].
@@ -185,7 +186,7 @@ impl Vault {
         self.read.of(path, || self.plain(Source::read(path)?))
     }
 
-    /// Returns a text decrypted if need be; the source knows whether it is secret.
+    /// Decrypts a source that is encrypted with Ansible Vault or SOPS, and marks it secret; any other is returned as it is.
     ///
     /// # Errors
     /// As for [`Vault::open`].
@@ -200,7 +201,7 @@ impl Vault {
         Ok(Source::secret(source.path(), text))
     }
 
-    /// Decrypts the content of a file, if it is encrypted.
+    /// Decrypts a file's bytes; `None` if they are not encrypted with Ansible Vault.
     ///
     /// # Errors
     /// As for [`Vault::open`].
@@ -212,7 +213,7 @@ impl Vault {
         self.open(source.text(), &start(&source)).map(Some).map_err(|e| self.of_file(e, path))
     }
 
-    /// Returns the error for a whole file, also in Ansible's words.
+    /// Adds Ansible's wording to a file's decryption error if no vault password was given.
     fn of_file(&self, error: Box<Diagnostic>, path: &Path) -> Box<Diagnostic> {
         match self.secrets.is_empty() {
             true => Box::new(error.said(format!("A vault password or secret must be specified to decrypt {}", path.display()))),
@@ -220,6 +221,7 @@ impl Vault {
         }
     }
 
+    /// Returns the error that no password was given, or none fits, for a text with this vault id.
     fn locked_out(&self, id: Option<&str>) -> Diagnostic {
         let hint = match id {
             Some(id) => format!("give its password: `--vault-id {id}@FILE`, or `--vault-id {id}@prompt`"),
@@ -243,6 +245,7 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Returns the location of the `$ANSIBLE_VAULT` header at the start of a source.
 fn start(source: &Source) -> Place {
     Place { source: source.clone(), line: 1, column: 1, length: u32::try_from(MARK.len() - 1).unwrap_or_default() }
 }

@@ -57,7 +57,8 @@ impl Node {
     pub fn place(&self) -> &Place {
         &self.0.place
     }
-    /// Returns true if a text stands anywhere in it that may be taken as an expression.
+    /// Returns true if a string value anywhere in the node equals `text`, which may then be taken as an expression. Keys, `!unsafe` and
+    /// `!vault` values do not count.
     pub fn holds(&self, text: &str) -> bool {
         match self.data() {
             Data::Str(written) | Data::Exact(written) => **written == *text,
@@ -66,11 +67,11 @@ impl Node {
             _ => false,
         }
     }
-    /// Returns true if both are the same place of the same text.
+    /// Returns true if both are clones of one node; equal content is not enough.
     pub fn is(&self, other: &Node) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }
-    /// Returns a number that it and its clones have to themselves for as long as one of them lives.
+    /// Returns the node's memory address, an identity that it shares with its clones while one of them lives.
     pub fn address(&self) -> usize {
         Arc::as_ptr(&self.0).addr()
     }

@@ -17,14 +17,14 @@ fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Unpacked ten times as fast as by xz, where the host can.
+/// Compresses with zstd, which unpacks ten times as fast as xz on hosts that have it.
 fn with_zstd(bytes: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
     let mut packing = zstd::bulk::Compressor::new(22)?;
     packing.include_checksum(true)?;
     Ok(packing.compress(bytes)?)
 }
 
-/// The smallest.
+/// Compresses with xz and the branch filter for this architecture, which gives the smallest result.
 fn with_xz(machine: &str, bytes: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
     let mut filters = Filters::new();
     // Calls of the same function look the same after it.

@@ -12,13 +12,13 @@ pub struct Environment {
 }
 
 impl Environment {
-    /// Those of this process.
+    /// Returns the environment variables of this process, without those that are not UTF-8.
     pub fn of_process() -> Environment {
         let text = |(name, value): (std::ffi::OsString, std::ffi::OsString)| Some((name.into_string().ok()?, value.into_string().ok()?));
         Environment { variables: std::env::vars_os().filter_map(text).collect(), ..Environment::default() }
     }
 
-    /// These alone.
+    /// Returns an environment with only these variables.
     pub fn of<N: Into<String>, V: Into<String>>(pairs: impl IntoIterator<Item = (N, V)>) -> Environment {
         let variables = pairs.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
         Environment { variables, ..Environment::default() }
@@ -29,22 +29,22 @@ impl Environment {
         self.variables.insert(name.to_owned(), value.to_owned());
     }
 
-    /// A variable that says something.
+    /// Returns a variable's value, trimmed; `None` if it is unset or blank.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.variables.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
     }
 
-    /// The first of several names for the same.
+    /// Returns the value of the first of these variables that is set and not blank.
     pub fn first(&self, names: &[&str]) -> Option<&str> {
         names.iter().find_map(|name| self.get(name))
     }
 
-    /// Whether a variable says yes.
+    /// Returns true if a variable is `true`, `1`, `yes` or `on`, in any case.
     pub fn flag(&self, name: &str) -> bool {
         self.get(name).is_some_and(|value| matches!(value.to_ascii_lowercase().as_str(), "true" | "1" | "yes" | "on"))
     }
 
-    /// A path as people write it: `~` is the home folder.
+    /// Converts a text to a path, expanding a leading `~/` by `HOME`.
     pub fn path(&self, written: &str) -> PathBuf {
         match (written.strip_prefix("~/"), self.get("HOME")) {
             (Some(rest), Some(home)) => PathBuf::from(home).join(rest),
@@ -52,7 +52,7 @@ impl Environment {
         }
     }
 
-    /// As pairs, for a program that is started or a request that goes through a proxy.
+    /// Returns all variables as name and value, for a child process or a request's proxy settings.
     pub fn pairs(&self) -> Vec<(String, String)> {
         self.variables.iter().map(|(name, value)| (name.clone(), value.clone())).collect()
     }

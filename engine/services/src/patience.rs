@@ -9,16 +9,16 @@ const TRIES: u32 = 6;
 /// The longest pause before the next one; a service that wants a longer one has refused.
 const LONGEST: Duration = Duration::from_secs(60);
 
-/// Asks what changes nothing, whatever its method. `busy` says of an answer whether the service refuses only for now; the statuses that
-/// mean so for all services need not be told.
+/// Sends a request that is safe to repeat, whatever its method, and retries with backoff on 429, 500, 502, 503 and 504, and on responses
+/// that `busy` recognises as throttling.
 ///
 /// # Errors
-/// Nobody answers, or the service has too much to do for too long.
+/// There is no response, or the retries are used up.
 pub fn ask(request: &Request, around: &Environment, busy: impl Fn(&Response) -> bool) -> Result<Response> {
     ask_until(request, around, |_| false, busy)
 }
 
-/// The same for a service that means `settled` answers, though others refuse only for now by their status.
+/// Sends a request with retries as `ask` does, but never retries a response that `settled` accepts as final.
 pub(crate) fn ask_until(
     request: &Request,
     around: &Environment,
@@ -64,7 +64,8 @@ fn refusal(place: &str, answer: &Response, busy: bool) -> Failure {
     Failure { status: answer.status, ..failure }
 }
 
-/// How long to wait before the same is asked again; `None` where the answer counts.
+/// Returns how long to wait before a retry, by `Retry-After` or backoff; `None` if the response is final or the wait would exceed
+/// `LONGEST`.
 fn pause(answer: &Response, busy: bool, tries: u32) -> Option<Duration> {
     if !busy && !matches!(answer.status, Some(429 | 500 | 502 | 503 | 504)) {
         return None;
@@ -74,17 +75,17 @@ fn pause(answer: &Response, busy: bool, tries: u32) -> Option<Duration> {
     (pause <= LONGEST).then_some(pause)
 }
 
-/// Twice as long each time, and not the same for all who wait.
+/// Returns the exponential backoff with jitter after this many tries: at most 200 ms after the first, doubling each time.
 fn backoff(tries: u32) -> Duration {
     let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
     let spread = f64::from(now.subsec_nanos() % 1000) / 1000.0;
     Duration::from_millis(200).saturating_mul(2_u32.saturating_pow(tries - 1)).mul_f64(0.5 + spread / 2.0)
 }
 
-/// The JSON of an answer.
+/// Parses a response's body as JSON.
 ///
 /// # Errors
-/// It is none, or only a part of it.
+/// The body is not valid JSON, or is truncated.
 pub fn json(answer: &Response) -> Result<serde_json::Value> {
     serde_json::from_slice(&answer.body).map_err(|e| {
         let start: String = String::from_utf8_lossy(&answer.body).chars().take(200).collect();

@@ -30,7 +30,7 @@ pub struct Api<'a> {
 }
 
 impl<'a> Api<'a> {
-    /// A service that anybody may ask.
+    /// Returns an unauthenticated client for the service at the base URL `root`, with a timeout of 60 seconds.
     pub fn new(name: &'static str, root: impl Into<String>, around: &'a Environment) -> Api<'a> {
         Api {
             name,
@@ -45,14 +45,14 @@ impl<'a> Api<'a> {
         }
     }
 
-    /// The same for somebody who has a token.
+    /// Adds an `Authorization: Bearer` header with this token.
     #[must_use]
     pub fn bearing(mut self, token: &str) -> Api<'a> {
         self.headers.push(("Authorization".into(), format!("Bearer {token}")));
         self
     }
 
-    /// What is at a path, or at a whole address of the same service.
+    /// Sends a GET for a path below the base URL, or for a full URL, and returns the parsed JSON.
     ///
     /// # Errors
     /// Nobody answers, the service refuses, or its answer is no JSON.
@@ -60,10 +60,11 @@ impl<'a> Api<'a> {
         crate::json(&self.ask("GET", path, None)?)
     }
 
-    /// What the service answers to a question that has a body, of this media type.
+    /// Sends a request with retries; `body` is a media type and content. Credentials are sent only to URLs below the service's own base
+    /// URL.
     ///
     /// # Errors
-    /// Nobody answers, or the service refuses.
+    /// There is no response, or its status is 300 or more.
     pub fn ask(&self, method: &str, path: &str, body: Option<(&str, String)>) -> Result<Response> {
         let root = self.root.trim_end_matches('/');
         let url = if path.starts_with("http") { path.to_owned() } else { format!("{root}{path}") };
@@ -94,7 +95,7 @@ impl<'a> Api<'a> {
         }
         let shown = path.split('?').next().unwrap_or_default();
         let failure = Failure::new(format!("{} refuses {shown}: {status} {}", self.name, answer.reason));
-        let said = words(&answer.body);
+        let said = error_message(&answer.body);
         let failure = Failure { status: answer.status, ..if said.is_empty() { failure } else { failure.note(said) } };
         Err(Box::new(match status {
             401 | 403 if self.headers.is_empty() => failure,
@@ -103,7 +104,7 @@ impl<'a> Api<'a> {
         }))
     }
 
-    /// Goes from page to page: `next` takes each one, and says where the one after it is.
+    /// Fetches pages starting at `path`: `next` handles each one and returns the next page's path, or `None` after the last.
     ///
     /// # Errors
     /// As [`Api::get`]; what `next` finds wrong; and a service that names the same next page for ever.
@@ -120,7 +121,7 @@ impl<'a> Api<'a> {
         }
     }
 
-    /// All items of a list that comes page by page: `key` names them, and `next` the page after one.
+    /// Collects the items under `key` from all pages of a list; `next` returns the path of the page after a given one.
     ///
     /// # Errors
     /// As [`Api::walk`].
@@ -138,14 +139,14 @@ impl<'a> Api<'a> {
     }
 }
 
-/// The page that an answer names by its whole address, as one of this path: behind a proxy, services call themselves otherwise.
+/// Returns `path` with the query string of the next-page URL `next`, whose host is ignored: behind a proxy, services report another one.
 pub fn page_of(path: &str, next: Option<&Json>) -> Option<String> {
     let (_, query) = next?.as_str()?.split_once('?')?;
     Some(format!("{}?{query}", path.split('?').next().unwrap_or_default()))
 }
 
-/// What a service says of its refusal, without the braces around it.
-fn words(body: &[u8]) -> String {
+/// Extracts the message from an error response's body (JSON, SOAP fault or plain text), cut to 300 characters.
+fn error_message(body: &[u8]) -> String {
     let text = String::from_utf8_lossy(body);
     let json: Json = serde_json::from_str(&text).unwrap_or_default();
     let places = ["/error/message", "/error_description", "/message", "/detail", "/errors/0/reason", "/error"];
@@ -168,11 +169,11 @@ mod tests {
 
     #[test]
     fn words_of_refusals() {
-        assert_eq!(words(br#"{"error": {"code": 403, "message": "No."}}"#), "No.");
-        assert_eq!(words(br#"{"id": "x", "message": "Unable"}"#), "Unable");
-        assert_eq!(words(b" <html> "), "<html>");
+        assert_eq!(error_message(br#"{"error": {"code": 403, "message": "No."}}"#), "No.");
+        assert_eq!(error_message(br#"{"id": "x", "message": "Unable"}"#), "Unable");
+        assert_eq!(error_message(b" <html> "), "<html>");
         let fault = b"<e:Envelope xmlns:e='s'><e:Body><e:Fault><faultstring>Login failure</faultstring></e:Fault></e:Body></e:Envelope>";
-        assert_eq!(words(fault), "Login failure");
+        assert_eq!(error_message(fault), "Login failure");
         assert_eq!(page_of("/a?b=1", Some(&"http://elsewhere/x/a?b=1&page=2".into())).as_deref(), Some("/a?b=1&page=2"));
         assert_eq!(page_of("/a", Some(&Json::Null)), None);
     }

@@ -14,12 +14,12 @@ use data_key::data_key;
 use protocol::value::{Map, Value};
 use ring::digest::{Context, SHA256, SHA512, digest};
 
-/// What a file says of its own encryption.
+/// Returns a file's `sops` metadata section; `None` if it is not encrypted by SOPS.
 pub fn metadata(file: &Value) -> Option<&Value> {
     file.get("sops").filter(|data| data.get("mac").is_some() || data.get("lastmodified").is_some())
 }
 
-/// The data of a file without its encryption.
+/// Decrypts a parsed SOPS file and verifies its MAC. Returns its data without the metadata, the decrypted values marked secret.
 ///
 /// # Errors
 /// No key of this machine opens it, or it was changed without its key.
@@ -59,6 +59,7 @@ struct Rules {
 }
 
 impl Rules {
+    /// Reads from a file's SOPS metadata the rules for which values are encrypted.
     fn of(about: &Value) -> Result<Rules> {
         let text = |name: &str| about.get(name).map(ToString::to_string).filter(|text| !text.is_empty());
         let pattern = |name: &str| {
@@ -94,6 +95,7 @@ struct Opener<'a> {
 }
 
 impl Opener<'_> {
+    /// Decrypts a value recursively, adding its leaves to the MAC; `path` holds the keys that lead to it.
     fn value(&mut self, value: &Value, path: &mut Vec<String>) -> Result<Value> {
         match value {
             Value::Map(pairs) => {
@@ -112,6 +114,8 @@ impl Opener<'_> {
         }
     }
 
+    /// Decrypts a scalar if it is encrypted, and adds it to the MAC. With `mac_only_encrypted`, plain values are not added, and one that
+    /// should be encrypted is an error.
     fn leaf(&mut self, value: &Value, path: &[String]) -> Result<Value> {
         let text = value.as_str().unwrap_or_default();
         let sealed = text.starts_with("ENC[AES256_GCM,");
@@ -139,7 +143,7 @@ impl Opener<'_> {
     }
 }
 
-/// `ENC[AES256_GCM,data:…,iv:…,tag:…,type:str]` at its place.
+/// Decrypts `ENC[AES256_GCM,data:…,iv:…,tag:…,type:str]` to a value of its type; `place` is the additional authenticated data.
 fn decrypted(text: &str, key: &[u8], place: &str) -> Result<Value> {
     let damaged = || Box::new(Failure::new("a value is damaged, or stood elsewhere when it was encrypted"));
     let inner = text.strip_prefix("ENC[AES256_GCM,").and_then(|text| text.split(']').next()).ok_or_else(damaged)?;

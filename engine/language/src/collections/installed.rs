@@ -16,7 +16,7 @@ pub fn home() -> Option<PathBuf> {
 /// Returns where a collection (`namespace.name`) may lie: in the checkout around a file, then below the folders of collections.
 pub fn collection_folders(collection: &str, near: &Path) -> Vec<PathBuf> {
     let below: PathBuf = collection.splitn(2, '.').collect();
-    let installed = places(near).into_iter().map(|root| root.join("ansible_collections").join(&below));
+    let installed = collection_roots(near).into_iter().map(|root| root.join("ansible_collections").join(&below));
     checkout(collection, near).into_iter().chain(installed).collect()
 }
 
@@ -39,7 +39,7 @@ fn checkout(collection: &str, near: &Path) -> Option<PathBuf> {
 
 /// Returns the folders that hold `ansible_collections`, with that of an installed ansible-core.
 pub fn collections(near: &Path) -> Vec<PathBuf> {
-    let mut roots = places(near);
+    let mut roots = collection_roots(near);
     roots.extend(installed().and_then(|ansible| ansible.package.parent().map(Path::to_path_buf)));
     roots
 }
@@ -52,7 +52,9 @@ pub fn configure(folders: Vec<PathBuf>) {
     *CONFIGURED.lock().unwrap_or_else(PoisonError::into_inner) = folders;
 }
 
-fn places(near: &Path) -> Vec<PathBuf> {
+/// Returns the search path for collections: `collections` folders above `near`, the tree that `near` lies in, the configured paths, then
+/// the user's and the system's.
+fn collection_roots(near: &Path) -> Vec<PathBuf> {
     let near = std::path::absolute(near).unwrap_or_else(|_| near.to_path_buf());
     let mut roots: Vec<PathBuf> = near.ancestors().take(ABOVE).map(|above| above.join("collections")).collect();
     // A file of a collection itself.
@@ -77,7 +79,7 @@ pub struct Installed {
     pub python: PathBuf,
 }
 
-/// Returns the ansible-core beside this program, asked for once: that of the `ansible-…` programs in PATH, else of `python3`.
+/// Returns the ansible-core installed on this machine, cached: that of the `ansible-…` programs in PATH, else of `python3`.
 pub fn installed() -> Option<&'static Installed> {
     static FOUND: OnceLock<Option<Installed>> = OnceLock::new();
     FOUND
@@ -100,6 +102,7 @@ fn python_of(program: &Path) -> Option<PathBuf> {
     Some(python.into())
 }
 
+/// Returns the folder of the `ansible` package that this Python imports, or `None` if it has none.
 fn package(python: &Path) -> Option<PathBuf> {
     let print = "import ansible.module_utils.basic, ansible, os; print(os.path.dirname(ansible.__file__))";
     let output = crate::python::code(python, &[], print).stderr(std::process::Stdio::null()).output().ok()?;

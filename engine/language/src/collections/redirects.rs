@@ -19,20 +19,20 @@ pub struct Route {
     pub warnings: Vec<String>,
 }
 
-/// Follows what collections say of a full name under the first of these keys that has it. `near` are files from which collections are
-/// looked for.
+/// Follows the `plugin_routing` redirects of a fully qualified name, under the first of `keys` that has it, and collects deprecation
+/// warnings. `near` are files from which collections are looked for.
 ///
 /// # Errors
-/// Why it leads nowhere: it was removed, or the collection leads astray.
+/// The name was removed (a tombstone), or a redirect is circular or not fully qualified.
 pub fn follow(keys: &[&str], name: &str, near: &[PathBuf]) -> Result<Route, String> {
     let mut route = Route { name: name.to_owned(), warnings: Vec::new() };
     let mut passed = Vec::new();
     while let Some(entry) = entry(keys, &route.name, near) {
         if let Some(notice) = entry.get("tombstone") {
-            return Err(format!("`{}` was removed{}", route.name, told(notice, "in version", "on")));
+            return Err(format!("`{}` was removed{}", route.name, removal_notice(notice, "in version", "on")));
         }
         if let Some(notice) = entry.get("deprecation") {
-            route.warnings.push(format!("`{}` is deprecated{}", route.name, told(notice, "and goes with version", "and goes after")));
+            route.warnings.push(format!("`{}` is deprecated{}", route.name, removal_notice(notice, "and goes with version", "and goes after")));
         }
         let Some(next) = entry.get("redirect").and_then(Node::as_str) else { break };
         if split(next).is_none() {
@@ -46,7 +46,7 @@ pub fn follow(keys: &[&str], name: &str, near: &[PathBuf]) -> Result<Route, Stri
     Ok(route)
 }
 
-/// Returns true if a collection says anything of a name.
+/// Returns true if the name's collection has a `plugin_routing` entry for it under one of `keys`.
 pub fn is_routed(keys: &[&str], name: &str, near: &[PathBuf]) -> bool {
     entry(keys, name, near).is_some()
 }
@@ -56,6 +56,7 @@ pub fn action_plugin(module: &str, near: &[PathBuf]) -> Option<String> {
     Some(entry(&["modules"], module, near)?.get("action_plugin")?.as_str()?.to_owned())
 }
 
+/// Returns the `plugin_routing` entry of a fully qualified name, under the first of `keys` that has it.
 fn entry(keys: &[&str], name: &str, near: &[PathBuf]) -> Option<Node> {
     let (collection, short) = split(name)?;
     let runtime = near.iter().find_map(|file| runtime(collection, file))?;
@@ -77,8 +78,9 @@ pub fn moved(short: &str) -> Option<&'static str> {
     MOVED.get_or_init(|| read().unwrap_or_default()).get(short).map(String::as_str)
 }
 
-/// Returns when something is removed, and what the collection's authors say of it.
-fn told(notice: &Node, version: &str, date: &str) -> String {
+/// Formats the end of a deprecation or tombstone message: the removal version or date, after the words `version` or `date`, then the
+/// `warning_text`.
+fn removal_notice(notice: &Node, version: &str, date: &str) -> String {
     let text = |key: &str| notice.get(key).filter(|node| !node.is_null()).map(|node| node.raw().to_string());
     let when =
         text("removal_version").map(|n| format!(" {version} {n}")).or_else(|| text("removal_date").map(|day| format!(" {date} {day}")));

@@ -32,10 +32,11 @@ static READ: Mutex<BTreeMap<PathBuf, Option<Arc<Node>>>> = Mutex::new(BTreeMap::
 /// Returns the file of the playbook that a name means from a folder: a path, else one of a collection (`namespace.collection.name`).
 pub fn playbook_file(name: &str, folder: &Path) -> PathBuf {
     let file = folder.join(name);
-    if file.is_file() { file } else { of_collection(name, folder).unwrap_or(file) }
+    if file.is_file() { file } else { collection_playbook(name, folder).unwrap_or(file) }
 }
 
-fn of_collection(name: &str, folder: &Path) -> Option<PathBuf> {
+/// Returns the file of the playbook `namespace.collection.name`, if that collection has it.
+fn collection_playbook(name: &str, folder: &Path) -> Option<PathBuf> {
     let (collection, rest) = split(name).filter(|_| !name.contains('/'))?;
     let beneath = rest.replace('.', "/");
     let near = std::env::current_dir().unwrap_or_default().join(folder).join("site.yaml");
@@ -44,7 +45,7 @@ fn of_collection(name: &str, folder: &Path) -> Option<PathBuf> {
     files.into_iter().find(|file| file.is_file())
 }
 
-/// Returns what the collection `namespace.name` says of itself.
+/// Returns the parsed `meta/runtime.yml` of the collection `namespace.name`, cached; `None` if it is missing or unreadable.
 pub(super) fn runtime(collection: &str, near: &Path) -> Option<Arc<Node>> {
     let folder = installed::collection_folders(collection, near).into_iter().find(|folder| folder.is_dir())?;
     let path = folder.join("meta/runtime.yml");
@@ -53,7 +54,7 @@ pub(super) fn runtime(collection: &str, near: &Path) -> Option<Arc<Node>> {
     read.entry(path).or_insert_with_key(parsed).clone()
 }
 
-/// Returns a full name in its collection and what follows.
+/// Splits a fully qualified name into `namespace.collection` and the rest; `None` if it has fewer than two dots.
 pub(super) fn split(name: &str) -> Option<(&str, &str)> {
     let (dot, _) = name.match_indices('.').nth(1)?;
     Some((&name[..dot], &name[dot + 1..]))
@@ -70,16 +71,18 @@ pub fn in_group(module: &str, group: &str, near: &Path, collections: &[String]) 
             None => collections.iter().map(|collection| format!("{collection}.{group}")).collect(),
         };
     }
-    groups.iter().any(|group| is_native_member(module, group) || holds(group, module, near, collections, STEPS))
+    groups.iter().any(|group| is_native_member(module, group) || group_contains(group, module, near, collections, STEPS))
 }
 
-/// Returns collections name their groups by what the names of the modules begin with.
+/// Returns true if a built-in module belongs to an action group, judged by name: it is of the group's collection and named `GROUP` or
+/// `GROUP_…`.
 fn is_native_member(module: &str, group: &str) -> bool {
     let Some(((collection, start), module)) = split(group).zip(modules::registry::find(module)) else { return false };
     module.collection == collection && module.name.strip_prefix(start).is_some_and(|rest| rest.is_empty() || rest.starts_with('_'))
 }
 
-fn holds(group: &str, module: &str, near: &Path, collections: &[String], steps: usize) -> bool {
+/// Returns true if an action group in `meta/runtime.yml` lists the module, following `extend_group` at most `steps` levels deep.
+fn group_contains(group: &str, module: &str, near: &Path, collections: &[String], steps: usize) -> bool {
     let Some((collection, short)) = split(group).filter(|_| steps > 0) else { return false };
     let Some(runtime) = runtime(collection, near) else { return false };
     let members = runtime.get("action_groups").and_then(|groups| groups.get(short)).and_then(Node::as_list).unwrap_or_default();
@@ -93,7 +96,7 @@ fn holds(group: &str, module: &str, near: &Path, collections: &[String], steps: 
         None => {
             let others = member.get("metadata").and_then(|metadata| metadata.get("extend_group"));
             let others = others.map(|node| node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec)).unwrap_or_default();
-            others.iter().filter_map(Node::as_str).any(|other| holds(&full(other), module, near, collections, steps - 1))
+            others.iter().filter_map(Node::as_str).any(|other| group_contains(&full(other), module, near, collections, steps - 1))
         }
     })
 }

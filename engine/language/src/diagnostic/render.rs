@@ -25,7 +25,7 @@ impl Diagnostic {
         Page { out: String::new(), colour, mark: ERROR }.draw("error", self)
     }
 
-    /// Returns the same text for a warning.
+    /// Returns the diagnostic as `render` does, but headed and coloured as a warning.
     pub fn render_warning(&self, colour: bool) -> String {
         Page { out: String::new(), colour, mark: WARNING }.draw("warning", self)
     }
@@ -68,7 +68,7 @@ impl Page {
         let _ = if self.colour { write!(self.out, "{}{text}{reset}", style.render()) } else { write!(self.out, "{text}") };
     }
 
-    /// `note: …`, further lines of the text below its first one.
+    /// Writes a `name: text` line such as `note: …`, with further lines of the text indented below the first.
     fn remark(&mut self, style: Style, name: &str, text: &str) {
         self.styled(style, name);
         let text = visible(text);
@@ -82,6 +82,7 @@ impl Page {
         }
     }
 
+    /// Writes the location and its source line, with carets and the label below. The line of a secret source is left out.
     fn snippet(&mut self, place: &Place, label: Option<&str>) {
         self.styled(FRAME, "  -->");
         let _ = writeln!(self.out, " {}", visible(&place.to_string()));
@@ -136,6 +137,7 @@ impl Shown {
         Shown { text, start, width }.cut()
     }
 
+    /// Shortens a line of more than `WIDTH` columns around the marked text, with `…` where it is cut.
     fn cut(self) -> Shown {
         let columns = self.text.chars().count();
         if columns <= WIDTH {

@@ -10,7 +10,7 @@ pub const HERE: &str = "<project>";
 /// Where the program was started, if it has gone elsewhere since.
 static STARTED: OnceLock<PathBuf> = OnceLock::new();
 
-/// Goes to another folder of the project; what the user typed still counts from where the program was started.
+/// Changes the working directory and remembers the original one, against which `typed` resolves the user's paths. A failure is ignored.
 pub fn go_to(folder: &Path) {
     let started = std::env::current_dir().unwrap_or_default();
     // Where that fails, a message names the files that are missing.
@@ -19,7 +19,7 @@ pub fn go_to(folder: &Path) {
     }
 }
 
-/// Returns a path that the user typed.
+/// Resolves a path from the command line against the directory in which the program was started.
 pub fn typed(path: &Path) -> PathBuf {
     STARTED.get().map_or_else(|| path.to_path_buf(), |started| started.join(path))
 }
@@ -54,7 +54,7 @@ pub fn short(path: &Path) -> PathBuf {
     }
 }
 
-/// Returns a text in which one folder is named in place of another. `/src` is not meant by `/usr/src` and `/src2`.
+/// Replaces the folder path `from` by `to` throughout a text, whole paths only: `/src` matches neither `/usr/src` nor `/src2`.
 pub fn moved<'t>(text: &'t str, from: &str, to: &str) -> Cow<'t, str> {
     if from.len() < 2 || from == to || !text.contains(from) {
         return Cow::Borrowed(text);

@@ -16,7 +16,8 @@ impl<T> Default for FileCache<T> {
 }
 
 impl<T: Clone> FileCache<T> {
-    /// Returns what was made of a file, made anew if it is not the same any more.
+    /// Returns the cached value for a file, calling `make` if there is none or the file has changed. A file that only the plan writes is
+    /// not cached.
     ///
     /// # Errors
     /// Those of `make`.

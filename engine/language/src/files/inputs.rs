@@ -18,7 +18,8 @@ static READ: Mutex<Inputs> = Mutex::new(BTreeMap::new());
 /// may be larger.
 pub const LIMIT: u64 = 256 << 20;
 
-/// Reads a file of the user's and remembers what was in it.
+/// Reads a user's file and records its digest as an input of the plan. For a file that the plan writes, returns the planned content
+/// instead.
 ///
 /// # Errors
 /// As of [`fs::read`], and for a file of more than [`LIMIT`] bytes, such as a device that never ends.
@@ -39,12 +40,12 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Remembers what was in a file.
+/// Records the digest of a file as an input of the plan.
 pub fn note(path: &Path, digest: String) {
     READ.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_path_buf(), digest);
 }
 
-/// Returns what was read so far. A pipe cannot be read again and is left out.
+/// Returns the digests of the files read so far, by path. A pipe cannot be read again and is left out.
 pub fn so_far() -> Inputs {
     let read = READ.lock().unwrap_or_else(PoisonError::into_inner);
     let lasting = read.iter().filter(|(path, _)| path.is_file());

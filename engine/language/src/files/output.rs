@@ -22,8 +22,8 @@ pub fn of(command: &mut Command, name: &str) -> io::Result<Output> {
     finished(command.spawn()?, name)
 }
 
-/// Reads what a running program prints on its pipes, until it ends. One whose messages go to the user may be asking something, so
-/// nothing is said of the waiting.
+/// Waits for a child process and returns its status, stdout and stderr. Prints a "still waiting" notice after `PATIENCE`, unless its stderr
+/// goes to the user, whom it may be prompting.
 ///
 /// # Errors
 /// When it prints more than [`LIMIT`] bytes; it is ended then.
@@ -56,7 +56,7 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
     })
 }
 
-/// Returns the first part of what a program says, all of it read so that it can go on.
+/// Returns the first `MESSAGES` bytes of a stream, and drains the rest so that the writer does not block.
 fn kept(stream: Option<impl Read>) -> Vec<u8> {
     let mut kept = Vec::new();
     if let Some(mut stream) = stream {

@@ -57,45 +57,46 @@ fn write() -> RwLockWriteGuard<'static, Planned> {
     PLANNED.write().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Returns every path in one form, from the root on.
-fn whole(path: &Path) -> PathBuf {
+/// Returns the path absolute and normalised, without resolving links.
+fn absolute_path(path: &Path) -> PathBuf {
     std::path::absolute(path).map_or_else(|_| path.to_path_buf(), |path| path.components().collect())
 }
 
-/// Another run begins, which has planned nothing yet.
+/// Clears all planned changes of local files, for a new run.
 pub fn forget() {
     *write() = Planned::default();
 }
 
 /// Records that a task makes a file with this content.
 pub fn file(path: &Path, content: Vec<u8>, secret: bool) {
-    write().paths.insert(whole(path), State::File { content, secret });
+    write().paths.insert(absolute_path(path), State::File { content, secret });
 }
 
 /// Records that a task makes a folder.
 pub fn folder(path: &Path) {
-    write().paths.insert(whole(path), State::Folder);
+    write().paths.insert(absolute_path(path), State::Folder);
 }
 
 /// Records that a task removes what is at a path, and below it.
 pub fn gone(path: &Path) {
-    let (path, mut planned) = (whole(path), write());
+    let (path, mut planned) = (absolute_path(path), write());
     planned.paths.retain(|other, _| !other.starts_with(&path));
     let makers = planned.makers.len();
     planned.paths.insert(path, State::Gone(makers));
 }
 
-/// Records that what a path holds depends on `what`, a noun.
+/// Records that the content of a path is unknown until apply, because it depends on `what`, a noun.
 pub fn leave_open(path: &Path, what: &str) {
-    write().paths.insert(whole(path), State::Open(what.to_owned()));
+    write().paths.insert(absolute_path(path), State::Open(what.to_owned()));
 }
 
-/// Records that something of this name runs, given these words, that may make any file.
+/// Records that a task called `name`, with the arguments `words`, would run and may create any local file.
 pub fn may_make(name: &str, words: &str) {
     write().makers.push(Maker { name: name.to_owned(), words: words.to_owned() });
 }
 
-/// Returns the first of several paths at which something is; `file`: which is a file.
+/// Returns the first of the paths that exists once the planned changes are made, or `Open` if only apply can tell. With `file`, only
+/// regular files count.
 pub fn first(paths: impl IntoIterator<Item = PathBuf>, file: bool) -> Found {
     let planned = read();
     let mut missing = Vec::new();
@@ -110,14 +111,15 @@ pub fn first(paths: impl IntoIterator<Item = PathBuf>, file: bool) -> Found {
     last.map_or(Found::Missing, |maker| Found::Open(format!("{}, which {} may make", missing[missing.len() - 1].display(), maker.name)))
 }
 
-/// Returns what is at one path; `file`: whether it is a file. What is missing may have been made only by what was told its name.
+/// Returns whether a path exists once the planned changes are made; with `file`, only a regular file counts. A missing path is `Open` only
+/// if a task recorded by `may_make` mentions its name.
 pub fn at(path: &Path, file: bool) -> Found {
     read().at(path, file)
 }
 
 /// Returns true if the plan changes something in a folder, or makes it.
 pub fn is_changed_below(folder: &Path) -> bool {
-    let (folder, planned) = (whole(folder), read());
+    let (folder, planned) = (absolute_path(folder), read());
     planned.paths.range(folder.clone()..).next().is_some_and(|(path, _)| path.starts_with(&folder))
 }
 
@@ -134,19 +136,19 @@ pub fn matching(pattern: &Path, found: Vec<PathBuf>, fits: &dyn Fn(&str) -> bool
     for (path, state) in planned.paths.iter().filter(|(path, _)| fits(&path.to_string_lossy())) {
         match state {
             State::Open(what) => return Err(format!("{}, which depends on {what}", path.display())),
-            State::File { .. } if !files.iter().any(|file| whole(file) == *path) => files.push(path.clone()),
+            State::File { .. } if !files.iter().any(|file| absolute_path(file) == *path) => files.push(path.clone()),
             _ => {}
         }
     }
     files.sort();
-    let folder = whole(pattern).parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy().into_owned();
+    let folder = absolute_path(pattern).parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy().into_owned();
     match planned.makers.iter().find(|maker| !folder.is_empty() && maker.words.contains(&folder)) {
         Some(maker) if files.is_empty() => Err(format!("{}, which {} may make", pattern.display(), maker.name)),
         _ => Ok(files),
     }
 }
 
-/// Returns the planned content of a file, and whether nobody is to see it; nothing where the plan leaves it as it is.
+/// Returns the content that the plan writes to a file, and whether it is secret; `None` if the plan has no content for it.
 ///
 /// # Errors
 /// A file that the plan removes.
@@ -155,7 +157,7 @@ pub fn content(path: &Path) -> io::Result<Option<(Vec<u8>, bool)>> {
     if planned.paths.is_empty() {
         return Ok(None);
     }
-    match planned.nearest(&whole(path)) {
+    match planned.nearest(&absolute_path(path)) {
         Some((true, State::File { content, secret })) => Ok(Some((content.clone(), *secret))),
         Some((_, State::Gone(_))) => Err(io::ErrorKind::NotFound.into()),
         _ => Ok(None),
@@ -163,7 +165,8 @@ pub fn content(path: &Path) -> io::Result<Option<(Vec<u8>, bool)>> {
 }
 
 impl Planned {
-    /// Returns what the plan says of a path, or of the nearest folder around it that it made or removed; whether it is the path's own.
+    /// Returns the planned state of a path, or of its nearest ancestor whose state is not `Folder`. The flag is true if the state is the
+    /// path's own.
     fn nearest(&self, path: &Path) -> Option<(bool, &State)> {
         path.ancestors().enumerate().find_map(|(depth, at)| match self.paths.get(at)? {
             State::Folder if depth > 0 => None,
@@ -171,16 +174,19 @@ impl Planned {
         })
     }
 
+    /// Returns true if the plan removes the path and no later task may have created it again.
     fn is_gone(&self, path: &Path) -> bool {
-        matches!(self.nearest(&whole(path)), Some((_, State::Gone(makers))) if *makers == self.makers.len())
+        matches!(self.nearest(&absolute_path(path)), Some((_, State::Gone(makers))) if *makers == self.makers.len())
     }
 
+    /// Returns whether a path exists once the planned changes are made, or `Open` if only apply can tell. With `file`, only a regular file
+    /// counts.
     fn at(&self, path: &Path, file: bool) -> Found {
         let is_there = || if file { path.is_file() } else { path.exists() };
         if self.paths.is_empty() && self.makers.is_empty() {
             return if is_there() { Found::There(path.to_path_buf()) } else { Found::Missing };
         }
-        let full = whole(path);
+        let full = absolute_path(path);
         let since = match self.nearest(&full) {
             Some((true, State::File { .. })) => return Found::There(path.to_path_buf()),
             Some((true, State::Folder)) => return if file { Found::Missing } else { Found::There(path.to_path_buf()) },

@@ -17,7 +17,7 @@ pub struct Project {
 }
 
 impl Project {
-    /// Returns one whose name the user gave.
+    /// Returns a project with a name that the user gave.
     pub fn named(name: &str) -> Project {
         Project { name: name.to_owned(), ..Project::default() }
     }
@@ -65,18 +65,19 @@ struct Standing {
 }
 
 impl Standing {
+    /// Locates a playbook: finds its repository's root and name, and its path below that root.
     fn of(playbook: &Path) -> Standing {
         let path = playbook.canonicalize().unwrap_or_else(|_| playbook.to_owned());
         let repository = path.parent().and_then(super::checkout::repository);
         let root = repository.or_else(|| path.parent()).unwrap_or(Path::new("")).to_owned();
         let folder = root.file_name().map(|name| format!("{}/", name.to_string_lossy())).unwrap_or_default();
-        let name = repository.and_then(|root| written(root).or_else(|| remote(root)));
+        let name = repository.and_then(|root| name_from_file(root).or_else(|| remote(root)));
         Standing { folder, path: path.strip_prefix(&root).unwrap_or(&path).display().to_string(), name, root }
     }
 }
 
-/// Returns the name that a file of the repository holds.
-fn written(root: &Path) -> Option<String> {
+/// Returns the project name in the repository's `.engine-project`: its first line that is neither empty nor a comment.
+fn name_from_file(root: &Path) -> Option<String> {
     let text = std::fs::read_to_string(root.join(NAME_FILE)).ok()?;
     text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_owned)
 }
@@ -108,7 +109,7 @@ struct GitFolders {
     common: PathBuf,
 }
 
-/// Returns these folders: `.git`, or where the file of that name leads (worktrees, submodules).
+/// Returns a checkout's git directory and common directory: `.git`, or where the file of that name leads (worktrees, submodules).
 fn git_folders(root: &Path) -> Option<GitFolders> {
     let git = root.join(".git");
     if git.is_dir() {
@@ -138,7 +139,7 @@ fn remotes(config: &str) -> Vec<(String, String)> {
     all
 }
 
-/// Returns an address without what differs between the ways to the same repository: the protocol, credentials, the port, and `.git`.
+/// Normalises a git URL to `host/path`, dropping the scheme, credentials, port and `.git`; `None` if it has no path.
 fn address(url: &str) -> Option<String> {
     let url = url.split(['?', '#']).next().unwrap_or_default();
     let (host, path) = match url.split_once("://") {

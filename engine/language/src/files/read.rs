@@ -22,7 +22,7 @@ impl Source {
     pub fn decoded(path: &Path, bytes: Vec<u8>) -> Result<Source> {
         match decode::text(bytes) {
             Ok(text) => Ok(Source::new(path, text)),
-            Err(error) => Err(Box::new(no_text(path, &error))),
+            Err(error) => Err(Box::new(encoding_error(path, &error))),
         }
     }
 }
@@ -39,7 +39,7 @@ pub fn listed(paths: &[PathBuf]) -> String {
     shown.join(", ")
 }
 
-/// Returns the name in the same folder that a missing file's name is near to.
+/// Returns the most similar file name in the folder of a missing file, for a "did you mean" hint.
 pub fn near(path: &Path) -> Option<String> {
     let folder = path.parent().filter(|f| !f.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let names: Vec<String> = fs::read_dir(folder).ok()?.flatten().map(|e| e.file_name().to_string_lossy().into_owned()).collect();
@@ -56,7 +56,7 @@ pub fn near(path: &Path) -> Option<String> {
 pub fn unreadable(path: &Path, error: &io::Error) -> Box<Diagnostic> {
     let shown = path.display();
     let diagnostic = match error.kind() {
-        io::ErrorKind::NotFound => missing(path),
+        io::ErrorKind::NotFound => not_found_error(path),
         io::ErrorKind::IsADirectory => Diagnostic::input(format!("`{shown}` is a folder, not a file")),
         io::ErrorKind::PermissionDenied => Diagnostic::input(format!("no permission to read `{shown}`"))
             .hint("check its owner and mode, and those of the folders above it"),
@@ -65,7 +65,8 @@ pub fn unreadable(path: &Path, error: &io::Error) -> Box<Diagnostic> {
     Box::new(diagnostic)
 }
 
-fn missing(path: &Path) -> Diagnostic {
+/// Returns the error for a file that does not exist, with a similar name from its folder as a hint.
+fn not_found_error(path: &Path) -> Diagnostic {
     let diagnostic = Diagnostic::input(format!("`{}` does not exist", path.display()));
     let folder = path.parent().filter(|f| !f.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let Ok(entries) = fs::read_dir(folder) else {
@@ -76,7 +77,8 @@ fn missing(path: &Path) -> Diagnostic {
     diagnostic.nearest(&wrong, names.iter().map(String::as_str))
 }
 
-fn no_text(path: &Path, error: &decode::Unreadable) -> Diagnostic {
+/// Returns the error for a file that cannot be decoded as text, pointing at the first bad byte where it can.
+fn encoding_error(path: &Path, error: &decode::Unreadable) -> Diagnostic {
     let diagnostic = Diagnostic::input(format!("`{}` is not UTF-8 text", path.display()));
     let (bytes, good) = match error {
         decode::Unreadable::Utf8(bytes, good) => (bytes, *good),

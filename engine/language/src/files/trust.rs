@@ -4,7 +4,7 @@ use crate::diagnostic::Diagnostic;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-/// Returns why somebody else may have written a file, or put it there.
+/// Returns why a file is not to be trusted: another user owns it or may write it. Returns `None` if it is safe, missing or no regular file.
 pub fn doubt(path: &Path) -> Option<String> {
     let shown = path.display();
     let link = std::fs::symlink_metadata(path).ok()?;
@@ -27,12 +27,11 @@ pub fn is_open_to_all(folder: &Path) -> bool {
     std::fs::metadata(folder).is_ok_and(|folder| folder.mode() & 0o002 != 0)
 }
 
-/// Refuses what was found by itself where somebody else may have put it: nobody has said that it is meant. That is any file in a folder
-/// that all users share, such as `/tmp`, and another user's file in any folder that all may write to. Checkouts of CI systems are often
-/// open to all, but hold the user's own files.
+/// Refuses an auto-discovered file that another user may have planted: any file in a shared folder such as `/tmp`, and another user's file
+/// in any world-writable folder. Checkouts of CI systems are often world-writable, but hold the user's own files.
 ///
 /// # Errors
-/// Where that is so.
+/// The file is refused.
 pub fn found(path: &Path) -> Result<(), Vec<Diagnostic>> {
     let folder = path.parent().unwrap_or(Path::new("."));
     let owners = [std::fs::symlink_metadata(path), std::fs::metadata(path)];
@@ -55,18 +54,19 @@ fn is_shared(folder: &Path) -> bool {
     std::fs::metadata(folder).is_ok_and(|folder| folder.mode() & 0o1000 != 0)
 }
 
-/// Returns a link of another user's, which may lead to any file of this one's.
+/// Returns true if the path is a symlink owned by an untrusted user, which may lead to any file of this user's.
 pub(super) fn is_others_link(path: &Path) -> bool {
     std::fs::symlink_metadata(path).is_ok_and(|link| link.is_symlink() && !is_trusted(link.uid()))
 }
 
-/// Returns the user, root, and whoever became root by sudo.
+/// Returns true if the uid is the current user, root, or the user who became root by sudo.
 fn is_trusted(owner: u32) -> bool {
     let own = rustix::process::geteuid().as_raw();
     let before = || std::env::var("SUDO_UID").ok().and_then(|id| id.parse().ok());
     owner == own || owner == 0 || own == 0 && before() == Some(owner)
 }
 
+/// Returns the login name of a uid from `/etc/passwd`, or `user UID` if it has none.
 fn name(user: u32) -> String {
     let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
     let is_it = |line: &&str| line.split(':').nth(2).is_some_and(|id| id.parse() == Ok(user));

@@ -16,7 +16,8 @@ pub fn shared(path: &Path, bytes: &[u8]) -> Result<()> {
     write(path, bytes, 0o666)
 }
 
-/// Opens a file to add to. A link of the user's own is followed, as logs often are one.
+/// Opens a log file for appending, creating it if need be. The user's own symlink is followed, as logs often are one; another user's is
+/// refused.
 pub fn log(path: &Path) -> Result<File> {
     if is_others_link(path) {
         return Err(std::io::Error::new(ErrorKind::PermissionDenied, "it is a link of another user's"));
@@ -24,6 +25,8 @@ pub fn log(path: &Path) -> Result<File> {
     OpenOptions::new().create(true).append(true).open(path)
 }
 
+/// Replaces a file atomically through a temporary file with this mode. Writes in place to a pipe or device, or if the folder is not
+/// writable.
 fn write(path: &Path, bytes: &[u8], mode: u32) -> Result<()> {
     // A pipe or a device cannot be replaced.
     if path.exists() && !path.is_file() {

@@ -24,18 +24,19 @@ pub struct Callbacks {
 }
 
 impl Callbacks {
-    /// Loads plugins: `given` names them below `plugins`, with `name`, `path` and `options` each.
+    /// Starts a Python process and loads the callback plugins that `given` lists under `plugins`, each with `name`, `path` and `options`.
+    /// Their output goes to `hear`.
     ///
     /// # Errors
-    /// No Python. A plugin that cannot be loaded is told of, and left out.
+    /// Python cannot be run. A plugin that cannot be loaded is only reported and left out.
     pub fn start(near: &Path, given: &Json, hear: &mut dyn FnMut(Said<'_>)) -> Result<Callbacks> {
-        let helper = Helper::start(near).map_err(|trouble| Box::new(of(trouble, near)))?;
+        let helper = Helper::start(near).map_err(|trouble| Box::new(callback_error(trouble, near)))?;
         let mut callbacks = Callbacks { helper, near: near.to_path_buf() };
         callbacks.send(&json!(["plugins", "", given.to_string()]), hear)?;
         Ok(callbacks)
     }
 
-    /// Tells the plugins of an event, and hears what they print until all have heard of it.
+    /// Sends an event to the callback plugins and passes their output to `hear` until all have handled it.
     ///
     /// # Errors
     /// Python ended.
@@ -45,10 +46,11 @@ impl Callbacks {
         self.send(&json!(["event", event, data]), hear)
     }
 
+    /// Sends a message to the Python process and passes the plugins' output to `hear` until it replies.
     fn send(&mut self, message: &Json, hear: &mut dyn FnMut(Said<'_>)) -> Result<()> {
-        self.helper.send(message).map_err(|trouble| Box::new(of(trouble, &self.near)))?;
+        self.helper.send(message).map_err(|trouble| Box::new(callback_error(trouble, &self.near)))?;
         loop {
-            let line = self.helper.line().map_err(|trouble| Box::new(of(trouble, &self.near)))?;
+            let line = self.helper.line().map_err(|trouble| Box::new(callback_error(trouble, &self.near)))?;
             let said: Json = serde_json::from_str(&line).unwrap_or_default();
             let text = said[1].as_str().unwrap_or_default();
             match said[0].as_str() {
@@ -56,13 +58,14 @@ impl Callbacks {
                 Some("complain") => hear(Said::Complaint(text)),
                 Some("usual") => hear(Said::Usual),
                 Some("value") => return Ok(()),
-                _ => return Err(Box::new(of(Trouble::Raised(text.to_owned(), None), &self.near))),
+                _ => return Err(Box::new(callback_error(Trouble::Raised(text.to_owned(), None), &self.near))),
             }
         }
     }
 }
 
-fn of(trouble: Trouble, near: &Path) -> Diagnostic {
+/// Converts a failure of the callback plugins' process to a diagnostic.
+fn callback_error(trouble: Trouble, near: &Path) -> Diagnostic {
     match trouble {
         Trouble::NoPython(words) => without_python("a callback plugin", &words, near),
         Trouble::Raised(words, _) => Diagnostic::new(Kind::System, "callback plugins failed").note(words),

@@ -23,11 +23,12 @@ struct Known {
 static KNOWN: Mutex<Known> =
     Mutex::new(Known { bases: Vec::new(), also: Vec::new(), generation: 0, listed: BTreeMap::new(), texts: BTreeMap::new() });
 
+/// Calls `f` with the locked, process-wide registry of plugin folders.
 fn known<T>(f: impl FnOnce(&mut Known) -> T) -> T {
     f(&mut KNOWN.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-/// Adds the plugins that lie in the folder of a playbook or role.
+/// Adds a playbook's or role's folder to the plugin search path, for its `filter_plugins` and the like.
 pub fn near(base: &Path) {
     let base = std::path::absolute(base).unwrap_or_else(|_| base.to_path_buf());
     known(|known| {
@@ -43,7 +44,7 @@ pub fn bases() -> Vec<PathBuf> {
     known(|known| known.bases.clone())
 }
 
-/// Adds folders of plugins.
+/// Adds configured folders to the search path for plugins of this kind.
 pub fn also(kind: Kind, folders: impl IntoIterator<Item = PathBuf>) {
     known(|known| {
         known.also.extend(folders.into_iter().map(|folder| (kind, folder)));
@@ -51,21 +52,22 @@ pub fn also(kind: Kind, folders: impl IntoIterator<Item = PathBuf>) {
     });
 }
 
-/// Returns a number that grows with the plugins that can be found by short names.
+/// Returns a counter that grows whenever plugin folders are added to the search path, for invalidating caches.
 pub fn generation() -> usize {
     known(|known| known.generation)
 }
 
+/// Returns the name of the folder for plugins of this kind, such as `filter_plugins`.
 fn folder(kind: Kind) -> String {
     format!("{}_plugins", kind.word())
 }
 
-/// Returns the files in which a plugin of this name may be, and its name there; none for names of this program's own alone. Collections
-/// that an installed Ansible brings are looked into for nothing that this program has itself (`native`).
+/// Returns the Python files that may define a plugin, and its short name; `None` for `ansible.builtin` or a collection that is not found.
+/// With `native` (this program has the plugin itself), the collections of an installed Ansible are not searched.
 pub(super) fn of(kind: Kind, name: &str, native: bool) -> Option<(Arc<Vec<PathBuf>>, &str)> {
     let short = name.strip_prefix("ansible.legacy.").unwrap_or(name);
     if !short.contains('.') {
-        return Some((by_short_names(kind), short));
+        return Some((files_on_search_path(kind), short));
     }
     let parts: Vec<&str> = short.split('.').collect();
     let [namespace, collection, between @ .., last] = parts.as_slice() else { return None };
@@ -86,7 +88,8 @@ pub(super) fn of(kind: Kind, name: &str, native: bool) -> Option<(Arc<Vec<PathBu
     Some((Arc::new(scripts(&folder)), last))
 }
 
-fn by_short_names(kind: Kind) -> Arc<Vec<PathBuf>> {
+/// Returns the plugin files of this kind outside collections, in search order, cached until folders are added.
+fn files_on_search_path(kind: Kind) -> Arc<Vec<PathBuf>> {
     known(|known| {
         if let Some((generation, files)) = known.listed.get(&kind)
             && *generation == known.generation
@@ -116,7 +119,7 @@ fn scripts(folder: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Returns true if a file says this name as a text or as a keyword, as one must that defines a filter of this name.
+/// Returns true if a file contains the name as a quoted string or keyword argument, as any file that defines a filter of this name must.
 pub(super) fn mentions(path: &Path, name: &str) -> bool {
     let text = known(|known| known.texts.get(path).cloned()).unwrap_or_else(|| {
         let text: Arc<str> = String::from_utf8_lossy(&std::fs::read(path).unwrap_or_default()).into();

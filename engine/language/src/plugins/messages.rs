@@ -5,19 +5,19 @@ use modules::value::{Map, Value};
 use serde_json::{Value as Json, json};
 use std::path::Path;
 
-/// Asks for the names that a file defines.
+/// Builds the request for the plugin names that a file defines.
 pub(super) fn names(kind: Kind, path: &Path) -> Json {
     json!(["names", kind.word(), path.to_string_lossy()])
 }
 
-/// Asks a plugin to run.
+/// Builds the request that runs a plugin with these arguments.
 pub(super) fn call(plugin: &Plugin, args: &[Value], named: &[(String, Value)]) -> Json {
     let args: Vec<Json> = args.iter().map(encoded).collect();
     let named = encoded(&Value::map(named.iter().map(|(name, value)| (name, value.clone()))));
     json!(["call", plugin.kind.word(), plugin.path.to_string_lossy(), plugin.name, args, named])
 }
 
-/// Returns the answer to a question.
+/// Encodes the reply to a plugin's question: a value, "missing" or an error.
 pub(super) fn answer(answer: &Result<Option<Value>, String>) -> Json {
     match answer {
         Ok(Some(value)) => json!(["answer", encoded(value)]),
@@ -33,7 +33,7 @@ pub(super) enum Answer {
     Asks(Question),
 }
 
-/// Reads a line; nothing for one that is none.
+/// Parses a line from the Python process; `None` if it is no valid message.
 pub(super) fn said(line: &str) -> Option<Answer> {
     let message: Json = modules::value::json(line).ok()?;
     let parts: Vec<Value> = message.as_array()?.iter().map(decoded).collect();
@@ -57,11 +57,12 @@ pub(super) fn said(line: &str) -> Option<Answer> {
     })
 }
 
-/// Returns a dictionary by names.
+/// Returns a dictionary's entries with their keys as strings; `None` for any other value.
 fn pairs(value: &Value) -> Option<Vec<(String, Value)>> {
     Some(value.as_map()?.iter().map(|(name, value)| (name.to_string(), value.clone())).collect())
 }
 
+/// Encodes a value as JSON for Python, with secrets revealed, and dictionaries and non-finite floats as tagged objects.
 fn encoded(value: &Value) -> Json {
     match value.reveal() {
         Value::List(items) => items.iter().map(encoded).collect(),
@@ -71,6 +72,7 @@ fn encoded(value: &Value) -> Json {
     }
 }
 
+/// Decodes JSON from Python to a value: the inverse of `encoded`.
 fn decoded(json: &Json) -> Value {
     match json {
         Json::Array(items) => Value::list(items.iter().map(decoded)),

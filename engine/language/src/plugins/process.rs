@@ -31,7 +31,8 @@ thread_local! {
     static WAITING: RefCell<Option<Helper>> = const { RefCell::new(None) };
 }
 
-/// Has the process do something for the plugin of this file, and answers what it asks for.
+/// Sends a request to the shared Python process, starting it if need be, and returns the reply. `answers` serves the plugin's questions
+/// meanwhile; `path`, its file, is recorded as an input of the plan.
 pub(super) fn ask(request: &Json, path: &Path, answers: &mut Answers<'_>) -> Result<Value, Trouble> {
     // A saved plan holds to the plugins that it was made with.
     let _ = crate::files::inputs::read(path);
@@ -51,7 +52,7 @@ pub(super) fn ask(request: &Json, path: &Path, answers: &mut Answers<'_>) -> Res
 /// Processes whose action is over.
 static APART: Mutex<Vec<Helper>> = Mutex::new(Vec::new());
 
-/// Does the same in a process that nobody else waits for.
+/// Sends a request as `ask` does, but to a pooled process of its own, so that a slow action blocks no other plugin.
 pub(super) fn ask_apart(request: &Json, path: &Path, answers: &mut Answers<'_>) -> Result<Value, Trouble> {
     let _ = crate::files::inputs::read(path);
     let free = || APART.lock().unwrap_or_else(PoisonError::into_inner);
@@ -64,6 +65,7 @@ pub(super) fn ask_apart(request: &Json, path: &Path, answers: &mut Answers<'_>) 
 }
 
 impl Helper {
+    /// Starts a Python helper process that can import the collections found from `near`.
     pub(super) fn start(near: &Path) -> Result<Helper, Trouble> {
         let python = installed::installed().map_or_else(|| "python3".into(), |ansible| ansible.python.clone());
         // Nothing is written beside the user's files.
@@ -124,6 +126,7 @@ impl Helper {
         }
     }
 
+    /// Waits for the Python process to exit and returns the error with its exit status.
     fn ended(&mut self) -> Trouble {
         let ended = self.process.wait().map_or_else(|e| e.to_string(), |status| status.to_string());
         Trouble::NoPython(format!("Python ended ({ended})"))

@@ -47,7 +47,8 @@ pub const SOURCES: [(&str, &str); 42] = [
     ("jinja2", include_str!("stand_ins/jinja2.py")),
 ];
 
-/// Returns true if a module holds others: it is a folder then. That of actions holds one for each of the program's own.
+/// Returns true if a stand-in Python module is a package, with submodules. `ansible.plugins.action` is one: it has a submodule for each
+/// built-in action.
 pub fn is_package(name: &str) -> bool {
     name == "ansible.plugins.action" || SOURCES.iter().any(|(other, _)| other.strip_prefix(name).is_some_and(|rest| rest.starts_with('.')))
 }

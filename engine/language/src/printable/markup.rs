@@ -3,17 +3,18 @@
 use super::{line, lines};
 use std::fmt::Write;
 
-/// Text for HTML and its attributes.
+/// Escapes a text for HTML content and attributes.
 pub fn html(text: &str) -> String {
-    tagless(&lines(text))
+    escape_entities(&lines(text))
 }
 
-/// Text for XML 1.0, on one line: line breaks as references, which attributes keep too.
+/// Escapes a text for XML 1.0. Line breaks and tabs become character references, which attributes keep too.
 pub fn xml(text: &str) -> String {
-    tagless(&lines(text)).replace('\n', "&#10;").replace('\t', "&#9;")
+    escape_entities(&lines(text)).replace('\n', "&#10;").replace('\t', "&#9;")
 }
 
-fn tagless(text: &str) -> String {
+/// Replaces `&`, `<`, `>` and `"` by their entities.
+fn escape_entities(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
@@ -21,24 +22,26 @@ fn tagless(text: &str) -> String {
 pub mod markdown {
     use super::*;
 
-    /// Words of a sentence. What a forge would make more of than text (people, issues, addresses, commits) stands in inline code.
+    /// Escapes a text for one line of Markdown. If a forge would link part of it (mentions, issues, URLs, commits), all of it becomes
+    /// inline code.
     pub fn words(text: &str) -> String {
         let text = line(text);
         if acts(&text) { code_of(&text) } else { referenced(&text) }
     }
 
-    /// The same where HTML stands around it, in which Markdown's own signs mean nothing.
+    /// Escapes a text as `words` does, for use inside HTML, where inline code needs `<code>`.
     pub fn within_html(text: &str) -> String {
         let text = line(text);
         if acts(&text) { format!("<code>{}</code>", referenced(&text)) } else { referenced(&text) }
     }
 
-    /// Inline code.
+    /// Returns the text escaped, as Markdown inline code on one line.
     pub fn code(text: &str) -> String {
         code_of(&line(text))
     }
 
-    /// A block of lines within a list's item. An empty line would end a resource for who cuts between them: it gets a space.
+    /// Returns a fenced code block, indented for a list item. Empty lines are indented too, since code that splits a report at empty lines
+    /// would take one for the end of a resource.
     pub fn fenced(language: &str, text: &str) -> String {
         let text = lines(text);
         let around = "`".repeat(ticks(&text).max(2) + 1);
@@ -46,7 +49,7 @@ pub mod markdown {
         format!("  {around}{language}\n{lines}  {around}\n")
     }
 
-    /// Whether a forge does something with it after it was read as text.
+    /// Returns true if a forge might turn part of the text into a mention, reference, link or emoji.
     fn acts(text: &str) -> bool {
         let is_commit =
             |word: &str| word.len() >= 7 && word.bytes().all(|b| b.is_ascii_hexdigit()) && !word.bytes().all(|b| b.is_ascii_digit());
@@ -56,6 +59,7 @@ pub mod markdown {
         }
     }
 
+    /// Wraps a text in enough backticks to make it inline code; an empty text gives `(empty)`.
     fn code_of(text: &str) -> String {
         if text.is_empty() {
             // Two ticks would begin a code that ends somewhere further on.
@@ -77,7 +81,7 @@ pub mod markdown {
         text.split(|c| c != '`').map(str::len).max().unwrap_or(0)
     }
 
-    /// With character references for whatever Markdown or HTML would read as its own.
+    /// Replaces whatever Markdown or HTML would read as markup by character references.
     fn referenced(text: &str) -> String {
         let mut out = String::with_capacity(text.len());
         for (at, c) in text.char_indices() {

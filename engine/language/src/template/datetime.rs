@@ -26,7 +26,7 @@ thread_local! {
     static FOR_JSON: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Runs `f`, in which moments become text as this filter wants them.
+/// Runs `f` with datetimes printed as this filter needs them: with a `T` between date and time for the JSON filters, else a space.
 pub(crate) fn written_for<T>(filter: &str, f: impl FnOnce() -> T) -> T {
     let before = FOR_JSON.replace(matches!(filter, "to_json" | "to_nice_json" | "tojson"));
     let result = f();
@@ -34,8 +34,8 @@ pub(crate) fn written_for<T>(filter: &str, f: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Returns the value of a plain scalar of YAML that is a date, a moment or a whole number beyond 64 bits. What exists in no calendar, or
-/// has more digits than can be computed with, is text.
+/// Parses a plain YAML scalar that is a date, a timestamp or an integer beyond 64 bits. An invalid date, or an integer beyond 128 bits,
+/// stays a string.
 pub(crate) fn exact(text: &str) -> JinjaValue {
     if let Ok(number) = text.replace('_', "").parse::<i128>() {
         return JinjaValue::from(number);
@@ -66,11 +66,12 @@ impl DateTime {
         self.offset.map(|offset| Zone { offset, name: String::new() })
     }
 
-    /// Returns microseconds since 1970, on its own clock or at Greenwich.
+    /// Returns microseconds since 1970: in UTC if it has an offset, else by its own clock.
     fn micros(&self) -> i64 {
         (self.moment.epoch() - self.offset.unwrap_or(0)) * 1_000_000 + self.moment.micros
     }
 
+    /// Formats it as ISO 8601, with `between` separating date and time.
     fn iso(&self, between: char) -> String {
         if self.is_date {
             return self.moment.format("%Y-%m-%d", None);
@@ -129,7 +130,7 @@ impl Object for DateTime {
 }
 
 impl DateTime {
-    /// Returns so many microseconds later, on the same clock.
+    /// Returns the datetime `span` microseconds later, with the same offset.
     fn after(&self, span: i64) -> JinjaValue {
         let micros = self.moment.epoch() * 1_000_000 + self.moment.micros + span;
         let moment = Moment::at(micros.div_euclid(1_000_000), micros.rem_euclid(1_000_000));
@@ -176,14 +177,14 @@ impl Object for Span {
 
 const DAY: i64 = 86_400_000_000;
 
-/// Returns the name of its type in Python, if it is a moment or a span of time.
+/// Returns `date`, `datetime` or `timedelta` if the value is one of these.
 pub(crate) fn python_type(value: &JinjaValue) -> Option<&'static str> {
     let object = value.as_object()?;
     let moment = object.downcast_ref::<DateTime>().map(|moment| if moment.is_date { "date" } else { "datetime" });
     moment.or_else(|| object.downcast_ref::<Span>().map(|_| "timedelta"))
 }
 
-/// Returns a moment and a span of time after it, in either order, or two spans together.
+/// Adds a datetime and a timedelta, in either order, or two timedeltas; `None` for other operands.
 pub(crate) fn later(left: &JinjaValue, right: &JinjaValue) -> Option<JinjaValue> {
     let spans = (left.downcast_object_ref::<Span>(), right.downcast_object_ref::<Span>());
     match spans {
@@ -194,7 +195,7 @@ pub(crate) fn later(left: &JinjaValue, right: &JinjaValue) -> Option<JinjaValue>
     }
 }
 
-/// Returns what is left of `left` without `right`, if they are moments or spans of time.
+/// Subtracts `right` from `left` if they are datetimes or timedeltas; `None` for other operands.
 pub(crate) fn difference(left: &JinjaValue, right: &JinjaValue) -> Option<JinjaValue> {
     if let (Some(left), Some(right)) = (left.downcast_object_ref::<Span>(), right.downcast_object_ref::<Span>()) {
         return Some(JinjaValue::from_object(Span(left.0 - right.0)));

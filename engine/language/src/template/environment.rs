@@ -46,10 +46,10 @@ impl Environments {
         Environments { vault, ..Environments::default() }
     }
 
-    /// Checks that every template in a node can be read. Nothing is rendered.
+    /// Checks the syntax of every template in a node, without rendering.
     ///
     /// # Errors
-    /// The first template that cannot be read.
+    /// The first syntax error.
     pub(super) fn check(&self, node: &Node) -> crate::diagnostic::Result<()> {
         match node.data() {
             Data::Str(text) if is_template(text) => self.check_text(text, node.place()),
@@ -59,10 +59,10 @@ impl Environments {
         }
     }
 
-    /// Checks that a node can be a condition, and that its expression can be read.
+    /// Checks that a node can be a condition and that its expression parses.
     ///
     /// # Errors
-    /// Why it cannot.
+    /// It is a list or dictionary, or has a syntax error.
     pub(super) fn check_condition(&self, node: &Node) -> crate::diagnostic::Result<()> {
         match node.data() {
             Data::Str(text) => condition::template(text).map_or(Ok(()), |template| self.check_text(&template, node.place())),
@@ -73,11 +73,12 @@ impl Environments {
 
     fn check_text(&self, text: &str, place: &Place) -> crate::diagnostic::Result<()> {
         let name = template_name::of_text(text);
-        let read = self.of(&Syntax::default()).and_then(|loaded| loaded.environment.get_template(&name).map(|_| ()));
+        let read = self.for_syntax(&Syntax::default()).and_then(|loaded| loaded.environment.get_template(&name).map(|_| ()));
         read.map_err(|error| Box::new(unreadable(&error, place, None)))
     }
 
-    fn of(&self, syntax: &Syntax) -> Result<Arc<Loaded>, Error> {
+    /// Returns the cached environment for a syntax, making a new one if there is none, it holds `KEPT` templates, or plugins were added.
+    fn for_syntax(&self, syntax: &Syntax) -> Result<Arc<Loaded>, Error> {
         let fits = |(of, loaded): &&(Syntax, Arc<Loaded>)| {
             loaded.templates.load(Ordering::Relaxed) < KEPT && loaded.plugins == crate::plugins::generation() && of == syntax
         };
@@ -98,7 +99,7 @@ impl Environments {
 
 impl Engine for Environments {
     fn render(&self, syntax: &Syntax, name: &str, names: JinjaValue) -> Result<String, Error> {
-        let loaded = self.of(syntax)?;
+        let loaded = self.for_syntax(syntax)?;
         let template = loaded.environment.get_template(name)?;
         // Only a loop or a macro can print so much text of the template's own that it has to be counted.
         if name.contains("{%") { limits::rendered(&template, names) } else { template.render(names) }
@@ -166,7 +167,7 @@ fn imported(names: JinjaValue) -> JinjaValue {
     }
 }
 
-/// Returns an operator that leaves out what it would make of a value that is left out.
+/// Wraps a binary operator so that it returns a `Gap` operand (a placeholder in partial rendering) instead of computing.
 fn operator(
     compute: fn(JinjaValue, JinjaValue) -> Result<JinjaValue, Error>,
 ) -> impl Fn(JinjaValue, JinjaValue) -> Result<JinjaValue, Error> + Send + Sync + 'static {
@@ -178,7 +179,7 @@ fn operator(
     }
 }
 
-/// Adds what templates can use, and what stands in rewritten templates only.
+/// Registers all filters, tests and globals, and the internal functions that rewritten templates call.
 fn add_functions(environment: &mut Environment<'static>) {
     environment.add_function(rewrite::FRESH, containers::fresh);
     environment.add_function(rewrite::ADD, operator(operators::add));

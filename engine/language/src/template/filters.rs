@@ -53,11 +53,12 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     on_data.chain(VALUE_FILTERS.iter().flat_map(|t| t.iter().map(|(n, _)| *n)))
 }
 
+/// Attributes an error to the filter `ansible.builtin.NAME`.
 fn failed(name: &str, error: Error) -> Error {
     of_plugin("filter", &format!("ansible.builtin.{name}"), error)
 }
 
-/// Adds them to an environment.
+/// Registers all built-in filters in a Jinja environment.
 pub(crate) fn add(environment: &mut Environment<'static>) {
     for (name, filter) in DATA_FILTERS.iter().flat_map(|t| t.iter()) {
         let filter = *filter;

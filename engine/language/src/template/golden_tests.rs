@@ -71,14 +71,17 @@ fn scope(text: &str) -> Arc<dyn Scope> {
     Arc::new(Names(names))
 }
 
+/// Returns a scope of plain values, which are never rendered.
 fn data(pairs: impl IntoIterator<Item = (&'static str, Value)>) -> Arc<dyn Scope> {
     Arc::new(Names(pairs.into_iter().map(|(k, v)| (k.to_owned(), Binding::Value(v))).collect()))
 }
 
+/// Renders a template text in a scope.
 fn value(text: &str, scope: &Arc<dyn Scope>) -> Result<Value, Box<Diagnostic>> {
     Templates::new().value(&written(text), scope)
 }
 
+/// Asserts that a template renders to the text `wanted`.
 #[track_caller]
 fn prints(text: &str, scope: &Arc<dyn Scope>, wanted: &str) {
     match value(text, scope) {
@@ -120,6 +123,7 @@ fn templates_print_as_under_ansible() {
     assert!(wrong.is_empty(), "{} of {} differ:\n{}", wrong.len(), cases.len(), wrong.join("\n"));
 }
 
+/// Returns a scope with known values and values that are unknown until apply.
 fn unknowns() -> Arc<dyn Scope> {
     data([
         ("u", Value::unknown("u")),

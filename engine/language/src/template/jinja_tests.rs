@@ -69,9 +69,9 @@ const TESTS: &[(&str, Test)] = &[
     ("isnan", |c| Ok(float(&argument(&c.value)?).is_some_and(f64::is_nan))),
     ("version", version),
     ("version_compare", version),
-    ("search", |c| matched(c, "search")),
-    ("match", |c| matched(c, "match")),
-    ("regex", |c| matched(c, "search")),
+    ("search", |c| regex_test(c, "search")),
+    ("match", |c| regex_test(c, "match")),
+    ("regex", |c| regex_test(c, "search")),
     ("failed", |c| outcome(c, "failed")),
     ("failure", |c| outcome(c, "failed")),
     ("succeeded", |c| outcome(c, "failed").map(|f| !f)),
@@ -120,6 +120,7 @@ const TESTS: &[(&str, Test)] = &[
     ("ip_address", |c| text(c).map(|t| t.parse::<std::net::IpAddr>().is_ok())),
 ];
 
+/// Iterates over the built-in tests with their names.
 fn all() -> impl Iterator<Item = &'static (&'static str, Test)> {
     TESTS.iter().chain(networks::TESTS)
 }
@@ -129,7 +130,7 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     all().map(|(n, _)| *n).chain(["defined", "undefined", "filter", "test"])
 }
 
-/// Adds them to an environment.
+/// Registers the built-in tests in a Jinja environment.
 pub(crate) fn add(environment: &mut Environment<'static>) {
     for (name, test) in all() {
         let test = *test;
@@ -147,10 +148,12 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
     }
 }
 
+/// Returns the tested value as a string.
 fn text(call: &Call) -> Result<String, Error> {
     argument(&call.value).map(|v| v.to_string())
 }
 
+/// Returns the tested value as an integer; fails if it is none.
 fn whole(call: &Call) -> Result<i64, Error> {
     call.value.as_i64().ok_or_else(|| refuse("a whole number is needed here"))
 }
@@ -178,6 +181,7 @@ fn equal(call: &Call) -> Result<bool, Error> {
     Ok(argument(&call.value)? == call.needs(0, "other")?)
 }
 
+/// Compares the tested value with the argument; fails unless both are strings or both are numbers.
 fn compared(call: &Call) -> Result<Ordering, Error> {
     let (a, b) = (argument(&call.value)?, call.needs(0, "other")?);
     match (&a, &b) {
@@ -190,6 +194,7 @@ fn compared(call: &Call) -> Result<Ordering, Error> {
     }
 }
 
+/// Returns true if the item is in a list, a key of a dictionary, or a substring of a string, as Python's `in` does.
 fn holds(container: &Value, item: &Value) -> Result<bool, Error> {
     Ok(match container {
         Value::List(l) => l.contains(item),
@@ -204,7 +209,8 @@ fn subset(small: &Value, large: &Value) -> Result<bool, Error> {
     Ok(items(small)?.iter().all(|x| large.contains(x)))
 }
 
-fn matched(call: &Call, default: &str) -> Result<bool, Error> {
+/// Implements the tests `match`, `search` and `regex`; `default` is the `match_type` if the call gives none.
+fn regex_test(call: &Call, default: &str) -> Result<bool, Error> {
     let how = call.text(3, "match_type")?.unwrap_or_else(|| default.to_owned());
     let given = call.text(0, "pattern")?.unwrap_or_default();
     let given = match how.as_str() {
@@ -217,7 +223,8 @@ fn matched(call: &Call, default: &str) -> Result<bool, Error> {
     regex.is_match(&text(call)?).map_err(|e| refuse(format!("this regular expression went wrong: {e}")))
 }
 
-/// Returns a flag of a task's result. Also the flags of older engines: text, `finished: 1`.
+/// Returns a flag such as `failed` or `changed` of a task result, false if it is absent; `changed` then falls back on the loop's `results`.
+/// Also takes the flags of older engines: text, `finished: 1`.
 fn outcome(call: &Call, flag: &str) -> Result<bool, Error> {
     let value = &call.value;
     if value.kind() != ValueKind::Map {
@@ -238,7 +245,7 @@ fn outcome(call: &Call, flag: &str) -> Result<bool, Error> {
     Ok(argument(&found)?.truthy())
 }
 
-/// Returns a flag of a job in the background; a task without one has started and finished.
+/// Returns the `started` or `finished` flag of an async task's result; true if the result has no such flag.
 fn of_job(call: &Call, flag: &str) -> Result<bool, Error> {
     let known = call.value.kind() != ValueKind::Map || !call.value.get_item(&JinjaValue::from(flag))?.is_undefined();
     if known { outcome(call, flag) } else { Ok(true) }
@@ -254,6 +261,7 @@ fn tagged_with(call: &Call) -> Result<bool, Error> {
     }
 }
 
+/// Returns the tested value as a local path. Fails if it is unknown until apply, or if earlier tasks have not finished.
 fn path(call: &Call) -> Result<PathBuf, Error> {
     taint::known_only("the path")?;
     frame::in_time(frame::Frame::running().as_deref())?;
@@ -285,7 +293,7 @@ fn uri_parts(text: &str) -> (String, String) {
     (scheme.to_lowercase(), host.to_owned())
 }
 
-/// Returns true if the scheme is one of those asked for, if any are.
+/// Implements the `uri` test: true unless a list of `schemes` is given that lacks the value's scheme.
 fn uri(call: &Call) -> Result<bool, Error> {
     let (scheme, _) = uri_parts(&text(call)?);
     Ok(match call.data(0, "schemes")? {
@@ -307,6 +315,7 @@ fn is_mount(path: &std::path::Path) -> bool {
     !own.is_symlink() && (own.dev() != above.dev() || own.ino() == above.ino())
 }
 
+/// Parses an IP address with an optional prefix length and returns the address; `None` if either is invalid.
 fn network(text: &str) -> Option<std::net::IpAddr> {
     let (address, length) = text.split_once('/').map_or((text, None), |(a, l)| (a, Some(l)));
     let address: std::net::IpAddr = address.parse().ok()?;

@@ -54,15 +54,18 @@ const LOOKUPS: &[&[(&str, Lookup)]] = &[
 ];
 
 impl Request<'_> {
+    /// Iterates over the lookup's terms as strings.
     fn texts(&self) -> impl Iterator<Item = String> + '_ {
         self.terms.iter().map(ToString::to_string)
     }
     fn option(&self, name: &str) -> std::result::Result<Option<Value>, Error> {
         self.options.data(usize::MAX, name)
     }
+    /// Returns a keyword option of the lookup as a string, if it is given.
     fn text(&self, name: &str) -> std::result::Result<Option<String>, Error> {
         self.options.text(usize::MAX, name)
     }
+    /// Returns a boolean keyword option of the lookup, or `other` if it is not given.
     fn flag(&self, name: &str, other: bool) -> std::result::Result<bool, Error> {
         Ok(self.options.flag_or_none(usize::MAX, name)?.unwrap_or(other))
     }
@@ -75,6 +78,7 @@ enum Answering {
 }
 
 impl Answering {
+    /// Runs the lookup, built in or a user's plugin, and returns its results.
     fn ask(&self, name: &str, request: &Request<'_>) -> std::result::Result<Vec<Value>, Error> {
         match self {
             Answering::Own(lookup) => lookup(request).map_err(|e| of_plugin("lookup", name, e)),
@@ -85,7 +89,7 @@ impl Answering {
         }
     }
 
-    /// Refuses to ask the world outside too early.
+    /// Fails if the lookup reaches outside the playbook (a user's plugin, or one of `OUTSIDE`) while earlier tasks have not finished.
     fn in_time(&self, name: &str, frame: &Frame) -> std::result::Result<(), Error> {
         match self {
             Answering::Own(_) if !OUTSIDE.contains(&name.rsplit('.').next().unwrap_or(name)) => Ok(()),
@@ -94,6 +98,7 @@ impl Answering {
     }
 }
 
+/// Iterates over the built-in lookups with their names.
 fn all() -> impl Iterator<Item = &'static (&'static str, Lookup)> {
     LOOKUPS.iter().flat_map(|t| t.iter())
 }
@@ -103,6 +108,7 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     all().map(|(name, _)| *name)
 }
 
+/// Finds a lookup by name, a user's plugin before a built-in one; fails if there is none.
 fn find(name: &str) -> std::result::Result<Answering, Error> {
     let native: Vec<&str> = names().collect();
     let now = plugins::current_name(PluginKind::Lookup, name, &native);
@@ -161,7 +167,8 @@ pub(crate) fn function(mut call: Call, wants_list: bool) -> std::result::Result<
     }))
 }
 
-/// Returns the folder that the files of a task stand in, by its module. Modules of others tell it by their names, too.
+/// Returns the role subfolder in which a module's files are searched, judged by its name, also for third-party modules: `templates`, `vars`
+/// or `files`.
 fn folder_of(module: &str) -> &'static str {
     match module.rsplit('.').next().unwrap_or(module) {
         name if name.contains("template") => "templates",
@@ -202,7 +209,7 @@ pub(crate) fn with(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -
     Ok(if secret { found.into_secret() } else { found })
 }
 
-/// Returns the items without what is undefined in them: a file that cannot be named is not there.
+/// Renders the terms of `with_first_found`, leaving out what is undefined: a file that cannot be named counts as missing.
 fn defined(items: &[Node], frame: &Arc<Frame>) -> Result<Vec<Value>> {
     use super::values::containers::List;
     use super::values::lazy_value::LazyValue;

@@ -24,7 +24,7 @@ pub(super) fn native_names(kind: Kind) -> &'static [&'static str] {
     }
 }
 
-/// Tells what is wrong with a filter or test of this name, if there is none or if only Python could tell.
+/// Returns the error for a filter or test that does not exist or whose Python file cannot be loaded; `None` if it exists.
 pub fn missing(kind: Kind, name: &str) -> Option<Diagnostic> {
     let native = native_names(kind);
     let name = match user_plugins::redirected(kind, name, native) {
@@ -57,12 +57,13 @@ impl PluginResolver for Resolver {
     }
 }
 
-/// Adds the filter and the test that call a user's. Their first argument is its name.
+/// Registers the filter and the test `BY_NAME`, which dispatch to the user's plugin named by their first argument.
 pub(super) fn add(environment: &mut Environment<'static>) {
     environment.add_filter(BY_NAME, |args: Rest<ValueOrKwargs>| call(Kind::Filter, Call::filter_defined(args)?));
     environment.add_test(BY_NAME, |args: Rest<ValueOrKwargs>| call(Kind::Test, Call::filter_defined(args)?).map(|v| v.is_true()));
 }
 
+/// Calls the user's filter or test that the call's first positional argument names.
 fn call(kind: Kind, mut call: Call) -> Result<JinjaValue, Error> {
     let name = call.positions.remove(0).as_str().unwrap_or_default().to_owned();
     user_plugins::call(kind, &name, &call)

@@ -43,19 +43,18 @@ pub trait Scope: Send + Sync {
     fn is_written(&self, _text: &str) -> bool {
         false
     }
-    /// Learns that rendering has given a secret, which no message may quote.
+    /// Is told of each rendered value that contains a secret, so that no message quotes it.
     fn hear(&self, _secret: &Value) {}
-    /// Returns what it depends on whether a name that means nothing here has a meaning after all, where that is known only after apply.
+    /// Returns why only apply can tell whether this undefined name gets defined; `None` if it surely is undefined.
     fn open(&self, _name: &str) -> Option<String> {
         None
     }
-    /// Returns a number that changes whenever what a host knows under a name may have changed, whichever host it is; none where nobody
-    /// counts.
+    /// Returns a version counter that changes whenever any host's variable of this name may have changed; `None` if that is not tracked.
     fn age(&self, _name: &str) -> Option<u64> {
         None
     }
-    /// Returns true if all is over that comes before what is rendered, so that the world outside may be asked and changed. Where it is not,
-    /// what is rendered now will be rendered again.
+    /// Returns true if everything before the rendered task has finished, so that lookups may read or change the outside world. If not, the
+    /// template is rendered again later.
     fn is_over(&self) -> bool {
         true
     }

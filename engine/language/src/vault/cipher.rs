@@ -40,7 +40,7 @@ impl Keys {
         keys
     }
 
-    /// Encrypts what is plain and decrypts what is encrypted.
+    /// Applies the AES-256-CTR keystream in place, which both encrypts and decrypts.
     fn apply(&self, bytes: &mut [u8]) {
         Ctr128BE::<Aes256>::new(&self.cipher.into(), &self.start.into()).apply_keystream(bytes);
     }
@@ -69,7 +69,7 @@ pub(super) fn encrypt(plain: &[u8], password: &[u8], salt: &[u8]) -> (Vec<u8>, V
     (text, digest)
 }
 
-/// Returns the plain bytes.
+/// Verifies the HMAC, decrypts, and removes the PKCS #7 padding.
 pub(super) fn decrypt(text: &[u8], digest: &[u8], password: &[u8], salt: &[u8]) -> Result<Vec<u8>, Refused> {
     let keys = Keys::new(password, salt);
     keys.mac(text).verify_slice(digest).map_err(|_| Refused::Password)?;

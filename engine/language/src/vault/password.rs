@@ -26,23 +26,24 @@ impl Wanted {
         Wanted { id: id.to_owned(), source: source.to_owned() }
     }
 
-    /// Returns what is wanted for the default id.
+    /// Returns a password source for the default vault id.
     pub fn unnamed(source: impl Into<String>) -> Wanted {
         Wanted { id: DEFAULT_ID.to_owned(), source: source.into() }
     }
 
-    /// Returns true if the user is asked.
+    /// Returns true if the password comes from an interactive prompt.
     pub fn is_prompt(&self) -> bool {
         matches!(self.source.as_str(), "prompt" | "prompt_ask_vault_pass")
     }
 
+    /// Obtains the password by prompt, file or script; `known` passwords decrypt an encrypted password file. An empty password is an error.
     fn secret(&self, known: &[Secret], ask: Ask<'_>) -> Result<Secret> {
         let password = match self.source.as_str() {
             _ if self.is_prompt() => {
                 let words = if self.id == DEFAULT_ID { "Vault password: ".to_owned() } else { format!("Vault password ({}): ", self.id) };
                 ask(&words)?.into_bytes()
             }
-            path => from_file(&expanded(path), &self.id, known)?,
+            path => from_file(&expand_home(path), &self.id, known)?,
         };
         if password.is_empty() {
             return Err(Box::new(
@@ -53,8 +54,8 @@ impl Wanted {
     }
 }
 
-/// Returns the passwords, and what is to be said of those that could not be had while others could: users keep ids in their
-/// configuration whose passwords not everybody has.
+/// Obtains each wanted password, and returns them with warnings for those that failed: users keep ids in their configuration whose
+/// passwords not everybody has.
 ///
 /// # Errors
 /// When none could be had.
@@ -69,13 +70,15 @@ pub fn collect(wanted: &[Wanted], ask: Ask<'_>) -> Result<(Vec<Secret>, Vec<Diag
     if secrets.is_empty() && !missing.is_empty() { Err(missing) } else { Ok((secrets, missing)) }
 }
 
-fn expanded(path: &str) -> PathBuf {
+/// Replaces a leading `~/` by the home folder.
+fn expand_home(path: &str) -> PathBuf {
     match (path.strip_prefix("~/"), std::env::var_os("HOME")) {
         (Some(rest), Some(home)) => Path::new(&home).join(rest),
         _ => PathBuf::from(path),
     }
 }
 
+/// Reads a password file, trimmed and decrypted with `known` if it is vaulted. An executable file is run instead.
 fn from_file(path: &Path, id: &str, known: &[Secret]) -> Result<Vec<u8>> {
     let cannot = |e: std::io::Error| {
         Box::new(Diagnostic::input(format!("cannot read the vault password file `{}`", path.display())).note(e.to_string()))
@@ -89,7 +92,7 @@ fn from_file(path: &Path, id: &str, known: &[Secret]) -> Result<Vec<u8>> {
     Ok(plain.as_deref().unwrap_or(&bytes).trim_ascii().to_vec())
 }
 
-/// Returns a program whose name ends in `-client` is told which id it is asked for.
+/// Runs a password script and returns its stdout without trailing line ends. One whose name ends in `-client` is passed `--vault-id`.
 fn from_script(path: &Path, id: &str) -> Result<Vec<u8>> {
     let client = path.file_stem().is_some_and(|name| name.to_string_lossy().ends_with("-client"));
     // Without a slash the system would search the name in $PATH.

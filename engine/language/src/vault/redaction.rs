@@ -37,7 +37,7 @@ impl Redaction {
         Redaction { texts }
     }
 
-    /// Returns these texts and the long ones of others, or nothing where all those are known.
+    /// Returns this redaction extended by the texts of `others` that have at least `SHORTEST_LINE` bytes; `None` if that adds nothing.
     pub fn with_long(&self, others: &Redaction) -> Option<Redaction> {
         let new: Vec<&String> = others.texts.iter().filter(|text| text.len() >= SHORTEST_LINE && !self.texts.contains(text)).collect();
         if new.is_empty() {
@@ -58,12 +58,12 @@ impl Redaction {
         self.texts.iter().any(|t| if t.len() < SHORTEST { t.as_str() == text } else { text.contains(t.as_str()) })
     }
 
-    /// Returns a text without them.
+    /// Replaces each secret in a text by `REDACTED`, except those shorter than `SHORTEST`.
     pub fn text(&self, text: &str) -> String {
         self.texts.iter().filter(|t| t.len() >= SHORTEST).fold(text.to_owned(), |text, secret| text.replace(secret.as_str(), REDACTED))
     }
 
-    /// Returns an error without them.
+    /// Redacts the secrets from all texts of a diagnostic.
     pub fn diagnostic(&self, error: Diagnostic) -> Diagnostic {
         if self.is_empty() {
             return error;
@@ -81,7 +81,7 @@ impl Redaction {
     }
 }
 
-/// Returns how messages, JSON and shells write a text between quotes, where that is another text.
+/// Returns the escaped forms of a text in Rust, Python, JSON and shell quoting, where they differ from it.
 fn quoted(text: &str) -> impl Iterator<Item = String> {
     let between = |quoted: String| quoted[1..quoted.len() - 1].to_owned();
     let json = serde_json::Value::from(text).to_string();
@@ -90,6 +90,7 @@ fn quoted(text: &str) -> impl Iterator<Item = String> {
     forms.into_iter().filter(move |form| *form != text)
 }
 
+/// Appends the strings and numbers inside secret values to `texts`; `within` is true below a secret.
 fn collect(value: &Value, within: bool, texts: &mut Vec<String>) {
     match value {
         Value::Secret(inner) => collect(inner, true, texts),

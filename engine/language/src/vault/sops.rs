@@ -19,7 +19,7 @@ pub(crate) enum Format {
 }
 
 impl Format {
-    /// By the name that SOPS has for it.
+    /// Parses a SOPS format name: `yaml`, `json` or `binary`.
     pub(crate) fn named(name: &str) -> Option<Format> {
         match name {
             "yaml" => Some(Format::Yaml),
@@ -39,12 +39,12 @@ impl Format {
     }
 }
 
-/// Whether a text may be of SOPS; a look at what is in it tells for sure.
+/// Returns true if a text looks encrypted by SOPS, by a quick search; only parsing it tells for sure.
 pub(super) fn may_be_sealed(text: &str) -> bool {
     text.contains("ENC[AES256_GCM,") && text.contains("sops")
 }
 
-/// The variables in a text, if SOPS has encrypted it.
+/// Decrypts a SOPS variables file to a secret source in JSON; `None` if it has no SOPS metadata.
 pub(super) fn variables(source: &Source) -> Result<Option<Source>> {
     let Some(file) = crate::yaml::parse(source)?.nodes.first().map(crate::yaml::Node::raw).filter(|file| metadata(file).is_some()) else {
         return Ok(None);
@@ -59,10 +59,10 @@ pub(super) fn variables(source: &Source) -> Result<Option<Source>> {
     Ok(Some(Source::secret(source.path(), plain.revealed().to_json().to_string())))
 }
 
-/// The text of a file, or of what `extract` names in it: `["key"][0]`.
+/// Decrypts a SOPS file and returns its text in the `output` format, or only the part at the path `extract`, such as `["key"][0]`.
 ///
 /// # Errors
-/// It is not of SOPS, or no key here opens it.
+/// The file is not encrypted by SOPS, or no available key decrypts it.
 pub(crate) fn decrypted(
     path: &Path,
     input: Option<Format>,
@@ -82,7 +82,7 @@ pub(crate) fn decrypted(
     };
     let plain = opened(&file.unwrap_or_default(), around).map_err(named)?.revealed();
     let found = match extract {
-        Some(way) => inside(&plain, way).ok_or_else(|| wrong(format!("there is nothing at {way}")))?,
+        Some(way) => value_at(&plain, way).ok_or_else(|| wrong(format!("there is nothing at {way}")))?,
         None => plain,
     };
     match (&found, output.unwrap_or(input)) {
@@ -93,8 +93,8 @@ pub(crate) fn decrypted(
     }
 }
 
-/// The value at the end of a way such as `["key"][0]`.
-fn inside(value: &Value, way: &str) -> Option<Value> {
+/// Returns the value at a path such as `["key"][0]`.
+fn value_at(value: &Value, way: &str) -> Option<Value> {
     way.split(']').map(str::trim).filter(|step| !step.is_empty()).try_fold(value.clone(), |at, step| {
         let step = step.trim_start_matches('[').trim();
         match step.parse::<usize>() {
@@ -112,9 +112,9 @@ mod tests {
     #[test]
     fn ways_into_a_file() {
         let file = Value::map([("a", Value::list([Value::Int(1), Value::str("x")]))]);
-        assert_eq!(inside(&file, "[\"a\"][1]"), Some(Value::str("x")));
-        assert_eq!(inside(&file, "['a']").map(|list| list.as_list().map(<[Value]>::len)), Some(Some(2)));
-        assert_eq!(inside(&file, "[\"b\"]"), None);
-        assert_eq!(inside(&Map::default().into(), ""), Some(Map::default().into()));
+        assert_eq!(value_at(&file, "[\"a\"][1]"), Some(Value::str("x")));
+        assert_eq!(value_at(&file, "['a']").map(|list| list.as_list().map(<[Value]>::len)), Some(Some(2)));
+        assert_eq!(value_at(&file, "[\"b\"]"), None);
+        assert_eq!(value_at(&Map::default().into(), ""), Some(Map::default().into()));
     }
 }

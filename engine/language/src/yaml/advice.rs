@@ -5,13 +5,13 @@ use crate::source::{Place, Source};
 use crate::yaml::Node;
 use libyaml_safer::{Error, Mark};
 
-/// Returns an encrypted text where nothing decrypts.
+/// Returns the error for a vault-encrypted text that is parsed as YAML without being decrypted.
 pub(super) fn encrypted(source: &Source) -> Diagnostic {
     let place = Place { source: source.clone(), line: 1, column: 1, length: 14 };
     Diagnostic::input("an encrypted text cannot be read as YAML here").at(&place).hint("decrypt it first: `engine vault decrypt`")
 }
 
-/// Returns what the parser stumbled over.
+/// Converts a YAML parser error to a located diagnostic, with a hint that fits the line.
 pub(super) fn broken(source: &Source, error: &Error) -> Diagnostic {
     let Some(problem) = error.problem_mark() else { return unreadable(source, error) };
     let mark = better_mark(error).unwrap_or(problem);
@@ -37,6 +37,7 @@ fn better_mark(error: &Error) -> Option<Mark> {
     error.context_mark().filter(|_| start_tells)
 }
 
+/// Converts a parser mark to a place; a mark past the end of the file becomes the end of its last line.
 fn at(source: &Source, mark: Mark) -> Place {
     let clamp = |n: u64| u32::try_from(n + 1).unwrap_or(u32::MAX);
     let (mut line, mut column) = (clamp(mark.line), clamp(mark.column));
@@ -49,6 +50,7 @@ fn at(source: &Source, mark: Mark) -> Place {
     Place { source: source.clone(), line, column, length: 0 }
 }
 
+/// Rewords the parser's problem text in plainer terms, where there are some.
 fn summary(problem: &str) -> String {
     match problem {
         "mapping values are not allowed in this context" => "a `key: value` pair cannot start here".into(),
@@ -66,6 +68,7 @@ fn summary(problem: &str) -> String {
     }
 }
 
+/// Returns a hint for a parser error, judging by its line and the line above.
 fn advice(error: &Error, line: &str, above: &str) -> Option<String> {
     let indentation = &line[..line.len() - line.trim_start().len()];
     if indentation.contains('\t') || error.problem().contains("tab") {
@@ -110,6 +113,7 @@ fn template_advice(line: &str) -> Option<String> {
     value.starts_with("{{").then(|| quoted(line, value)).flatten().map(|fixed| format!("quote it: {fixed}"))
 }
 
+/// Returns the line with `value` put in quotes, as a suggested fix; `None` if the value is empty.
 fn quoted(line: &str, value: &str) -> Option<String> {
     let quoted = match (value.contains('"'), value.contains('\'')) {
         (false, _) if !value.contains('\\') => format!("\"{value}\""),
@@ -119,7 +123,7 @@ fn quoted(line: &str, value: &str) -> Option<String> {
     (!value.is_empty()).then(|| format!("`{}`", line.trim().replacen(value, &quoted, 1)))
 }
 
-/// Returns characters that YAML does not allow at all.
+/// Returns the error for a parser failure without a position, pointing at the first character that YAML forbids if there is one.
 fn unreadable(source: &Source, error: &Error) -> Diagnostic {
     let allowed =
         |c: char| matches!(c, '\t' | '\n' | '\r' | ' '..='~' | '\u{85}' | '\u{a0}'..='\u{fefe}' | '\u{ff00}'..='\u{fffd}' | '\u{10000}'..);
@@ -150,7 +154,7 @@ pub(super) fn container_key(key: &Node) -> Diagnostic {
     }
 }
 
-/// Returns a key that the dictionary has already.
+/// Returns the warning for a duplicate key, naming where it was first used.
 pub(super) fn duplicate(key: &Node, first: &Node) -> Diagnostic {
     let name = key.as_str().map_or_else(|| key.raw().to_string(), str::to_owned);
     Diagnostic::input(format!("duplicate key `{name}`"))

@@ -83,6 +83,7 @@ impl Composer<'_, '_, '_> {
         Place { source: self.source.clone(), line: clamp(from.line + 1), column: clamp(from.column + 1), length: clamp(length) }
     }
 
+    /// Builds the node that starts with this event, consuming the events of its contents.
     fn node(&mut self, event: Event) -> Result<Built> {
         let place = self.place(event.start_mark, event.end_mark);
         match event.data {
@@ -109,6 +110,7 @@ impl Composer<'_, '_, '_> {
         }
     }
 
+    /// Reads a list or dictionary with `read`, registering its anchor and enforcing the limits of depth and size.
     fn nested(&mut self, anchor: Option<String>, place: &Place, read: impl FnOnce(&mut Self) -> Result<Built>) -> Result<Built> {
         self.open(anchor.as_deref(), place)?;
         self.grow(1, place)?;
@@ -121,6 +123,7 @@ impl Composer<'_, '_, '_> {
         Ok(self.close(anchor, built))
     }
 
+    /// Registers an anchor whose node is still being read; fails if the name is used twice.
     fn open(&mut self, anchor: Option<&str>, place: &Place) -> Result<()> {
         let Some(anchor) = anchor else { return Ok(()) };
         match self.anchors.insert(anchor.to_owned(), Anchored::Open) {
@@ -136,6 +139,7 @@ impl Composer<'_, '_, '_> {
         }
     }
 
+    /// Stores a finished node under its anchor, if it has one, and returns it.
     fn close(&mut self, anchor: Option<String>, built: Built) -> Built {
         if let Some(anchor) = anchor {
             self.anchors.insert(anchor, Anchored::Done(built.clone()));
@@ -270,6 +274,7 @@ fn scalar(place: Place, tag: Option<&str>, text: String, style: ScalarStyle) -> 
     Ok(Node::new(place, data))
 }
 
+/// Parses a scalar as the type that its tag names (`!!int`, `!!float`, `!!bool`, `!!null`, `!!timestamp`); fails if it is not one.
 fn converted(kind: &str, text: &str, place: &Place) -> Result<Data> {
     match (kind, resolve(text)) {
         ("int", data @ Data::Int(_)) | ("float", data @ Data::Float(_)) | ("bool", data @ Data::Bool(_)) | ("null", data @ Data::Null) => {
@@ -283,6 +288,7 @@ fn converted(kind: &str, text: &str, place: &Place) -> Result<Data> {
     }
 }
 
+/// Decodes a `!!binary` scalar from base64 to text, replacing invalid UTF-8.
 fn binary(text: &str, place: &Place) -> Result<String> {
     use base64::Engine;
     let compact: String = text.split_whitespace().collect();

@@ -3,8 +3,8 @@
 use serde::de::IgnoredAny;
 use std::borrow::Cow;
 
-/// Returns the text with both halves as one escape of YAML, if it is JSON; `json.dumps` of Python writes all emoji so (RFC 8259, section
-/// 7).
+/// Rewrites the UTF-16 surrogate pair escapes of a JSON text as YAML's `\U…` escapes; other texts stay as they are. Python's `json.dumps`
+/// writes all emoji so (RFC 8259, section 7).
 pub(super) fn with_whole_characters(text: &str) -> Cow<'_, str> {
     let has_halves = text.contains("\\ud") || text.contains("\\uD");
     // In YAML's block scalars and plain texts a backslash stands for itself, so that only JSON as a whole can be changed.

@@ -57,7 +57,7 @@ fn whole(text: &str) -> Option<i64> {
         return None;
     }
     let digits = text.replace('_', "");
-    let (negative, digits) = sign(&digits);
+    let (negative, digits) = split_sign(&digits);
     let number = if let Some(bits) = digits.strip_prefix("0b") {
         i128::from_str_radix(bits, 2).ok()?
     } else if let Some(hex) = digits.strip_prefix("0x") {
@@ -76,7 +76,7 @@ fn real(text: &str) -> Option<f64> {
         return None;
     }
     let digits = text.replace('_', "").to_lowercase();
-    let (negative, digits) = sign(&digits);
+    let (negative, digits) = split_sign(&digits);
     let number = match digits {
         ".inf" => f64::INFINITY,
         ".nan" => f64::NAN,
@@ -85,7 +85,8 @@ fn real(text: &str) -> Option<f64> {
     Some(if negative { -number } else { number })
 }
 
-fn sign(digits: &str) -> (bool, &str) {
+/// Strips a leading sign, and returns whether it was `-` with the rest.
+fn split_sign(digits: &str) -> (bool, &str) {
     match digits.strip_prefix('-') {
         Some(rest) => (true, rest),
         None => (false, digits.strip_prefix('+').unwrap_or(digits)),

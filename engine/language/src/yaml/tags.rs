@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 /// Text that would be such a tag if it stood outside of quotes, comments and blocks.
 static SUSPECT: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"(![^\s,\[\]{}]*),").ok());
 
-/// Checks a text before it is parsed.
+/// Rejects a text with a tag that a comma follows directly (`[!x, y]`), on which the parser would panic.
 pub(super) fn check(source: &Source, text: &str) -> Result<()> {
     // Hardly any text has one, and to compile the pattern takes longer than to read a small playbook.
     if !text.contains('!') {
@@ -27,7 +27,7 @@ pub(super) fn check(source: &Source, text: &str) -> Result<()> {
     match first_tag(&copy, &suspects) {
         // What ends the copy early need not be wrong in the text, or the parser may look ahead of it and meet such a tag. With a space before
         // each of those commas it says which.
-        Err(()) => match events(suspect.replace_all(text, "$1 ,").as_bytes()) {
+        Err(()) => match parse_error(suspect.replace_all(text, "$1 ,").as_bytes()) {
             Some(error) => Err(Box::new(super::advice::broken(source, &error))),
             None => Ok(()),
         },
@@ -42,8 +42,8 @@ pub(super) fn check(source: &Source, text: &str) -> Result<()> {
     }
 }
 
-/// Parses a text to its end, or to the error that it returns.
-fn events(text: &[u8]) -> Option<Error> {
+/// Parses a text to its end and returns the parser's error, if there is one.
+fn parse_error(text: &[u8]) -> Option<Error> {
     let mut input = text;
     let mut parser = Parser::new();
     parser.set_input_string(&mut input);

@@ -51,7 +51,7 @@ struct Writer<'a> {
 }
 
 impl Layout {
-    /// Returns the document.
+    /// Serialises a value as a YAML document in this layout.
     pub(crate) fn text(&self, value: &Value) -> String {
         let mut writer = Writer { layout: self, out: String::new(), column: 0 };
         if self.start {
@@ -85,7 +85,7 @@ fn is_container(value: &Value) -> bool {
     matches!(value, Value::List(_) | Value::Map(_))
 }
 
-/// Returns true if a value takes more than its place in a line; an encrypted text does.
+/// Returns true for a container or a secret, either of which keeps its parent from being written in flow style.
 fn is_large(value: &Value) -> bool {
     is_container(value) || matches!(value, Value::Secret(_))
 }
@@ -102,6 +102,7 @@ impl Writer<'_> {
         self.column += text.chars().count();
     }
 
+    /// Starts a new line at this indentation, dropping trailing spaces from the current one.
     fn line(&mut self, indent: usize) {
         while self.out.ends_with(' ') {
             self.out.pop();
@@ -181,6 +182,7 @@ impl Writer<'_> {
         self.put("}");
     }
 
+    /// Writes the separator before item `i` of a flow collection, breaking the line if it is too long.
     fn flow_gap(&mut self, i: usize, indent: usize) {
         if i > 0 {
             self.put(",");
@@ -210,6 +212,7 @@ impl Writer<'_> {
         self.put(&text);
     }
 
+    /// Writes a string in the layout's style, or else in the plainest style that preserves it.
     fn text(&mut self, text: &str, indent: usize, key: bool, flow: bool) {
         let wanted = self.layout.style.or((self.layout.lines && text.contains('\n')).then_some('|'));
         let block = matches!(wanted, Some('|' | '>')) && !flow && !key && text.chars().all(|c| is_printable(c) || c == '\n');
@@ -250,7 +253,7 @@ impl Writer<'_> {
         }
     }
 
-    /// Folds at single blanks once the line is too long.
+    /// Writes a plain scalar; with `fold`, breaks it at single spaces once the line is too long.
     fn folded(&mut self, text: &str, indent: usize, fold: bool) {
         for (i, word) in text.split(' ').enumerate() {
             if i > 0 {
@@ -264,6 +267,7 @@ impl Writer<'_> {
         }
     }
 
+    /// Writes the inside of a single-quoted scalar; with `fold`, breaks long lines.
     fn single(&mut self, text: &str, indent: usize, fold: bool) {
         let mut rest = text;
         let mut first = true;
@@ -298,6 +302,7 @@ impl Writer<'_> {
         }
     }
 
+    /// Writes a double-quoted scalar with escapes; with `fold`, breaks long lines.
     fn double(&mut self, text: &str, indent: usize, fold: bool) {
         self.put("\"");
         let count = text.chars().count();
@@ -373,6 +378,7 @@ fn write_canonical(value: &Value, depth: usize, out: &mut String) {
     }
 }
 
+/// Adds `.0` to a float's mantissa that has no point (`1e+20` becomes `1.0e+20`), as YAML 1.1 requires.
 fn exponent(text: &str) -> String {
     match text.split_once('e') {
         Some((mantissa, power)) if !mantissa.contains('.') => format!("{mantissa}.0e{power}"),
@@ -391,6 +397,7 @@ fn is_printable(c: char) -> bool {
     matches!(c, ' '..='~' | '\u{85}' | '\u{a0}'..='\u{d7ff}' | '\u{e000}'..='\u{fffd}' | '\u{10000}'..) && c != '\u{feff}'
 }
 
+/// Chooses the plainest quoting style that preserves a string; `flow` is true inside a flow collection or for a key.
 fn style(text: &str, flow: bool) -> Style {
     if text.chars().any(|c| !(is_printable(c) || c == '\n')) {
         return Style::Double;

@@ -56,10 +56,10 @@ const BUSY: [&str; 12] = [
 ];
 
 impl Client<'_> {
-    /// Signs a request and sends it, again where the service has too much to do.
+    /// Signs a request and sends it, retrying while the service throttles.
     ///
     /// # Errors
-    /// Nobody answers, or the service has too much to do for too long.
+    /// There is no response, or the retries are used up.
     pub fn send(&self, request: Request) -> Result<Response> {
         let request = Request { timeout: Duration::from_secs(60), agent: concat!("engine/", env!("CARGO_PKG_VERSION")).into(), ..request };
         let signed = signature::signed(request, self, signature::now());
@@ -72,7 +72,7 @@ impl Client<'_> {
         .map_err(|failure| Box::new(self.with_region(*failure)))
     }
 
-    /// Says what a refusal means for who asked, and what to do.
+    /// Builds the failure for an AWS error response, with a hint for the codes of bad credentials and missing permissions.
     fn refused(&self, code: &str, message: &str, status: u16) -> Failure {
         let summary = format!("{} refuses in {}: {code}", self.shown(), self.region);
         let failure = Failure { status: Some(status), ..Failure::new(summary).code(code) };
@@ -95,7 +95,7 @@ impl Client<'_> {
         }
     }
 
-    /// What people call the service.
+    /// Returns the service's name for messages, such as `EC2` or `Secrets Manager`.
     fn shown(&self) -> String {
         match self.service {
             "secretsmanager" => "Secrets Manager".into(),
@@ -103,6 +103,7 @@ impl Client<'_> {
         }
     }
 
+    /// Adds the region to a failure, and a hint to check it if the host name did not resolve.
     fn with_region(&self, failure: Failure) -> Failure {
         let unknown = failure.notes.iter().any(|note| note.contains("host name is not known"));
         let failure = failure.note(format!("the region is {}", self.region));

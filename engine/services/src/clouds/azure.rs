@@ -114,11 +114,12 @@ impl<'a> Account<'a> {
         Ok(Account { fields, way, cloud, around })
     }
 
+    /// Returns a credential setting by its name in `FIELDS`.
     fn field(&self, name: &str) -> Option<&str> {
         self.fields.get(name).map(String::as_str)
     }
 
-    /// A token for a service, which is named by its address.
+    /// Obtains an access token for the resource URL, by the account's login method.
     fn token(&self, resource: &str) -> Result<String> {
         match self.way {
             Way::Program => self.of_program(resource),
@@ -127,6 +128,7 @@ impl<'a> Account<'a> {
         }
     }
 
+    /// Requests an OAuth token with the configured client assertion, client secret, or user and password.
     fn of_fields(&self, resource: &str) -> Result<String> {
         let tenant = self.field("tenant").unwrap_or("organizations");
         let login = self.field("adfs_authority_url").map_or_else(|| format!("{}/{tenant}", self.cloud.login), str::to_owned);
@@ -152,7 +154,7 @@ impl<'a> Account<'a> {
         oauth::token("Azure", &url, &fields, self.around)
     }
 
-    /// What proves who asks without a secret: a token of somebody whom Azure trusts, or a statement signed with a certificate's key.
+    /// Returns the client assertion: a federated OIDC token, or a JWT signed with the certificate's key; `None` if neither is configured.
     fn assertion(&self, client: &str, url: &str) -> Result<Option<String>> {
         let read = |path: &str| {
             let path = self.around.path(path);
@@ -177,7 +179,7 @@ impl<'a> Account<'a> {
         oauth::statement(json!({"x5t": URL_SAFE_NO_PAD.encode(print)}), claims, &pem).map(Some)
     }
 
-    /// The token of somebody who has signed in with `az login`.
+    /// Obtains an access token from the Azure CLI, for the user signed in with `az login`.
     fn of_program(&self, resource: &str) -> Result<String> {
         let mut command = Command::new("az");
         command.args(["account", "get-access-token", "--output", "json", "--resource", resource]);
@@ -194,7 +196,7 @@ impl<'a> Account<'a> {
         said.get("accessToken").and_then(Json::as_str).map(str::to_owned).ok_or_else(|| lacking("`az` gives no token".into()))
     }
 
-    /// The token of the machine's own identity.
+    /// Obtains an access token for the machine's managed identity from its metadata service.
     fn of_machine(&self, resource: &str) -> Result<String> {
         let own = self.around.get("IDENTITY_ENDPOINT").zip(self.around.get("IDENTITY_HEADER"));
         let root = self.around.get("AZURE_POD_IDENTITY_AUTHORITY_HOST").unwrap_or("http://169.254.169.254").trim_end_matches('/');
@@ -216,7 +218,7 @@ impl<'a> Account<'a> {
         text("access_token").ok_or_else(|| lacking(text("error_description").unwrap_or_else(|| answer.reason.clone())))
     }
 
-    /// Where resources are managed.
+    /// Returns an authenticated client for Azure Resource Manager.
     ///
     /// # Errors
     /// The credentials are refused.
@@ -226,7 +228,7 @@ impl<'a> Account<'a> {
         Ok(Api { validate_certs, ..Api::new("Azure", self.cloud.manager.as_str(), self.around).bearing(&token) })
     }
 
-    /// A key vault, by its address.
+    /// Returns an authenticated client for the key vault at this URL.
     ///
     /// # Errors
     /// The credentials are refused.
@@ -235,10 +237,10 @@ impl<'a> Account<'a> {
             .bearing(&self.token(&format!("https://{}", self.cloud.vaults))?))
     }
 
-    /// The subscription that counts: the one that was named, else the first that this account sees.
+    /// Returns the configured subscription id, else the first that this account can list.
     ///
     /// # Errors
-    /// It sees none.
+    /// The listing fails or is empty.
     pub fn subscription(&self, manager: &Api<'_>) -> Result<String> {
         if let Some(id) = self.field("subscription_id") {
             return Ok(id.to_owned());
@@ -249,7 +251,7 @@ impl<'a> Account<'a> {
     }
 }
 
-/// A part of the file of credentials, which is written as an INI file.
+/// Reads a profile's settings from the INI file `~/.azure/credentials`; empty if either is missing.
 fn of_file(profile: &str, around: &Environment) -> HashMap<&'static str, String> {
     let text = std::fs::read_to_string(around.path("~/.azure/credentials")).unwrap_or_default();
     let mut part = String::new();
@@ -265,7 +267,7 @@ fn of_file(profile: &str, around: &Environment) -> HashMap<&'static str, String>
     found
 }
 
-/// A cloud by its name, or by the address where it tells about itself.
+/// Returns the endpoints of an Azure cloud by its name, or fetches them from its metadata if `name` is a URL.
 fn cloud(name: &str, around: &Environment) -> Result<Cloud> {
     let of = |login: &str, manager: &str, vaults: &str| {
         let login = around.get("AZURE_AUTHORITY_HOST").unwrap_or(login).trim_end_matches('/').to_owned();

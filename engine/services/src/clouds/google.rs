@@ -31,7 +31,8 @@ pub struct Chosen {
     pub scopes: Vec<String>,
 }
 
-/// A service of Google, asked by who was chosen. `usual` is its address, `name` what `gcloud config` calls it.
+/// Returns an authenticated client for a Google service. `usual` is its default URL, and `name` what `gcloud config` calls it in endpoint
+/// overrides.
 ///
 /// # Errors
 /// There are no credentials, or they are refused.
@@ -40,7 +41,7 @@ pub fn api<'a>(title: &'static str, name: &str, usual: &str, chosen: &Chosen, ar
     Ok(Api::new(title, other.unwrap_or(usual).trim_end_matches('/'), around).bearing(&token(chosen, around)?))
 }
 
-/// A token for who was chosen.
+/// Obtains an access token by the chosen `auth_kind`, by default from the application default credentials.
 ///
 /// # Errors
 /// As [`api`].
@@ -64,7 +65,8 @@ pub fn token(chosen: &Chosen, around: &Environment) -> Result<String> {
     }
 }
 
-/// Credentials where Google's own libraries look for them.
+/// Obtains an access token from the application default credentials: `GOOGLE_APPLICATION_CREDENTIALS`, gcloud's file, then the metadata
+/// server.
 fn of_application(chosen: &Chosen, around: &Environment) -> Result<String> {
     if let Some(file) = around.get("GOOGLE_APPLICATION_CREDENTIALS") {
         return of_file(file, chosen, around);
@@ -81,6 +83,7 @@ fn of_application(chosen: &Chosen, around: &Environment) -> Result<String> {
     })
 }
 
+/// Obtains an access token with the JSON credentials in a file.
 fn of_file(file: &str, chosen: &Chosen, around: &Environment) -> Result<String> {
     let path = around.path(file);
     let text = std::fs::read_to_string(&path)
@@ -88,6 +91,7 @@ fn of_file(file: &str, chosen: &Chosen, around: &Environment) -> Result<String> 
     of_text(&text, &path.display().to_string(), chosen, around)
 }
 
+/// Obtains an access token with the JSON credentials of a service account or an authorised user; `place` names their source in errors.
 fn of_text(text: &str, place: &str, chosen: &Chosen, around: &Environment) -> Result<String> {
     let known: Json =
         serde_json::from_str(text).map_err(|e| Box::new(Failure::new(format!("{place} holds no credentials")).note(e.to_string())))?;
@@ -120,7 +124,7 @@ fn of_text(text: &str, place: &str, chosen: &Chosen, around: &Environment) -> Re
     }
 }
 
-/// A token of the machine's own account; nothing where this machine is none of Google's.
+/// Obtains an access token for the machine's service account from the metadata server; `None` outside Google Cloud.
 fn of_machine(chosen: &Chosen, around: &Environment) -> Result<Option<String>> {
     let place = around.first(&["GCE_METADATA_HOST", "GCE_METADATA_ROOT"]).unwrap_or("metadata.google.internal");
     let account = chosen.email.as_deref().unwrap_or("default");

@@ -12,7 +12,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 /// The grant of those who send a signed statement.
 pub(crate) const BY_STATEMENT: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
 
-/// Asks for a token with the fields of a grant.
+/// Posts the form fields of an OAuth grant to a token endpoint and returns the access token.
 pub(crate) fn token(service: &str, url: &str, fields: &[(&str, &str)], around: &Environment) -> Result<String> {
     let body: Vec<String> = fields.iter().map(|(name, value)| format!("{name}={}", encoded(value))).collect();
     let request = Request {
@@ -41,7 +41,7 @@ pub(crate) fn block(pem: &str, title: &str) -> Option<Vec<u8>> {
     STANDARD.decode(lines.take_while(|line| !line.starts_with("-----END")).flat_map(|line| line.trim().chars()).collect::<String>()).ok()
 }
 
-/// A statement about who asks (RFC 7519), good for an hour and signed with an RSA key.
+/// Builds a JWT (RFC 7519) that is valid for an hour, signed by RS256 with the private key in `pem`.
 pub(crate) fn statement(mut header: Json, mut claims: Json, pem: &str) -> Result<String> {
     let unusable = |why: String| Box::new(Failure::new("the private key cannot be used").note(why));
     let key = block(pem, "PRIVATE KEY").ok_or_else(|| unusable("it has to be a PEM file with an RSA key that has no password".into()))?;

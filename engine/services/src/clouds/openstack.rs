@@ -21,7 +21,8 @@ fn text<'j>(json: &'j Json, name: &str) -> Option<&'j str> {
     json.get(name).and_then(Json::as_str).filter(|text| !text.is_empty())
 }
 
-/// Something that is named by its number, or by its name and that of its domain.
+/// Builds Keystone's reference to a user or project (`kind`): by id, or by name and domain. `of_domain` lists the prefixes of the domain
+/// settings to try.
 fn named(auth: &Json, kind: &str, of_domain: &[&str]) -> Option<Json> {
     if let Some(id) = text(auth, &format!("{kind}_id")) {
         return Some(json!({"id": id}));
@@ -34,7 +35,7 @@ fn named(auth: &Json, kind: &str, of_domain: &[&str]) -> Option<Json> {
     Some(json!({"name": name, "domain": domain.unwrap_or_else(|| json!({"id": "default"}))}))
 }
 
-/// What is sent to log in, by what `auth` of a cloud says.
+/// Builds the body of a Keystone v3 token request from a cloud's `auth` settings.
 fn login(auth: &Json) -> Result<Json> {
     let lacking = |what: &str| Box::new(Failure::new(format!("the login of this cloud lacks {what}")));
     let user = || {
@@ -95,7 +96,7 @@ impl<'a> Session<'a> {
         Ok(Session { token, catalog, region: region.map(str::to_owned), interface, validate_certs, ca_path, around })
     }
 
-    /// A service of the cloud by one of the names that its kind has had.
+    /// Returns an authenticated client for the catalogue's service of one of the types `kinds`, in the session's region and interface.
     ///
     /// # Errors
     /// The cloud has none in this region.

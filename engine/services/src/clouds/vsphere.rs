@@ -55,6 +55,7 @@ pub struct Session<'a> {
 }
 
 impl ManagedObject {
+    /// Formats the reference as an XML element of this name.
     fn written(&self, element: &str) -> String {
         format!("<{element} type=\"{}\">{}</{element}>", escaped(&self.kind), escaped(&self.id))
     }
@@ -64,11 +65,12 @@ fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
+/// Parses an XML element as a managed object reference.
 fn reference(answer: &Answer, of: Id) -> ManagedObject {
     ManagedObject { kind: answer.attribute(of, "type").unwrap_or_default().to_owned(), id: answer.content(of) }
 }
 
-/// Sends one request and reads what it returns.
+/// Calls a SOAP method on a managed object, with `arguments` as XML. Returns the parsed response and the cookie that it sets, if any.
 fn call(api: &Api<'_>, method: &str, on: &ManagedObject, arguments: &str) -> Result<(Answer, Option<String>)> {
     let this = on.written("_this");
     let body = format!(
@@ -84,7 +86,7 @@ fn call(api: &Api<'_>, method: &str, on: &ManagedObject, arguments: &str) -> Res
 }
 
 impl<'a> Session<'a> {
-    /// Logs in.
+    /// Logs in to a vCenter or ESXi host and returns the session.
     ///
     /// # Errors
     /// Nobody answers, or the service lets this user not in.
@@ -114,6 +116,7 @@ impl<'a> Session<'a> {
         Ok(session)
     }
 
+    /// Returns an entry of the service content, such as `sessionManager`; fails if there is none.
     fn manager(&self, name: &str) -> Result<&ManagedObject> {
         self.content.get(name).ok_or_else(|| Box::new(Failure::new(format!("{} has no `{name}`", self.api.name))))
     }
@@ -126,7 +129,7 @@ impl<'a> Session<'a> {
         self.manager("rootFolder").cloned()
     }
 
-    /// What is at a path such as `/DC1/vm/production`.
+    /// Finds the object at an inventory path such as `/DC1/vm/production`; `None` if there is none.
     ///
     /// # Errors
     /// The service refuses.
@@ -165,7 +168,7 @@ impl<'a> Session<'a> {
         Ok(fields.iter().filter_map(pair).collect())
     }
 
-    /// Properties of a kind of objects, from page to page. `objects` says which ones.
+    /// Retrieves the properties `paths` (all if empty) of objects of a kind, over all pages. `objects` is the XML that selects them.
     fn properties(&self, objects: &str, kind: &str, paths: &[String]) -> Result<Vec<Found>> {
         let collector = self.manager("propertyCollector")?;
         let wanted: String = match paths {
@@ -245,6 +248,7 @@ impl Drop for Session<'_> {
     }
 }
 
+/// Parses an `objects` element of a property response to the object and its properties.
 fn found(answer: &Answer, of: Id) -> Option<Found> {
     let object = reference(answer, answer.child(of, "obj")?);
     let properties = answer

@@ -19,7 +19,7 @@ pub(super) struct Identity {
 }
 
 impl Identity {
-    /// The keys in a text as `age-keygen` writes it: one on a line, and comments.
+    /// Parses the secret keys in a text as `age-keygen` writes it, one on a line; other lines are ignored.
     pub(super) fn all(text: &str) -> Vec<Identity> {
         let keys = text.lines().map(str::trim).filter(|line| line.starts_with("AGE-SECRET-KEY-1"));
         keys.filter_map(|line| Some(Identity::new(bech32(&line.to_ascii_lowercase())?))).collect()
@@ -46,7 +46,7 @@ fn bech32(text: &str) -> Option<[u8; 32]> {
     bytes.try_into().ok()
 }
 
-/// 32 bytes for one use, made of a secret.
+/// Derives a 32-byte key from a secret by HKDF-SHA256.
 fn derived(secret: &[u8], salt: &[u8], info: &[u8]) -> Option<[u8; 32]> {
     let mut key = [0; 32];
     let info = [info];
@@ -55,13 +55,14 @@ fn derived(secret: &[u8], salt: &[u8], info: &[u8]) -> Option<[u8; 32]> {
     Some(key)
 }
 
+/// Decrypts with ChaCha20-Poly1305; `None` if authentication fails.
 fn opened(key: &[u8; 32], nonce: [u8; 12], mut sealed: Vec<u8>) -> Option<Vec<u8>> {
     let key = LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, key).ok()?);
     let plain = key.open_in_place(Nonce::assume_unique_for_key(nonce), Aad::empty(), &mut sealed).ok()?;
     Some(plain.to_vec())
 }
 
-/// The text of a message, if one of these keys opens it.
+/// Decrypts an ASCII-armoured age message; `None` if no identity fits or it is damaged.
 pub(super) fn decrypted(message: &str, identities: &[Identity]) -> Option<Vec<u8>> {
     let armored = message.trim().strip_prefix("-----BEGIN AGE ENCRYPTED FILE-----")?.strip_suffix("-----END AGE ENCRYPTED FILE-----")?;
     let bytes = BASE64_STANDARD.decode(armored.split_whitespace().collect::<String>()).ok()?;
@@ -94,6 +95,7 @@ pub(super) fn decrypted(message: &str, identities: &[Identity]) -> Option<Vec<u8
     Some(plain)
 }
 
+/// Decrypts the file key of an X25519 recipient stanza with this identity; `None` if it does not fit.
 fn unwrapped(share: &[u8; 32], wrapped: &[u8], identity: &Identity) -> Option<Vec<u8>> {
     let secret = MontgomeryPoint(*share).mul_clamped(identity.private).to_bytes();
     // A share of low order would give a secret that everybody knows.

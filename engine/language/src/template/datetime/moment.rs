@@ -44,11 +44,12 @@ impl Moment {
         self.days() * 86_400 + self.seconds
     }
 
+    /// Returns the day of the year, from 1.
     fn of_year(self) -> i64 {
         self.days() - Moment { month: 1, day: 1, ..self }.days() + 1
     }
 
-    /// Returns monday is 0.
+    /// Returns the day of the week, with Monday as 0.
     pub(crate) fn weekday(self) -> i64 {
         (self.days() + 3).rem_euclid(7)
     }
@@ -94,6 +95,7 @@ impl Moment {
         out
     }
 
+    /// Returns the text of one `strftime` directive, such as `Y` for `%Y`.
     fn field(self, code: char, zone: Option<&Zone>) -> String {
         const DAYS: [&str; 7] = ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
         let weekday = self.weekday();
@@ -181,6 +183,7 @@ struct Reading<'t> {
 }
 
 impl Reading<'_> {
+    /// Consumes up to `most` digits and returns their value.
     fn number(&mut self, most: usize) -> Option<i64> {
         let digits = self.rest.bytes().take(most).take_while(u8::is_ascii_digit).count();
         let (head, tail) = self.rest.split_at(digits);
@@ -188,6 +191,7 @@ impl Reading<'_> {
         head.parse().ok()
     }
 
+    /// Consumes the input for one `strptime` directive and stores its value; `None` if it does not match.
     fn field(&mut self, code: char) -> Option<()> {
         match code {
             'Y' => self.moment.year = self.number(4)?,
@@ -235,6 +239,7 @@ impl Reading<'_> {
         Some(())
     }
 
+    /// Consumes the directive `c` if it is a letter, else the literal character; `None` if it does not match.
     fn part(&mut self, c: char) -> Option<()> {
         if c.is_alphabetic() {
             return self.field(c);
@@ -243,7 +248,7 @@ impl Reading<'_> {
         Some(())
     }
 
-    /// Returns which of the names stands here, in full or by its first three letters.
+    /// Consumes one of the names, in full or by its first three letters, and returns its index.
     fn name(&mut self, names: &[&str]) -> Option<i64> {
         let lower = self.rest.to_ascii_lowercase();
         let index = names.iter().position(|n| lower.starts_with(&n[..3].to_ascii_lowercase()))?;
@@ -252,6 +257,7 @@ impl Reading<'_> {
         i64::try_from(index).ok()
     }
 
+    /// Consumes a UTC offset (`Z`, `+0200`, `+02:00`) and returns it in seconds.
     fn zone(&mut self) -> Option<i64> {
         if let Some(rest) = self.rest.strip_prefix('Z') {
             self.rest = rest;
@@ -275,7 +281,7 @@ pub(crate) struct Zone {
 }
 
 impl Zone {
-    /// Returns where the clock shows what it shows at Greenwich.
+    /// Returns UTC, named `GMT`.
     pub(crate) fn utc() -> Zone {
         Zone { offset: 0, name: "GMT".into() }
     }
@@ -289,13 +295,13 @@ impl Zone {
         }
     }
 
-    /// Returns the zone of this machine when its clock shows a moment.
+    /// Returns this machine's zone at a local wall-clock time.
     pub(crate) fn of_clock(moment: Moment) -> Zone {
         let guess = Zone::local(moment.epoch());
         Zone::local(moment.epoch() - guess.offset)
     }
 
-    /// Reads an offset such as `+0200`.
+    /// Formats the offset as `+0200`.
     fn digits(&self) -> String {
         let minutes = self.offset.abs() / 60;
         format!("{}{:02}{:02}", if self.offset < 0 { '-' } else { '+' }, minutes / 60, minutes % 60)

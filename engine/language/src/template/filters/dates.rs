@@ -15,7 +15,8 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("strftime", strftime)];
 
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[("to_datetime", |_, c| to_datetime(c))];
 
-fn present() -> (i64, i64) {
+/// Returns the current Unix time as seconds and microseconds, and keeps the rendering from being cached.
+fn unix_time() -> (i64, i64) {
     cache::do_not_store();
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     (since.as_secs() as i64, i64::from(since.subsec_micros()))
@@ -24,7 +25,7 @@ fn present() -> (i64, i64) {
 /// Does `now(utc=False, fmt=None)`: returns the present by the clock of the controller, in its zone or in UTC.
 pub(crate) fn now(args: Rest<ValueOrKwargs>) -> Result<JinjaValue, Error> {
     let call = Call::function(args)?;
-    let (seconds, micros) = present();
+    let (seconds, micros) = unix_time();
     let offset = if call.flag(0, "utc")? { 0 } else { Zone::local(seconds).offset };
     let moment = Moment::at(seconds + offset, micros);
     Ok(match call.text(1, "fmt")?.filter(|f| !f.is_empty()) {
@@ -33,16 +34,16 @@ pub(crate) fn now(args: Rest<ValueOrKwargs>) -> Result<JinjaValue, Error> {
     })
 }
 
-/// Returns the present by the clock of this machine.
+/// Formats this machine's current local time by a `strftime` pattern.
 pub(crate) fn clock(pattern: &str) -> String {
-    let (seconds, micros) = present();
+    let (seconds, micros) = unix_time();
     Moment::at(seconds + Zone::local(seconds).offset, micros).format(pattern, None)
 }
 
 /// Does `'%H:%M' | strftime(second=None, utc=False)`.
 fn strftime(value: &Value, call: &Call) -> Result<Value, Error> {
     let seconds = match call.data(0, "second")? {
-        None | Some(Value::Null) => present().0,
+        None | Some(Value::Null) => unix_time().0,
         Some(v) => {
             float(&v).ok_or_else(|| refuse(format!("Invalid value for epoch value ({v}): seconds since 1970 are needed")))?.floor() as i64
         }

@@ -20,8 +20,9 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     }),
 ];
 
-/// Returns milliseconds in a unit; months and years are as long as the call says.
-fn length(unit: &str, call: &Call) -> Result<Option<f64>, Error> {
+/// Returns the milliseconds in a unit, or `None` for an unknown unit. The call's `month` and `year` give those in days, by default 30 and
+/// 365.
+fn unit_millis(unit: &str, call: &Call) -> Result<Option<f64>, Error> {
     const DAY: f64 = 86_400_000.0;
     let given =
         |name: &str, other: f64| Ok::<_, Error>(call.data(usize::MAX, name)?.as_ref().and_then(call_arguments::float).unwrap_or(other));
@@ -40,9 +41,10 @@ fn length(unit: &str, call: &Call) -> Result<Option<f64>, Error> {
     }))
 }
 
+/// Parses a duration such as `1h 30m` and returns it as a float in `unit`.
 fn converted(value: &Value, call: &Call, unit: &str) -> Result<Value, Error> {
     let unknown = |unit: &str| refuse(format!("`{unit}` is no unit of time (ms, s, m, h, d, w, mo, y)"));
-    let into = length(&unit.to_lowercase(), call)?.ok_or_else(|| unknown(unit))?;
+    let into = unit_millis(&unit.to_lowercase(), call)?.ok_or_else(|| unknown(unit))?;
     let text = value.to_string();
     let mut total = 0.0;
     let mut words: Vec<String> = Vec::new();
@@ -57,7 +59,7 @@ fn converted(value: &Value, call: &Call, unit: &str) -> Result<Value, Error> {
         let wrong = || refuse(format!("cannot read `{word}` as a duration"));
         let amount: f64 = word[..cut].parse().map_err(|_| wrong())?;
         let name = if cut == word.len() { unit } else { &word[cut..] };
-        total += amount * length(&name.to_lowercase(), call)?.ok_or_else(|| unknown(name))?;
+        total += amount * unit_millis(&name.to_lowercase(), call)?.ok_or_else(|| unknown(name))?;
     }
     let digits = 1e12;
     Ok(Value::Float((total / into * digits).round() / digits))

@@ -24,8 +24,8 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         let sum = needed(v)?.moved(by.into()).ok_or_else(|| refuse(format!("{v} and {by} is no address")))?;
         Ok(Value::from(sum.host()))
     }),
-    ("next_nth_usable", |v, c| Ok(stepped(v, c, 1)?.map_or(Value::Null, Value::from))),
-    ("previous_nth_usable", |v, c| Ok(stepped(v, c, -1)?.map_or(Value::Null, Value::from))),
+    ("next_nth_usable", |v, c| Ok(nth_usable(v, c, 1)?.map_or(Value::Null, Value::from))),
+    ("previous_nth_usable", |v, c| Ok(nth_usable(v, c, -1)?.map_or(Value::Null, Value::from))),
     ("network_in_network", |v, c| Ok(Value::Bool(needed(v)?.holds(&needed(&c.needs(0, "test")?)?)))),
     ("network_in_usable", |v, c| Ok(Value::Bool(usable_in(&needed(v)?, &needed(&c.needs(0, "test")?)?)))),
     ("reduce_on_network", |v, c| {
@@ -48,6 +48,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("macaddr", hardware::hwaddr),
 ];
 
+/// Parses a string or integer as an IP address or network; `None` if it is neither.
 fn parsed(value: &Value) -> Option<Address> {
     match value {
         Value::Int(_) | Value::Str(_) => Address::parse(&value.to_string()),
@@ -55,21 +56,24 @@ fn parsed(value: &Value) -> Option<Address> {
     }
 }
 
+/// Parses a value as an IP address or network, and fails if it is neither.
 fn needed(value: &Value) -> Result<Address, Error> {
     parsed(value).ok_or_else(|| refuse(format!("{value} is neither an address nor a network")))
 }
 
-/// Does `ipaddr(query)` and its kin for one address or for each in a list. With `v6`, only addresses of that kind count.
+/// Implements `ipaddr`, `ipv4` and `ipv6` for one address, or for each in a list, dropping those that do not match. `v6` restricts it to
+/// IPv6 (true) or IPv4 (false).
 fn asked(value: &Value, call: &Call, v6: Option<bool>) -> Result<Value, Error> {
     let query = call.text(0, "query")?.unwrap_or_default();
     if let Some(items) = value.as_list() {
-        let answers = items.iter().map(|v| one(v, &query, v6)).collect::<Result<Vec<_>, _>>()?;
+        let answers = items.iter().map(|v| query_address(v, &query, v6)).collect::<Result<Vec<_>, _>>()?;
         return Ok(Value::list(answers.into_iter().filter(|a| !matches!(a, Value::Null | Value::Bool(false)))));
     }
-    one(value, &query, v6)
+    query_address(value, &query, v6)
 }
 
-fn one(value: &Value, query: &str, v6: Option<bool>) -> Result<Value, Error> {
+/// Answers an `ipaddr` query for a single value; false if it is no address of the wanted IP version.
+fn query_address(value: &Value, query: &str, v6: Option<bool>) -> Result<Value, Error> {
     match parsed(value).filter(|a| v6.is_none_or(|v6| a.is_v6 == v6)) {
         Some(address) => queries::answer(&address, query),
         None => Ok(Value::Bool(false)),
@@ -93,11 +97,13 @@ fn nthhost(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(parsed(value).and_then(|a| a.nth(index)).map_or(Value::Bool(false), |a| Value::from(a.host())))
 }
 
-fn stepped(value: &Value, call: &Call, sign: i128) -> Result<Option<String>, Error> {
+/// Implements `next_nth_usable` (`sign` 1) and `previous_nth_usable` (`sign` -1); `None` if that is no usable address of the network.
+fn nth_usable(value: &Value, call: &Call, sign: i128) -> Result<Option<String>, Error> {
     let steps = i128::from(call.int(0, "offset")?.unwrap_or(1));
     Ok(queries::beside(&needed(value)?, sign * steps))
 }
 
+/// Returns true if all of `tested` lies within the usable host addresses of `network`.
 fn usable_in(network: &Address, tested: &Address) -> bool {
     let (from, to) = network.usable().unwrap_or((network.first(), network.last()));
     network.is_v6 == tested.is_v6 && from <= tested.first() && tested.last() <= to
@@ -164,6 +170,7 @@ fn cidr_merge(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::list(merged.iter().map(|a| Value::from(a.subnet()))))
 }
 
+/// Returns the smallest network that contains all of the sorted networks, in CIDR notation.
 fn span(sorted: &[Address]) -> Result<String, Error> {
     let (Some(first), Some(last)) = (sorted.first(), sorted.iter().max_by_key(|a| a.last())) else {
         return Err(refuse("cidr_merge needs networks to span"));

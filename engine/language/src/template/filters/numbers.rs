@@ -34,6 +34,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("human_to_bytes", human_to_bytes),
 ];
 
+/// Converts a value to `f64`; fails for strings, even numeric ones, and for what is no number.
 fn number(value: &Value) -> Result<f64, Error> {
     match value {
         Value::Str(_) => Err(refuse(format!("a number is needed here, not the text {value}"))),
@@ -41,6 +42,7 @@ fn number(value: &Value) -> Result<f64, Error> {
     }
 }
 
+/// Converts a value to `f64` as `number` does, with an error that names the filter.
 fn only_number(filter: &str, value: &Value) -> Result<f64, Error> {
     let number = (!matches!(value, Value::Str(_))).then(|| float(value)).flatten();
     number.ok_or_else(|| refuse(format!("{filter}() can only be used on numbers, not {}", value.python_type())))

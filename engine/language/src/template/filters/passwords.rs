@@ -76,7 +76,7 @@ impl Scheme {
     }
 }
 
-/// Returns the hash of a password; the same one for the same salt, rounds and variant.
+/// Returns a password's crypt(3) hash, the same for the same salt, rounds and bcrypt `ident`. Fails if one of these is invalid.
 pub(crate) fn hashed(scheme: Scheme, password: &str, salt: &str, rounds: Option<i64>, ident: Option<&str>) -> Result<String, Error> {
     let most = scheme.salt_length();
     if !salt.bytes().all(|b| b.is_ascii_alphanumeric() || b"./".contains(&b)) {
@@ -113,18 +113,19 @@ fn bcrypt(password: &str, salt: &str, rounds: u32, ident: &str) -> Result<String
     Ok(format!("${ident}${rounds:02}${}{}", BCRYPT.encode(salt), BCRYPT.encode(&hash[..23])))
 }
 
-/// Returns text of a length out of an alphabet; from a seed the same every time.
+/// Generates a random password of `length` characters from an alphabet; the same one every time for a given seed.
 pub(crate) fn generated(alphabet: &[char], length: usize, seed: Option<&Value>) -> Result<String, Error> {
     if alphabet.is_empty() {
         return Err(refuse("there are no characters to make a password of"));
     }
     limits::items(length)?;
-    let Some(seed) = seed else { return unpredictable(alphabet, length) };
+    let Some(seed) = seed else { return from_urandom(alphabet, length) };
     let mut dice = PythonRandom::seeded(seed);
     Ok((0..length).map(|_| alphabet[dice.below(alphabet.len() as u64) as usize]).collect())
 }
 
-fn unpredictable(alphabet: &[char], length: usize) -> Result<String, Error> {
+/// Generates a password of `length` characters from an alphabet, using `/dev/urandom`.
+fn from_urandom(alphabet: &[char], length: usize) -> Result<String, Error> {
     use std::io::Read;
     cache::do_not_store();
     let mut source = std::fs::File::open("/dev/urandom").map_err(|e| refuse(format!("cannot open /dev/urandom: {e}")))?;

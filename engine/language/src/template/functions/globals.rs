@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 /// More items than this a range does not make.
 const RANGE: i64 = 100_000;
 
-/// Adds them to an environment.
+/// Registers the global names and functions, such as `omit`, `range` and `lookup`, in a Jinja environment.
 pub(crate) fn add(environment: &mut Environment<'static>) {
     environment.add_global("None", JinjaValue::from(()));
     environment.add_global("omit", OMIT);

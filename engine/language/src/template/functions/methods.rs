@@ -10,7 +10,7 @@ use crate::template::values::limits;
 use minijinja::value::{Rest, Tuple, ValueKind, ValueOrKwargs, from_args};
 use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
 
-/// Calls a method that a value does not have itself.
+/// Calls a Python method of a string, list or dictionary; it is MiniJinja's callback for unknown methods.
 pub(crate) fn call(state: &mut State<'_, '_>, value: &JinjaValue, method: &str, args: &[JinjaValue]) -> Result<JinjaValue, Error> {
     if let Some(text) = value.as_str()
         && let Some(result) = text_method(text, method, args)?
@@ -35,6 +35,7 @@ pub(crate) fn call(state: &mut State<'_, '_>, value: &JinjaValue, method: &str, 
     fresh(minijinja_contrib::pycompat::unknown_method_callback(state, value, method, args)?)
 }
 
+/// Implements `rjust` (`left`: pads on the left) and `ljust`.
 fn padded(text: &str, args: &[JinjaValue], left: bool) -> Result<JinjaValue, Error> {
     let (width, fill): (usize, Option<String>) = from_args(args)?;
     let missing = width.saturating_sub(text.chars().count());
@@ -42,8 +43,8 @@ fn padded(text: &str, args: &[JinjaValue], left: bool) -> Result<JinjaValue, Err
     Ok(JinjaValue::from(if left { format!("{fill}{text}") } else { format!("{text}{fill}") }))
 }
 
-/// Returns blanks up to the next column that `width` divides, for each tab.
-fn expanded(text: &str, width: usize) -> Result<String, Error> {
+/// Replaces each tab by spaces up to the next multiple of `width`, as Python's `expandtabs` does.
+fn expand_tabs(text: &str, width: usize) -> Result<String, Error> {
     limits::text(text.matches('\t').count().saturating_mul(width))?;
     let (mut out, mut column) = (String::new(), 0);
     for c in text.chars() {
@@ -66,6 +67,7 @@ fn expanded(text: &str, width: usize) -> Result<String, Error> {
     Ok(out)
 }
 
+/// Calls a Python string method; `None` if it is not implemented here.
 fn text_method(text: &str, method: &str, args: &[JinjaValue]) -> Result<Option<JinjaValue>, Error> {
     let pieces = |parts: Vec<&str>| list(parts.into_iter().map(JinjaValue::from));
     Ok(Some(match method {
@@ -120,7 +122,7 @@ fn text_method(text: &str, method: &str, args: &[JinjaValue]) -> Result<Option<J
         "casefold" => JinjaValue::from(text.to_lowercase()),
         "expandtabs" => {
             let (width,): (Option<usize>,) = from_args(args)?;
-            JinjaValue::from(expanded(text, width.unwrap_or(8))?)
+            JinjaValue::from(expand_tabs(text, width.unwrap_or(8))?)
         }
         "join" => {
             let (items,): (JinjaValue,) = from_args(args)?;

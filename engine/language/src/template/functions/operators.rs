@@ -26,6 +26,7 @@ fn float_of(value: &JinjaValue) -> Result<f64, Error> {
     }
 }
 
+/// Returns an integer or boolean as `i128`; `None` for all else.
 fn whole_of(value: &JinjaValue) -> Option<i128> {
     match value.kind() {
         ValueKind::Bool => Some(value.is_true().into()),
@@ -34,6 +35,7 @@ fn whole_of(value: &JinjaValue) -> Option<i128> {
     }
 }
 
+/// Returns both operands as integers, or as floats if either is one; `None` unless both are numbers or booleans.
 fn numbers(left: &JinjaValue, right: &JinjaValue) -> Result<Option<Numbers>, Error> {
     if !is_number(left) || !is_number(right) {
         return Ok(None);
@@ -59,7 +61,8 @@ fn unsupported(operator: &str, left: &JinjaValue, right: &JinjaValue) -> Error {
     refuse(format!("unsupported operand type(s) for {operator}: '{left}' and '{right}'"))
 }
 
-fn whole(result: Option<i128>) -> Result<JinjaValue, Error> {
+/// Converts the result of checked integer arithmetic to a value; `None` becomes the error that the number is too large.
+fn integer_result(result: Option<i128>) -> Result<JinjaValue, Error> {
     let result = result.ok_or_else(|| refuse("the number is too large"))?;
     Ok(i64::try_from(result).map_or_else(|_| JinjaValue::from(result), JinjaValue::from))
 }
@@ -72,7 +75,7 @@ fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
     value.try_iter()?.checked().collect()
 }
 
-/// Returns the list of both, one after the other; what is not rendered yet stays so.
+/// Concatenates two lists; if both are lazy, their unrendered items stay unrendered.
 fn lists_joined(left: &JinjaValue, right: &JinjaValue) -> Result<JinjaValue, Error> {
     limits::items(left.len().unwrap_or(0) + right.len().unwrap_or(0))?;
     let both = (left.downcast_object_ref::<List>(), right.downcast_object_ref::<List>());
@@ -85,7 +88,7 @@ fn lists_joined(left: &JinjaValue, right: &JinjaValue) -> Result<JinjaValue, Err
 /// Does `+` for numbers, texts, lists, tuples, and for moments and the time between them.
 pub(crate) fn add(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numbers(&left, &right)? {
-        Some(Numbers::Whole(x, y)) => return whole(x.checked_add(y)),
+        Some(Numbers::Whole(x, y)) => return integer_result(x.checked_add(y)),
         Some(Numbers::Float(x, y)) => return Ok(JinjaValue::from(x + y)),
         None => {}
     }
@@ -117,7 +120,7 @@ pub(crate) fn subtract(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
         return Ok(result);
     }
     match numbers(&left, &right)? {
-        Some(Numbers::Whole(x, y)) => whole(x.checked_sub(y)),
+        Some(Numbers::Whole(x, y)) => integer_result(x.checked_sub(y)),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x - y)),
         None => {
             needed(&left, &right)?;
@@ -129,7 +132,7 @@ pub(crate) fn subtract(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
 /// Does `*` for numbers, and repeats a text or list.
 pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numbers(&left, &right)? {
-        Some(Numbers::Whole(x, y)) => return whole(x.checked_mul(y)),
+        Some(Numbers::Whole(x, y)) => return integer_result(x.checked_mul(y)),
         Some(Numbers::Float(x, y)) => return Ok(JinjaValue::from(x * y)),
         None => {}
     }
@@ -178,7 +181,7 @@ pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<Jinj
         Some(Numbers::Whole(x, y)) => {
             let rest = x.checked_rem(y).unwrap_or(0);
             let quotient = x.checked_div(y);
-            whole(if rest != 0 && (rest < 0) != (y < 0) { quotient.map(|q| q - 1) } else { quotient })
+            integer_result(if rest != 0 && (rest < 0) != (y < 0) { quotient.map(|q| q - 1) } else { quotient })
         }
         Some(Numbers::Float(_, 0.0)) => Err(refuse("float floor division by zero")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from((x / y).floor())),
@@ -192,7 +195,7 @@ pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<Jinj
 /// Does `**`.
 pub(crate) fn power(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numbers(&left, &right)? {
-        Some(Numbers::Whole(x, y)) if y >= 0 => whole(u32::try_from(y).ok().and_then(|y| x.checked_pow(y))),
+        Some(Numbers::Whole(x, y)) if y >= 0 => integer_result(u32::try_from(y).ok().and_then(|y| x.checked_pow(y))),
         Some(Numbers::Whole(0, _)) => Err(refuse("0.0 cannot be raised to a negative power")),
         Some(Numbers::Whole(x, y)) => Ok(JinjaValue::from((x as f64).powf(y as f64))),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x.powf(y))),
@@ -211,7 +214,7 @@ pub(crate) fn modulo(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, 
     }
     match numbers(&left, &right)? {
         Some(Numbers::Whole(_, 0)) => Err(refuse("integer modulo by zero")),
-        Some(Numbers::Whole(x, y)) => whole(Some(x.checked_rem(y).map_or(0, |rest| (rest + y) % y))),
+        Some(Numbers::Whole(x, y)) => integer_result(Some(x.checked_rem(y).map_or(0, |rest| (rest + y) % y))),
         Some(Numbers::Float(_, 0.0)) => Err(refuse("float modulo")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x - y * (x / y).floor())),
         None => {

@@ -2,15 +2,17 @@
 
 use super::*;
 
-fn none() -> Arc<dyn Scope> {
+/// Returns a scope without variables.
+fn empty_scope() -> Arc<dyn Scope> {
     data([])
 }
 
+/// Asserts that each template, without variables, renders to the text recorded from Ansible.
 #[track_caller]
 pub(crate) fn print_as_seen(cases: &[(&str, &str)]) {
     let mut wrong = Vec::new();
     for (text, wanted) in cases {
-        match value(text, &none()).map(|v| v.reveal().to_string()) {
+        match value(text, &empty_scope()).map(|v| v.reveal().to_string()) {
             Ok(got) if got == *wanted => {}
             Ok(got) => wrong.push(format!("{text}\n  wanted {wanted:?}\n  got    {got:?}")),
             Err(e) => wrong.push(format!("{text}\n  wanted {wanted:?}\n  failed {}", message(&e))),
@@ -95,7 +97,7 @@ fn dates() {
         ("{{ 5 - 3.5 }} {{ 2 - 3 }} {{ [3, 1] | max - 1 }}", "1.5 -1 2"),
         ("{{ (now() - (now())).days }}", "-1"),
     ]);
-    assert!(value("{{ '2024-02-30' | to_datetime('%Y-%m-%d') }}", &none()).is_err());
+    assert!(value("{{ '2024-02-30' | to_datetime('%Y-%m-%d') }}", &empty_scope()).is_err());
 }
 
 /// With passlib and without it, 2.19.14 hashes alike.
@@ -141,7 +143,7 @@ fn passwords_and_seeded_choices() {
     for refused in
         ["'s' | password_hash('sha512', 'bad$salt')", "'s' | password_hash('nope')", "'s' | password_hash('sha512', 'salt', rounds=10)"]
     {
-        assert!(value(&format!("{{{{ {refused} }}}}"), &none()).is_err(), "{refused}");
+        assert!(value(&format!("{{{{ {refused} }}}}"), &empty_scope()).is_err(), "{refused}");
     }
 }
 
@@ -151,7 +153,7 @@ fn kept_passwords_stay() {
     let file = folder.path().join("pw");
     let asked = |options: &str| {
         let text = format!("{{{{ lookup('password', '{} {options}') }}}}", file.display());
-        value(&text, &none()).unwrap().reveal().to_string()
+        value(&text, &empty_scope()).unwrap().reveal().to_string()
     };
     let first = asked("length=8 seed=s");
     assert_eq!(first, asked("length=9"), "the file's password stays");
@@ -160,7 +162,7 @@ fn kept_passwords_stay() {
     assert!(hash.starts_with("$1$"), "{hash}");
     assert_eq!(hash, asked("length=8 encrypt=md5_crypt"), "its salt is kept too");
     std::fs::write(&file, "96RaapZT salt=TpL78PUb\n").unwrap();
-    assert_eq!(asked("encrypt=md5_crypt"), value("{{ '96RaapZT' | password_hash('md5', 'TpL78PUb') }}", &none()).unwrap().to_string());
+    assert_eq!(asked("encrypt=md5_crypt"), value("{{ '96RaapZT' | password_hash('md5', 'TpL78PUb') }}", &empty_scope()).unwrap().to_string());
 
     // As for many hosts at once.
     std::fs::remove_file(&file).unwrap();

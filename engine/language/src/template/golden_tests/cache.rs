@@ -74,6 +74,7 @@ fn rendered(memo: &RenderCache<FileKey, Value>, text: &str, hosts: &[Arc<dyn Sco
     (hosts.iter().map(one).collect(), times.get())
 }
 
+/// Asserts what a template file gives on two hosts with these ports, and that it was rendered `times` times.
 #[track_caller]
 fn renders(text: &str, port: [i64; 2], wanted: [&str; 2], times: u32) {
     let (hosts, _) = hosts(port);

@@ -7,13 +7,14 @@ use services::test_support::serve;
 /// The key that `secrets.sops.yaml` was encrypted for, by age 1.1.1 and as SOPS documents its format.
 const KEY: &str = "AGE-SECRET-KEY-1PWK4SCZNUUFAWVGVX6MFL0FU5DWHQTF46PXVV0DDGX5MJFJC4L0QU3EKYS";
 
-/// What a template comes to that touches a secret.
+/// Asserts that a template renders to `wanted` and that the result is secret.
 #[track_caller]
 fn says(text: &str, scope: &Arc<dyn Scope>, wanted: &str) {
     let value = value(text, scope).unwrap_or_else(|e| panic!("{text}: {}", message(&e)));
     assert_eq!((value.reveal().to_string().as_str(), value.has_secret()), (wanted, true), "{text}");
 }
 
+/// Answers a request to the mock HashiCorp Vault with a status and a body.
 fn vault(target: &str, body: &str) -> (u16, String) {
     let wrapped =
         |data: serde_json::Value| json!({"request_id": "x", "lease_id": "", "lease_duration": 0, "data": data, "auth": null}).to_string();

@@ -26,22 +26,25 @@ pub(crate) const TESTS: &[(&str, Test)] = &[
     ("mac", mac),
 ];
 
-fn addressed(call: &Call) -> Result<Option<Address>, Error> {
+/// Parses the tested value as an IP address or network; `None` if it is neither.
+fn tested_address(call: &Call) -> Result<Option<Address>, Error> {
     text(call).map(|t| Address::parse(&t))
 }
 
-/// Returns an address alone, not a network.
+/// Returns true if the tested value is an address without a prefix length that satisfies `holds`.
 fn single(call: &Call, holds: fn(&Address) -> bool) -> Result<bool, Error> {
-    Ok(addressed(call)?.is_some_and(|a| a.is_bare && holds(&a)))
+    Ok(tested_address(call)?.is_some_and(|a| a.is_bare && holds(&a)))
 }
 
+/// Returns true if the tested value and the `network` argument both parse and satisfy `holds`, in that order.
 fn within(call: &Call, holds: fn(&Address, &Address) -> bool) -> Result<bool, Error> {
     let other = Address::parse(&call.needs(0, "network")?.to_string());
-    Ok(matches!((addressed(call)?, other), (Some(a), Some(b)) if holds(&a, &b)))
+    Ok(matches!((tested_address(call)?, other), (Some(a), Some(b)) if holds(&a, &b)))
 }
 
+/// Counts how many of the `networks` argument contain the tested address, and returns whether `enough` accepts that count.
 fn among(call: &Call, enough: fn(usize) -> bool) -> Result<bool, Error> {
-    let Some(a) = addressed(call)? else { return Ok(false) };
+    let Some(a) = tested_address(call)? else { return Ok(false) };
     let networks = call.needs(0, "networks")?;
     let parsed = networks.as_list().unwrap_or_default().iter().map(Value::to_string).filter_map(|n| Address::parse(&n));
     Ok(enough(parsed.filter(|n| n.holds(&a)).count()))

@@ -29,21 +29,22 @@ fn absolute(path: &Path) -> Value {
     Value::from(std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string())
 }
 
-/// Returns the places of the file that `name` means among the folders for `kind`.
+/// Returns the candidate paths of the file `name` on the search path for `kind` (`files`, `templates`, `vars`).
 fn places(request: &Request<'_>, name: &str, kind: &str) -> Vec<PathBuf> {
     let name = paths::expanded_user(name);
     let folders = request.frame.search_path(kind);
     folders.iter().map(|f| f.join(&name)).chain(Path::new(&name).is_absolute().then(|| PathBuf::from(&name))).collect()
 }
 
-/// Returns the file that `name` means among the folders for `kind`.
+/// Returns the first existing file `name` on the search path for `kind`, or `None`.
 ///
 /// # Errors
-/// In a plan: one that a task before may make.
+/// In a plan, if an earlier task may create the file.
 pub(super) fn located(request: &Request<'_>, name: &str, kind: &str) -> Result<Option<PathBuf>, Error> {
     found(planned::first(places(request, name, kind), false))
 }
 
+/// Converts a search result to the path or `None`; a result that only apply can tell becomes an "unknown" error.
 fn found(found: Found) -> Result<Option<PathBuf>, Error> {
     match found {
         Found::There(path) => Ok(Some(path)),
@@ -52,12 +53,14 @@ fn found(found: Found) -> Result<Option<PathBuf>, Error> {
     }
 }
 
+/// Finds a file on the search path for `kind`, and returns its path and its text, decrypted if it is vaulted.
 pub(crate) fn contents(request: &Request<'_>, name: &str, kind: &str) -> Result<(PathBuf, String), Error> {
     let (path, bytes) = bytes(request, name, kind)?;
     Ok((path, String::from_utf8_lossy(&bytes).into_owned()))
 }
 
-/// Returns a file and what is in it, decrypted.
+/// Finds a file on the search path for `kind`, and returns its path and its bytes, decrypted if it is vaulted. Secret content makes the
+/// result secret.
 pub(crate) fn bytes(request: &Request<'_>, name: &str, kind: &str) -> Result<(PathBuf, Vec<u8>), Error> {
     let path = located(request, name, kind)?.ok_or_else(|| not_found(request, name, kind))?;
     let bytes = crate::files::inputs::read(&path).map_err(|e| refuse(format!("cannot read {}: {e}", path.display())))?;
@@ -100,7 +103,7 @@ fn template(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for name in request.texts() {
         let (path, text) = contents(request, &name, "templates")?;
-        let mut names = about(request, &name, &path);
+        let mut names = template_variables(request, &name, &path);
         names.extend(own.clone());
         let frame = request.frame.with(names);
         let mut syntax = Syntax::default();
@@ -119,8 +122,9 @@ fn template(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// Returns what templates know of the file they are in, and that the lookup calls `name`.
-fn about(request: &Request<'_>, name: &str, path: &Path) -> indexmap::IndexMap<String, Value> {
+/// Returns the variables that the `template` lookup adds for a file: `template_path`, `template_fullpath` and, unless it is defined,
+/// `ansible_managed`.
+fn template_variables(request: &Request<'_>, name: &str, path: &Path) -> indexmap::IndexMap<String, Value> {
     let managed = || Value::from(configured::managed(name, path));
     let managed = request.frame.lookup("ansible_managed").is_none().then(managed);
     let path = absolute(path);
@@ -167,6 +171,7 @@ fn filetree(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
+/// Appends a `filetree` entry to `out` for everything below `folder`, recursively, with paths relative to `root`.
 fn walk(root: &Path, folder: &Path, out: &mut Vec<Value>) -> Result<(), Error> {
     use std::os::unix::fs::MetadataExt;
     let wrong = |e: std::io::Error| refuse(format!("cannot read {}: {e}", folder.display()));
@@ -204,7 +209,7 @@ fn walk(root: &Path, folder: &Path, out: &mut Vec<Value>) -> Result<(), Error> {
     Ok(())
 }
 
-/// The names that an option gives, as a list or as one text with something between them.
+/// Splits an option, a string or a list of strings, into names at the separators `between`.
 fn names(value: Option<&Value>, between: &[char]) -> Vec<String> {
     match value {
         None | Some(Value::Null) => Vec::new(),

@@ -11,7 +11,7 @@ pub(crate) struct Inline {
     options: Vec<(String, String)>,
 }
 
-/// Returns words between blanks that stand outside quotes, each with its quotes.
+/// Splits a text at spaces and line breaks outside quotes; the words keep their quotes.
 fn words(text: &str) -> Vec<String> {
     let mut out = vec![String::new()];
     let mut quote = None;
@@ -40,7 +40,7 @@ fn unquoted(text: &str) -> &str {
 }
 
 impl Inline {
-    /// Takes a term apart.
+    /// Parses a lookup term into its key and its `name=value` options.
     ///
     /// # Errors
     /// Options that are not among `known`.

@@ -55,14 +55,17 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     }),
 ];
 
+/// Returns a list's items, or any other value as a single item.
 fn listed(value: &Value) -> Vec<Value> {
     value.as_list().map_or_else(|| vec![value.clone()], <[Value]>::to_vec)
 }
 
+/// Flattens the terms by one level.
 fn one_level(terms: &[Value]) -> Vec<Value> {
     terms.iter().flat_map(listed).collect()
 }
 
+/// Flattens the terms at every depth, dropping nulls and the strings `None` and `null`.
 fn flat(terms: &[Value]) -> Vec<Value> {
     let mut out = Vec::new();
     for term in terms {

@@ -34,6 +34,7 @@ impl Kept {
         Kept { password: line.to_owned(), salt, ident }
     }
 
+    /// Formats the line of a password file: `PASSWORD salt=SALT ident=IDENT`, without the parts that are unset.
     fn line(&self) -> String {
         let salt = self.salt.as_ref().map(|s| format!(" salt={s}")).unwrap_or_default();
         let ident = self.ident.as_ref().map(|i| format!(" ident={i}")).unwrap_or_default();
@@ -86,7 +87,7 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
         kept.ident = ident.or_else(|| (scheme == Scheme::Bcrypt).then(|| "2b".to_owned()));
     }
     if is_kept && !is_complete {
-        keep(&path, &kept).map_err(|e| refuse(format!("cannot write {}: {e}", path.display())))?;
+        write_password_file(&path, &kept).map_err(|e| refuse(format!("cannot write {}: {e}", path.display())))?;
     }
     match scheme {
         Some(scheme) => {
@@ -96,13 +97,14 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     }
 }
 
+/// Returns `playbook_dir`, or an empty path if it is not set.
 fn beside_playbook(request: &Request<'_>) -> PathBuf {
     let folder = request.frame.lookup("playbook_dir").and_then(|d| d.as_str().map(PathBuf::from));
     folder.unwrap_or_default()
 }
 
-/// Puts a password into its file as a whole.
-fn keep(path: &Path, kept: &Kept) -> std::io::Result<()> {
+/// Writes a password file atomically, creating its folders with mode 0700.
+fn write_password_file(path: &Path, kept: &Kept) -> std::io::Result<()> {
     let folder = path.parent().unwrap_or(Path::new("/"));
     std::os::unix::fs::DirBuilderExt::mode(std::fs::DirBuilder::new().recursive(true), 0o700).create(folder)?;
     let mut file = tempfile::Builder::new().prefix(".password").tempfile_in(folder)?;
@@ -112,7 +114,8 @@ fn keep(path: &Path, kept: &Kept) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Returns characters by the names of their sets, in a list or with commas between them; what is no name stands for itself.
+/// Expands the `chars` option, a list or comma-separated, to characters: set names such as `digits` give their members, all else stands for
+/// itself.
 fn alphabet(given: Option<&Value>) -> Vec<char> {
     let names: Vec<String> = match given {
         None | Some(Value::Null) => ["ascii_letters", "digits", ".,:-_"].map(str::to_owned).to_vec(),

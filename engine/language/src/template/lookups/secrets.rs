@@ -55,7 +55,8 @@ struct Known {
 }
 
 impl Known {
-    /// Whether it counts for somebody who has asked since then.
+    /// Returns true if the cached answer is valid for a request made at `asked`: a value until its lease ends, a failure only for requests
+    /// that were already waiting.
     fn counts(&self, asked: Instant) -> bool {
         match &self.answer {
             Ok(_) => self.lasts.is_none_or(|lasts| self.since.elapsed() < lasts),
@@ -68,7 +69,8 @@ impl Known {
 /// What came of a question: the service's answer, or its refusal.
 type Answer = Result<Value, Failure>;
 
-/// The answer to a question, asked by the first who wants it while others wait. It counts for as long as its lease, if it has one.
+/// Returns the cached answer for the key `question`, calling `ask` if there is none while other callers wait. It is cached for the run, or
+/// for the lease that `ask` returns; the inner error is the service's.
 ///
 /// # Errors
 /// If a task before this one is not over: it may put the secret there.
@@ -89,7 +91,7 @@ fn once(request: &Request<'_>, question: &str, ask: impl FnOnce() -> services::R
     Ok(answer)
 }
 
-/// What is made of the answer is secret, and messages of this template do not quote it.
+/// Returns a copy of the answer, after marking the rendering as secret so that messages do not quote it.
 fn guarded(answer: &Answer) -> Answer {
     if let Ok(value) = answer {
         taint::used_secret(&LazyValue::Data(value.clone()));
@@ -97,7 +99,7 @@ fn guarded(answer: &Answer) -> Answer {
     answer.clone()
 }
 
-/// A service's refusal as an error of the template, with Ansible's words if there are any.
+/// Converts a secret store's failure to a template error; `said` is Ansible's wording of it, if there is one.
 fn failed(failure: Failure, said: Option<String>) -> Error {
     let error = Diagnostic::new(Kind::Template, failure.summary.clone());
     let error = failure.notes.iter().fold(error, Diagnostic::note);
@@ -105,7 +107,8 @@ fn failed(failure: Failure, said: Option<String>) -> Error {
     from_diagnostic(error.said(said.unwrap_or_else(|| failure.to_string())))
 }
 
-/// Lets the lookup of an installed collection do what this one does not.
+/// Delegates to the Python lookup `name` of an installed collection, for a feature (`what`) that the built-in one lacks. The result is
+/// secret.
 ///
 /// # Errors
 /// There is none, or it fails.
@@ -133,7 +136,8 @@ impl<'a> Settings<'a> {
         Settings { request, around: Environment::of_process(), term: HashMap::new() }
     }
 
-    /// An option by its names, else a variable, else the environment.
+    /// Returns a setting from the first source that has it: the term or the call's options (`names`), Ansible `variables`, then the
+    /// `environment`.
     fn value(&self, names: &[&str], variables: &[&str], environment: &[&str]) -> Result<Option<Value>, Error> {
         let says = |value: &Value| !matches!(value.reveal(), Value::Null) && value.as_str() != Some("");
         if let Some(text) = names.iter().find_map(|name| self.term.get(*name)) {
@@ -152,6 +156,7 @@ impl<'a> Settings<'a> {
         Ok(self.around.first(environment).map(Value::str))
     }
 
+    /// Returns a setting as a string, searched as `value` does.
     fn text(&self, names: &[&str], variables: &[&str], environment: &[&str]) -> Result<Option<String>, Error> {
         Ok(self.value(names, variables, environment)?.map(|value| value.to_string()))
     }

@@ -51,6 +51,7 @@ fn sequence(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
+/// Parses an integer: decimal, or with the prefix `0x`, `0o` or `0b`.
 fn number(text: &str) -> Option<i64> {
     let (sign, digits) = text.strip_prefix('-').map_or((1, text), |t| (-1, t));
     let found = match (digits.strip_prefix("0x"), digits.strip_prefix("0o"), digits.strip_prefix("0b")) {
@@ -62,7 +63,8 @@ fn number(text: &str) -> Option<i64> {
     found.map(|n| n * sign)
 }
 
-fn whole(name: &str, text: &str) -> Result<i64, Error> {
+/// Parses the integer option `name`, with an error that names it.
+fn integer_option(name: &str, text: &str) -> Result<i64, Error> {
     number(text).ok_or_else(|| refuse(format!("option '{name}' has an invalid value: '{text}' is no whole number")))
 }
 
@@ -72,12 +74,12 @@ impl Sequence {
         let (numbers, format) = term.split_once(':').map_or((term, None), |(n, f)| (n, Some(f)));
         let (range, stride) = numbers.split_once('/').map_or((numbers, None), |(r, s)| (r, Some(s)));
         let (start, end) = range.split_once('-').map_or((None, range), |(s, e)| (Some(s), e));
-        (self.end, self.count) = (Some(whole("end", end)?), None);
+        (self.end, self.count) = (Some(integer_option("end", end)?), None);
         if let Some(start) = start {
-            self.start = whole("start", start)?;
+            self.start = integer_option("start", start)?;
         }
         if let Some(stride) = stride {
-            self.stride = whole("stride", stride)?;
+            self.stride = integer_option("stride", stride)?;
         }
         if let Some(format) = format {
             self.format = format.to_owned();
@@ -87,15 +89,16 @@ impl Sequence {
 
     fn set(&mut self, name: &str, value: &str) -> Result<(), Error> {
         match name {
-            "start" => self.start = whole(name, value)?,
-            "end" => self.end = Some(whole(name, value)?),
-            "count" => self.count = Some(whole(name, value)?),
-            "stride" => self.stride = whole(name, value)?,
+            "start" => self.start = integer_option(name, value)?,
+            "end" => self.end = Some(integer_option(name, value)?),
+            "count" => self.count = Some(integer_option(name, value)?),
+            "stride" => self.stride = integer_option(name, value)?,
             _ => self.format = value.to_owned(),
         }
         Ok(())
     }
 
+    /// Appends the sequence's formatted numbers to `out`; fails if its options contradict each other or give more than a million.
     fn write(&self, out: &mut Vec<Value>) -> Result<(), Error> {
         let end = match (self.end, self.count) {
             (_, Some(0)) => return Ok(()),

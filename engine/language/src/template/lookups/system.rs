@@ -65,7 +65,7 @@ fn varnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// Returns what a shell command on the controller prints.
+/// Runs a shell command on the controller, in the playbook's folder, and returns its stdout; fails on a non-zero exit code.
 fn piped(request: &Request<'_>, command: &str) -> Result<String, Error> {
     let mut shell = Command::new("/bin/sh");
     shell.arg("-c").arg(command);
@@ -92,7 +92,7 @@ const GUARD: &str = r#"end() {
 }
 read -r _ || end "$0""#;
 
-/// Returns the output of a command that does not outlive this program: however that ends, the guard's input ends with it.
+/// Runs a command and returns its output. A watchdog shell kills it and its descendants if this program exits first, however it exits.
 fn ending_with_us(command: &mut Command, name: &str) -> std::io::Result<Output> {
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
     let mut guard = Command::new("/bin/sh");
@@ -106,7 +106,7 @@ fn ending_with_us(command: &mut Command, name: &str) -> std::io::Result<Output> 
     output
 }
 
-/// Returns hosts by names of groups and hosts, with `:!` and `:&`, from the variable `groups`.
+/// Implements `inventory_hostnames`: returns the hosts that match host patterns, with `:!` and `:&`, by the variable `groups`.
 fn hostnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let groups = request.frame.lookup("groups").map(|g| data(&g)).transpose()?.unwrap_or_default();
     let all: Vec<Value> = groups.get("all").and_then(Value::as_list).unwrap_or_default().to_vec();
@@ -142,7 +142,7 @@ fn matching(pattern: &str, groups: &Value, all: &[Value]) -> Vec<Value> {
     all.iter().filter(|h| fits(h) || members.contains(h)).cloned().collect()
 }
 
-/// Returns what a setting of Ansible is where nobody says otherwise; nothing for one that is not known here.
+/// Returns the default value of an Ansible configuration setting; `None` for one that is not known here.
 fn default(name: &str) -> Option<Value> {
     let home = |path: &str| std::env::var("HOME").map_or_else(|_| format!("~/{path}"), |home| format!("{home}/{path}"));
     Some(match name {
@@ -179,8 +179,8 @@ fn default(name: &str) -> Option<Value> {
     })
 }
 
-/// Returns the text of a setting in the type that its default has.
-fn like(default: &Value, text: String) -> Value {
+/// Parses a setting's text as the type of its default; it stays a string if that fails.
+fn parse_as_type_of(default: &Value, text: String) -> Value {
     match default {
         Value::Bool(_) => bool::from_value(&Value::from(text.as_str())).map_or_else(|_| text.into(), Value::Bool),
         Value::Int(_) => text.parse().map_or_else(|_| text.into(), Value::Int),
@@ -205,7 +205,7 @@ fn config(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let setting = |name: String| match default(&name) {
         Some(default) => {
             let variable = format!("ANSIBLE_{}", name.trim_start_matches("DEFAULT_").trim_start_matches("ANSIBLE_"));
-            Ok(Some(std::env::var(variable).map_or_else(|_| default.clone(), |text| like(&default, text))))
+            Ok(Some(std::env::var(variable).map_or_else(|_| default.clone(), |text| parse_as_type_of(&default, text))))
         }
         None if missing != "error" => Ok(None),
         None => Err(refuse(format!("No config definition exists for '{name}'."))),

@@ -28,11 +28,12 @@ struct Ini {
 }
 
 impl Ini {
+    /// Normalises a key: lowercases it unless the lookup is `case_sensitive`.
     fn key(&self, key: &str) -> String {
         if self.case_sensitive { key.to_owned() } else { key.to_lowercase() }
     }
 
-    /// Returns the entries of the section; those of `DEFAULT` come after them.
+    /// Parses an INI or properties text, and returns the entries of the wanted section and those of `DEFAULT`.
     fn entries(&self, text: &str) -> Result<(Entries, Entries), Error> {
         let (mut own, mut usual, mut found) = (Entries::new(), Entries::new(), self.properties);
         let mut section = if self.properties { self.section.clone() } else { String::new() };

@@ -25,6 +25,7 @@ fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
+/// Fetches a URL, `file://` too, with the lookup's options and returns the body; fails on an HTTP status of 300 or more.
 fn fetched(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
     let failed = |why: String| refuse(format!("Failed lookup url for {}: {why}", web::without_password(address)));
     if let Some(path) = address.strip_prefix("file://") {
@@ -72,6 +73,7 @@ fn setting(request: &Request<'_>, name: &str) -> Result<Option<Value>, Error> {
     request.frame.lookup(&format!("ansible_lookup_url_{name}")).map(|v| argument(&v)).transpose()
 }
 
+/// Returns a boolean option, from the call or the variable `ansible_lookup_url_NAME`, or `other` if it is not set.
 fn flag(request: &Request<'_>, name: &str, other: bool) -> Result<bool, Error> {
     use modules::args::FromValue;
     setting(request, name)?.map_or(Ok(other), |v| {

@@ -15,7 +15,7 @@ use crate::yaml::{Data, Node};
 use modules::value::Value;
 use std::sync::{Arc, LazyLock};
 
-/// Returns what a condition says in a scope.
+/// Evaluates a condition to true, false or unknown until apply. A null condition is true.
 pub(crate) fn condition(node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
     match node.data() {
         Data::Bool(b) => Ok(said(*b)),
@@ -38,6 +38,7 @@ pub(crate) fn no_condition(node: &Node) -> Diagnostic {
     }
 }
 
+/// Converts a boolean to a `Condition`.
 fn said(truth: bool) -> Condition {
     if truth { Condition::True } else { Condition::False }
 }
@@ -47,7 +48,7 @@ pub(crate) fn names(text: &str, place: &Place) -> Result<Names> {
     template(text).map_or_else(|| Ok(Names::default()), |template| variables::names(&template, place))
 }
 
-/// Returns an expression as a template; an empty one has none.
+/// Converts a bare expression to a template, `{{ … }}`; `None` if it is empty. One with `{% … %}` blocks stays as it is.
 pub(crate) fn template(text: &str) -> Option<String> {
     if text.contains("{%") {
         return Some(text.to_owned());
@@ -59,6 +60,7 @@ pub(crate) fn template(text: &str) -> Option<String> {
     (!bare.trim().is_empty()).then(|| format!("{{{{ {} }}}}", bare.trim_end()))
 }
 
+/// Evaluates a condition that is a string. If parts are unknown until apply, the known parts may still decide it.
 fn expression(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
     if text.contains("{%") {
         return block(text, node, frame);
@@ -67,9 +69,9 @@ fn expression(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> 
         return if allows_broken_conditions() { Ok(Condition::True) } else { Err(Box::new(empty(node))) };
     };
     let value =
-        as_data(node.place(), frame, || evaluate_expression(&template, node.place(), frame)).map_err(|e| Box::new(unanswered(*e)))?;
+        as_data(node.place(), frame, || evaluate_expression(&template, node.place(), frame)).map_err(|e| Box::new(as_condition_error(*e)))?;
     if let Some(what) = value.first_unknown() {
-        let truth = lone(&template).and_then(|inner| partial_condition::truth(inner, &mut |part| answer(part, node, frame)));
+        let truth = lone(&template).and_then(|inner| partial_condition::truth(inner, &mut |part| evaluate_part(part, node, frame)));
         return Ok(truth.map_or_else(|| Condition::Unknown(what.to_owned()), said));
     }
     match value.reveal() {
@@ -86,16 +88,16 @@ fn expression(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> 
     }
 }
 
-/// Returns true if a part of a condition holds; nothing where only apply will tell.
-fn answer(part: &str, node: &Node, frame: &Arc<Frame>) -> Option<bool> {
+/// Evaluates a part of a condition to a boolean; `None` if it fails or is unknown until apply.
+fn evaluate_part(part: &str, node: &Node, frame: &Arc<Frame>) -> Option<bool> {
     let template = template(part)?;
     let value = as_data(node.place(), frame, || evaluate_expression(&template, node.place(), frame)).ok()?;
     value.first_unknown().is_none().then(|| value.reveal().truthy())
 }
 
-/// Returns a condition with blocks is rendered; what it prints says whether it holds.
+/// Evaluates a condition that has `{% … %}` blocks by rendering it; it must print `True` or `False`.
 fn block(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
-    let value = as_data(node.place(), frame, || evaluate(text, node.place(), frame)).map_err(|e| Box::new(unanswered(*e)))?;
+    let value = as_data(node.place(), frame, || evaluate(text, node.place(), frame)).map_err(|e| Box::new(as_condition_error(*e)))?;
     if let Some(what) = value.first_unknown() {
         return Ok(Condition::Unknown(what.to_owned()));
     }
@@ -106,22 +108,24 @@ fn block(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
     }
 }
 
-/// Returns what stands in a condition that is one template.
+/// Returns the expression inside a text that is exactly one `{{ … }}`, else `None`.
 pub fn lone(text: &str) -> Option<&str> {
     let inner = text.trim().strip_prefix("{{")?.strip_suffix("}}")?;
     (!inner.contains("{{") && !inner.contains("}}")).then(|| inner.trim_matches('-').trim())
 }
 
-/// Returns true if a template takes what it gives from somewhere: a text that it makes itself is no expression.
+/// Returns true if a template reads any variable. A text that a template builds without one is not taken as an expression.
 pub fn reads_variables(text: &str, place: &Place) -> bool {
     names(text, place).is_ok_and(|names| !names.read.is_empty())
 }
 
+/// Returns the error for an empty condition.
 fn empty(node: &Node) -> Diagnostic {
     let error = Diagnostic::new(Kind::Template, "a condition is empty").said("Empty conditional expressions are not allowed.");
     error.at(node.place()).hint("leave it out, or write what must hold")
 }
 
+/// Returns the error for a condition whose text was computed rather than written by the user.
 fn untrusted(text: &str, node: &Node) -> Diagnostic {
     match text.trim().is_empty() {
         true => empty(node),
@@ -132,8 +136,8 @@ fn untrusted(text: &str, node: &Node) -> Diagnostic {
     }
 }
 
-/// Returns the error for a condition that cannot be evaluated, in Ansible's words.
-fn unanswered(error: Diagnostic) -> Diagnostic {
+/// Rewords a template error as Ansible does for a condition that cannot be evaluated.
+fn as_condition_error(error: Diagnostic) -> Diagnostic {
     if let Some(rest) = error.words().strip_prefix("Syntax error in template: ") {
         let words = format!("Syntax error in expression: {}", rest.replace("end of print statement", "end of template"));
         return error.said(words);
@@ -147,6 +151,7 @@ fn unanswered(error: Diagnostic) -> Diagnostic {
     if is_of_plugin { error } else { error.said_while("Error while evaluating conditional") }
 }
 
+/// Returns the error for a condition whose value is no boolean, with a hint that fits its type.
 fn not_boolean(value: &Value) -> Diagnostic {
     let kind = value.type_name();
     let truth = if value.truthy() { "True" } else { "False" };
@@ -162,8 +167,8 @@ fn not_boolean(value: &Value) -> Diagnostic {
     }
 }
 
-/// Returns templates inside a condition become parts of its expression: `"{{ x }}" == "y"` is `(x) == "y"`, and `"{{ x }}/z"` is `((x) ~
-/// "/z")`.
+/// Rewrites templates inside a condition as parts of its expression: `"{{ x }}" == "y"` becomes `(x) == "y"`, and `"{{ x }}/z"` becomes
+/// `((x) ~ "/z")`.
 fn unwrapped(text: &str) -> String {
     static PART: LazyLock<Option<fancy_regex::Regex>> =
         LazyLock::new(|| fancy_regex::Regex::new(r#"(?s)'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|\{\{(.*?)\}\}"#).ok());
@@ -175,7 +180,8 @@ fn unwrapped(text: &str) -> String {
     part.replace_all(text, replaced).into_owned()
 }
 
-/// Returns a constant string whose templates are evaluated. One that is a template alone keeps its value's type.
+/// Rewrites a quoted string literal that contains templates as a `~` concatenation. One that is a single template becomes its expression,
+/// which keeps the value's type.
 fn joined(constant: &str) -> String {
     let (quote, mut rest) = (&constant[..1], &constant[1..constant.len() - 1]);
     let mut parts = Vec::new();

@@ -11,14 +11,15 @@ thread_local! {
     static BEGUN: RefCell<Vec<Taint>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Begins a test: until it ends, unknown values are handed out as [`UnknownValue`].
+/// Begins an `is defined` test: until it ends, unknown values are handed out as [`UnknownValue`]. Always returns true, a dummy for the
+/// template.
 pub(crate) fn begin_defined_test() -> bool {
     BEGUN.with_borrow_mut(|begun| begun.push(taint::current()));
     taint::enter_defined_test();
     true
 }
 
-/// Ends the test that the first argument began, and returns what the test is to look at.
+/// Ends an `is defined` test and returns the value to test: a defined stand-in for an unknown value, plain undefined for any undefined one.
 pub(crate) fn end_defined_test(_: bool, value: JinjaValue) -> JinjaValue {
     taint::leave_defined_test();
     let before = BEGUN.with_borrow_mut(Vec::pop).unwrap_or_default();

@@ -49,7 +49,7 @@ fn last_breaks(text: &str) -> usize {
     text[text.trim_end_matches(['\r', '\n']).len()..].matches('\n').count()
 }
 
-/// Lets a text end with as many line breaks as its template, as Ansible does.
+/// Appends line breaks to a string result until it ends with as many as its template, as Ansible does.
 pub(super) fn with_breaks(value: JinjaValue, template: &str, newline: &str) -> JinjaValue {
     let Some(text) = value.as_str().filter(|_| !omit::is_omitted(&value)) else { return value };
     match last_breaks(template).saturating_sub(last_breaks(text)) {
@@ -58,7 +58,8 @@ pub(super) fn with_breaks(value: JinjaValue, template: &str, newline: &str) -> J
     }
 }
 
-/// Renders a template by the name that it has in the engine.
+/// Renders a template by its encoded `template_name`, and converts a failure to a diagnostic at `place`. For a file, `file` is how many
+/// lines precede the text.
 pub(super) fn run(syntax: &Syntax, name: &str, place: &Place, file: Option<usize>, frame: &Arc<Frame>) -> Result<JinjaValue> {
     let names = JinjaValue::from_object(Names(frame.clone()));
     let render = || printed::value_of(|| defined::without_unfinished_tests(|| frame.engine().render(syntax, name, names)));

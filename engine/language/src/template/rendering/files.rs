@@ -22,7 +22,7 @@ thread_local! {
     static FOLDERS: RefCell<Vec<PathBuf>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Renders a template file that lies in `folder`, so that it finds the files beside it.
+/// Runs `render` with `folder` as the current template's folder, in which includes are searched too.
 pub(super) fn within<T>(folder: Option<&Path>, render: impl FnOnce() -> T) -> T {
     if let Some(folder) = folder {
         FOLDERS.with_borrow_mut(|folders| folders.push(folder.to_owned()));
@@ -55,7 +55,8 @@ pub(crate) fn find(name: &str, parent: &str) -> Option<(PathBuf, String)> {
     })
 }
 
-/// Returns how a template file is read, its text as Jinja takes it, and how many lines stand before that.
+/// Applies the options and the `#jinja2:` header of a template file, and returns its syntax, its body with normalised line ends, and the
+/// number of header lines.
 pub(super) fn body_of<'t>(text: &'t str, options: &[(&str, String)]) -> std::result::Result<(Syntax, Cow<'t, str>, usize), Error> {
     let mut syntax = Syntax::default();
     for (name, value) in options {

@@ -26,7 +26,7 @@ thread_local! {
     static TOLD_LAST: RefCell<JinjaValue> = const { RefCell::new(JinjaValue::UNDEFINED) };
 }
 
-/// Adds the functions that stand in templates with gaps.
+/// Registers the internal functions that templates rewritten for partial rendering call.
 pub(crate) fn add(environment: &mut Environment<'static>) {
     environment.add_function(BEGIN_GAPS, begin);
     environment.add_function(END_GAPS, end);
@@ -39,21 +39,22 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
     environment.add_function(FORGET, || -> Result<bool, Error> { Err(refuse("what is unknown changes a list, or leaves a loop")) });
 }
 
-/// Begins an expression: a value that is not known stands for itself in it, so that the template goes on.
+/// Starts tracking what an expression depends on; inside it, unknown values become placeholders instead of stopping the template. Always
+/// returns true.
 fn begin() -> bool {
     let before = (taint::begin(), taint::allow_gaps(true));
     BEGUN.with_borrow_mut(|begun| begun.push(before));
     true
 }
 
-/// Returns what the expression that began last depends on.
+/// Ends the innermost tracked expression and returns what it depended on.
 fn touched() -> Touched {
     let (before, within) = BEGUN.with_borrow_mut(Vec::pop).unwrap_or_default();
     taint::allow_gaps(within);
     taint::take_since(before)
 }
 
-/// Ends a printed expression: what it has made of a value that is not known is a gap, and of a secret a cover.
+/// Ends a printed expression and returns what to print: its value, `GAP` if it depends on an unknown value, or `REDACTED` if on a secret.
 fn end(_: bool, value: JinjaValue) -> JinjaValue {
     match touched() {
         Touched::Nothing => value,
@@ -64,7 +65,7 @@ fn end(_: bool, value: JinjaValue) -> JinjaValue {
     }
 }
 
-/// Ends a value that gets a name.
+/// Ends an assigned value or macro argument: returns it, or a `Gap` placeholder if it depends on an unknown value or a secret.
 fn keep(_: bool, value: JinjaValue) -> JinjaValue {
     match touched() {
         Touched::Nothing => value,
@@ -73,7 +74,7 @@ fn keep(_: bool, value: JinjaValue) -> JinjaValue {
     }
 }
 
-/// Ends a macro's definition, which takes the values of names along: those that are unknown count where the macro uses them.
+/// Ends a macro's definition, discarding the unknown values that it captured: they count where the macro uses them. Always returns true.
 fn enclosed() -> bool {
     let (before, within) = BEGUN.with_borrow_mut(Vec::pop).unwrap_or_default();
     taint::allow_gaps(within);
@@ -81,7 +82,8 @@ fn enclosed() -> bool {
     true
 }
 
-/// Returns a value that has a name, or that a macro of the template has made. Whoever uses it depends on what was unknown in it.
+/// Returns a local variable's or macro call's value unchanged, after marking the running expression as unknown or secret if the value holds
+/// a placeholder.
 fn check(value: JinjaValue) -> JinjaValue {
     match value.downcast_object_ref::<Gap>() {
         Some(Gap { secret: true }) => taint::mark_secret(),
@@ -92,14 +94,15 @@ fn check(value: JinjaValue) -> JinjaValue {
     value
 }
 
-/// Ends a condition, or what a loop runs over. Returns true if it is not known.
+/// Ends an `if` condition or a loop's iterable. Returns true if it depends on an unknown value or a secret; otherwise stores the value for
+/// `TOLD`.
 fn is_open(_: bool, value: JinjaValue) -> bool {
     let is_open = !matches!(touched(), Touched::Nothing);
     TOLD_LAST.set(if is_open { JinjaValue::UNDEFINED } else { value });
     is_open
 }
 
-/// Returns true for a text in which something is left out.
+/// Returns true for a string that contains the placeholder `GAP` or `REDACTED`.
 fn has_marks(value: &JinjaValue) -> bool {
     value.as_str().is_some_and(|text| text.contains(GAP) || text.contains(REDACTED))
 }
@@ -113,19 +116,21 @@ fn without_unfinished<T>(render: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Renders the text of a template file, in which unknown values leave gaps, and [`REDACTED`] covers secrets. Returns nothing where that
-/// cannot be told apart from the rest.
+/// Renders a template file partially, with `GAP` for unknown values and [`REDACTED`] for secrets. Returns `None` on an error, or where
+/// these cannot be told apart from the rest.
 pub(crate) fn file_with_gaps(text: &str, options: &[(&str, String)], place: &Place, frame: &Arc<Frame>) -> Option<String> {
     let (syntax, body, lines) = body_of(text, options).ok()?;
     with_gaps(&syntax, &template_name::of_text(without_last_break(&body)), &body, place, Some(lines), frame)
 }
 
-/// Renders a text of a playbook in the same way.
+/// Renders a playbook's template string partially, as `file_with_gaps` does; also `None` if it is no template or comes from an encrypted
+/// file.
 pub(crate) fn text_with_gaps(node: &Node, frame: &Arc<Frame>) -> Option<String> {
     let text = node.as_str().filter(|text| is_template(text) && !node.place().source.is_secret())?;
     with_gaps(&Syntax::default(), &template_name::of_playbook(without_last_break(text)), text, node.place(), None, frame)
 }
 
+/// Renders the template `name` with placeholders; `None` if it fails, or uses an unknown value or a secret that no placeholder covers.
 fn with_gaps(syntax: &Syntax, name: &str, body: &str, place: &Place, file: Option<usize>, frame: &Arc<Frame>) -> Option<String> {
     let name = template_name::with_gaps(name);
     let (result, used) = taint::isolated(|| without_unfinished(|| run(syntax, &name, place, file, frame)));

@@ -12,7 +12,7 @@ thread_local! {
     static RENDERED: Cell<*const Place> = const { Cell::new(std::ptr::null()) };
 }
 
-/// Renders with `place` as what is to blame.
+/// Runs `render` with `place` recorded as the template to name if memory runs out.
 pub(crate) fn with_place<T>(place: &Place, render: impl FnOnce() -> T) -> T {
     /// Puts the outer template back, also after a panic.
     struct Outer(*const Place);
@@ -33,15 +33,15 @@ pub struct Allocator;
 unsafe impl GlobalAlloc for Allocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         // SAFETY: the caller's promises are those of `MiMalloc`.
-        given(unsafe { MiMalloc.alloc(layout) }, layout.size())
+        checked_allocation(unsafe { MiMalloc.alloc(layout) }, layout.size())
     }
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
         // SAFETY: as above.
-        given(unsafe { MiMalloc.alloc_zeroed(layout) }, layout.size())
+        checked_allocation(unsafe { MiMalloc.alloc_zeroed(layout) }, layout.size())
     }
     unsafe fn realloc(&self, memory: *mut u8, layout: Layout, size: usize) -> *mut u8 {
         // SAFETY: as above.
-        given(unsafe { MiMalloc.realloc(memory, layout, size) }, size)
+        checked_allocation(unsafe { MiMalloc.realloc(memory, layout, size) }, size)
     }
     unsafe fn dealloc(&self, memory: *mut u8, layout: Layout) {
         // SAFETY: as above.
@@ -49,8 +49,9 @@ unsafe impl GlobalAlloc for Allocator {
     }
 }
 
+/// Returns the allocated pointer, after reporting an out-of-memory failure if it is null.
 #[inline]
-fn given(memory: *mut u8, size: usize) -> *mut u8 {
+fn checked_allocation(memory: *mut u8, size: usize) -> *mut u8 {
     if memory.is_null() {
         refused(size);
     }

@@ -1,6 +1,7 @@
 //! Conditions of which a part is known only after apply: `unknown and false` is false, `unknown or true` is true.
 
-/// Returns what the known parts of a condition decide, joined by `and`, `or` and `not`; `answer` says whether one holds, or nothing.
+/// Decides a condition of `and`, `or` and `not` by three-valued logic; `None` if its known parts do not decide it. `answer` evaluates one
+/// part, or gives `None` if that is unknown.
 pub(crate) fn truth(condition: &str, answer: &mut dyn FnMut(&str) -> Option<bool>) -> Option<bool> {
     let words = words(condition);
     // `a if b else c` binds weaker than all of them.
@@ -28,12 +29,12 @@ pub(crate) fn truth(condition: &str, answer: &mut dyn FnMut(&str) -> Option<bool
     }
 }
 
-/// Returns a part that has no further ones is evaluated.
+/// Evaluates a part with `answer`, and if that cannot tell, splits it further with `truth`.
 fn part(text: &str, answer: &mut dyn FnMut(&str) -> Option<bool>) -> Option<bool> {
     answer(text.trim()).or_else(|| truth(text, answer))
 }
 
-/// Returns what stands in the parentheses around all of a text.
+/// Strips the parentheses that enclose a whole text.
 fn bare(text: &str) -> &str {
     let text = text.trim();
     let Some(inner) = text.strip_prefix('(').and_then(|text| text.strip_suffix(')')) else { return text };

@@ -53,10 +53,10 @@ fn is_of_native_collection(name: &str) -> bool {
     name.split('.').count() > 2 && NATIVE_COLLECTIONS.contains(&collection) && !name.starts_with("ansible.legacy.")
 }
 
-/// Returns the name that a plugin of a collection goes by now, as the collection says.
+/// Returns a plugin's name after following its collection's redirects.
 ///
 /// # Errors
-/// The name leads nowhere.
+/// The plugin was removed, or its redirects are broken.
 pub(crate) fn redirected<'n>(kind: Kind, name: &'n str, native: &[&str]) -> crate::diagnostic::Result<Cow<'n, str>> {
     if name.split('.').count() < 3 || is_of_native_collection(name) && native.contains(&short(name)) {
         return Ok(name.into());
@@ -68,7 +68,7 @@ pub(crate) fn redirected<'n>(kind: Kind, name: &'n str, native: &[&str]) -> crat
     }
 }
 
-/// Returns the name that a plugin goes by now, or the same name where it leads nowhere: that shows when the plugin is called.
+/// Returns a plugin's name after redirects, or the given name if they are broken: that is reported when the plugin is called.
 pub(crate) fn current_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Cow<'n, str> {
     redirected(kind, name, native).unwrap_or_else(|_| name.into())
 }
@@ -110,12 +110,13 @@ pub(crate) fn run(plugin: &Plugin, name: &str, args: &[Value], call: &Call) -> R
     done.map_err(|problem| of_plugin(plugin.kind.word(), name, from_diagnostic(*problem)))
 }
 
-/// Answers what a plugin asks for, in a scope.
+/// Answers a running plugin's request for a variable, names, search folders, a filter or test, or rendering; `None` if the variable does
+/// not exist.
 pub(crate) fn answer(question: Question, frame: &Arc<Frame>) -> Result<Option<Value>, Error> {
     match question {
-        Question::Variable(path) => at(&path, frame)?.map(|found| argument(&found)).transpose(),
+        Question::Variable(path) => variable_at(&path, frame)?.map(|found| argument(&found)).transpose(),
         Question::Names(path) if path.is_empty() => Ok(Some(Value::list(frame.names().into_iter().map(Value::from)))),
-        Question::Names(path) => match at(&path, frame)? {
+        Question::Names(path) => match variable_at(&path, frame)? {
             Some(found) => {
                 found.try_iter()?.map(|name| argument(&name)).collect::<Result<Vec<_>, _>>().map(|names| Some(Value::list(names)))
             }
@@ -139,8 +140,8 @@ pub(crate) fn answer(question: Question, frame: &Arc<Frame>) -> Result<Option<Va
     }
 }
 
-/// Returns what stands at a path of names, the first of which is a variable's.
-fn at(path: &[Value], frame: &Arc<Frame>) -> Result<Option<JinjaValue>, Error> {
+/// Returns the value at a path of keys, the first of which is a variable's name; `None` if it is undefined.
+fn variable_at(path: &[Value], frame: &Arc<Frame>) -> Result<Option<JinjaValue>, Error> {
     let Some((first, rest)) = path.split_first() else { return Ok(None) };
     let mut found = frame.lookup(&first.to_string());
     for name in rest {

@@ -41,7 +41,8 @@ pub(super) fn value_of(render: impl FnOnce() -> Result<String, Error>) -> Result
     })
 }
 
-/// Keeps the value of a template that is one expression.
+/// Records the value of a template that is one expression, so that it keeps its type, and returns an empty string to print. An undefined
+/// value is returned as it is.
 pub(crate) fn alone(value: JinjaValue) -> JinjaValue {
     if is_undefined(&value) {
         return value;

@@ -117,7 +117,8 @@ pub(crate) fn do_not_store() {
     RECORDING.with_borrow_mut(|recording| recording.iter_mut().for_each(|recording| recording.is_uncacheable = true));
 }
 
-/// Looks a name up and records what it meant. `host` tells whether the scope is one of `hostvars`.
+/// Looks a name up, and records its binding as a dependency of the rendering that is being cached. `host` tells whether the scope is one of
+/// `hostvars`.
 pub(crate) fn lookup(scope: &Arc<dyn Scope>, host: bool, name: &str) -> Option<Binding> {
     let reads = RECORDING.with_borrow(|recording| recording.as_ref().is_some_and(|recording| !recording.is_uncacheable));
     // Asked for before the name: what changes meanwhile is newer.
@@ -151,7 +152,8 @@ fn is_same_scope(one: &Arc<dyn Scope>, other: &Arc<dyn Scope>) -> bool {
 }
 
 impl<S: Hash + Eq, T: Known> RenderCache<S, T> {
-    /// Returns the result of `render`, or the one that it had for a host that sees the same.
+    /// Returns the template's cached result if every variable that it read is the same in `scope`; else calls `render` and caches the
+    /// result if it may.
     pub(crate) fn of(&self, template: S, scope: &Arc<dyn Scope>, render: impl FnOnce() -> Result<T>) -> Result<T> {
         // A template within a template counts as a part of it.
         if RECORDING.with_borrow(Option::is_some) {
@@ -175,6 +177,8 @@ impl<S: Hash + Eq, T: Known> RenderCache<S, T> {
         result
     }
 
+    /// Adds a result to a template's cache entry (`None`: it is not cacheable), evicting old ones. After `PATIENCE` misses in a row the
+    /// entry is emptied.
     fn keep(&self, template: S, result: Option<(Dependencies, T)>) {
         let mut all = write(&self.0);
         if all.len() >= TEMPLATES {
@@ -193,7 +197,7 @@ impl<S: Hash + Eq, T: Known> RenderCache<S, T> {
 }
 
 impl<T: Known> Results<T> {
-    /// Returns the result that was rendered in a scope in which the names mean the same.
+    /// Returns the cached result whose dependencies hold in `scope`, and counts the hit or miss.
     fn of(&self, scope: &Arc<dyn Scope>) -> Option<T> {
         // Each name is looked up once, whatever it is compared with.
         let mut seen = Vec::new();

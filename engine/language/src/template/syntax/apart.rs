@@ -55,12 +55,14 @@ struct Walk {
 }
 
 impl Walk {
+    /// Runs `visit` in a nested scope in which `names` are bound.
     fn within(&mut self, names: BTreeSet<String>, visit: impl FnOnce(&mut Walk)) {
         self.scopes.push(names);
         visit(self);
         self.scopes.pop();
     }
 
+    /// Returns true if the name is built in or bound by the template at this point.
     fn is_known(&self, name: &str) -> bool {
         EVERYWHERE.contains(&name) || FUNCTIONS.contains(&name) || self.scopes.iter().any(|names| names.contains(name))
     }

@@ -36,7 +36,8 @@ impl Default for Syntax {
 }
 
 impl Syntax {
-    /// Reads a template's first line if it is a `#jinja2:` header; the rest is the template.
+    /// Parses a template's `#jinja2:` header, if it has one. Returns the syntax, the text after the header, and the number of header lines
+    /// (0 or 1).
     ///
     /// # Errors
     /// Options without a value, and unknown ones.
@@ -44,7 +45,8 @@ impl Syntax {
         Syntax::default().with_header(text)
     }
 
-    /// Reads the header into this syntax. What it does not say stays as it is.
+    /// Applies a template's `#jinja2:` header to this syntax, keeping what it does not set. Returns the syntax, the text after the header,
+    /// and the number of header lines.
     pub(crate) fn with_header(mut self, text: &str) -> std::result::Result<(Syntax, &str, usize), Error> {
         let Some(header) = text.strip_prefix("#jinja2:") else { return Ok((self, text, 0)) };
         let (header, body) = header.split_once('\n').unwrap_or((header, ""));
@@ -58,7 +60,7 @@ impl Syntax {
         Ok((self, body, 1))
     }
 
-    /// Sets an option by Jinja's name, if it is one.
+    /// Sets an option by its Jinja name; returns false if there is no such option.
     pub(crate) fn set(&mut self, name: &str, value: &str) -> bool {
         let truth = matches!(value.to_ascii_lowercase().as_str(), "true" | "yes" | "1");
         match name {
@@ -79,7 +81,7 @@ impl Syntax {
         true
     }
 
-    /// Returns the syntax in the engine's terms.
+    /// Converts the syntax to MiniJinja's `SyntaxConfig`.
     ///
     /// # Errors
     /// Delimiters that cannot be told apart.

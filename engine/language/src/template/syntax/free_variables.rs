@@ -34,7 +34,7 @@ struct Walk {
 }
 
 impl Walk {
-    /// Walks through what stands below a condition.
+    /// Runs `walk` one condition deeper, so that the variables it reads count as conditional.
     fn below(&mut self, walk: impl FnOnce(&mut Walk)) {
         self.conditions += 1;
         walk(self);

@@ -1,6 +1,6 @@
 //! Texts in the expressions of a playbook: Ansible takes their backslashes as they are, so that `'\1'` reaches a filter.
 
-/// Returns a template in which the texts inside `{{ … }}` stand for themselves; blocks and comments stay.
+/// Escapes the backslashes in string literals inside `{{ … }}`, so that they reach filters unchanged; blocks and comments stay as they are.
 pub(crate) fn literal(template: &str) -> String {
     let mut out = String::with_capacity(template.len() + 8);
     let mut rest = template;
@@ -16,7 +16,7 @@ pub(crate) fn literal(template: &str) -> String {
         };
         let piece = &inside[..length];
         match end {
-            "{{" if !raw => doubled(piece, &mut out),
+            "{{" if !raw => escape_backslashes(piece, &mut out),
             _ => out.push_str(piece),
         }
         if end == "{%" {
@@ -32,7 +32,7 @@ pub(crate) fn literal(template: &str) -> String {
     out
 }
 
-/// Returns how long the part up to and with `end` is; texts may hold it.
+/// Returns the byte length of the tag that starts the text, including its closing delimiter `end`, which is ignored inside string literals.
 pub(crate) fn length(text: &str, end: &str) -> usize {
     let mut quote = None;
     let mut chars = text.char_indices().skip(2);
@@ -51,7 +51,8 @@ pub(crate) fn length(text: &str, end: &str) -> usize {
     text.len()
 }
 
-fn doubled(expression: &str, out: &mut String) {
+/// Appends an expression to `out`, with the backslashes in its string literals doubled.
+fn escape_backslashes(expression: &str, out: &mut String) {
     let mut quote = None;
     let mut chars = expression.chars();
     while let Some(c) = chars.next() {

@@ -12,7 +12,7 @@ pub(crate) fn spots<'s>(source: &'s str, syntax: &SyntaxConfig) -> Vec<(Token<'s
     tokens.map(|(t, s)| (t, s.start_offset as usize, s.end_offset as usize)).collect()
 }
 
-/// Returns the source with such places written as the parser reads them; nothing if there are none.
+/// Rewrites `{% do … %}` and `{% for x in a, b %}` to forms that MiniJinja parses; `None` if there are none.
 pub(crate) fn repaired(source: &str, syntax: &SyntaxConfig) -> Option<String> {
     let tokens = spots(source, syntax);
     let mut edits: Vec<(usize, usize, &str)> = Vec::new();

@@ -74,7 +74,7 @@ pub(crate) enum Printing {
     Gaps,
 }
 
-/// Returns the rewritten source of a template. `sees` is false for one that sees nothing of the template that imports it.
+/// Rewrites a template's source so that MiniJinja gives it Jinja's meaning. `sees` is false for a template imported without context.
 ///
 /// # Errors
 /// Syntax errors.
@@ -121,7 +121,7 @@ pub(crate) fn rewrite(
     }
 }
 
-/// Returns the source as the engine's parser takes it: itself, or with what only Jinja's parser takes written otherwise.
+/// Returns the source in a form that MiniJinja parses, rewriting what only Jinja accepts.
 ///
 /// # Errors
 /// Syntax errors.
@@ -169,7 +169,7 @@ fn end(e: &Expr<'_>) -> usize {
     e.span().end_offset as usize
 }
 
-/// Returns the last part of a name.
+/// Returns a plugin's name without its collection: the part after the last dot.
 pub(crate) fn short(name: &str) -> &str {
     name.rsplit('.').next().unwrap_or(name)
 }
@@ -180,15 +180,17 @@ fn is_operator(token: &Token<'_>) -> bool {
 }
 
 impl Rewriter<'_> {
+    /// Queues an insertion at an offset; `rank`, then `order`, sort edits at the same offset.
     fn insert(&mut self, at: usize, rank: u8, order: i64, text: impl Into<String>) {
         self.edits.push(Edit { start: at, end: at, rank, order, text: text.into() });
     }
 
+    /// Wraps the source range in a call of `function`.
     fn wrap(&mut self, function: &str, start: usize, end: usize) {
         self.wrap_after(&format!("{function}("), start, end);
     }
 
-    /// Returns where what ends at `end` starts, with the parentheses that open before `start` and close before `end`.
+    /// Moves `start` back to include the opening parentheses of those that close within `start..end`, and returns it.
     fn balanced(&self, start: usize, end: usize) -> usize {
         let mut depth = 0i32;
         let mut missing = 0i32;
@@ -206,13 +208,14 @@ impl Rewriter<'_> {
         opened.map(|(_, s, _)| *s).min().unwrap_or(start)
     }
 
+    /// Inserts `opening` before the source range and `)` after it.
     fn wrap_after(&mut self, opening: &str, start: usize, end: usize) {
         let start = self.balanced(start, end);
         self.insert(start, 1, -(end as i64), opening);
         self.insert(end, 0, -(start as i64), ")");
     }
 
-    /// Wraps all that stands between the first `{{` and the last `}}`.
+    /// Wraps all between the first `{{` and the last `}}` in a call of `ALONE`, so that the value keeps its type.
     fn keep(&mut self) {
         let from = self.tokens.iter().find(|(t, ..)| matches!(t, Token::VariableStart)).map(|(_, _, end)| *end);
         let to = self.tokens.iter().rfind(|(t, ..)| matches!(t, Token::VariableEnd)).map(|(_, start, _)| *start);
@@ -222,7 +225,8 @@ impl Rewriter<'_> {
         }
     }
 
-    /// Looks foreign names up where nothing is.
+    /// Rewrites each variable that the template does not set itself as an attribute of `FOREIGN`, so that it is undefined in an import
+    /// without context.
     fn hide_foreign_names(&mut self, template: &Stmt<'_>, source: &str) {
         for (start, end) in apart::foreign_names(template) {
             self.edits.push(Edit { start, end, rank: 2, order: 0, text: format!("{FOREIGN}.{}", &source[start..end]) });
@@ -236,7 +240,7 @@ impl Rewriter<'_> {
         rest.windows(2).any(|pair| matches!(pair, [Token::Ident(a), Token::Ident("context")] if *a == word))
     }
 
-    /// Marks the file that a tag names, if it sees nothing of this template.
+    /// Wraps the file name of an import or include in `IMPORTED`, unless it gets this template's context (`sees`).
     fn mark_import(&mut self, name: &Expr<'_>, sees: bool) {
         if !sees {
             self.wrap(IMPORTED, start(name), end(name));
@@ -260,7 +264,7 @@ impl Rewriter<'_> {
         self.insert(parenthesis, 1, 0, format!("{comma}varargs=none, kwargs=none"));
     }
 
-    /// `ansible.builtin.to_json` is known by its last part, and so is what a collection's name leads to.
+    /// Replaces a fully qualified filter or test name at offset `at` by its last part, after following redirects.
     fn short_name(&mut self, kind: Kind, name: &str, at: usize) {
         if name.contains('.') {
             let text = short(&self.plugins.current_name(kind, name)).to_owned();
@@ -268,7 +272,7 @@ impl Rewriter<'_> {
         }
     }
 
-    /// Calls a user's filter or test by [`BY_NAME`], whose first argument is the name.
+    /// Rewrites the call of a user's filter or test at offset `at` as a call of [`BY_NAME`], whose first argument is the name.
     fn plugin(&mut self, name: &str, at: usize, args: &[ast::CallArg<'_>]) {
         let end = at + name.len();
         let parenthesis = self.tokens.iter().find(|(_, start, _)| *start >= end).filter(|(t, ..)| matches!(t, Token::ParenOpen));
@@ -284,6 +288,7 @@ impl Rewriter<'_> {
         }
     }
 
+    /// Rewrites a filter call: dispatches a user's plugin, shortens a qualified name, and prepares the input of `default` and `unvault`.
     fn filter(&mut self, f: &ast::Filter<'_>, at: usize) {
         if self.plugins.is_of_user(Kind::Filter, f.name) {
             return self.plugin(f.name, at, &f.args);
@@ -298,6 +303,8 @@ impl Rewriter<'_> {
         }
     }
 
+    /// Rewrites a test call: dispatches a user's plugin, shortens a qualified name, and prepares the input of `defined`, `undefined` and
+    /// `vault_encrypted`.
     fn test(&mut self, t: &ast::Test<'_>, at: usize) {
         if self.plugins.is_of_user(Kind::Test, t.name) {
             return self.plugin(t.name, at, &t.args);
@@ -314,7 +321,7 @@ impl Rewriter<'_> {
         }
     }
 
-    /// Asks for the encrypted text of a variable instead of what it says.
+    /// Wraps a variable access so that a vaulted value gives its ciphertext instead of being decrypted.
     fn sealed(&mut self, e: &Expr<'_>) {
         if matches!(e, Expr::Var(_) | Expr::GetAttr(_) | Expr::GetItem(_)) {
             let (from, to) = (start(e), end(e));
@@ -323,6 +330,7 @@ impl Rewriter<'_> {
         }
     }
 
+    /// Rewrites an arithmetic or `~` operation between these offsets as a call of the function with Python's semantics.
     fn operator(&mut self, b: &ast::BinOp<'_>, from: usize, to: usize) {
         let function = match b.op {
             ast::BinOpKind::Add => Some(ADD),
@@ -341,6 +349,7 @@ impl Rewriter<'_> {
         }
     }
 
+    /// Applies all queued edits to the source and returns the result.
     fn finish(mut self, source: &str) -> String {
         for (after, before) in std::mem::take(&mut self.operators) {
             let operator = self.tokens.iter().find(|(t, start, _)| is_operator(t) && *start >= after && *start < before);

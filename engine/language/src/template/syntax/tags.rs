@@ -44,7 +44,7 @@ pub(crate) fn as_jinja_reads(template: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// Returns how long the block's tag is that a text begins with.
+/// Returns the byte length of the `{% … %}` tag that starts the text.
 fn tag(text: &str) -> usize {
     match word(text) {
         Some("raw" | "endraw") => text.find("%}").map_or(text.len(), |i| i + 2),
@@ -53,11 +53,12 @@ fn tag(text: &str) -> usize {
     }
 }
 
+/// Returns true for white space outside ASCII.
 fn is_other_blank(c: char) -> bool {
     c.is_whitespace() && !c.is_ascii()
 }
 
-/// Adds a tag; its texts stay what they are.
+/// Appends a tag to `out`, replacing non-ASCII white space outside its string literals by spaces.
 fn plain(tag: &str, out: &mut String) {
     let (mut quote, mut escaped) = (None, false);
     for c in tag.chars() {

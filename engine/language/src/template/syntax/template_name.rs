@@ -32,22 +32,22 @@ pub(crate) fn of_file(path: &Path, text: &str) -> String {
     format!("{FILE}{}\0{text}", path.display())
 }
 
-/// Names the same template, in whose text unknown values leave gaps.
+/// Marks a template's name for partial rendering, with placeholders for unknown values.
 pub(crate) fn with_gaps(name: &str) -> String {
     format!("{GAPS}{name}")
 }
 
-/// Names the same template, or file to look for, as one that does not see the variables of the template that imports it.
+/// Marks a template's name, or a file name to look for, as imported without context.
 pub(crate) fn apart(name: &str) -> String {
     format!("{APART}{name}")
 }
 
-/// Returns the name under which it would see them, if it does not.
+/// Returns the name without the mark that `apart` adds; `None` if it has no such mark.
 pub(crate) fn seeing(name: &str) -> Option<&str> {
     name.strip_prefix(APART)
 }
 
-/// Returns true if unknown values leave gaps in the text of the template.
+/// Returns true if the name is marked for partial rendering by `with_gaps`.
 pub(crate) fn has_gaps(name: &str) -> bool {
     seeing(name).unwrap_or(name).starts_with(GAPS)
 }

@@ -55,6 +55,7 @@ struct Known {
 }
 
 impl Known {
+    /// Returns a type that is certain: it neither comes from a `default` nor can be overridden.
     fn sure(kind: Kind) -> Option<Known> {
         Some(Known { kind, by_default: false, may_differ: false })
     }
@@ -108,7 +109,8 @@ const LISTS: &[&str] = &[
 const NUMBERS: &[&str] = &["length", "count", "int", "float", "round", "abs", "wordcount"];
 const DICTIONARIES: &[&str] = &["combine", "items2dict"];
 
-/// Returns what keeps a condition from being true or false; `variable` tells the types of variables as far as they are written somewhere.
+/// Finds the first part that keeps a condition from being a boolean, and suggests a rewrite; `None` if there is none. `variable` gives the
+/// types of variables as far as they are written somewhere.
 pub(crate) fn missing(condition: &str, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<NoTruthValue> {
     const BEFORE: &str = "{{ ";
     // Templates within conditions are outdated themselves.
@@ -128,7 +130,7 @@ pub(crate) fn missing(condition: &str, variable: &dyn Fn(&str) -> Option<Kind>) 
     let (part, kind) = (text(first), what.kind);
     let mut mended = source.clone();
     for (part, known) in wrong.iter().rev() {
-        mended.replace_range(start(part)..part.span().end_offset as usize, &asked(&text(part), part, known));
+        mended.replace_range(start(part)..part.span().end_offset as usize, &as_boolean(&text(part), part, known));
     }
     let mended = mended.strip_prefix(BEFORE)?.strip_suffix("}}")?.trim().to_owned();
     Some(NoTruthValue { part, kind, always, mended })
@@ -149,8 +151,8 @@ fn values<'e, 's>(e: &'e Expr<'s>, found: &mut Vec<&'e Expr<'s>>) {
     }
 }
 
-/// Writes a part as the question whether it holds anything.
-fn asked(text: &str, part: &Expr<'_>, known: &Known) -> String {
+/// Rewrites a non-boolean part as a boolean expression, such as `x | length > 0`.
+fn as_boolean(text: &str, part: &Expr<'_>, known: &Known) -> String {
     let text = if matches!(part, Expr::BinOp(_) | Expr::UnaryOp(_)) { format!("({text})") } else { text.to_owned() };
     match known.kind {
         // Where it is defined it may be of any type.
@@ -161,6 +163,7 @@ fn asked(text: &str, part: &Expr<'_>, known: &Known) -> String {
     }
 }
 
+/// Returns the type of a string or number literal; `None` for any other.
 fn constant(c: &Const) -> Option<Kind> {
     let value = &c.value;
     match () {
@@ -170,7 +173,7 @@ fn constant(c: &Const) -> Option<Kind> {
     }
 }
 
-/// Returns what is known of the type of a part, if it is no truth value.
+/// Infers the type of an expression; `None` if it may be a boolean or cannot be inferred.
 fn known(e: &Expr<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<Known> {
     match e {
         Expr::Const(c) => constant(c).and_then(Known::sure),
@@ -199,7 +202,7 @@ fn known(e: &Expr<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<Known>
     }
 }
 
-/// What commands return under names that hardly mean anything else.
+/// Infers the type of an attribute that is typical of a command's result, such as `stdout` or `rc`.
 fn result_of_command(name: &str) -> Option<Known> {
     match name {
         "stdout" | "stderr" => Known::sure(Kind::Text),
@@ -209,6 +212,7 @@ fn result_of_command(name: &str) -> Option<Known> {
     }
 }
 
+/// Infers the type of a filter's result; `None` if it may be a boolean or cannot be inferred.
 fn filtered(f: &Filter<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<Known> {
     let name = short(f.name);
     if matches!(name, "default" | "d") {

@@ -19,7 +19,7 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    /// Returns the arguments of a function.
+    /// Splits a function's raw arguments into positional and keyword ones.
     pub(crate) fn function(args: Rest<ValueOrKwargs>) -> Result<Call, Error> {
         let mut call = Call::default();
         for arg in args.0 {
@@ -36,7 +36,7 @@ impl Call {
         Ok(call)
     }
 
-    /// Returns the arguments of a filter or test.
+    /// Splits the raw arguments of a filter or test into its input value, positional and keyword ones.
     pub(crate) fn filter(args: Rest<ValueOrKwargs>) -> Result<Call, Error> {
         let mut call = Call::function(args)?;
         if !call.positions.is_empty() {
@@ -45,7 +45,7 @@ impl Call {
         Ok(call)
     }
 
-    /// Returns the arguments of a filter that works on defined values: nothing is an empty text.
+    /// Splits the arguments as `filter` does, but takes the result of an inline `if` without `else` as an empty string.
     pub(crate) fn filter_defined(args: Rest<ValueOrKwargs>) -> Result<Call, Error> {
         let mut call = Call::filter(args)?;
         if is_missing_else(&call.value) {
@@ -54,7 +54,8 @@ impl Call {
         Ok(call)
     }
 
-    /// Returns the same arguments for another value, as the engine passes them on.
+    /// Returns MiniJinja's argument list for calling a filter or test on `value` with these arguments, less the first `skip` positional
+    /// ones.
     pub(crate) fn apply_to(&self, value: JinjaValue, skip: usize) -> Vec<JinjaValue> {
         let mut args = vec![value];
         args.extend(self.positions.iter().skip(skip).cloned());
@@ -64,7 +65,7 @@ impl Call {
         args
     }
 
-    /// Returns the same arguments for another value, without the first ones.
+    /// Returns a call on `value` with these arguments, less the first `skip` positional ones.
     pub(crate) fn of(&self, value: JinjaValue, skip: usize) -> Call {
         Call { value, positions: self.positions.iter().skip(skip).cloned().collect(), named: self.named.clone() }
     }
@@ -113,7 +114,7 @@ impl Call {
         })
     }
 
-    /// Returns an argument as a truth value.
+    /// Returns an argument's truthiness; false if it is not given.
     pub(crate) fn flag(&self, position: usize, name: &str) -> Result<bool, Error> {
         Ok(self.flag_or_none(position, name)?.unwrap_or(false))
     }
@@ -150,7 +151,7 @@ pub(crate) fn int(value: &Value) -> Option<i64> {
     }
 }
 
-/// Returns a number.
+/// Converts a number, boolean or numeric string to `f64`; `None` for all else.
 pub(crate) fn float(value: &Value) -> Option<f64> {
     match value {
         Value::Int(i) => Some(*i as f64),

@@ -43,15 +43,16 @@ impl List {
     pub(crate) fn new(slots: Vec<LazyValue>) -> List {
         List(Mutex::new(slots))
     }
-    /// Returns the entries as they are.
+    /// Returns the items without rendering them.
     pub(crate) fn slots(&self) -> Vec<LazyValue> {
         locked(&self.0).clone()
     }
-    /// Returns the items, each rendered; what they touch is marked.
+    /// Returns the items, each rendered; unknown values and secrets among them taint the running template.
     pub(crate) fn items(&self) -> Vec<JinjaValue> {
         let length = locked(&self.0).len();
         (0..length).filter_map(|i| self.item(i)).collect()
     }
+    /// Returns the item at an index, rendering it on first use.
     fn item(&self, index: usize) -> Option<JinjaValue> {
         let slot = locked(&self.0).get(index)?.clone();
         if slot.is_resolved() {
@@ -69,6 +70,7 @@ impl List {
     fn edit<T>(&self, f: impl FnOnce(&mut Vec<LazyValue>) -> T) -> T {
         f(&mut locked(&self.0))
     }
+    /// Converts a Python index, negative from the end, to a position; `None` if it is out of range.
     fn index(&self, index: i64) -> Option<usize> {
         let length = locked(&self.0).len() as i64;
         usize::try_from(if index < 0 { index + length } else { index }).ok().filter(|i| (*i as i64) < length)
@@ -169,17 +171,18 @@ impl Dict {
     pub(crate) fn new(entries: IndexMap<JinjaValue, LazyValue>, name: Option<&str>) -> Dict {
         Dict { entries: Mutex::new(entries), name: name.map(Arc::from) }
     }
-    /// Returns the entries as they are.
+    /// Returns the entries without rendering them.
     pub(crate) fn slots(&self) -> Vec<(JinjaValue, LazyValue)> {
         locked(&self.entries).iter().map(|(k, v)| (k.clone(), v.clone())).collect()
     }
-    /// Returns the entries, each rendered; what they touch is marked.
+    /// Returns the entries, each rendered; unknown values and secrets among them taint the running template.
     pub(crate) fn items(&self) -> Vec<(JinjaValue, JinjaValue)> {
         self.keys().into_iter().filter_map(|k| self.item(&k).map(|v| (k, v))).collect()
     }
     fn keys(&self) -> Vec<JinjaValue> {
         locked(&self.entries).keys().cloned().collect()
     }
+    /// Returns the value under a key, rendering it on first use.
     fn item(&self, key: &JinjaValue) -> Option<JinjaValue> {
         let slot = locked(&self.entries).get(key)?.clone();
         if slot.is_resolved() {
@@ -192,6 +195,7 @@ impl Dict {
         }
         Some(settled.value())
     }
+    /// Returns the error of an entry whose own template turned out to be undefined.
     fn undefined(&self, key: &JinjaValue) -> Option<Arc<Diagnostic>> {
         match locked(&self.entries).get(key)? {
             LazyValue::Undefined(cause) => Some(cause.clone()),
@@ -314,7 +318,7 @@ impl Object for Dict {
     }
 }
 
-/// Makes a list or dictionary that nothing else holds out of what an expression made; other values stay.
+/// Converts a list or dictionary made by MiniJinja to a mutable `List` or `Dict`; other values stay as they are.
 pub(crate) fn fresh(value: JinjaValue) -> Result<JinjaValue, Error> {
     if value.is_tuple() || value.is_kwargs() {
         return Ok(value);

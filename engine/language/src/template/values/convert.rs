@@ -48,6 +48,7 @@ fn undefined() -> Error {
     Error::from(ErrorKind::UndefinedError)
 }
 
+/// Converts a template's number to data; an integer beyond 64 bits becomes a string.
 fn number(value: &JinjaValue) -> Value {
     match value.as_i64() {
         Some(i) if value.is_integer() => Value::Int(i),
@@ -84,7 +85,7 @@ thread_local! {
     static MADE: Cell<(usize, usize)> = const { Cell::new((0, 0)) };
 }
 
-/// Converts one container more. One that stands in a value several times is as many.
+/// Runs `convert` for one container, counting it against the limit per value. One that occurs several times counts each time.
 fn counted<T>(convert: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     let (depth, made) = MADE.get();
     let made = if depth == 0 { 1 } else { made + 1 };
@@ -95,10 +96,12 @@ fn counted<T>(convert: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     converted
 }
 
+/// Converts a container or other object to data, counting it against the limit of containers.
 fn container(value: &JinjaValue) -> Result<Value, Error> {
     counted(|| contained(value))
 }
 
+/// Converts a list or dictionary to data, entry by entry; an undefined chain fails, and any other object becomes its string.
 fn contained(value: &JinjaValue) -> Result<Value, Error> {
     if let Some(list) = value.downcast_object_ref::<List>() {
         return list.slots().iter().map(LazyValue::data).collect::<Result<Vec<_>, _>>().map(Value::list);

@@ -24,7 +24,7 @@ impl fmt::Display for Problem {
 
 impl std::error::Error for Problem {}
 
-/// Returns a refusal by a filter, test or lookup.
+/// Builds a template error with this message, as a filter, test or lookup raises it.
 pub(crate) fn refuse(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::InvalidOperation, message.into())
 }
@@ -83,12 +83,12 @@ impl fmt::Debug for Miss {
     }
 }
 
-/// Returns what was last asked for in vain.
+/// Returns the most recent failed lookup of a variable or entry.
 pub(crate) fn latest() -> Option<Miss> {
     MISSES.with_borrow(|m| m.last().cloned())
 }
 
-/// Remembers it as what was last asked for in vain.
+/// Records a failed lookup as the most recent one; the last 64 are kept.
 pub(crate) fn record(miss: Miss) {
     MISSES.with_borrow_mut(|m| {
         if m.len() >= 64 {
@@ -108,17 +108,18 @@ pub(crate) fn missed_entry(key: &str, owner: Owner, cause: Option<Diagnostic>) {
     record(Miss { key: key.to_owned(), owner: Some(owner), cause });
 }
 
-/// Returns the name that was last asked for in vain.
+/// Returns the name of the variable or entry whose lookup failed last.
 pub(crate) fn last_miss() -> Option<String> {
     MISSES.with_borrow(|m| m.last().map(|miss| miss.key.clone()))
 }
 
-/// Forgets what earlier templates asked for in vain.
+/// Clears the failed lookups recorded by earlier templates.
 pub(crate) fn forget_misses() {
     MISSES.take();
 }
 
-/// Returns the message for an engine error in the template `source` that stands at `place`.
+/// Converts a MiniJinja error to a diagnostic, located within the template that starts at `place`. For a file, `file` is how many lines
+/// precede the text.
 pub(crate) fn diagnose(error: &Error, place: &Place, file: Option<usize>, frame: &Frame) -> Diagnostic {
     let mut inner: Option<&(dyn std::error::Error + 'static)> = std::error::Error::source(error);
     let mut deepest = error;
@@ -146,12 +147,12 @@ pub(crate) fn diagnose(error: &Error, place: &Place, file: Option<usize>, frame:
     diagnostic.at(&at)
 }
 
-/// Returns the name that a message speaks of last.
+/// Returns the last name in backticks in a diagnostic's summary.
 fn subject(error: &Diagnostic) -> Option<&str> {
     error.summary.rsplit('`').nth(1)
 }
 
-/// Returns the message for a template that cannot be read.
+/// Converts a template's syntax error to a located diagnostic. For a file, `file` is how many lines precede the text.
 pub(crate) fn unreadable(error: &Error, place: &Place, file: Option<usize>) -> Diagnostic {
     let detail = error.detail().unwrap_or("syntax error").replace("end of variable block", "end of the expression");
     let words = format!("Syntax error in template: {}", python_words(&detail));
@@ -163,7 +164,7 @@ fn python_words(detail: &str) -> String {
     detail.replace("end of the expression", "end of print statement").replace('`', "'")
 }
 
-/// Returns the error of a filter, test or lookup, in Ansible's words; what is undefined or unknown stays what it is.
+/// Wraps an error as Ansible's "The filter plugin 'name' failed" (or test, or lookup); an undefined error stays as it is.
 pub(crate) fn of_plugin(kind: &str, name: &str, error: Error) -> Error {
     let mut deepest: &(dyn std::error::Error + 'static) = &error;
     let mut problem = None;
@@ -187,6 +188,7 @@ pub(crate) fn of_plugin(kind: &str, name: &str, error: Error) -> Error {
     from_diagnostic(diagnostic.said_while(&format!("The {kind} plugin '{name}' failed")))
 }
 
+/// Formats a MiniJinja error as a summary without a full stop.
 fn sentence(error: &Error) -> String {
     match error.detail() {
         Some(detail) if error.kind() == ErrorKind::InvalidOperation => detail.trim_end_matches('.').to_owned(),
@@ -195,6 +197,7 @@ fn sentence(error: &Error) -> String {
     }
 }
 
+/// Returns the diagnostic for an unknown filter or test, with a "did you mean" hint.
 fn unknown_name(error: &Error, engine: &dyn Engine) -> Diagnostic {
     let detail = error.detail().unwrap_or_default();
     let name = detail.split(' ').nth(1).unwrap_or(detail);
@@ -203,7 +206,7 @@ fn unknown_name(error: &Error, engine: &dyn Engine) -> Diagnostic {
     Diagnostic::new(Kind::Template, format!("there is no {what} `{name}`")).said(format!("No {what} named '{name}'.")).nearest(name, known)
 }
 
-/// Returns the engine's own words for what is undefined: "`a.b` is undefined".
+/// Extracts the expression from a MiniJinja message of the form "`a.b` is undefined".
 fn undefined_in_detail(error: &Error) -> Option<&str> {
     let detail = error.detail()?;
     let end = detail.find("` is undefined")?;
@@ -211,6 +214,7 @@ fn undefined_in_detail(error: &Error) -> Option<&str> {
     Some(&detail[start + 1..end])
 }
 
+/// Builds the diagnostic for an undefined variable or attribute from the recorded failed lookups, with a "did you mean" hint.
 fn undefined(error: &Error, frame: &Frame) -> Diagnostic {
     let expression = undefined_in_detail(error).unwrap_or_default();
     let last = last_part(expression);
@@ -277,11 +281,13 @@ fn type_of(expression: &str, frame: &Frame) -> Option<String> {
     found.as_str().filter(|t| *t != "Undefined").map(str::to_owned)
 }
 
+/// Returns an expression without its last attribute or subscript: `a.b` for `a.b.c`.
 fn owner_part(expression: &str) -> Option<String> {
     let cut = expression.rfind(['.', '['])?;
     Some(expression[..cut].to_owned())
 }
 
+/// Returns the last attribute or key of an expression: `c` for `a.b['c']`.
 fn last_part(expression: &str) -> &str {
     match expression.rfind(['.', '[']) {
         Some(cut) => expression[cut + 1..].trim_end_matches(']').trim_matches(['"', '\'']),

@@ -71,10 +71,12 @@ impl Frame {
         Arc::new(Frame { scope, engine, cache: Mutex::default(), label: Some(label.into()) })
     }
 
+    /// Returns true if this is the frame of a host in `hostvars`.
     fn is_host(&self) -> bool {
         self.label.as_ref().is_some_and(|label| label.starts_with("hostvars["))
     }
 
+    /// Records that a name is undefined in this scope, for a later error message.
     fn missed(&self, name: &str) {
         match &self.label {
             _ if rewrite::is_own(name) => {}
@@ -90,12 +92,12 @@ impl Frame {
         &*self.engine
     }
 
-    /// Returns the scope whose template runs now.
+    /// Returns the frame of the template that this thread is rendering.
     pub(crate) fn running() -> Option<Arc<Frame>> {
         RUNNING.with_borrow(|r| r.last().cloned())
     }
 
-    /// Runs `f` as a template of this scope.
+    /// Runs `f` with this frame as the one that `running` returns.
     pub(crate) fn run<T>(self: &Arc<Self>, f: impl FnOnce() -> T) -> T {
         RUNNING.with_borrow_mut(|r| r.push(self.clone()));
         let result = f();
@@ -103,7 +105,7 @@ impl Frame {
         result
     }
 
-    /// Returns the same scope with nothing looked up in it yet.
+    /// Returns a new frame over the same scope, with an empty cache; never `None`.
     pub(crate) fn shared(&self) -> Option<Arc<Frame>> {
         Some(Frame::new(self.scope.clone(), self.engine.clone()))
     }
@@ -120,7 +122,7 @@ impl Frame {
         self.scope.names()
     }
 
-    /// Returns true if all is over that comes before.
+    /// Returns true if everything before the rendered task has finished, and keeps the rendering from being cached.
     pub(crate) fn is_over(&self) -> bool {
         cache::do_not_store();
         self.scope.is_over()
@@ -165,12 +167,12 @@ impl Frame {
                 Err(looping) => return Some(JinjaValue::from(from_diagnostic(*looping))),
             };
             self.cache.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned(), settled.clone());
-            return give(&settled, name);
+            return value_or_miss(&settled, name);
         }
-        give(&slot, name)
+        value_or_miss(&slot, name)
     }
 
-    /// Returns the slot as a secret one, where its name says so.
+    /// Wraps a value as secret if the scope says that the variable `name` is one.
     fn covered(&self, name: &str, slot: LazyValue) -> LazyValue {
         match slot {
             slot @ (LazyValue::Data(_) | LazyValue::Ready(_)) if self.scope.is_secret(name) => LazyValue::Secret(Box::new(slot)),
@@ -182,6 +184,7 @@ impl Frame {
         self.cache.lock().unwrap_or_else(PoisonError::into_inner).get(name).cloned()
     }
 
+    /// Converts a variable's binding to a lazy value and caches it.
     fn bind(self: &Arc<Self>, name: &str, binding: Binding) -> LazyValue {
         let slot = match binding {
             Binding::Value(v) => self.covered(name, LazyValue::Data(v)),
@@ -196,7 +199,8 @@ impl Frame {
     }
 }
 
-fn give(slot: &LazyValue, name: &str) -> Option<JinjaValue> {
+/// Returns a variable's value for a template; `None`, with the cause recorded, if its own template is undefined.
+fn value_or_miss(slot: &LazyValue, name: &str) -> Option<JinjaValue> {
     if let LazyValue::Undefined(cause) = slot {
         missed_variable(name, Some(cause.as_ref().clone()));
         return None;
@@ -204,7 +208,7 @@ fn give(slot: &LazyValue, name: &str) -> Option<JinjaValue> {
     Some(slot.value())
 }
 
-/// Runs `f` while `name` is being rendered.
+/// Runs `f` with `name` on the stack of variables being rendered, to detect recursion.
 ///
 /// # Errors
 /// Variables that need each other.
@@ -218,6 +222,7 @@ fn entered<T>(name: &str, f: impl FnOnce() -> T) -> Result<T, Box<Diagnostic>> {
     result
 }
 
+/// Returns the error for a variable that refers to itself, with the cycle.
 fn looping(name: &str) -> Diagnostic {
     let names = NAMES.with_borrow(Clone::clone);
     let last = names.len() - 1;
@@ -324,7 +329,8 @@ pub(crate) fn pending(node: &Node, frame: &Arc<Frame>) -> LazyValue {
     LazyValue::Source(node.clone(), frame.clone())
 }
 
-/// Refuses to look at the world outside, or to change it, before all is over that comes before.
+/// Fails if anything before the rendered task has not finished, so that the outside world is not read or changed too early. Also keeps the
+/// rendering from being cached.
 pub(crate) fn in_time(frame: Option<&Frame>) -> std::result::Result<(), Error> {
     cache::do_not_store();
     if frame.is_none_or(Frame::is_over) { Ok(()) } else { Err(refuse("what comes before is not over")) }

@@ -41,7 +41,7 @@ impl LazyValue {
         }
     }
 
-    /// Renders and converts; `name` is what messages call it.
+    /// Returns the value with its template rendered and its top level converted for templates; `name` is what messages call it.
     pub(crate) fn resolve(&self, name: Option<&str>) -> LazyValue {
         match self {
             LazyValue::Data(Value::List(l)) => {
@@ -55,12 +55,12 @@ impl LazyValue {
                 let secret = LazyValue::Secret(Box::new(LazyValue::Data(v.reveal().clone()).resolve(name)));
                 v.sealed().map_or_else(|| secret.clone(), |text| LazyValue::Encrypted(text.clone(), Box::new(secret.clone())))
             }
-            LazyValue::Source(node, frame) => source(node, frame, name),
+            LazyValue::Source(node, frame) => resolve_node(node, frame, name),
             other => other.clone(),
         }
     }
 
-    /// Returns the value for a template. Unknown and secret values leave their mark.
+    /// Returns the value for a template; an unknown value or a secret taints the running template.
     pub(crate) fn value(&self) -> JinjaValue {
         match self {
             LazyValue::Data(Value::Unknown(what)) => taint::unknown_value(what),
@@ -77,7 +77,7 @@ impl LazyValue {
         }
     }
 
-    /// Returns the value as data, without leaving marks: what is unknown or secret stays so in place.
+    /// Returns the value as data without tainting the running template: what is unknown or secret stays so in place.
     pub(crate) fn data(&self) -> Result<Value, Error> {
         match self {
             LazyValue::Data(v) => Ok(v.clone()),
@@ -90,7 +90,8 @@ impl LazyValue {
     }
 }
 
-fn source(node: &Node, frame: &Arc<Frame>, name: Option<&str>) -> LazyValue {
+/// Resolves a YAML node by one level: renders a template, decrypts a vaulted value, or makes a container whose entries stay lazy.
+fn resolve_node(node: &Node, frame: &Arc<Frame>, name: Option<&str>) -> LazyValue {
     match node.data() {
         Data::Str(text) if syntax::is_template(text) => match rendered(text, node, frame) {
             slot @ (LazyValue::Ready(_) | LazyValue::Data(_)) if node.place().source.is_secret() => LazyValue::Secret(Box::new(slot)),
@@ -100,7 +101,7 @@ fn source(node: &Node, frame: &Arc<Frame>, name: Option<&str>) -> LazyValue {
             let slots = items.iter().map(|n| frame::pending(n, frame)).collect();
             LazyValue::Ready(JinjaValue::from_object(List::new(slots)))
         }
-        Data::Map(pairs) => match keyed(pairs, frame) {
+        Data::Map(pairs) => match lazy_entries(pairs, frame) {
             Ok(entries) => LazyValue::Ready(JinjaValue::from_object(Dict::new(entries, name))),
             Err(unknown_or_failed) => unknown_or_failed,
         },
@@ -117,7 +118,8 @@ fn source(node: &Node, frame: &Arc<Frame>, name: Option<&str>) -> LazyValue {
     }
 }
 
-fn keyed(pairs: &[(Node, Node)], frame: &Arc<Frame>) -> Result<IndexMap<JinjaValue, LazyValue>, LazyValue> {
+/// Renders a mapping's keys and pairs them with unrendered values. The error is the first key that is unknown, secret, undefined or failed.
+fn lazy_entries(pairs: &[(Node, Node)], frame: &Arc<Frame>) -> Result<IndexMap<JinjaValue, LazyValue>, LazyValue> {
     let mut entries = IndexMap::with_capacity(pairs.len());
     for (key, value) in pairs {
         let key = match key.data() {
@@ -132,6 +134,7 @@ fn keyed(pairs: &[(Node, Node)], frame: &Arc<Frame>) -> Result<IndexMap<JinjaVal
     Ok(entries)
 }
 
+/// Renders a variable's template, and stores in the result whether it is unknown, secret, undefined or failed.
 fn rendered(text: &str, node: &Node, frame: &Arc<Frame>) -> LazyValue {
     let (result, touched) = taint::isolated(|| frame.engine().evaluate(text, node.place(), frame));
     let result = touched.redact(result, frame.engine().vault());

@@ -19,8 +19,8 @@ pub(crate) fn locate(error: &Error, place: &Place, file: Option<usize>, word: Op
     marked(error, place, file.unwrap_or(0), word).unwrap_or_else(|| line_of(error, place, file))
 }
 
-/// Returns the word as it stands in the user's text: there it is the same occurrence as in the engine's, which has the same words in
-/// the same order.
+/// Locates `word`, or the subject of the failed expression, in the user's source. It finds the same occurrence as in the rewritten
+/// template, which has the same words in the same order.
 fn marked(error: &Error, start: &Place, before: usize, word: Option<&str>) -> Option<Place> {
     let text = error.template_source()?;
     let range = error.range()?;
@@ -71,7 +71,7 @@ fn subject(expression: &str) -> Option<&str> {
     names(&expression[from..]).map(|r| &expression[from..][r])
 }
 
-/// Returns where a word stands on its own.
+/// Returns the byte ranges at which `word` occurs as a whole word.
 fn words<'t>(text: &'t str, word: &'t str) -> impl Iterator<Item = Range<usize>> + 't {
     let inside = |c: char| c.is_alphanumeric() || c == '_';
     text.match_indices(word)
@@ -79,7 +79,7 @@ fn words<'t>(text: &'t str, word: &'t str) -> impl Iterator<Item = Range<usize>>
         .filter(move |r| !word.is_empty() && !text[..r.start].ends_with(inside) && !text[r.end..].starts_with(inside))
 }
 
-/// Returns the line alone.
+/// Locates an error by its line alone, for when no word can be marked.
 fn line_of(error: &Error, place: &Place, file: Option<usize>) -> Place {
     let Some(line) = error.line() else { return place.clone() };
     if line + file.unwrap_or(0) <= 1 {

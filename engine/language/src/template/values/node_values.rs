@@ -23,7 +23,8 @@ pub(crate) fn plain(node: &Node) -> Value {
     }
 }
 
-/// Returns a value out of an encrypted file is secret, unless it says no more than yes, no or nothing.
+/// Marks a value as secret if its node comes from an encrypted file, unless it is a boolean or null. A string is also remembered for
+/// redaction.
 pub(crate) fn with_secrecy(value: Value, node: &Node, frame: &Frame) -> Value {
     if !node.place().source.is_secret() || matches!(value, Value::Null | Value::Bool(_)) {
         return value;
@@ -34,12 +35,12 @@ pub(crate) fn with_secrecy(value: Value, node: &Node, frame: &Frame) -> Value {
     value.into_secret()
 }
 
-/// Returns what a `!vault` text says. It is data: templates in it are not rendered.
+/// Decrypts a `!vault` string to a secret value. It is data: templates in it are not rendered.
 pub(crate) fn decrypted(text: &str, node: &Node, frame: &Frame) -> Result<Value> {
     Ok(Value::Str(frame.engine().vault().text(text, node.place())?).into_sealed(text.into()))
 }
 
-/// Returns what a node says where there is nothing to render in it.
+/// Returns a scalar node's value if it needs no rendering; `None` for templates, containers and anything encrypted.
 pub(crate) fn constant(node: &Node) -> Option<Value> {
     let is_constant = match node.data() {
         Data::Str(text) => !is_template(text),

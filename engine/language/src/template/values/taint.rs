@@ -50,7 +50,7 @@ thread_local! {
 }
 
 impl Taint {
-    /// Returns what came of it, without secrets in what is said of an error.
+    /// Returns the result, with the secrets that were used redacted from its error.
     pub(crate) fn redact<T>(&self, result: Result<T>, vault: &Vault) -> Result<T> {
         let cover = |error: Box<Diagnostic>| {
             let values: Vec<_> = self.given.iter().filter_map(|slot| Some(slot.data().ok()?.into_secret())).collect();
@@ -59,7 +59,7 @@ impl Taint {
         if self.secret { result.map_err(cover) } else { result }
     }
 
-    /// Returns the touched names as one text.
+    /// Returns the names of the unknown values that were used, comma-separated.
     pub(crate) fn names(&self) -> String {
         self.unknown.iter().map(String::as_str).collect::<Vec<_>>().join(", ")
     }
@@ -80,7 +80,7 @@ pub(crate) fn used_secret(slot: &LazyValue) {
     });
 }
 
-/// Marks what is computed now as unknown and gives the value that stops the computation.
+/// Marks the running computation as depending on `what`, which is unknown until apply, and returns the error that stops it.
 pub(crate) fn unknown(what: &str) -> Error {
     TAINT.with_borrow_mut(|t| {
         t.unknown.insert(what.to_owned());
@@ -88,7 +88,8 @@ pub(crate) fn unknown(what: &str) -> Error {
     Error::new(ErrorKind::InvalidOperation, "known only after apply")
 }
 
-/// Returns an unknown value as templates see it.
+/// Marks the running computation as unknown, and returns a stand-in: an error value, a `Gap` in partial rendering, or an `UnknownValue`
+/// inside `is defined`.
 pub(crate) fn unknown_value(what: &str) -> JinjaValue {
     let error = unknown(what);
     match DEFINED_TESTS.get() {
@@ -108,12 +109,12 @@ pub(crate) fn current() -> Taint {
     TAINT.with_borrow(Clone::clone)
 }
 
-/// Goes back to an earlier state.
+/// Replaces this thread's taint by one saved with `current`.
 pub(crate) fn restore(taint: Taint) {
     TAINT.set(taint);
 }
 
-/// Decides whether unknown values leave gaps from now on, or stop what is computed. Returns what held before.
+/// Sets whether unknown values become placeholders or stop the computation, and returns the previous setting.
 pub(crate) fn allow_gaps(wanted: bool) -> bool {
     ALLOWS_GAPS.replace(wanted)
 }
@@ -123,12 +124,12 @@ pub(crate) fn touch_unknown(what: &str) {
     TAINT.with_borrow_mut(|t| _ = t.unknown.insert(what.to_owned()));
 }
 
-/// Begins to note anew what is touched, and returns what was before.
+/// Resets this thread's taint and returns the previous one, for `take_since`.
 pub(crate) fn begin() -> Taint {
     TAINT.take()
 }
 
-/// Returns what was touched since [`begin`], and goes back to what was before.
+/// Classifies what was used since [`begin`], and restores the earlier taint.
 pub(crate) fn take_since(before: Taint) -> Touched {
     let since = TAINT.replace(before);
     match (since.unknown.iter().any(|name| name != PART), since.secret) {
@@ -139,7 +140,7 @@ pub(crate) fn take_since(before: Taint) -> Touched {
     }
 }
 
-/// Forgets what was unknown since [`begin`], and goes back to what was before; secrets count on.
+/// Restores the taint from before [`begin`], dropping the unknown values used since but keeping the secrets.
 pub(crate) fn forget_unknown_since(before: Taint) {
     let since = TAINT.replace(before);
     TAINT.with_borrow_mut(|now| {
@@ -148,14 +149,15 @@ pub(crate) fn forget_unknown_since(before: Taint) {
     });
 }
 
-/// Returns an unknown value of which not even its being there is known.
+/// Marks the running computation as unknown, and returns a stand-in for a variable that may not even be defined, so that `is defined` is
+/// unknown too.
 pub(crate) fn unknown_name(what: &str) -> JinjaValue {
     let error = unknown(what);
     let leaves_gap = DEFINED_TESTS.get() == 0 && ALLOWS_GAPS.get();
     if leaves_gap { JinjaValue::from_object(undefined::Gap { secret: false }) } else { JinjaValue::from(error) }
 }
 
-/// Runs `f` on its own and says what it touched.
+/// Runs `f` with a clean taint and default modes, and returns its result with the unknown values and secrets that it used.
 pub(crate) fn isolated<T>(f: impl FnOnce() -> T) -> (T, Taint) {
     let (outer, looks, seals) = (TAINT.take(), DEFINED_TESTS.replace(0), KEEPS_ENCRYPTED.replace(false));
     let sketches = ALLOWS_GAPS.replace(false);
@@ -166,7 +168,7 @@ pub(crate) fn isolated<T>(f: impl FnOnce() -> T) -> (T, Taint) {
     (result, TAINT.replace(outer))
 }
 
-/// From now on encrypted texts are handed out as they are, or opened again.
+/// Sets whether vaulted variables give their ciphertext (true) or are decrypted.
 pub(crate) fn keep_encrypted(wanted: bool) {
     KEEPS_ENCRYPTED.set(wanted);
 }
@@ -176,17 +178,17 @@ pub(crate) fn keeps_encrypted() -> bool {
     KEEPS_ENCRYPTED.get()
 }
 
-/// Opens a look: unknown values are handed out as marks.
+/// Enters an `is defined` test, in which unknown values are handed out as `UnknownValue` instead of errors.
 pub(crate) fn enter_defined_test() {
     DEFINED_TESTS.set(DEFINED_TESTS.get() + 1);
 }
 
-/// Closes a look.
+/// Leaves the innermost `is defined` test.
 pub(crate) fn leave_defined_test() {
     DEFINED_TESTS.set(DEFINED_TESTS.get().saturating_sub(1));
 }
 
-/// Refuses what a side effect would do with a value that is not known.
+/// Fails if the running computation has used a value unknown until apply, to keep a side effect (`what`) from acting on it.
 pub(crate) fn known_only(what: &str) -> std::result::Result<(), Error> {
     if is_unknown() { Err(refuse(format!("{what} depends on a value known only after apply"))) } else { Ok(()) }
 }

@@ -15,12 +15,12 @@ use std::sync::Arc;
 pub(crate) struct ChainableUndefined(Option<Miss>);
 
 impl ChainableUndefined {
-    /// Begins a chain: returns other values as they are.
+    /// Wraps an undefined value so that its attributes and calls are undefined too; other values stay as they are.
     pub(crate) fn begin(value: JinjaValue) -> JinjaValue {
         if value.is_undefined() { JinjaValue::from_object(ChainableUndefined(errors::latest())) } else { value }
     }
 
-    /// Ends a chain: what is undefined now is so plainly.
+    /// Converts any kind of undefined value back to plain undefined; other values stay as they are.
     pub(crate) fn end(value: JinjaValue) -> JinjaValue {
         let value = ChainableUndefined::plain(value);
         if is_undefined(&value) { JinjaValue::UNDEFINED } else { value }
@@ -33,7 +33,8 @@ impl ChainableUndefined {
         JinjaValue::UNDEFINED
     }
 
-    /// Lets a part of it be taken, which [`whole`](Self::whole) knows again.
+    /// Turns an undefined chain into a sequence that can be sliced, and that [`whole`](Self::whole) recognises afterwards; other values
+    /// stay as they are.
     pub(crate) fn sliced(value: JinjaValue) -> JinjaValue {
         match value.downcast_object::<ChainableUndefined>() {
             Some(chain) => JinjaValue::from_object(UndefinedItems(chain)),
@@ -41,14 +42,14 @@ impl ChainableUndefined {
         }
     }
 
-    /// Returns the undefined value of which this is a part.
+    /// Returns the undefined chain from which a slice was taken; `None` for an ordinary value.
     pub(crate) fn whole(part: &JinjaValue) -> Option<JinjaValue> {
         let first = part.try_iter().ok()?.next()?;
         let item = first.downcast_object::<UndefinedItem>()?;
         Some(JinjaValue::from_dyn_object(item.0.clone()))
     }
 
-    /// Returns the error of using it.
+    /// Returns the undefined error for using this value, and records the name that was missing for its message.
     pub(crate) fn used(&self) -> Error {
         self.0.iter().cloned().for_each(errors::record);
         Error::from(ErrorKind::UndefinedError)
@@ -170,7 +171,7 @@ impl Object for UnknownValue {
     }
 }
 
-/// Returns what a filter makes of a value, or with an argument, that is not known.
+/// Returns the first `Gap` placeholder among a call's value and arguments, if there is one.
 pub(crate) fn gap(call: &Call) -> Option<JinjaValue> {
     let all = std::iter::once(&call.value).chain(&call.positions).chain(call.named.iter().map(|(_, value)| value));
     all.into_iter().find(|value| value.downcast_object_ref::<Gap>().is_some()).cloned()

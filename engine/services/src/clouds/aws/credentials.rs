@@ -57,24 +57,26 @@ impl<'a> Chain<'a> {
         Chain { around, profiles: Profiles::read(around), region: region.to_owned() }
     }
 
-    /// The credentials that count.
+    /// Resolves credentials by the AWS provider chain, then assumes the chosen role if there is one.
     ///
     /// # Errors
-    /// There are none, or where they should be does not give them.
+    /// No credentials are found, or their source fails.
     pub fn find(&self, chosen: &Chosen) -> Result<Credentials> {
-        let found = self.own(chosen)?;
+        let found = self.base_credentials(chosen)?;
         match &chosen.role {
             Some(role) => self.assumed(found, role, &[], self.profile(chosen)),
             None => Ok(found),
         }
     }
 
-    /// The profile that counts.
+    /// Returns the profile to use: the chosen one, else `AWS_PROFILE` or `AWS_DEFAULT_PROFILE`, else `default`.
     pub fn profile<'b>(&'b self, chosen: &'b Chosen) -> &'b str {
         chosen.profile.as_deref().or_else(|| self.around.first(&["AWS_PROFILE", "AWS_DEFAULT_PROFILE"])).unwrap_or("default")
     }
 
-    fn own(&self, chosen: &Chosen) -> Result<Credentials> {
+    /// Returns the first credentials found in the options, the environment (unless a profile is chosen), the profile, a web identity, or
+    /// the container's or instance's role.
+    fn base_credentials(&self, chosen: &Chosen) -> Result<Credentials> {
         if let Some((access_key, secret_key, token)) = &chosen.key {
             let source = "the options".into();
             return Ok(Credentials { access_key: access_key.clone(), secret_key: secret_key.clone(), token: token.clone(), source });
@@ -108,6 +110,7 @@ impl<'a> Chain<'a> {
         })
     }
 
+    /// Returns the credentials in `AWS_ACCESS_KEY_ID` and its related environment variables, if they are set.
     fn of_variables(&self) -> Option<Credentials> {
         let around = self.around;
         Some(Credentials {
@@ -118,7 +121,8 @@ impl<'a> Chain<'a> {
         })
     }
 
-    /// What a profile leads to; nothing where it holds no credentials.
+    /// Resolves a profile's credentials by its role, keys, single sign-on or `credential_process`; `None` if it has none. `depth` limits
+    /// chained roles.
     fn of_profile(&self, profile: &str, depth: usize) -> Result<Option<Credentials>> {
         let get = |key: &str| self.profiles.get(profile, key);
         if depth == 0 {
@@ -158,7 +162,7 @@ impl<'a> Chain<'a> {
         get("credential_process").map(|line| self.of_program(line, profile)).transpose()
     }
 
-    /// Who takes on the role of a profile.
+    /// Returns the credentials with which a profile's role is assumed, by its `source_profile` or `credential_source`.
     fn source_of(&self, profile: &str, depth: usize) -> Result<Credentials> {
         let none =
             |place: &str| Box::new(Failure::new(format!("{place} has no credentials to take on the role of the profile `{profile}`")));
@@ -183,6 +187,7 @@ impl<'a> Chain<'a> {
         }
     }
 
+    /// Runs a profile's `credential_process` in a shell and parses the credentials from its stdout.
     fn of_program(&self, line: &str, profile: &str) -> Result<Credentials> {
         let failed =
             |why: String| Box::new(Failure::new(format!("the `credential_process` of the profile `{profile}` gives nothing")).note(why));
@@ -201,7 +206,7 @@ impl<'a> Chain<'a> {
         Client { service: "sts", region: self.region.clone(), endpoint, credentials, around: self.around }
     }
 
-    /// Takes on a role.
+    /// Calls STS `AssumeRole` with the credentials `first` and the extra parameters `more`, and returns the role's credentials.
     fn assumed(&self, first: Credentials, role: &str, more: &[(&str, String)], profile: &str) -> Result<Credentials> {
         let client = self.security_token_service(first, profile);
         let mut query = Query::new("AssumeRole", "2011-06-15").with("RoleArn", role);
@@ -222,6 +227,7 @@ impl<'a> Chain<'a> {
         self.role(&client, query.with("RoleSessionName", session.unwrap_or("engine")), role)
     }
 
+    /// Sends an STS query that assumes a role, and returns the temporary credentials in its response.
     fn role(&self, client: &Client<'_>, query: Query, role: &str) -> Result<Credentials> {
         let answer = client.ask(&query).map_err(|failure| Box::new(failure.note(format!("while taking on the role {role}"))))?;
         let text = |name: &str| answer.text(&[&query.result(), "Credentials", name]);
@@ -235,7 +241,7 @@ impl<'a> Chain<'a> {
     }
 }
 
-/// Credentials in JSON, by the names of key, secret and token.
+/// Reads credentials from JSON whose fields for access key, secret key and token are `names`; `None` if a key is missing.
 pub(super) fn of_json(json: &Json, names: [&str; 3], source: &str) -> Option<Credentials> {
     let text = |name: &str| json.get(name).and_then(Json::as_str).map(str::to_owned);
     let [access_key, secret_key, token] = names;

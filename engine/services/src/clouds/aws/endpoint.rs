@@ -6,7 +6,7 @@
 use super::Profiles;
 use crate::Environment;
 
-/// Where to ask a service: what the variables or the profile say, else its public address.
+/// Returns a service's endpoint URL: the one configured in the environment or the profile, else its public one.
 pub fn endpoint(service: &str, region: &str, profile: &str, profiles: &Profiles, around: &Environment) -> String {
     let ignored = around.flag("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS")
         || profiles.get(profile, "ignore_configured_endpoint_urls").is_some_and(|flag| flag.eq_ignore_ascii_case("true"));
@@ -22,6 +22,7 @@ pub fn endpoint(service: &str, region: &str, profile: &str, profiles: &Profiles,
     }
 }
 
+/// Returns a service's public endpoint URL in a region, honouring the FIPS and dual-stack variables.
 fn public(service: &str, region: &str, around: &Environment) -> String {
     let dual = around.flag("AWS_USE_DUALSTACK_ENDPOINT");
     let suffix = match region {

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 const NAMES: [&str; 3] = ["AccessKeyId", "SecretAccessKey", "Token"];
 
-/// Where an instance asks about itself; nothing where it must not.
+/// Returns the base URL of the EC2 instance metadata service; `None` if `AWS_EC2_METADATA_DISABLED` is set.
 fn of_instance_address(around: &Environment) -> Option<String> {
     if around.flag("AWS_EC2_METADATA_DISABLED") {
         return None;
@@ -22,12 +22,13 @@ fn of_instance_address(around: &Environment) -> Option<String> {
     Some(around.get("AWS_EC2_METADATA_SERVICE_ENDPOINT").unwrap_or(usual).trim_end_matches('/').to_owned())
 }
 
-/// Where a container asks for its role; nothing where nobody has told it.
+/// Returns the URL of the container credentials endpoint; `None` if the environment names none.
 fn of_container_address(around: &Environment) -> Option<String> {
     let relative = || around.get("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI").map(|path| format!("http://169.254.170.2{path}"));
     relative().or_else(|| around.get("AWS_CONTAINER_CREDENTIALS_FULL_URI").map(str::to_owned))
 }
 
+/// Builds a GET request to a metadata service, without proxy and with a short timeout, by default one second.
 fn request(url: &str, around: &Environment) -> Request {
     // Who is no instance must not wait long.
     let seconds = around.get("AWS_METADATA_SERVICE_TIMEOUT").and_then(|text| text.parse().ok()).unwrap_or(1.0);

@@ -8,7 +8,7 @@ use host::clients::http::Request;
 use serde_json::Value as Json;
 
 impl Client<'_> {
-    /// Does an action, such as `AmazonSSM.GetParameter`, that changes nothing.
+    /// Calls a read-only action of an AWS JSON API, such as `AmazonSSM.GetParameter`, and returns the parsed response.
     ///
     /// # Errors
     /// Nobody answers, the service refuses, or its answer is no JSON.

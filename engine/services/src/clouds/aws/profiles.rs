@@ -13,7 +13,7 @@ pub struct Profiles {
 }
 
 impl Profiles {
-    /// Reads both files; one that is missing says nothing.
+    /// Reads the AWS config and credentials files; a missing one counts as empty.
     pub fn read(around: &Environment) -> Profiles {
         let text = |variable: &str, usual: &str| {
             let path = around.path(around.get(variable).unwrap_or(usual));
@@ -26,6 +26,8 @@ impl Profiles {
         profiles
     }
 
+    /// Parses an INI text into the sections, overriding earlier keys. `credentials` is true for the credentials file, whose sections have
+    /// no `profile` prefix.
     fn add(&mut self, text: &str, credentials: bool) {
         let (mut section, mut around) = (None, None);
         for line in text.trim_start_matches('\u{feff}').lines() {
@@ -63,12 +65,12 @@ impl Profiles {
         self.sections.contains_key(&format!("profile {profile}"))
     }
 
-    /// What a profile says, unless that is nothing.
+    /// Returns a profile's setting; `None` if it is missing or empty.
     pub fn get(&self, profile: &str, key: &str) -> Option<&str> {
         self.of("profile", profile, key)
     }
 
-    /// What a section of another kind says.
+    /// Returns a setting of the section `[kind name]`, such as `[sso-session x]`; `None` if it is missing or empty.
     pub fn of(&self, kind: &str, name: &str, key: &str) -> Option<&str> {
         self.sections.get(&format!("{kind} {name}"))?.get(key).map(String::as_str).filter(|value| !value.is_empty())
     }

@@ -27,14 +27,14 @@ impl Query {
         self
     }
 
-    /// The element that the answer of most services stands in.
+    /// Returns the name of the XML element in which most services wrap the response: the action followed by `Result`.
     pub(super) fn result(&self) -> String {
         format!("{}Result", self.action)
     }
 }
 
 impl Client<'_> {
-    /// Asks for what changes nothing.
+    /// Sends a read-only action of an AWS Query API and returns its parsed XML response.
     ///
     /// # Errors
     /// Nobody answers, the service refuses, or its answer is no XML.
@@ -62,7 +62,8 @@ impl Client<'_> {
         Err(Box::new(self.refused(&code, &said("Message"), status)))
     }
 
-    /// Asks page by page. `read` takes each and says with which token the next one is asked for.
+    /// Sends a paginated query. `read` handles each page and returns the next page's token, which is sent as the parameter `token`, or
+    /// `None` after the last.
     ///
     /// # Errors
     /// As [`Client::ask`]; and a service that names the same next page for ever.

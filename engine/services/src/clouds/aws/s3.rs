@@ -7,7 +7,8 @@ use crate::Result;
 use host::clients::http::Request;
 
 impl Client<'_> {
-    /// What an object holds; nothing where there is none. `by_path` says that the bucket stands in the path, and not in the host's name.
+    /// Downloads an S3 object; `None` if the key does not exist. `by_path` selects path-style addressing, with the bucket in the path
+    /// instead of the host name.
     ///
     /// # Errors
     /// Nobody answers, or the service refuses.

@@ -37,15 +37,15 @@ struct Member {
 pub struct Shape(pub &'static str);
 
 impl Shape {
-    /// The data that an element holds. Elements that the service adds one day are left out until they stand in the tables.
+    /// Converts an XML element of this shape to a dictionary with Ansible's key names. Elements that are not in the tables are left out.
     pub fn read(self, answer: &Answer, of: Id) -> Map {
         let Some(members) = TABLES.get(self.0) else { return Map::default() };
         let mut data = Map::default();
         for (element, id) in answer.children(of) {
             if let Some(member) = members.get(element) {
                 let value = match member.many {
-                    true => Value::list(answer.children(id).map(|(_, item)| one(answer, item, member.kind))),
-                    false => one(answer, id, member.kind),
+                    true => Value::list(answer.children(id).map(|(_, item)| typed_value(answer, item, member.kind))),
+                    false => typed_value(answer, id, member.kind),
                 };
                 data.insert(member.name.clone(), value);
             }
@@ -54,7 +54,8 @@ impl Shape {
     }
 }
 
-fn one(answer: &Answer, id: Id, kind: &'static str) -> Value {
+/// Converts one XML element to a value of the type `kind`: a scalar, or the name of a shape.
+fn typed_value(answer: &Answer, id: Id, kind: &'static str) -> Value {
     let text = || answer.content(id);
     match kind {
         "text" => Value::from(text()),

@@ -26,7 +26,7 @@ fn sha256(bytes: &[u8]) -> String {
     hex(digest::digest(&digest::SHA256, bytes).as_ref())
 }
 
-/// A text as it stands in addresses: all but letters, digits and `-._~` by their number.
+/// Percent-encodes all but ASCII letters, digits and `-._~`.
 pub fn encoded(text: &str) -> String {
     text.bytes().fold(String::new(), |mut out, byte| {
         match byte {
@@ -39,7 +39,8 @@ pub fn encoded(text: &str) -> String {
     })
 }
 
-/// The request with who sent it and when. Its address is encoded already, with the parameters in any order.
+/// Signs a request with AWS Signature Version 4 at the Unix time `since`; without an access key it stays unsigned. Its URL must be encoded
+/// already, with the parameters in any order.
 pub(super) fn signed(mut request: Request, client: &Client<'_>, since: Duration) -> Request {
     // Who takes on a role by a web identity has no key yet, and a signature would be refused.
     if client.credentials.access_key.is_empty() {

@@ -69,7 +69,7 @@ fn value(answer: &Answer, of: Id, declared: &str) -> Value {
     }
 }
 
-/// Everything that a data object can have: what it has not is null, or an empty list.
+/// Converts a data object to a dictionary with every member of its type; absent ones are null or an empty list.
 fn structure(answer: &Answer, of: Id, kind: &str) -> Map {
     let mut data = Map::default();
     let mut kinds = HashMap::new();
@@ -90,7 +90,7 @@ fn structure(answer: &Answer, of: Id, kind: &str) -> Map {
     data
 }
 
-/// A time with microseconds at most.
+/// Truncates a timestamp's fraction of a second to six digits.
 fn time(text: &str) -> String {
     let Some((seconds, rest)) = text.split_once('.') else { return text.to_owned() };
     let digits = rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(rest.len());

@@ -81,12 +81,13 @@ fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::from(result))
 }
 
+/// Merges `over` into a copy of `base` as the `combine` filter does; `lists` is its `list_merge` mode.
 fn merged(base: &Map, over: &Map, recursive: bool, lists: &str) -> Map {
     let mut out = base.clone();
     for (key, new) in over {
         let value = match (out.get(key), new) {
             (Some(Value::Map(old)), Value::Map(new)) if recursive => Value::from(merged(old, new, true, lists)),
-            (Some(Value::List(old)), Value::List(new)) => Value::list(joined(old, new, lists)),
+            (Some(Value::List(old)), Value::List(new)) => Value::list(merge_lists(old, new, lists)),
             _ => new.clone(),
         };
         out.insert(key.clone(), value);
@@ -94,7 +95,8 @@ fn merged(base: &Map, over: &Map, recursive: bool, lists: &str) -> Map {
     out
 }
 
-fn joined(old: &[Value], new: &[Value], how: &str) -> Vec<Value> {
+/// Merges two lists by a `list_merge` mode of the `combine` filter.
+fn merge_lists(old: &[Value], new: &[Value], how: &str) -> Vec<Value> {
     let without = |a: &[Value], b: &[Value]| a.iter().filter(|x| !b.contains(x)).cloned().collect::<Vec<_>>();
     match how {
         "keep" => old.to_vec(),

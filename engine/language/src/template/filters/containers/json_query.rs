@@ -40,11 +40,13 @@ pub(super) enum Query {
     Reference(Box<Query>),
 }
 
-fn truth(value: &Value) -> bool {
+/// Returns true if JMESPath takes the value for true; every number is, even zero.
+fn is_truthy(value: &Value) -> bool {
     matches!(value, Value::Int(_) | Value::Float(_)) || value.truthy()
 }
 
 impl Query {
+    /// Evaluates the JMESPath expression on a value.
     fn of(&self, value: &Value) -> Result<Value, Error> {
         Ok(match self {
             Query::Current => value.clone(),
@@ -69,7 +71,7 @@ impl Query {
                 Value::List(l) => {
                     let mut kept = Vec::new();
                     for item in l.iter() {
-                        if truth(&test.of(item)?) {
+                        if is_truthy(&test.of(item)?) {
                             kept.push(item.clone());
                         }
                     }
@@ -80,13 +82,13 @@ impl Query {
             Query::Compare(how, a, b) => compare(how, &a.of(value)?, &b.of(value)?),
             Query::And(a, b) => {
                 let left = a.of(value)?;
-                if truth(&left) { b.of(value)? } else { left }
+                if is_truthy(&left) { b.of(value)? } else { left }
             }
             Query::Or(a, b) => {
                 let left = a.of(value)?;
-                if truth(&left) { left } else { b.of(value)? }
+                if is_truthy(&left) { left } else { b.of(value)? }
             }
-            Query::Not(a) => Value::Bool(!truth(&a.of(value)?)),
+            Query::Not(a) => Value::Bool(!is_truthy(&a.of(value)?)),
             Query::List(items) if !matches!(value, Value::Null) => {
                 Value::list(items.iter().map(|q| q.of(value)).collect::<Result<Vec<_>, _>>()?)
             }
@@ -103,6 +105,7 @@ impl Query {
     }
 }
 
+/// Returns a list's item, counting from the end for a negative index; null if it is out of range or the value is no list.
 fn at(value: &Value, index: i64) -> Value {
     let Some(list) = value.as_list() else { return Value::Null };
     let index = if index < 0 { index + list.len() as i64 } else { index };
@@ -140,10 +143,12 @@ fn compare(how: &str, a: &Value, b: &Value) -> Value {
     })
 }
 
+/// Returns an integer or float as `f64`; `None` for all else, numeric strings and booleans too.
 fn float_only(value: &Value) -> Option<f64> {
     matches!(value, Value::Int(_) | Value::Float(_)).then(|| float(value)).flatten()
 }
 
+/// Evaluates the JMESPath function `name`, with its arguments evaluated on `value`.
 fn call(name: &str, args: &[Query], value: &Value) -> Result<Value, Error> {
     let arg = |i: usize| args.get(i).ok_or_else(|| refuse(format!("json_query: {name}() lacks an argument")))?.of(value);
     let items = |v: Value| {

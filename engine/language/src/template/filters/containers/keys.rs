@@ -62,6 +62,7 @@ struct Chooser {
 }
 
 impl Chooser {
+    /// Builds the key matcher from a filter's `target` and `matching_parameter` arguments.
     fn of(call: &Call) -> Result<Chooser, Error> {
         let targets = match call.needs(0, "target")? {
             Value::List(many) => many.iter().map(Value::to_string).collect(),
@@ -74,6 +75,7 @@ impl Chooser {
         Ok(Chooser { targets, how })
     }
 
+    /// Returns true if the key matches one of the targets.
     fn means(&self, key: &Value) -> Result<bool, Error> {
         let key = key.to_string();
         for target in &self.targets {
@@ -90,7 +92,7 @@ impl Chooser {
         Ok(false)
     }
 
-    /// Returns what is left with these keys alone; nothing where a dictionary has none of them.
+    /// Implements `keep_keys`: returns the value with only the matching keys and the containers that lead to them; `None` for a scalar.
     fn kept(&self, value: &Value) -> Result<Option<Value>, Error> {
         Ok(match value {
             Value::List(items) => {
@@ -114,6 +116,7 @@ impl Chooser {
         })
     }
 
+    /// Implements `remove_keys`: returns the value without the matching keys, at any depth.
     fn removed(&self, value: &Value) -> Value {
         match value {
             Value::List(items) => Value::list(items.iter().map(|v| self.removed(v))),
@@ -192,7 +195,7 @@ fn get_path(value: &Value, path: &str) -> Result<Value, Error> {
     Ok(at.clone())
 }
 
-/// Returns lists put together one after the other, each value once.
+/// Folds the value and the argument lists with the set operation `join`, and removes duplicates.
 fn combined(value: &Value, call: &Call, join: fn(&[Value], &[Value]) -> Vec<Value>) -> Result<Value, Error> {
     let mut lists = match value {
         Value::List(items) if call.flag(usize::MAX, "flatten")? => items.iter().map(list_of).collect::<Result<Vec<_>, _>>()?,

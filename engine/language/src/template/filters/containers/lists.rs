@@ -43,8 +43,8 @@ pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
     ("combinations", |_, c| combinations(c)),
 ];
 
-/// Returns what a filter that chooses an item has to give of an empty list: nothing, and the reason for whoever needs it. `item` is what
-/// Jinja calls it.
+/// Returns the undefined value that a filter such as `first` gives for an empty list, and records the reason for a later error. `item` is
+/// the word in Jinja's "No … item" message.
 pub(crate) fn nothing_of(filter: &str, item: &str) -> JinjaValue {
     let error = Diagnostic::new(Kind::Undefined, format!("`{filter}` was given an empty list"));
     missed_variable(filter, Some(error.said(format!("No {item} item, sequence was empty."))));
@@ -102,6 +102,7 @@ fn permutations(call: &Call) -> Result<JinjaValue, Error> {
     limits::items((0..size).fold(size, |rows, chosen| rows.saturating_mul(items.len().saturating_sub(chosen))))?;
     let mut out = Vec::new();
     let mut chosen = Vec::new();
+    /// Appends to `out` every permutation of `size` items that starts with the indices in `chosen`.
     fn grow(items: &[Value], size: usize, chosen: &mut Vec<usize>, out: &mut Vec<Vec<Value>>) {
         if chosen.len() == size {
             out.push(chosen.iter().map(|i| items[*i].clone()).collect());
@@ -128,6 +129,7 @@ fn combinations(call: &Call) -> Result<JinjaValue, Error> {
         limits::items(rows.saturating_mul(size.max(1)))?;
     }
     let mut out = Vec::new();
+    /// Appends to `out` every combination of `size` items that extends `chosen` with items from index `from` on.
     fn grow(items: &[Value], from: usize, size: usize, chosen: &mut Vec<Value>, out: &mut Vec<Vec<Value>>) {
         if chosen.len() == size {
             out.push(chosen.clone());

@@ -49,7 +49,7 @@ impl PythonRandom {
         PythonRandom::from_key(&std::array::from_fn::<u32, 8, _>(|_| word()))
     }
 
-    /// Returns the reference's `init_by_array`.
+    /// Seeds the generator as `init_by_array` of the MT19937 reference code does.
     fn from_key(key: &[u32]) -> PythonRandom {
         let mut s = [0u32; SIZE];
         s[0] = 19_650_218;
@@ -78,6 +78,7 @@ impl PythonRandom {
         PythonRandom { state: s, at: SIZE }
     }
 
+    /// Returns the next 32 random bits.
     fn word(&mut self) -> u32 {
         if self.at >= SIZE {
             for i in 0..SIZE {
@@ -114,6 +115,7 @@ impl PythonRandom {
         }
     }
 
+    /// Returns a generator seeded from a filter's `seed` argument, or randomly if it has none.
     fn of(call: &Call) -> Result<PythonRandom, Error> {
         Ok(match call.by_name("seed").map(argument).transpose()? {
             None | Some(Value::Null) => PythonRandom::unseeded(),

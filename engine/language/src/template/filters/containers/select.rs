@@ -117,7 +117,7 @@ fn map(state: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
             let found = attribute(item, path)?;
             match (is_undefined(&found), other) {
                 (true, Some(other)) => Ok(other.clone()),
-                (true, None) => Err(missing(path)),
+                (true, None) => Err(undefined_attribute(path)),
                 (false, _) => Ok(found),
             }
         });
@@ -136,10 +136,12 @@ fn map(state: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
     changed.collect::<Result<Vec<_>, _>>().map(list)
 }
 
-fn missing(path: &JinjaValue) -> Error {
+/// Returns the error for an item that lacks the attribute at `path`.
+fn undefined_attribute(path: &JinjaValue) -> Error {
     Error::new(minijinja::ErrorKind::UndefinedError, format!("`item.{path}` is undefined"))
 }
 
+/// Implements `select`, `reject`, `selectattr` and `rejectattr`: keeps the items whose test result equals `wanted`.
 fn filtered(state: &mut State<'_, '_>, call: &Call, wanted: bool, by_attribute: bool) -> Result<JinjaValue, Error> {
     let skip = usize::from(by_attribute);
     let path = match by_attribute {
@@ -161,7 +163,7 @@ fn filtered(state: &mut State<'_, '_>, call: &Call, wanted: bool, by_attribute: 
         // What is not defined is neither true nor false.
         if is_undefined(&looked_at) && !matches!(name, Some("defined" | "undefined")) {
             return Err(match path {
-                Some(path) => missing(path),
+                Some(path) => undefined_attribute(path),
                 None => Error::new(minijinja::ErrorKind::UndefinedError, "an item is undefined"),
             });
         }
@@ -182,14 +184,15 @@ fn filtered(state: &mut State<'_, '_>, call: &Call, wanted: bool, by_attribute: 
     Ok(list(kept))
 }
 
-fn folded(value: Value, case_sensitive: bool) -> Value {
+/// Lowercases a string unless `case_sensitive`; other values stay as they are.
+fn case_folded(value: Value, case_sensitive: bool) -> Value {
     match value {
         Value::Str(s) if !case_sensitive => Value::from(s.to_lowercase()),
         v => v,
     }
 }
 
-/// Returns items with what they are ordered by: themselves or their attributes.
+/// Pairs each item with its sort key: the item itself, or the attributes named by the `attribute` argument at position `at`.
 fn keyed(call: &Call, at: usize, case_sensitive: bool) -> Result<Vec<(Vec<Value>, JinjaValue)>, Error> {
     let path = call.arg(at, "attribute").filter(|p| !p.is_none());
     let other = call.by_name("default");
@@ -202,21 +205,22 @@ fn keyed(call: &Call, at: usize, case_sensitive: bool) -> Result<Vec<(Vec<Value>
     };
     let key = |item: &JinjaValue| -> Result<Vec<Value>, Error> {
         if paths.is_empty() {
-            return Ok(vec![folded(argument(item)?, case_sensitive)]);
+            return Ok(vec![case_folded(argument(item)?, case_sensitive)]);
         }
         let parts = paths.iter().map(|p| {
             let found = attribute(item, p)?;
             match (is_undefined(&found), other) {
-                (true, None) => Err(missing(p)),
+                (true, None) => Err(undefined_attribute(p)),
                 (true, Some(other)) => argument(other),
                 (false, _) => argument(&found),
             }
         });
-        parts.map(|v| v.map(|v| folded(v, case_sensitive))).collect()
+        parts.map(|v| v.map(|v| case_folded(v, case_sensitive))).collect()
     };
     items(&call.value)?.into_iter().map(|item| Ok((key(&item)?, item))).collect()
 }
 
+/// Compares two sort keys element by element.
 fn order_all(a: &[Value], b: &[Value]) -> Ordering {
     a.iter().zip(b).map(|(x, y)| order(x, y)).find(|o| o.is_ne()).unwrap_or(Ordering::Equal)
 }
@@ -249,6 +253,7 @@ fn sort(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
     Ok(list(items.into_iter().map(|(_, item)| item)))
 }
 
+/// Implements `min` (`wanted` is `Less`) and `max` (`Greater`); undefined for an empty list.
 fn extreme(call: &Call, wanted: Ordering) -> Result<JinjaValue, Error> {
     let mut best: Option<(Vec<Value>, JinjaValue)> = None;
     let items = keyed(call, 1, call.flag(0, "case_sensitive")?)?;

@@ -25,6 +25,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     }),
 ];
 
+/// Returns the required first argument of a set filter as a list.
 fn other(call: &Call) -> Result<Vec<Value>, Error> {
     list_of(&call.needs(0, "other")?)
 }

@@ -11,10 +11,10 @@ use modules::value::{Map, Value};
 use modules::x509::{Description, Unreadable, certificate, crl, csr, private_key, public_key, serials};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
-    ("x509_certificate_info", |v, _| said(certificate::describe(text(v)?))),
-    ("openssl_csr_info", |v, _| said(csr::describe(text(v)?))),
-    ("x509_crl_info", |v, c| said(crl::describe(text(v)?, c.flag_or_none(0, "list_revoked_certificates")?.unwrap_or(true)))),
-    ("openssl_publickey_info", |v, _| said(public_key::describe(text(v)?))),
+    ("x509_certificate_info", |v, _| description_value(certificate::describe(text(v)?))),
+    ("openssl_csr_info", |v, _| description_value(csr::describe(text(v)?))),
+    ("x509_crl_info", |v, c| description_value(crl::describe(text(v)?, c.flag_or_none(0, "list_revoked_certificates")?.unwrap_or(true)))),
+    ("openssl_publickey_info", |v, _| description_value(public_key::describe(text(v)?))),
     ("openssl_privatekey_info", private),
     ("split_pem", |v, _| Ok(Value::list(serials::parts(&String::from_utf8_lossy(text(v)?)).into_iter().map(Value::from)))),
     ("to_serial", |v, _| {
@@ -25,11 +25,13 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     }),
 ];
 
+/// Returns the bytes of a string input; fails for any other type.
 fn text(value: &Value) -> Result<&[u8], Error> {
     value.as_str().map(str::as_bytes).ok_or_else(|| refuse(format!("the input must be a text, not <class '{}'>", value.python_type())))
 }
 
-fn said(found: Result<Description, Unreadable>) -> Result<Value, Error> {
+/// Converts the description of a certificate, request, list or key to a dictionary, and a parse failure to a template error.
+fn description_value(found: Result<Description, Unreadable>) -> Result<Value, Error> {
     found.map(Value::map).map_err(|why| refuse(why.to_string()))
 }
 
@@ -42,7 +44,8 @@ impl Blobs for MissingElse {
     }
 }
 
-/// Returns the controller's `openssl` reads the key, as the module lets that of its host.
+/// Implements `openssl_privatekey_info` by running the module's code on the controller, with its `openssl`. The result is secret with
+/// `return_private_key_data`.
 fn private(value: &Value, call: &Call) -> Result<Value, Error> {
     let mut args = Map::from_iter([(Value::str("content"), Value::str(String::from_utf8_lossy(text(value)?)))]);
     args.extend(call.text(0, "passphrase")?.map(|passphrase| (Value::str("passphrase"), Value::from(passphrase))));

@@ -33,7 +33,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     }),
 ];
 
-/// Returns how far JSON is indented at each level: beyond a thousand blanks small data becomes a huge text.
+/// Returns the `indent` argument, if given. More than 1000 is refused, since small data would become a huge text.
 fn indent(call: &Call, position: usize) -> Result<Option<i64>, Error> {
     match call.int(position, "indent")? {
         Some(indent) if indent > 1000 => Err(refuse(format!("an indentation of {indent} is more than a thousand"))),
@@ -41,6 +41,7 @@ fn indent(call: &Call, position: usize) -> Result<Option<i64>, Error> {
     }
 }
 
+/// Returns a boolean keyword argument, or `other` if it is not given.
 pub(super) fn flag(call: &Call, name: &str, other: bool) -> Result<bool, Error> {
     Ok(call.flag_or_none(usize::MAX, name)?.unwrap_or(other))
 }
@@ -57,6 +58,7 @@ fn from_json(text: &str) -> Result<Value, Error> {
     Value::parse_json(text).map_err(|e| refuse(format!("this is not JSON: {e}: {}", excerpt(text))))
 }
 
+/// Returns the first 60 characters of a text in quotes, for an error message.
 pub(super) fn excerpt(text: &str) -> String {
     let short: String = text.chars().take(60).collect();
     format!("{short:?}")
@@ -71,6 +73,7 @@ struct Json {
 }
 
 impl Json {
+    /// Serialises a value as JSON in this style.
     fn text(&self, value: &Value) -> String {
         let mut out = String::new();
         self.write(value, 0, &mut out);
@@ -97,6 +100,7 @@ impl Json {
         }
     }
 
+    /// Writes the entries of an array or object between the brackets `marks`, with separators and indentation.
     fn all<'a>(&self, entries: impl Iterator<Item = (Option<String>, &'a Value)>, marks: (char, char), depth: usize, out: &mut String) {
         let comma = match (&self.separators, self.indent) {
             (Some((comma, _)), _) => comma.as_str(),
@@ -153,6 +157,7 @@ impl Json {
     }
 }
 
+/// Returns a dictionary key as the text that `json.dumps` uses for it.
 fn key(value: &Value) -> String {
     match value {
         Value::Null => "null".into(),

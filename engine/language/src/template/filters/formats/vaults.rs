@@ -19,7 +19,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("vault", sealed), ("unvault
 /// What `vault_behavior` may say.
 const BEHAVIOURS: [&str; 4] = ["decrypt", "keep_encrypted", "redact", "fail"];
 
-/// Returns a value for `to_yaml`, its secrets as `vault_behavior` wants them: open, `<redacted>`, or as the encrypted texts that they were.
+/// Prepares a value for `to_yaml` by its `vault_behavior`: secrets are decrypted (the default), kept encrypted, redacted, or an error.
 pub(crate) fn as_wanted(value: &JinjaValue, behaviour: Option<&str>) -> Result<Value, Error> {
     let behaviour = behaviour.unwrap_or(BEHAVIOURS[0]);
     if !BEHAVIOURS.contains(&behaviour) {
@@ -31,11 +31,11 @@ pub(crate) fn as_wanted(value: &JinjaValue, behaviour: Option<&str>) -> Result<V
     let value = without_omitted(data(value)?);
     match value.first_unknown() {
         Some(what) => Err(taint::unknown(what)),
-        None => treated(&value, behaviour, false),
+        None => apply_vault_behaviour(&value, behaviour, false),
     }
 }
 
-/// Returns true if a text that the template itself has put together, so that nothing marks it, holds an encrypted one.
+/// Returns true if a string that the template built itself, and that is thus not marked secret, contains a decrypted secret.
 fn repeats_secret(value: &Value) -> bool {
     const SHORTEST: usize = 4;
     let within = |text: &str| {
@@ -45,16 +45,17 @@ fn repeats_secret(value: &Value) -> bool {
     taint::current().secret && value.as_str().is_some_and(within)
 }
 
-fn treated(value: &Value, behaviour: &str, secret: bool) -> Result<Value, Error> {
+/// Applies `keep_encrypted`, `redact` or `fail` to each secret in a value; `secret` is true inside a secret container.
+fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result<Value, Error> {
     match value {
         Value::Secret(hidden) => match (hidden.sealed(), behaviour) {
             (Some(_), "keep_encrypted") => Ok(value.clone()),
-            _ => treated(hidden.reveal(), behaviour, true),
+            _ => apply_vault_behaviour(hidden.reveal(), behaviour, true),
         },
-        Value::List(items) => items.iter().map(|item| treated(item, behaviour, secret)).collect::<Result<Vec<_>, _>>().map(Value::list),
+        Value::List(items) => items.iter().map(|item| apply_vault_behaviour(item, behaviour, secret)).collect::<Result<Vec<_>, _>>().map(Value::list),
         Value::Map(map) => {
             let pairs =
-                map.iter().map(|(key, item)| Ok((treated(key, behaviour, secret && key.has_secret())?, treated(item, behaviour, secret)?)));
+                map.iter().map(|(key, item)| Ok((apply_vault_behaviour(key, behaviour, secret && key.has_secret())?, apply_vault_behaviour(item, behaviour, secret)?)));
             pairs.collect::<Result<Map, Error>>().map(Value::from)
         }
         // They tell nothing that is worth hiding.
@@ -70,6 +71,8 @@ fn treated(value: &Value, behaviour: &str, secret: bool) -> Result<Value, Error>
     }
 }
 
+/// Implements the `vault` filter: encrypts a string with the given password. With `wrap_object` it returns the string itself, marked
+/// secret.
 fn sealed(value: &Value, call: &Call) -> Result<Value, Error> {
     let secret = secret(call, [2, 4])?;
     let Value::Str(plain) = value else {
@@ -87,6 +90,8 @@ fn sealed(value: &Value, call: &Call) -> Result<Value, Error> {
     sealed.map(Value::from).map_err(|e| refuse(format!("Unable to encrypt: {}", e.summary)))
 }
 
+/// Implements the `unvault` filter: decrypts a string with the given password and marks it secret. A string that is not encrypted is
+/// returned as it is.
 fn opened(value: &Value, call: &Call) -> Result<Value, Error> {
     let secret = secret(call, [1, 2])?;
     let Value::Str(text) = value else {
@@ -106,7 +111,8 @@ fn opened(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::Str(plain))
 }
 
-/// Returns the password of a call, and the vault id it is for, which stands at the first of two positions; at the other, by its older name.
+/// Returns the password and vault id of a `vault` or `unvault` call. `positions` are those of the arguments `vault_id` and `vaultid`, its
+/// older name.
 fn secret(call: &Call, positions: [usize; 2]) -> Result<Secret, Error> {
     let password = match call.needs(0, "secret")? {
         Value::Str(password) => password.as_bytes().to_vec(),

@@ -59,6 +59,7 @@ fn yaml_text(call: &Call, layout: &writer::Layout) -> Result<JinjaValue, Error> 
     Ok(JinjaValue::from(if flag(call, "canonical", false)? { writer::canonical(&value) } else { layout.text(&value) }))
 }
 
+/// Builds the YAML output style from the call's PyYAML arguments; `indent` is the default indentation.
 fn layout(call: &Call, indent: i64, block: Option<bool>) -> Result<writer::Layout, Error> {
     let indent = call.int(usize::MAX, "indent")?.unwrap_or(indent);
     Ok(writer::Layout {

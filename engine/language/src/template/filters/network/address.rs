@@ -48,7 +48,7 @@ impl Address {
         if self.is_v6 { 128 } else { 32 }
     }
 
-    /// Returns the highest value of its kind.
+    /// Returns the highest address of its IP version, as a number.
     fn highest(&self) -> u128 {
         if self.is_v6 { u128::MAX } else { u32::MAX.into() }
     }
@@ -90,7 +90,7 @@ impl Address {
         }
     }
 
-    /// Returns the address so many further on, if there is one.
+    /// Returns the address plus `by`; `None` if that leaves the address space.
     pub(crate) fn moved(&self, by: i128) -> Option<Address> {
         let value = match u128::try_from(by) {
             Ok(up) => self.value.checked_add(up)?,
@@ -113,7 +113,7 @@ impl Address {
         self.is_v6 == other.is_v6 && self.first() <= other.first() && other.last() <= self.last()
     }
 
-    /// Returns a value of its kind as an address.
+    /// Formats a number as an address of the same IP version.
     pub(crate) fn written(&self, value: u128) -> String {
         match u32::try_from(value) {
             Ok(v4) if !self.is_v6 => Ipv4Addr::from(v4).to_string(),
@@ -121,7 +121,7 @@ impl Address {
         }
     }
 
-    /// Returns the address alone.
+    /// Formats the address without its prefix length.
     pub(crate) fn host(&self) -> String {
         self.written(self.value)
     }
@@ -136,6 +136,7 @@ impl Address {
         format!("{}/{}", self.written(self.first()), self.prefix)
     }
 
+    /// Returns true if the address lies in one of these CIDR networks.
     fn is_in(&self, networks: &[&str]) -> bool {
         networks.iter().filter_map(|n| Address::parse(n)).any(|n| n.holds(&Address { prefix: self.bits(), ..*self }))
     }

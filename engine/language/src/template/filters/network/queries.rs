@@ -5,12 +5,12 @@ use crate::template::values::errors::refuse;
 use minijinja::Error;
 use modules::value::Value;
 
-/// Returns a number of any size: text where it does not fit.
+/// Returns an integer value, or its decimal string if it does not fit into `i64`.
 pub(crate) fn number(value: u128) -> Value {
     i64::try_from(value).map_or_else(|_| Value::from(value.to_string()), Value::Int)
 }
 
-/// Answers a query; null is "it is not that".
+/// Answers an `ipaddr` query such as `netmask` or `private`; null where it does not apply to the address.
 pub(crate) fn answer(a: &Address, query: &str) -> Result<Value, Error> {
     let text = |given: Option<String>| given.map_or(Value::Null, Value::from);
     let host = (!a.is_network()).then_some(a);
@@ -58,12 +58,12 @@ pub(crate) fn answer(a: &Address, query: &str) -> Result<Value, Error> {
         "multicast" => same(a.is_multicast()),
         "unicast" => same(!a.is_multicast()),
         "link-local" | "lla" => same(a.is_link_local()),
-        other => return outside(a, other),
+        other => return index_or_network_query(a, other),
     })
 }
 
-/// Answers queries by number or by a network.
-fn outside(a: &Address, query: &str) -> Result<Value, Error> {
+/// Answers an `ipaddr` query that is a number (the address at that index) or a network (the address if it lies in it, else null).
+fn index_or_network_query(a: &Address, query: &str) -> Result<Value, Error> {
     if let Ok(index) = query.parse::<i64>() {
         return Ok(a.nth(index).map_or(Value::Bool(false), |n| Value::from(n.with_prefix())));
     }
@@ -71,13 +71,14 @@ fn outside(a: &Address, query: &str) -> Result<Value, Error> {
     Ok(if network.holds(&Address { prefix: a.prefix, ..*a }) { Value::from(a.to_string()) } else { Value::Null })
 }
 
-/// Returns the address a number of steps away, if a host can have it.
+/// Returns the address plus `by`, if that is a usable host address of its network.
 pub(crate) fn beside(a: &Address, by: i128) -> Option<String> {
     let (from, to) = a.usable().filter(|_| !a.is_bare)?;
     let found = a.moved(by)?;
     (from..=to).contains(&found.value).then(|| found.host())
 }
 
+/// Returns the other address of a point-to-point network (/31 or /30 in IPv4); fails for any other.
 fn peer(a: &Address) -> Result<String, Error> {
     match a.bits() - a.prefix {
         1 => Ok(a.written(a.value ^ 1)),
@@ -95,6 +96,7 @@ fn as_v4(a: &Address) -> Option<String> {
     fits.then(|| v4.with_prefix())
 }
 
+/// Returns the address's reverse DNS name, under `in-addr.arpa.` or `ip6.arpa.`.
 fn reverse_name(a: &Address) -> String {
     if a.is_v6 {
         let digits = (0..32).map(|i| format!("{:x}.", (a.value >> (4 * i)) & 15)).collect::<String>();

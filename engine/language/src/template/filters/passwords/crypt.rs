@@ -8,7 +8,8 @@ const ALPHABET: &[u8; 64] = b"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijkl
 /// Rounds that a SHA-2 hash has when it does not say.
 const UNSAID: u32 = 5000;
 
-fn write(out: &mut String, bytes: [u8; 3], count: usize) {
+/// Appends `count` characters of crypt's base64 for three bytes, lowest bits first.
+fn push_base64(out: &mut String, bytes: [u8; 3], count: usize) {
     let mut word = u32::from(bytes[0]) << 16 | u32::from(bytes[1]) << 8 | u32::from(bytes[2]);
     for _ in 0..count {
         out.push(char::from(ALPHABET[(word & 63) as usize]));
@@ -22,7 +23,7 @@ fn digest<D: Digest>(parts: &[&[u8]]) -> Vec<u8> {
     hash.finalize().to_vec()
 }
 
-/// Returns so many bytes of a repeated text.
+/// Repeats the bytes up to exactly `length`.
 fn stretched(bytes: &[u8], length: usize) -> Vec<u8> {
     bytes.iter().copied().cycle().take(length).collect()
 }
@@ -62,11 +63,11 @@ pub(crate) fn sha<D: Digest>(ident: &str, password: &str, salt: &str, rounds: u3
     for i in 0..third {
         let bytes = [a[i], a[i + third], a[i + 2 * third]];
         let shift = i * turn % 3;
-        write(&mut out, [bytes[shift], bytes[(shift + 1) % 3], bytes[(shift + 2) % 3]], 4);
+        push_base64(&mut out, [bytes[shift], bytes[(shift + 1) % 3], bytes[(shift + 2) % 3]], 4);
     }
     match a.len() {
-        64 => write(&mut out, [0, 0, a[63]], 2),
-        _ => write(&mut out, [0, a[31], a[30]], 3),
+        64 => push_base64(&mut out, [0, 0, a[63]], 2),
+        _ => push_base64(&mut out, [0, a[31], a[30]], 3),
     }
     out
 }
@@ -90,8 +91,8 @@ pub(crate) fn md5(password: &str, salt: &str) -> String {
     }
     let mut out = format!("$1${salt}$");
     for (i, j, k) in [(0, 6, 12), (1, 7, 13), (2, 8, 14), (3, 9, 15), (4, 10, 5)] {
-        write(&mut out, [a[i], a[j], a[k]], 4);
+        push_base64(&mut out, [a[i], a[j], a[k]], 4);
     }
-    write(&mut out, [0, 0, a[11]], 2);
+    push_base64(&mut out, [0, 0, a[11]], 2);
     out
 }

@@ -53,6 +53,7 @@ fn b64decode(value: &Value, call: &Call) -> Result<Value, Error> {
     charset::decoded(&bytes, &call.text(0, "encoding")?.unwrap_or_else(|| "utf-8".into())).map(Value::from)
 }
 
+/// Returns the hex digest of the data by the hash algorithm `name`.
 fn digest(name: &str, data: &[u8]) -> Result<String, Error> {
     modules::host::digest::hex(name, data).ok_or_else(|| refuse(format!("unsupported hash type {name}")))
 }
@@ -76,6 +77,7 @@ fn to_uuid(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::from(format!("{}-{}-{}-{}-{}", &h[..8], &h[8..12], &h[12..16], &h[16..20], &h[20..])))
 }
 
+/// Percent-encodes all but unreserved characters and those in `kept`.
 fn percent_encoded(text: &str, kept: &str) -> String {
     text.bytes()
         .map(|b| match b {

@@ -32,7 +32,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         Ok(Value::from(parts.iter().fold(String::new(), |at, part| joined(&at, &part.to_string()))))
     }),
     ("realpath", |v, _| {
-        outside()?;
+        before_file_access()?;
         let path = absolute(&v.to_string());
         Ok(Value::from(std::fs::canonicalize(&path).unwrap_or(path).display().to_string()))
     }),
@@ -43,7 +43,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("expanduser", |v, _| Ok(Value::from(expanded_user(&v.to_string())))),
     ("expandvars", |v, _| Ok(Value::from(expanded_variables(&v.to_string())))),
     ("fileglob", |v, _| {
-        outside()?;
+        before_file_access()?;
         Ok(Value::list(glob(Path::new(&v.to_string())).into_iter().map(|p| Value::from(p.display().to_string()))))
     }),
     ("win_basename", |v, _| {
@@ -70,6 +70,7 @@ fn dirname(path: &str) -> String {
     }
 }
 
+/// Joins two paths as Python's `os.path.join` does.
 fn joined(left: &str, right: &str) -> String {
     match right {
         r if r.starts_with('/') || left.is_empty() => r.to_owned(),
@@ -78,6 +79,7 @@ fn joined(left: &str, right: &str) -> String {
     }
 }
 
+/// Normalises a path without touching the file system, removing `.`, `..` and repeated slashes.
 fn normal(path: &str) -> String {
     let mut parts: Vec<&str> = Vec::new();
     let rooted = path.starts_with('/');
@@ -133,8 +135,8 @@ fn commonpath(value: &Value, _: &Call) -> Result<Value, Error> {
     Ok(Value::from(if text.is_empty() && paths.iter().all(|p| p.starts_with('/')) { "/".into() } else { text }))
 }
 
-/// Returns files of this machine are looked at.
-fn outside() -> Result<(), Error> {
+/// Prepares for reading this machine's files: keeps the rendering from being cached, and fails if earlier tasks have not finished.
+fn before_file_access() -> Result<(), Error> {
     frame::in_time(frame::Frame::running().as_deref())
 }
 

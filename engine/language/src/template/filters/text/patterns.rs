@@ -22,7 +22,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     }),
 ];
 
-/// Compiles Python's syntax: `(?P<n>…)` is shared, `\Z` is the very end.
+/// Compiles a regular expression in Python's syntax: `(?P<n>…)` is shared, `\Z` is the very end.
 pub(crate) fn pattern(text: &str, ignore_case: bool, multiline: bool) -> Result<Regex, Error> {
     let text = text.replace(r"\Z", r"\z");
     let build = |text: &str| RegexBuilder::new(text).case_insensitive(ignore_case).multi_line(multiline).build();
@@ -31,7 +31,7 @@ pub(crate) fn pattern(text: &str, ignore_case: bool, multiline: bool) -> Result<
         .map_err(|e| refuse(format!("this regular expression cannot be read: {text}: {}", reason(&e.to_string()))))
 }
 
-/// Returns why an expression cannot be read; what repeats nothing in Python's words.
+/// Returns a regex compile error's text, in Python's words ("nothing to repeat") if it is about a repetition.
 fn reason(error: &str) -> String {
     match error.contains("repeat") || error.contains("repetition operator missing") {
         true => format!("nothing to repeat ({error})"),
@@ -98,14 +98,18 @@ pub(crate) fn glob_regex(glob: &str) -> Option<Regex> {
     Regex::new(&(out + "$")).ok()
 }
 
+/// Escapes a text as Python's `re.escape` does.
 fn escaped(text: &str) -> String {
     escaped_with(text, "()[]{}?*+-|^$\\.&~# \t\n\r\u{b}\u{c}")
 }
 
+/// Puts a backslash before each character that is in `special`.
 fn escaped_with(text: &str, special: &str) -> String {
     text.chars().flat_map(|c| special.contains(c).then_some('\\').into_iter().chain([c])).collect()
 }
 
+/// Compiles a filter's regex argument (position `at` or keyword `name`); `ignore` and `multi` are the positions of `ignorecase` and
+/// `multiline`.
 fn compiled(call: &Call, at: usize, name: &str, ignore: usize, multi: usize) -> Result<Regex, Error> {
     let text = call.text(at, name)?.or(call.text(usize::MAX, "pattern")?).unwrap_or_default();
     pattern(&text, call.flag(ignore, "ignorecase")?, call.flag(multi, "multiline")?)
@@ -166,6 +170,7 @@ fn regex_replace(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::from(replaced))
 }
 
+/// Converts an error during regex matching to a template error.
 fn went_wrong(e: fancy_regex::Error) -> Error {
     refuse(format!("this regular expression went wrong: {e}"))
 }

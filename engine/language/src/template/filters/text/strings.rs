@@ -34,9 +34,9 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("comment", comment),
     ("quote", |v, _| Ok(Value::from(if matches!(v, Value::Null) { "''".to_owned() } else { quoted(&v.to_string()) }))),
     ("format", |v, c| format(v, c)),
-    ("escape", |v, _| Ok(Value::from(escaped(&v.to_string())))),
-    ("e", |v, _| Ok(Value::from(escaped(&v.to_string())))),
-    ("forceescape", |v, _| Ok(Value::from(escaped(&v.to_string())))),
+    ("escape", |v, _| Ok(Value::from(html_escaped(&v.to_string())))),
+    ("e", |v, _| Ok(Value::from(html_escaped(&v.to_string())))),
+    ("forceescape", |v, _| Ok(Value::from(html_escaped(&v.to_string())))),
     ("safe", |v, _| Ok(v.clone())),
     ("filesizeformat", |v, c| Ok(Value::from(file_size(v, c.flag(0, "binary")?)?))),
     ("striptags", |v, _| Ok(Value::from(without_tags(&v.to_string())))),
@@ -49,6 +49,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     }),
 ];
 
+/// Returns the `width` argument, or `other` if it is not given.
 fn width(call: &Call, other: i64) -> Result<usize, Error> {
     Ok(usize::try_from(call.int(0, "width")?.unwrap_or(other)).unwrap_or(0))
 }
@@ -143,6 +144,7 @@ pub(crate) fn centered(text: &str, width: usize, fill: &str) -> Result<String, E
     Ok(format!("{}{text}{}", fill.repeat(left), fill.repeat(missing - left)))
 }
 
+/// Counts the runs of letters, digits and underscores in a text.
 fn words(text: &str) -> usize {
     text.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|w| !w.is_empty()).count()
 }
@@ -236,7 +238,7 @@ fn wrap(line: &str, width: usize, breaks: bool, at_hyphens: bool, lines: &mut Ve
     }
 }
 
-/// Returns beginning, first line, decoration, last line, end and newline of a style of comments.
+/// Implements the `comment` filter: turns a text into a comment block of a style, with optional custom decoration, prefix and postfix.
 fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
     let style = call.text(0, "style")?.unwrap_or_else(|| "plain".into());
     let (beginning, usual, end) = match style.as_str() {
@@ -280,7 +282,7 @@ fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::from(out))
 }
 
-/// Returns text as one word of a shell command.
+/// Shell-quotes a text, as Python's `shlex.quote` does.
 pub(crate) fn quoted(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "@%+=:,./-_".contains(c);
     if !text.is_empty() && text.chars().all(plain) {
@@ -300,7 +302,8 @@ fn format(value: &Value, call: &Call) -> Result<Value, Error> {
     printf::percent(&value.to_string(), &args).map(Value::from)
 }
 
-fn escaped(text: &str) -> String {
+/// Escapes a text for HTML.
+fn html_escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&#34;").replace('\'', "&#39;")
 }
 
@@ -340,7 +343,7 @@ fn without_tags(text: &str) -> String {
 fn xmlattr(value: &Value, call: &Call) -> Result<Value, Error> {
     let map = value.as_map().ok_or_else(|| refuse("xmlattr needs a dictionary"))?;
     let pairs = map.iter().filter(|(_, v)| !matches!(v, Value::Null));
-    let text = pairs.map(|(k, v)| format!("{}=\"{}\"", escaped(&k.to_string()), escaped(&v.to_string()))).collect::<Vec<_>>().join(" ");
+    let text = pairs.map(|(k, v)| format!("{}=\"{}\"", html_escaped(&k.to_string()), html_escaped(&v.to_string()))).collect::<Vec<_>>().join(" ");
     let space = call.flag_or_none(0, "autospace")?.unwrap_or(true) && !text.is_empty();
     Ok(Value::from(if space { format!(" {text}") } else { text }))
 }

@@ -15,6 +15,7 @@ enum Piece {
     Number(u64),
 }
 
+/// Splits a version into numbers and words, dropping the dots.
 fn pieces(text: &str) -> Vec<Piece> {
     let mut out = Vec::new();
     let mut rest = text;
@@ -35,18 +36,20 @@ fn pieces(text: &str) -> Vec<Piece> {
     out
 }
 
-/// Reads a semantic version (semver.org, section 11): a pre-release comes before its release, and build data does not count.
+/// Returns the sort key of a semantic version (semver.org, section 11): its release, whether it is final, and its pre-release. Build
+/// metadata does not count.
 fn semantic(text: &str) -> (Vec<Piece>, bool, Vec<Piece>) {
     let text = text.trim_start_matches('v').split('+').next().unwrap_or_default();
     let (release, pre) = text.split_once('-').map_or((text, None), |(r, p)| (r, Some(p)));
     (pieces(release), pre.is_none(), pieces(pre.unwrap_or_default()))
 }
 
+/// Compares two versions piece by piece, like Python's `LooseVersion`.
 pub(crate) fn loose(a: &str, b: &str) -> Ordering {
     pieces(a).cmp(&pieces(b))
 }
 
-/// Reads a version for PEP 440's order, as far as releases, pre- and development releases go.
+/// Returns the sort key of a PEP 440 version: its release numbers, a rank (development, pre-release, final, post-release) and its suffix.
 fn python(text: &str) -> (Vec<u64>, i8, Vec<Piece>) {
     let text = text.trim().trim_start_matches('v').to_lowercase();
     let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
@@ -64,7 +67,8 @@ fn python(text: &str) -> (Vec<u64>, i8, Vec<Piece>) {
     (release, rank, pieces(suffix))
 }
 
-/// Returns two or three numbers, then perhaps `a` or `b` and a number: an alpha or beta, which comes before its release.
+/// Returns the sort key of a strict version such as `1.2.3b1`: three numbers, whether it is final (an alpha or beta sorts first), and its
+/// suffix.
 fn strict(text: &str) -> ([u64; 3], bool, Vec<Piece>) {
     let end = text.find(['a', 'b']).unwrap_or(text.len());
     let mut numbers = text[..end].split('.').map(|n| n.parse().unwrap_or_default());

@@ -43,7 +43,7 @@ impl<'a> Store<'a> {
         Ok(Store { settings, name, chosen, region, url })
     }
 
-    /// Asks what `question` names, once a run.
+    /// Calls `ask` with an authenticated AWS client, and caches its answer for the run under the key `question`.
     fn ask(&self, question: &str, ask: impl FnOnce(&Client<'_>) -> Asked<Value>) -> Result<super::Answer, Error> {
         let who = format!("{} {} {:?} {:?} {:?}", self.name, self.region, self.url, self.chosen.key, self.chosen.profile);
         once(self.settings.request, &format!("{who} {question}"), || {
@@ -60,7 +60,8 @@ impl<'a> Store<'a> {
         })
     }
 
-    /// What an answer comes to: nothing where the call allows what went wrong.
+    /// Applies `on_missing`, `on_denied` and `on_deleted` to an answer: `None` if the option is `skip` or `warn` for its failure, else the
+    /// value or an error.
     fn settled(&self, answer: super::Answer, what: &str) -> Result<Option<Value>, Error> {
         let failure = match answer {
             Ok(value) => return Ok(Some(value)),
@@ -84,7 +85,7 @@ impl<'a> Store<'a> {
     }
 }
 
-/// Asks page by page, and collects what `field` lists.
+/// Calls a paginated AWS action until `NextToken` ends, and returns the items of `field` from all pages.
 fn pages(client: &Client<'_>, action: &str, mut body: Json, field: &str) -> Asked<Vec<Json>> {
     let mut found = Vec::new();
     loop {
@@ -183,6 +184,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(if join { vec![Value::from(out.iter().map(ToString::to_string).collect::<String>())] } else { out })
 }
 
+/// Calls `GetSecretValue` and returns the secret's string, or its binary value decoded as text.
 fn content(client: &Client<'_>, body: &Json) -> Asked<Value> {
     let said = client.json("secretsmanager.GetSecretValue", body)?;
     if let Some(text) = said.get("SecretString").and_then(Json::as_str) {

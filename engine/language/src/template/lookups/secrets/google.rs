@@ -79,7 +79,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// Where the newest version is that may be read, by the way to `latest`.
+/// Returns the API path of a secret's newest enabled version, given the path of its `latest` version.
 fn newest(api: &Api<'_>, latest: &str) -> Asked<String> {
     let root = latest.trim_end_matches("/latest:access");
     let listed = api.get(&format!("{root}?filter=state:ENABLED"))?;

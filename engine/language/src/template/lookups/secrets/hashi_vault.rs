@@ -12,7 +12,8 @@ use services::vault::{Server, Session};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// An option of the collection: `ansible_hashi_vault_NAME`, `ANSIBLE_HASHI_VAULT_NAME`, and what the vault's own programs read.
+/// Returns an option from the term or call, else from `ansible_hashi_vault_NAME`, `ANSIBLE_HASHI_VAULT_NAME` or the environment variables
+/// `own` of Vault's own tools.
 fn option(settings: &Settings<'_>, names: &[&str], own: &[&str]) -> Result<Option<String>, Error> {
     let name = names.first().copied().unwrap_or_default();
     let (variable, upper) = (format!("ansible_hashi_vault_{name}"), format!("ANSIBLE_HASHI_VAULT_{}", name.to_uppercase()));
@@ -23,7 +24,7 @@ fn option(settings: &Settings<'_>, names: &[&str], own: &[&str]) -> Result<Optio
 /// Logins that only the collection knows.
 const BY_COLLECTION: [&str; 3] = ["aws_iam", "azure", "gcp"];
 
-/// Such a login, if the call, a variable or its term asks for one.
+/// Returns a description of the configured `auth_method` if only the Python collection supports it (`BY_COLLECTION`), else `None`.
 fn login_of_collection(request: &Request<'_>) -> Result<Option<String>, Error> {
     let of_term =
         request.texts().find_map(|term| term.split_whitespace().find_map(|word| word.strip_prefix("auth_method=").map(str::to_owned)));
@@ -73,7 +74,8 @@ impl<'a> Asked<'a> {
         Ok(Asked { settings, server, who })
     }
 
-    /// The token that secrets are asked for with. A login is done once a run.
+    /// Returns the Vault token for the configured `auth_method`, logging in if need be, once per run or lease; `None` for the method
+    /// `none`.
     fn token(&mut self) -> Result<Option<String>, Error> {
         let method = option(&self.settings, &["auth_method"], &[])?.unwrap_or_else(|| "token".into());
         let own = |name: &str| option(&self.settings, &[name], &[]);
@@ -119,14 +121,14 @@ impl<'a> Asked<'a> {
         answer.map(|token| Some(token.to_string())).map_err(|failure| failed(failure, None))
     }
 
-    /// What `vault login` has left.
+    /// Returns the token in the file that `vault login` writes, by default `~/.vault-token`.
     fn token_file(&self) -> Option<String> {
         let text = |name: &str, usual: &str| option(&self.settings, &[name], &[]).ok().flatten().unwrap_or_else(|| usual.to_owned());
         let path: PathBuf = self.settings.around.path(&text("token_path", "~/")).join(text("token_file", ".vault-token"));
         std::fs::read_to_string(path).ok().map(|token| token.trim().to_owned()).filter(|token| !token.is_empty())
     }
 
-    /// All that the vault says of a path; nothing where there is nothing.
+    /// Returns Vault's whole response for a path, cached for the run or its lease; `None` if the path does not exist.
     fn read(&self, path: &str, token: Option<&str>) -> Result<Option<Value>, Error> {
         let answer = once(self.settings.request, &format!("vault {} {path}", self.who), || {
             let said = Session { server: &self.server, token, around: &self.settings.around }.read(path)?;
@@ -146,12 +148,13 @@ impl<'a> Asked<'a> {
     }
 }
 
+/// Returns the error for a path that Vault does not have; `said` is Ansible's wording of it.
 fn missing(path: &str, said: String) -> Error {
     let failure = Failure::new(format!("the vault has nothing at `{path}`"));
     failed(failure.hint("paths of version 2 of KV hold `data` after the engine's name, as in `secret/data/hello`"), Some(said))
 }
 
-/// `hashi_vault`: `secret/data/hello:field token=…`.
+/// Implements the `hashi_vault` lookup, whose terms look like `secret/data/hello:field token=…`.
 pub(super) fn any(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     if let Some(login) = login_of_collection(request)? {
         return by_collection(request, "community.hashi_vault.hashi_vault", &login);
@@ -208,18 +211,19 @@ fn each(
     request.texts().map(|term| shape(&term, asked.read(&path(&term), token.as_deref())?)).collect()
 }
 
-/// `vault_read`: all that the vault says of a path.
+/// Implements the `vault_read` lookup: returns Vault's whole response for each path.
 pub(super) fn read(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let found = |path: &str, said: Option<Value>| said.ok_or_else(|| missing(path, format!("The path '{path}' doesn't seem to exist.")));
     each("community.hashi_vault.vault_read", request, str::to_owned, found)
 }
 
-/// `vault_list`: the names below a path, with all that the vault says of them.
+/// Implements the `vault_list` lookup: returns Vault's whole response to listing each path.
 pub(super) fn list(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let found = |path: &str, said: Option<Value>| said.ok_or_else(|| missing(path, format!("The path '{path}' doesn't seem to exist.")));
     each("community.hashi_vault.vault_list", request, |path| format!("{path}?list=true"), found)
 }
 
+/// Returns the `engine_mount_point` option without surrounding slashes, or `usual` if it is not set.
 fn engine(request: &Request<'_>, usual: &str) -> Result<String, Error> {
     let given = option(&Settings::new(request), &["engine_mount_point"], &[])?;
     Ok(given.as_deref().unwrap_or(usual).trim_matches('/').to_owned())

@@ -10,8 +10,9 @@ use modules::value::Value;
 use services::Failure;
 use std::process::{Command, Stdio};
 
-/// What a program prints, once a run for each command line.
-fn printed(
+/// Runs a program with these environment variables and returns its stdout, cached for the run. `install` is the hint shown if it cannot be
+/// started.
+fn cached_stdout(
     request: &Request<'_>,
     program: &str,
     args: &[String],
@@ -53,7 +54,7 @@ pub(super) fn pass(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         let given = |option: &str| term.split_whitespace().find_map(|word| word.strip_prefix(option)?.strip_prefix('=').map(str::to_owned));
         let option = |option: &str| given(option).map_or_else(|| text(option, &[]), |value| Ok(Some(value)));
         let args = ["show".to_owned(), name.clone()];
-        let said = match printed(request, program, &args, &folder, "install it, or ask another store")? {
+        let said = match cached_stdout(request, program, &args, &folder, "install it, or ask another store")? {
             Ok(said) => said.to_string(),
             Err(failure) if failure.notes.iter().any(|note| note.contains("not in the password store")) => {
                 match option("missing")?.as_deref() {
@@ -112,7 +113,7 @@ pub(super) fn onepassword(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 args.splice(0..0, [flag.to_owned(), value]);
             }
         }
-        let said = printed(request, "op", &args, &variables, "install 1Password's command line program, and sign in by `op signin`")?;
+        let said = cached_stdout(request, "op", &args, &variables, "install 1Password's command line program, and sign in by `op signin`")?;
         let said = said.map_err(|failure| failed(failure, None))?.to_string();
         if is_reference {
             out.push(Value::str(said.trim_end_matches('\n')));
@@ -148,7 +149,7 @@ pub(super) fn bitwarden(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             args.extend(text(name)?.into_iter().flat_map(|id| [flag.to_owned(), id]));
         }
         args.push("--nointeraction".into());
-        let said = printed(request, "bw", &args, &session, "install Bitwarden's command line program")?;
+        let said = cached_stdout(request, "bw", &args, &session, "install Bitwarden's command line program")?;
         let said = said.map_err(|failure| failed(failure.hint("unlock it: export BW_SESSION=$(bw unlock --raw)"), None))?.to_string();
         let said = Value::parse_json(&said).map_err(|_| refuse("`bw` printed no JSON"))?;
         let items = said.as_list().map_or_else(|| vec![said.clone()], <[Value]>::to_vec);

@@ -17,6 +17,7 @@ const KEYS: [(&str, &str, &str); 3] = [
     ("age_key_cmd", "sops_age_key_cmd", "SOPS_AGE_KEY_CMD"),
 ];
 
+/// Implements the `sops` lookup: returns the decrypted content of each file.
 pub(super) fn files(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
     let mut around = settings.around.clone();

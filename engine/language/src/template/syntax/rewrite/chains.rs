@@ -8,7 +8,7 @@ use minijinja::machinery::ast::{CallArg, Expr};
 /// Names that the engine treats itself, where they stand plainly.
 const OF_ENGINE: [&str; 4] = ["loop", "self", "super", "caller"];
 
-/// Returns what a link of a chain hangs on.
+/// Returns the expression to which an attribute access, subscript, slice or call applies.
 fn before<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
     match link {
         Expr::GetAttr(g) => Some(&g.expr),
@@ -19,7 +19,7 @@ fn before<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
     }
 }
 
-/// Returns what a link is about: a method is called on what it belongs to.
+/// Returns the expression to which a postfix operation applies; for a method call, the receiver.
 fn subject<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
     match (link, before(link)?) {
         (Expr::Call(_), Expr::GetAttr(method)) => Some(&method.expr),
@@ -27,14 +27,15 @@ fn subject<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
     }
 }
 
-/// Returns true if a name has to stand plainly in this link, or is always defined there.
+/// Returns true if the variable `name` must not be wrapped in this operation: it is special to MiniJinja, such as `loop`, or a global
+/// function being called.
 fn is_plain(link: &Expr<'_>, name: &Expr<'_>) -> bool {
     let Expr::Var(v) = name else { return false };
     OF_ENGINE.contains(&v.id) || matches!(link, Expr::Call(c) if matches!(c.expr, Expr::Var(_))) && FUNCTIONS.contains(&v.id)
 }
 
 impl Rewriter<'_> {
-    /// Treats the parts of an expression whose values are only handed on: items of containers, and arguments.
+    /// Applies `chain` to the parts of an expression whose values are only passed on: items of containers, and arguments.
     pub(super) fn chain_parts(&mut self, e: &Expr<'_>) {
         let args = match e {
             Expr::List(l) => return l.items.iter().for_each(|item| self.chain(item)),
@@ -52,7 +53,8 @@ impl Rewriter<'_> {
         }
     }
 
-    /// `a.b[c].d()` becomes `_unchain(_chain(_chain(_chain(a).b)[c]).d())`: undefined all along is undefined, not an error.
+    /// Rewrites `a.b[c].d()` as `_unchain(_chain(_chain(_chain(a).b)[c]).d())`, so that an undefined link makes the whole undefined instead
+    /// of failing.
     pub(super) fn chain(&mut self, e: &Expr<'_>) {
         match e {
             Expr::Filter(f) => return f.expr.iter().for_each(|inner| self.chain(inner)),

@@ -25,6 +25,7 @@ pub(super) struct LocalNames {
 }
 
 impl LocalNames {
+    /// Collects the local variables and the macros of a template.
     pub(super) fn of(template: &Stmt<'_>) -> LocalNames {
         let mut names = LocalNames::default();
         names.stmt(template);
@@ -99,6 +100,7 @@ struct Consequences<'s> {
 }
 
 impl Consequences<'_> {
+    /// Records an assignment's target, unless it is a variable local to an inner loop or block.
     fn set(&mut self, target: &Expr<'_>) {
         match target {
             Expr::Tuple(t) => t.items.iter().for_each(|item| self.set(item)),
@@ -136,7 +138,7 @@ impl Visit for Consequences<'_> {
 }
 
 impl<'s> Rewriter<'s> {
-    /// Wraps all that stands between each `{{` and its `}}`.
+    /// Starts rewriting for partial rendering: wraps each `{{ … }}` so that it prints a placeholder if its value is unknown.
     pub(super) fn sketch(&mut self, template: &Stmt<'_>) {
         let edges = self.tokens.iter().filter_map(|(token, start, end)| match token {
             Token::VariableStart => Some((*end, true)),
@@ -152,7 +154,8 @@ impl<'s> Rewriter<'s> {
         self.locals = Some(LocalNames::of(template));
     }
 
-    /// Lets a statement go on where it depends on something unknown. To be called before anything else is wrapped in it.
+    /// Rewrites a statement for partial rendering, so that it goes on where it depends on an unknown value. To be called before anything
+    /// else is wrapped in it.
     pub(super) fn sketch_stmt(&mut self, stmt: &Stmt<'_>, source: &'s str) {
         if self.locals.is_none() {
             return;
@@ -175,7 +178,7 @@ impl<'s> Rewriter<'s> {
         }
     }
 
-    /// Notes where something is used that may hold what was unknown when it was set.
+    /// Wraps a use of a local variable or macro in `HAS_GAPS`, since it may hold a placeholder. Does nothing outside partial rendering.
     pub(super) fn sketch_expr(&mut self, e: &Expr<'_>) {
         let Some(locals) = &self.locals else { return };
         let is_in = |names: &BTreeSet<String>, e: &Expr<'_>| matches!(e, Expr::Var(v) if names.contains(v.id));
@@ -203,13 +206,14 @@ impl<'s> Rewriter<'s> {
         }
     }
 
+    /// Wraps a macro argument that is no constant, so that it becomes a placeholder if it is unknown.
     fn keep_argument(&mut self, e: &Expr<'_>) {
         if !matches!(e, Expr::Const(_)) {
             self.wrap_after(&format!("{KEEP_GAPS}({BEGIN_GAPS}(), "), start(e), end(e));
         }
     }
 
-    /// Lets the names that a macro takes along be unknown. It stands between these offsets.
+    /// Adds tags around the macro between these offsets, so that the variables it captures may be unknown.
     fn enclose(&mut self, from: usize, to: usize, source: &'s str) {
         let closing = self.tokens.iter().find(|(token, start, _)| matches!(token, Token::BlockEnd) && *start >= to);
         let (Some((first, last)), Some((_, sign, after))) = (self.tag(from), closing) else { return };
@@ -221,7 +225,7 @@ impl<'s> Rewriter<'s> {
         self.insert(at, 1, 0, opening);
     }
 
-    /// Wraps what a name is set to.
+    /// Wraps the value of an assignment, so that it becomes a placeholder if it is unknown.
     fn keep_gaps(&mut self, target: &Expr<'_>, value: &Expr<'_>) {
         let sign = self.tokens.iter().find(|(token, at, _)| matches!(token, Token::Assign) && *at >= end(target)).map(|(_, _, end)| *end);
         if let Some(sign) = sign {
@@ -230,7 +234,8 @@ impl<'s> Rewriter<'s> {
         }
     }
 
-    /// Begins to wrap an expression behind the word or sign that ends here: the parser lets some start at that.
+    /// Inserts the opening of a call of `function` at `at`, the end of the keyword or sign before an expression: the parser's span of some
+    /// expressions starts at that.
     fn begin_gaps(&mut self, function: &str, at: usize) {
         self.insert(at, 0, i64::MAX, format!(" {function}({BEGIN_GAPS}(), "));
     }
@@ -264,7 +269,8 @@ impl<'s> Rewriter<'s> {
         None
     }
 
-    /// What stands for a part that is left out, and the tags that make what it sets unknown. On lines of its own it has one.
+    /// Builds the replacement for a skipped `if` or `for` body: a placeholder, with a line break if the tag is on a line of its own, and
+    /// tags that make what the body sets unknown. Returns the opening delimiter, that text, and the closing delimiter.
     fn left_out<'t, 'e: 't>(
         &self,
         (first, last): (usize, usize),
@@ -290,6 +296,7 @@ impl<'s> Rewriter<'s> {
         (open.to_owned(), text, close.to_owned())
     }
 
+    /// Rewrites an `if` so that it prints a placeholder instead of a branch if its condition is unknown.
     fn sketch_if(&mut self, c: &IfCond<'_>, source: &'s str) {
         let Some(tag) = self.tag(start(&c.expr)) else { return };
         let (open, text, close) = self.left_out(tag, c.true_body.iter().chain(&c.false_body), source);
@@ -298,6 +305,7 @@ impl<'s> Rewriter<'s> {
         self.insert(at, 1, i64::MIN, format!(") {close}{text}{open} elif {TOLD}() "));
     }
 
+    /// Rewrites a `for` so that it prints a placeholder instead of looping if its iterable is unknown.
     fn sketch_loop(&mut self, f: &ForLoop<'_>, source: &'s str) {
         let Some(tag) = self.tag(start(&f.iter)) else { return };
         let is_in = |(token, at, _): &(Token<'_>, usize, usize)| matches!(token, Token::Ident("in")) && *at <= start(&f.iter);

@@ -103,7 +103,7 @@ const OWN: [&str; 32] = [
     FORGET,
 ];
 
-/// Returns true if a name stands in rewritten templates only.
+/// Returns true if a name is one of the internal helpers that the rewriter inserts into templates.
 pub(crate) fn is_own(name: &str) -> bool {
     OWN.contains(&name)
 }

@@ -81,6 +81,7 @@ pub(super) fn parse(text: &str) -> Result<Query, Error> {
 }
 
 impl Parser {
+    /// Consumes the next token if it is this punctuation, and returns whether it was.
     fn take(&mut self, mark: &str) -> bool {
         let found = matches!(self.tokens.get(self.at), Some(Token::UnknownValue(m)) if *m == mark);
         self.at += usize::from(found);
@@ -198,18 +199,20 @@ impl Parser {
         Ok(Query::Dict(pairs))
     }
 
+    /// Parses `*`, the projection over the values of the object `of`, and what follows it.
     fn values(&mut self, of: Query) -> Result<Query, Error> {
         self.expect("*")?;
         self.each(Query::Values(Box::new(of)))
     }
 
-    /// Returns what follows a projection applies to each of its entries.
+    /// Parses what follows a projection, and returns the query that applies it to each item of `of`.
     fn each(&mut self, of: Query) -> Result<Query, Error> {
         let rest = self.postfix(Query::Current, true)?;
         Ok(Query::Each(Box::new(of), Box::new(rest)))
     }
 
-    /// Reads `[]`. Inside a projection it ends that, and flattens what the whole projection gives.
+    /// Parses the `.name`, `[…]`, `[?…]` and `[]` suffixes of `left`. With `inside` (a projection) it stops at `[]`, which flattens the
+    /// whole projection's result.
     fn postfix(&mut self, mut left: Query, inside: bool) -> Result<Query, Error> {
         loop {
             if self.take(".") {
@@ -233,6 +236,7 @@ impl Parser {
         }
     }
 
+    /// Parses an index, a slice or `*` after `[`, and applies it to `left`.
     fn bracket(&mut self, left: Query) -> Result<Query, Error> {
         if self.take("*") {
             self.expect("]")?;
