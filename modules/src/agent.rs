@@ -44,14 +44,16 @@ use work::{Log, answer, failed};
 /// How long a module may go on after its time limit before the agent gives up on it and on itself.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Serves standard input until it ends; `claim`: keeps other runs from changing this host, for the one that this word tells of.
+/// Runs the full agent on stdin and stdout until the connection ends. `claim` is the encoded identity of a run for which to lock this host
+/// against other runs.
 pub fn main(claim: Option<&str>) -> ExitCode {
     scope::allow();
     ending::listen();
     ended(serve(claim.and_then(RunIdentity::of_word), io::stdin(), io::stdout()))
 }
 
-/// The same as [`main`] with only the most used modules. When another one is asked for, the full agent is fetched and takes over.
+/// Runs the core agent, which is [`main`] with only the most used modules. When another one is asked for, the full agent is fetched and
+/// takes over.
 pub fn main_of_core(claim: Option<&str>) -> ExitCode {
     scope::allow();
     ending::listen();
@@ -61,7 +63,7 @@ pub fn main_of_core(claim: Option<&str>) -> ExitCode {
     ended(input.and_then(|input| serve_modules(CORE, start, input, io::stdout(), panics::END_ALL)))
 }
 
-/// Goes on where the core agent has stopped that this process was before. That one has left what it knew behind a file descriptor.
+/// Runs the full agent in a process that was the core agent, resuming from the state that it left in the file descriptor `descriptor`.
 pub fn take_over(descriptor: &str) -> ExitCode {
     scope::allow();
     let handover = Handover::read(descriptor);
@@ -70,12 +72,13 @@ pub fn take_over(descriptor: &str) -> ExitCode {
     ended(handover.and_then(serve))
 }
 
-/// Does the one task that standard input carries.
+/// Runs the one async job that stdin carries, in the detached process started for it.
 pub fn job() -> ExitCode {
     scope::allow();
     ended(work_off(io::stdin()))
 }
 
+/// Converts the agent's result to an exit code, printing an error to stderr.
 fn ended(done: io::Result<()>) -> ExitCode {
     match done {
         Ok(()) => ExitCode::SUCCESS,
@@ -116,7 +119,8 @@ enum Start {
     After(Box<Handover>),
 }
 
-/// `panics_end` says that a panic cannot be caught.
+/// Serves one connection with the given modules: starts the reader and runner threads, writes their answers, and releases the run lock at
+/// the end. `panics_end` says that a panic cannot be caught.
 fn serve_modules(
     Abilities { find, new_host }: Abilities,
     start: Start,
@@ -184,7 +188,8 @@ fn greet(output: &mut impl Write, user: &str, claim: Option<RunIdentity>) -> io:
     Ok(progress)
 }
 
-/// Takes the lock for a run; with it comes what may have changed until then.
+/// Tries to take the host's lock for a run. On success also settles pending lock-out rollbacks, removes leftover temporary files, and adds
+/// the pending handlers to the answer.
 fn claimed(claim: &RunIdentity) -> LockAnswer {
     let claimed = run_lock::take(claim);
     if claimed.holder.is_some() {
@@ -232,6 +237,8 @@ impl Event {
 /// Where what arrives goes: to the thread that runs modules, to the module that waits for content, and answers that need no module.
 type Outlets<'a> = (&'a Sender<ToAgent>, &'a SyncSender<Piece>, &'a Sender<Event>);
 
+/// Reads messages from the controller and routes them to the runner or to the module that waits for content, until `Stop`. Fails when the
+/// connection ends.
 fn receive(mut input: impl Read, (jobs, blobs, answers): Outlets<'_>, download: &mut Download, held: &AtomicBool) -> io::Result<()> {
     loop {
         let message = messages::read_frame(&mut input)?.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
@@ -264,7 +271,7 @@ fn receive(mut input: impl Read, (jobs, blobs, answers): Outlets<'_>, download: 
     }
 }
 
-/// Does the job that `input` carries, to its end or that of its time, and writes down what came of it.
+/// Runs the async job that `input` carries and writes its results file. On timeout it writes that instead and exits the process.
 ///
 /// # Errors
 /// When there is no job to read, or its result cannot be written.
@@ -303,6 +310,8 @@ pub fn work_off(input: impl Read) -> io::Result<()> {
     job.finish(response)
 }
 
+/// Writes the other threads' messages to the controller until the agent stops, loses the connection or hands over. Fails if a module panics
+/// or overruns its timeout by `PATIENCE`.
 fn answer_all(output: &mut impl Write, events: &Receiver<Event>, children: &Children) -> io::Result<()> {
     let mut running: Option<AtWork> = None;
     loop {
@@ -351,13 +360,14 @@ fn answer_all(output: &mut impl Write, events: &Receiver<Event>, children: &Chil
     }
 }
 
-/// Tells that a module has failed which cannot be stopped but with the agent.
+/// Tells the controller that the agent is ending and that the request `id` has failed; for a module that cannot be stopped otherwise.
 fn give_up(output: &mut impl Write, id: u64, why: Failure) -> io::Result<()> {
     // First of all, so that nobody asks this agent for what comes next.
     say(output, FromAgent::BreaksOff)?;
     say(output, FromAgent::Done(failed(id, why, Vec::new())))
 }
 
+/// Writes a message as a frame. A module's response that is too large is replaced by a failure that says so.
 fn say(output: &mut impl Write, message: FromAgent) -> io::Result<()> {
     match (messages::encode(&message), message) {
         (Ok(frame), _) => output.write_all(&frame).and_then(|()| output.flush()),

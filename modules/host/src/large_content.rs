@@ -28,7 +28,7 @@ enum Held {
 }
 
 impl LargeContent {
-    /// All that a reader gives.
+    /// Reads a reader to its end; content larger than `HELD` goes to an anonymous temporary file.
     ///
     /// # Errors
     /// When it cannot be read, or the disk is full.
@@ -38,7 +38,7 @@ impl LargeContent {
         gathering.finish()
     }
 
-    /// Some of these bytes.
+    /// Returns a range of the bytes without copying them.
     ///
     /// # Panics
     /// When there are fewer.
@@ -139,12 +139,12 @@ pub struct Gathering {
 }
 
 impl Gathering {
-    /// How many there are so far.
+    /// Returns the number of bytes written so far.
     pub fn length(&self) -> usize {
         self.length
     }
 
-    /// All of them.
+    /// Returns all bytes written, memory-mapped if they went to a temporary file.
     ///
     /// # Errors
     /// When the system does not let a file be read.
@@ -160,7 +160,7 @@ impl Write for Gathering {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.file.is_none() && self.memory.len() + bytes.len() > HELD {
             // Where no folder takes it, memory has to do.
-            self.file = nameless();
+            self.file = anonymous_temp_file();
             if let Some(file) = &mut self.file {
                 file.write_all(&std::mem::take(&mut self.memory))?;
             }
@@ -178,8 +178,9 @@ impl Write for Gathering {
     }
 }
 
-/// A file that goes when it is closed. `/tmp` is often in memory itself, so it comes second.
-fn nameless() -> Option<File> {
+/// Creates a temporary file that vanishes when closed, or returns `None` if that fails. Tries `/var/tmp` first, as `/tmp` is often in
+/// memory.
+fn anonymous_temp_file() -> Option<File> {
     [PathBuf::from("/var/tmp"), std::env::temp_dir()].iter().find_map(|folder| tempfile::tempfile_in(folder).ok())
 }
 

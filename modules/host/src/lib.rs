@@ -77,7 +77,7 @@ pub trait Blobs: Send {
     /// The content with this digest (hex), fetched from `engine` if this host lacks it.
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError>;
 
-    /// The same if it has no more than `most` bytes, else how many it has.
+    /// Fetches the content with this digest if it has at most `most` bytes; otherwise the inner error is its size.
     fn fetch_at_most(&mut self, hash: &str, most: u64) -> Result<Result<LargeContent, u64>, ModuleError> {
         let content = self.fetch(hash)?;
         let size = content.len() as u64;
@@ -89,24 +89,25 @@ pub trait Blobs: Send {
         Ok(into.write_all(&self.fetch(hash)?))
     }
 
-    /// What the module run goes through from now on, with how much of it is left ([`Entries::left`](protocol::listing::Entries::left)): it
-    /// will want the content of what comes next as well.
+    /// Announces the listing that the module iterates over and how much of it is left
+    /// ([`Entries::left`](protocol::listing::Entries::left)), so that the content of the next entries can be prefetched. `None` ends that.
     fn read_along(&mut self, _along: Option<(&Listing, usize)>) {}
 
-    /// What other hosts of the run have of these packages.
+    /// Returns the files that these packages have on other hosts of the run.
     fn package_files(&mut self, _names: Vec<String>) -> Vec<PackageFiles> {
         Vec::new()
     }
 }
 
-/// What tells the tree of files that this process sees from those of other machines and containers: the boot, and the root.
+/// Returns an identifier of the file system that this process sees, to tell machines and containers apart: the boot id, and the device and
+/// inode of `/`.
 pub fn tree() -> String {
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
     let root = std::fs::metadata("/").map(|root| (root.dev(), root.ino())).unwrap_or_default();
     format!("{} {} {}", boot.trim_end(), root.0, root.1)
 }
 
-/// A path in one form, however many slashes a task writes.
+/// Normalises a path by dropping repeated and trailing slashes and inner `.` components.
 fn tidy(path: &Path) -> String {
     path.components().collect::<PathBuf>().display().to_string()
 }
@@ -177,7 +178,8 @@ impl Host {
         Host { http: clients::http::ask, ..Host::without_http(blobs) }
     }
 
-    /// The same without a client for HTTP. With TLS that is a fifth of the core agent, and it is linked only where it is named.
+    /// Creates a host as `new` does, but without an HTTP client. With TLS that client is a fifth of the core agent, and it is linked only
+    /// where it is named.
     pub fn without_http(blobs: Box<dyn Blobs>) -> Host {
         Host {
             live: false,
@@ -249,64 +251,64 @@ impl Host {
         }
     }
 
-    /// Begins to look what the same module run would still change.
+    /// Begins a dry run with the current environment and the timeout `time`, to check what the same module would still change.
     pub fn look_again(&mut self, time: Duration) {
         let environment = std::mem::take(&mut self.environment);
         self.begin(false, environment);
         self.limit(time);
     }
 
-    /// Forgets what a plan remembered.
+    /// Discards the overlay, that is, all changes that the plan has simulated.
     pub fn forget(&mut self) {
         self.overlay = Overlay::default();
     }
 
-    /// Takes away what a plan remembers, for a task that is done for real meanwhile.
+    /// Removes and returns the overlay, so that a task can run for real in the middle of a plan; `go_on_with_plan` restores it.
     pub fn set_plan_aside(&mut self) -> Overlay {
         std::mem::take(&mut self.overlay)
     }
 
-    /// Remembers again what a plan remembered.
+    /// Restores the overlay that `set_plan_aside` returned.
     pub fn go_on_with_plan(&mut self, plan: Overlay) {
         self.overlay = plan;
     }
 
-    /// The module run that began only looks, within a run that changes: it sees the host alone, and what tasks that only
-    /// looked before it would have made is missing.
+    /// Marks the current module run as a check-mode task within an apply. It clears the overlay, so the task sees the real host without
+    /// what earlier check-mode tasks would have made.
     pub fn only_look(&mut self) {
         self.forget();
         self.looks_only = true;
     }
 
-    /// The module run that began says what the ledger remembers.
+    /// Marks the current module run as a drift check replayed from the ledger, in which content named by hash is not available.
     pub fn remember(&mut self) {
         self.remembers = true;
     }
 
-    /// Whether the module run says what the ledger remembers, to see whether it still holds.
+    /// Returns true if the current module run is a drift check replayed from the ledger.
     pub fn is_remembering(&self) -> bool {
         self.remembers
     }
 
-    /// Whether a failure of this plan may be prevented by what comes before it: something on this host or, for all that `engine` knows,
-    /// on another.
+    /// Returns true if this is a plan in which earlier tasks, on this host or possibly another, may yet prevent a failure of the current
+    /// one.
     pub(crate) fn may_be_helped(&self) -> bool {
         !self.live && !self.remembers && (self.is_awaited || self.overlay.is_begun)
     }
 
-    /// Tells the user something, however the module run ends; once.
+    /// Records a warning for the user, unless it is a duplicate. It is reported even if the module fails.
     pub fn warn(&mut self, text: String) {
         if !self.warnings.contains(&text) {
             self.warnings.push(text);
         }
     }
 
-    /// What the user should know of the module run that ends.
+    /// Removes and returns the warnings of the current module run.
     pub fn take_warnings(&mut self) -> Vec<String> {
         std::mem::take(&mut self.warnings)
     }
 
-    /// Bounds the module run that began: from then on its programs are ended and it fails at its next step.
+    /// Sets the timeout of the current module run. Once it expires, the run's programs are killed and it fails at its next step.
     pub fn limit(&mut self, time: Duration) {
         self.deadline = Instant::now().checked_add(time);
     }
@@ -316,10 +318,10 @@ impl Host {
         self.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()))
     }
 
-    /// Waits, for modules that look again and again.
+    /// Sleeps for `time`, or until the task's timeout if that comes first; for modules that poll.
     ///
     /// # Errors
-    /// When the time of the module run is over.
+    /// The task's timeout has expired.
     pub fn pause(&mut self, time: Duration) -> Result<(), ModuleError> {
         std::thread::sleep(self.time_left().map_or(time, |left| left.min(time)));
         match self.time_left() {
@@ -328,7 +330,7 @@ impl Host {
         }
     }
 
-    /// The program that runs, for a thread that may have to end it.
+    /// Returns a shared handle on the running child process, with which another thread can kill it.
     pub fn children(&self) -> Arc<crate::command::Children> {
         Arc::clone(&self.children)
     }
@@ -351,17 +353,18 @@ impl Host {
         self.blobs.fetch(hash)
     }
 
-    /// The module run goes through this listing, of which so much is left: what comes next is fetched along with what it asks for.
+    /// Announces that the module iterates over `listing`, of which `left` remains, so that later entries' content is prefetched with each
+    /// fetch.
     pub fn read_along(&mut self, listing: &Listing, left: usize) {
         self.blobs.read_along(Some((listing, left)));
     }
 
-    /// The same if it has no more than `most` bytes, else how many it has.
+    /// Fetches the content with this digest if it has at most `most` bytes; otherwise the inner error is its size.
     pub(crate) fn content_at_most(&mut self, hash: &str, most: u64) -> Result<Result<LargeContent, u64>, ModuleError> {
         self.blobs.fetch_at_most(hash, most)
     }
 
-    /// Writes content that a plan has told the size of; the inner error is the writer's.
+    /// Streams the content with this digest into a writer; for content of which a plan knew only the size. The inner error is the writer's.
     pub(crate) fn content_into(&mut self, hash: &str, into: &mut dyn std::io::Write) -> Result<std::io::Result<()>, ModuleError> {
         self.blobs.fetch_into(hash, into)
     }
@@ -376,13 +379,13 @@ impl Host {
         &mut self.overlay
     }
 
-    /// The overlay as bytes, for another user's agent on the same host.
+    /// Serialises the overlay for another user's agent on the same host. The overlay itself is kept.
     pub fn take_overlay(&mut self) -> Vec<u8> {
         // Writing to memory what serde derived cannot fail; were it to, the reader would refuse the empty bytes.
         rmp_serde::to_vec_named(&self.overlay).unwrap_or_default()
     }
 
-    /// Goes on from another agent's overlay.
+    /// Replaces the overlay with one that another agent serialised with `take_overlay`.
     pub fn put_overlay(&mut self, bytes: &[u8]) -> Result<(), ModuleError> {
         self.overlay = Overlay::parse(bytes)?;
         Ok(())

@@ -13,12 +13,12 @@ impl Memory {
         self.0.get(&TypeId::of::<T>())?.downcast_ref()
     }
 
-    /// The same to be changed.
+    /// Returns the stored value of type `T` mutably, if there is one.
     pub(crate) fn get_mut<T: Any + Send>(&mut self) -> Option<&mut T> {
         self.0.get_mut(&TypeId::of::<T>())?.downcast_mut()
     }
 
-    /// The value of a type; a new one where there is none.
+    /// Returns the stored value of type `T`, inserting its default first if there is none.
     pub(crate) fn of<T: Any + Send + Default>(&mut self) -> &mut T {
         let slot = self.0.entry(TypeId::of::<T>()).or_insert_with(|| Box::<T>::default());
         match slot.downcast_mut() {

@@ -132,12 +132,13 @@ impl Overlay {
         self.states.insert((kind.to_string(), name.to_string()), state);
     }
 
-    /// Remembers that something came whose effect is not known in full: `what`, a noun for messages, and what it may make.
+    /// Records a planned action whose effects are not fully known, such as a command or a package install. `what` names it in messages.
     pub fn add_maker(&mut self, what: impl Into<String>, makes: PossibleEffects) {
         self.makers.push(Maker { what: what.into(), makes });
     }
 
-    /// Takes over from what would be after a task that runs or not what it may have made; `what` is its noun for messages.
+    /// Merges in the effects of a task that may or may not run, as uncertain. `after` and `changes` are the overlay and the changes if it
+    /// runs; `what` names it in messages.
     pub fn may_become(&mut self, after: Overlay, changes: &[Change], what: &str) {
         for maker in after.makers.into_iter().skip(self.makers.len()) {
             self.add_maker(what, maker.makes);
@@ -154,7 +155,8 @@ impl Overlay {
         }
     }
 
-    /// What came before and may have made a thing that the host lacks now, as a noun; `None`: it is missing then, too.
+    /// Returns the description of an earlier planned action that may create `thing`, which the host lacks. `None` means it will still be
+    /// missing.
     pub fn maker_of(&self, thing: HostObject<'_>) -> Option<&str> {
         let before = match thing {
             HostObject::Path(path) => path.ancestors().filter_map(|at| self.certain.get(at)).max().copied().unwrap_or_default(),
@@ -163,16 +165,18 @@ impl Overlay {
         self.maker_since(before, thing)
     }
 
-    /// The same where the plan has made an empty directory above it since.
+    /// Returns what `maker_of` does, but also considers actions from before the plan removed the path or made an empty directory above it.
     pub(crate) fn maker_ever_of(&self, thing: HostObject<'_>) -> Option<&str> {
         self.maker_since(0, thing)
     }
 
-    /// The package before that may bring a thing, as a noun: of several the first one whose name says most.
+    /// Returns the description of the earlier planned package that most likely brings `thing`; the first of equally likely ones.
     pub(crate) fn package_with(&self, thing: HostObject<'_>) -> Option<&str> {
         likeliest_package(&self.makers, &Question::of(thing)).map(|maker| maker.what.as_str())
     }
 
+    /// Returns the description of a planned action that may create `thing`, skipping the first `before` actions. Prefers one with known
+    /// effects to an arbitrary command.
     fn maker_since(&self, before: usize, thing: HostObject<'_>) -> Option<&str> {
         let question = Question::of(thing);
         let mut makers = self.makers.get(before..).unwrap_or_default().iter().filter(|maker| {
@@ -188,13 +192,13 @@ impl Overlay {
         Some(&if is_package { likeliest().unwrap_or(telling) } else { telling }.what)
     }
 
-    /// The programs that came before, and that may have done anything, as nouns.
+    /// Returns the descriptions of the earlier planned commands that may have any effect.
     pub(crate) fn programs(&self) -> impl Iterator<Item = &str> {
         self.makers.iter().filter(|maker| matches!(maker.makes, PossibleEffects::Anything)).map(|maker| maker.what.as_str())
     }
 
-    /// The same for a thing that a task cannot do without: packages may name their users, units and programs as they like, so any
-    /// of them may bring it.
+    /// Returns the description of an earlier planned action that may create a thing that a task needs. Unlike in `maker_of`, any package
+    /// counts for a user, unit or program, as packages name those freely.
     pub(crate) fn provider_of(&self, thing: HostObject<'_>) -> Option<&str> {
         match thing {
             HostObject::Path(_) => self.maker_of(thing),
@@ -207,7 +211,7 @@ impl Overlay {
         self.makers.iter().any(|maker| matches!(maker.makes, PossibleEffects::Started))
     }
 
-    /// Remembers which directories were only taken for new and empty since `certain` was all that was certain.
+    /// Marks the directories that the plan has created since the snapshot `certain` as only presumed to be new and empty.
     pub(crate) fn presume_since(&mut self, certain: &BTreeMap<PathBuf, usize>) {
         let is_new = |path: &&PathBuf| !certain.contains_key(*path) && matches!(self.nodes.get(*path), Some(Some(_)));
         self.presumed.extend(self.certain.keys().filter(is_new).cloned());
@@ -240,7 +244,8 @@ impl Overlay {
         self.states_of("user").filter_map(|(name, _)| Some((name.to_string(), self.home_of(name)?.to_string()))).collect()
     }
 
-    /// What is known about a path that has no link on the way to it.
+    /// Looks up a path without symlinks on the way: the plan has put a node there, makes it missing, or leaves the answer to the real file
+    /// system.
     pub(crate) fn say(&self, path: &Path) -> OverlayEntry<'_> {
         if self.nodes.is_empty() {
             return OverlayEntry::Nothing;
@@ -259,7 +264,7 @@ impl Overlay {
         OverlayEntry::Nothing
     }
 
-    /// Puts something at a path.
+    /// Records that the plan puts a file, directory or link at a path.
     pub(crate) fn put(&mut self, mut path: PathBuf, node: Node) {
         // A plan may have hundreds of thousands of them.
         path.shrink_to_fit();
@@ -271,12 +276,12 @@ impl Overlay {
         self.nodes.insert(path, Some(node));
     }
 
-    /// Gives what is at a path other attributes: what it holds stays as uncertain as it was.
+    /// Records new attributes (mode, owner, times) for a path. Unlike `put`, leaves its content as uncertain as it was.
     pub(crate) fn dress(&mut self, path: PathBuf, node: Node) {
         self.nodes.insert(path, Some(node));
     }
 
-    /// Takes away what is at a path and below it.
+    /// Records that the plan removes a path and everything below it.
     pub(crate) fn remove(&mut self, path: &Path) {
         let below: Vec<PathBuf> =
             self.nodes.range(path.to_path_buf()..).map(|(p, _)| p.clone()).take_while(|p| p.starts_with(path)).collect();

@@ -26,10 +26,12 @@ pub(crate) struct Early {
 }
 
 impl Early {
+    /// Resets the streaming of changes for a new module run.
     pub(crate) fn begin(&mut self) {
         (self.request, self.told, self.has_told) = (None, 0, false);
     }
 
+    /// Sends a batch of changes to the callback ahead of the response, if one is set and the request allows it.
     fn tell(&mut self, changes: Vec<Change>) {
         if let (Some(outlet), Some(id)) = (&mut self.outlet, self.request) {
             let count = changes.len();
@@ -41,7 +43,7 @@ impl Early {
 }
 
 impl Host {
-    /// Ends a module run: the changes recorded since `begin`, but for those that were told early.
+    /// Ends a module run and returns the changes recorded since `begin`, except those that were streamed already.
     pub fn finish(&mut self) -> Vec<Change> {
         if self.early.has_told {
             // Of what was told, some may have been taken back since.
@@ -50,17 +52,19 @@ impl Host {
         std::mem::take(&mut self.changes)
     }
 
-    /// Who hears of changes before a module run is done.
+    /// Sets the callback that receives batches of changes before a module run ends. It is given the request id, the number of earlier
+    /// changes that still count, and the batch.
     pub fn tell_changes_early(&mut self, outlet: impl FnMut(u64, usize, Vec<Change>) + Send + 'static) {
         self.early.outlet = Some(Box::new(outlet));
     }
 
-    /// The changes of the module run that began, which this request asks for, may be told early.
+    /// Allows the changes of the current module run to be streamed before its response, under this request id.
     pub fn may_tell_early(&mut self, request: u64) {
         self.early.request = Some(request);
     }
 
-    /// Tells the changes so far where they are many; for module runs that do not look at them again.
+    /// Streams the recorded changes and frees them if there are at least `MANY` and streaming is allowed. For modules that do not read
+    /// their changes again.
     pub fn tell_many(&mut self) {
         if self.changes.len() >= MANY && self.early.request.is_some() && self.early.outlet.is_some() {
             let changes = std::mem::take(&mut self.changes);
@@ -74,7 +78,7 @@ impl Host {
         self.early.told = 0;
     }
 
-    /// Does something whose changes are nobody's.
+    /// Runs `work` and discards the changes that it records.
     pub(crate) fn without_changes<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         let (changes, request) = (std::mem::take(&mut self.changes), self.early.request.take());
         let done = work(self);
@@ -82,7 +86,7 @@ impl Host {
         done
     }
 
-    /// What the module run that ended manages; to be asked after `finish`.
+    /// Removes and returns the resources that the module run manages. Call it after `finish`.
     pub fn take_declared(&mut self) -> Vec<Resource> {
         self.noted.clear();
         std::mem::take(&mut self.declared)
@@ -121,7 +125,7 @@ impl Host {
         self.hides_all || self.secret_files.as_ref().is_some_and(|files| files.contains(&tidy(path)))
     }
 
-    /// A secret is written into a file: nothing is to show it from now on.
+    /// Marks a file as holding a secret, so that its content is redacted from now on.
     pub(crate) fn hold_secret(&mut self, path: &Path) {
         self.holds_secret(path);
         self.secret_files.get_or_insert_default().insert(tidy(path));
@@ -130,6 +134,7 @@ impl Host {
         self.note(resource);
     }
 
+    /// Adds a resource to those that the task manages, merging it with an earlier entry of the same kind and name.
     fn note(&mut self, mut resource: Resource) {
         if self.is_uncounted {
             return;
@@ -158,7 +163,8 @@ impl Host {
         }
     }
 
-    /// Something is about to change: whatever becomes of this run, the handlers that this notifies are written down.
+    /// Writes the task's journal entry and pending handlers to disk before its first change, so that they survive an interrupted run.
+    /// Writes nothing in a plan.
     pub(crate) fn expect_change(&mut self) {
         if self.live
             && let Some(beginning) = self.beginning.take()
@@ -206,8 +212,8 @@ impl Host {
         self.changes.pop();
     }
 
-    /// Says `what` instead of the content in the changes recorded after the first so many: it is secret, or another one each
-    /// time it is made.
+    /// Redacts the `content` field of all changes from the index `from` on, showing `what` instead. For content that is secret or differs
+    /// each time it is generated.
     pub fn veil(&mut self, from: usize, what: &str) {
         for field in self.changes.iter_mut().skip(from).flat_map(|c| &mut c.fields).filter(|f| f.name == "content") {
             if !matches!(field.before, protocol::value::Value::Null | protocol::value::Value::Unknown(_)) {

@@ -35,17 +35,18 @@ const MAKING: u64 = 30;
 /// How long putting back may take before nobody waits for it any more.
 const PATIENCE: Duration = Duration::from_secs(30);
 
+/// Returns the folder of the rollback timer `id`; `None` if there is no home folder.
 fn folder(id: &str) -> Option<PathBuf> {
     let name: String = Sha256::digest(id).iter().take(8).map(|byte| format!("{byte:02x}")).collect();
     Some(store::place("guards")?.join(name))
 }
 
 impl Host {
-    /// Whether all that a task changes can be put back; `again` also takes commands, which are then run once more. Other modules record
-    /// words for people as commands.
+    /// Checks that `revert_after` can roll back all of a task's changes. With `guard.again`, those of `command` and `shell` pass too, as
+    /// they are run again; other modules record only descriptions as commands.
     ///
     /// # Errors
-    /// What cannot.
+    /// Names the first change that cannot be rolled back.
     pub fn may_guard(&mut self, guard: &RollbackTimer, module: &str, changes: &[Change]) -> Result<(), ModuleError> {
         let again = guard.again && matches!(module, "command" | "shell");
         let stays = changes.iter().find(|change| !before::is_known(change, again));
@@ -55,10 +56,10 @@ impl Host {
         Err(Failure::new(message).hint(hint).into())
     }
 
-    /// Keeps what changes are about to replace, and begins to count.
+    /// Backs up what `changes` are about to replace, writes the rollback script, and starts the rollback timer.
     ///
     /// # Errors
-    /// When it cannot be kept: then nothing is to be changed.
+    /// The backup or the timer fails; the caller must then change nothing.
     pub fn arm(&mut self, guard: &RollbackTimer, changes: &[Change]) -> Result<(), ModuleError> {
         let folder = folder(&guard.id).ok_or_else(|| ModuleError::failed("`revert_after` has no home folder to keep anything in"))?;
         let refuse = |e: io::Error| {
@@ -83,11 +84,11 @@ impl Host {
     }
 }
 
-/// The change is made: from now on counts how long `engine` has to come in anew. Programs that ask a firewall for each thing may have taken
-/// longer than that.
+/// Restarts the rollback timer once the change is made, so that `engine` has the full time to reconnect: firewall tools that are called for
+/// each rule may have taken longer than that. Does nothing if the timer has fired or is disarmed.
 pub fn count_anew(guard: &RollbackTimer) {
     let Some(folder) = folder(&guard.id) else { return };
-    let former = armed(&folder);
+    let former = armed_tokens(&folder);
     let token = folder.join(format!("armed-made-{}", former.len()));
     // Decided already.
     if former.is_empty() || former.contains(&token) {
@@ -100,13 +101,13 @@ pub fn count_anew(guard: &RollbackTimer) {
     }
 }
 
-/// The tokens of those who count.
-fn armed(folder: &Path) -> Vec<PathBuf> {
+/// Returns the token files in a rollback timer's folder, one for each countdown that is still armed.
+fn armed_tokens(folder: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     paths.filter(|path| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("armed-"))).collect()
 }
 
-/// Starts the shell that puts back when the time is over.
+/// Starts a detached shell that runs the rollback script after `seconds`, unless `token` has been removed by then.
 fn count_down(folder: &Path, token: &Path, seconds: u64) -> io::Result<()> {
     let path = |path: &Path| quoted(&path.display().to_string());
     let (home, token) = (path(folder), path(token));
@@ -138,10 +139,11 @@ fn count_down(folder: &Path, token: &Path, seconds: u64) -> io::Result<()> {
     Ok(())
 }
 
-/// What has become of a guard; `disarm` lets the changes stay, if that is not decided yet.
+/// Returns the state of the rollback timer `id`. `disarm` cancels the timer and keeps the changes, unless it has fired. Waits up to
+/// `PATIENCE` for a rollback in progress.
 pub fn look(id: &str, disarm: bool) -> RollbackState {
     let Some(folder) = folder(id) else { return RollbackState::Disarmed };
-    let tokens = armed(&folder);
+    let tokens = armed_tokens(&folder);
     if !disarm && !tokens.is_empty() {
         return RollbackState::Armed;
     }
@@ -167,7 +169,7 @@ pub fn look(id: &str, disarm: bool) -> RollbackState {
     RollbackState::PutBack(names)
 }
 
-/// Removes what was kept, unless a guard is still armed.
+/// Removes the backups of all rollback timers that are neither armed nor rolling back.
 pub fn clean_up() {
     // Only runs that broke off and may be resumed ask when something was put back.
     if let Some(mark) = store::place(PUT_BACK).filter(|_| !crate::state::journal::any_broke_off()) {

@@ -42,19 +42,19 @@ pub struct Kind {
 }
 
 impl Kind {
-    /// That of single values.
+    /// Returns the type of a single value with this name, such as `string`.
     pub const fn of(word: &'static str) -> Kind {
         Kind { word, lists: 0, options: &[] }
     }
-    /// That of lists of these.
+    /// Returns the type "list of" this type.
     pub const fn listed(self) -> Kind {
         Kind { lists: self.lists + 1, ..self }
     }
-    /// That of dictionaries which hold these options and no others.
+    /// Returns this type with its dictionaries restricted to these suboptions.
     pub const fn with(self, options: &'static [Argument]) -> Kind {
         Kind { options, ..self }
     }
-    /// What its dictionaries hold; empty where there are none, or where their keys are free.
+    /// Returns the suboptions of the type's dictionaries; empty if it has no dictionaries or their keys are free.
     pub const fn options(self) -> &'static [Argument] {
         self.options
     }
@@ -67,12 +67,12 @@ impl fmt::Display for Kind {
     }
 }
 
-/// What only reference pages show: the agent travels without it.
+/// Returns trimmed documentation text, or an empty string in the agent build, which is kept small.
 pub const fn page(text: &'static str) -> &'static str {
     if cfg!(feature = "agent") { "" } else { text.trim_ascii() }
 }
 
-/// A default as written, likewise.
+/// Returns a default's source text for reference pages, or `None` in the agent build, which is kept small.
 pub const fn shown(default: Option<&'static str>) -> Option<&'static str> {
     if cfg!(feature = "agent") { None } else { default }
 }
@@ -191,7 +191,7 @@ pub fn refuse_none_of(module: &str, given: &Map, declared: &[Argument], one_of: 
     Err(ArgumentError { argument: None, message, hint: None, familiar })
 }
 
-/// Refuses values that are none of the words that their arguments allow, where the others cannot be read yet.
+/// Checks only that single-valued arguments are among their allowed choices; for when the other arguments cannot be parsed yet.
 ///
 /// # Errors
 /// The first such value.
@@ -207,10 +207,10 @@ pub fn refuse_other_words(module: &str, given: &Map, declared: &[Argument]) -> R
     reading.end(())
 }
 
-/// Which of these words a value is.
+/// Returns the index of a value among `choices`, reading booleans as `yes` and `no`.
 ///
 /// # Errors
-/// What completes "must be …, not …".
+/// The value is none of them; the text reads "must be one of …, not …".
 pub fn chosen(value: &Value, choices: &[&str]) -> Result<usize, String> {
     // YAML reads `yes` and `no` as truth values before a module sees them.
     let text = match value.reveal() {
@@ -244,7 +244,7 @@ pub struct Reading<'a> {
 }
 
 impl<'a> Reading<'a> {
-    /// Begins: an unknown or missing name is the first mistake.
+    /// Starts parsing a task's arguments, recording an unknown or missing argument as the first error.
     pub fn of(module: &'a str, given: &'a Map, declared: &'a [Argument]) -> Reading<'a> {
         let mistake = refuse_unknown(module, given, declared).and_then(|()| refuse_missing(module, given, declared)).err();
         Reading { module, given, declared: declared.iter(), mistake }
@@ -283,6 +283,7 @@ impl<'a> Reading<'a> {
         Some((argument, find(self.given, argument)))
     }
 
+    /// Records the error for an argument's invalid value, with the nearest of `choices` as a hint.
     fn refuse(&mut self, argument: &Argument, name: &str, value: &Value, why: &str, choices: &[&str]) {
         let hint = value.as_str().and_then(|s| nearest(s, choices.iter().copied())).map(|n| format!("did you mean `{n}`?"));
         let message = format!("argument `{name}` of `{}` {why}", self.module);

@@ -3,7 +3,8 @@
 /// Where bytes that are not UTF-8 stand as characters: the last of the private ones, which no text uses.
 const STRAY: u32 = 0x10_ff00;
 
-/// Whether such characters may stand in a text: all begin with this byte, which hardly any other does.
+/// Returns false if `text` certainly has none of the private-use characters that stand for invalid bytes. They all start with the rare byte
+/// 0xF4.
 fn may_have_strays(text: &str) -> bool {
     text.as_bytes().contains(&0xf4)
 }
@@ -31,7 +32,8 @@ fn stray_byte(c: char) -> Option<u8> {
     u8::try_from(u32::from(c).wrapping_sub(STRAY)).ok().filter(|byte| *byte >= 0x80)
 }
 
-/// Bytes as people read them: what is not UTF-8 stands as `\xe9`. `None` if they are no text, or if that would read like another one.
+/// Returns bytes as text for display, with invalid UTF-8 escaped as `\xe9`. Returns `None` if they look binary or the escapes would be
+/// ambiguous.
 pub fn readable(bytes: &[u8]) -> Option<String> {
     let control = |byte: &u8| *byte < 0x20 && !matches!(byte, b'\t' | b'\n' | b'\r' | 0x0c | 0x1b);
     if let Ok(text) = std::str::from_utf8(bytes) {
@@ -50,7 +52,7 @@ pub fn readable(bytes: &[u8]) -> Option<String> {
     text.then_some(out)
 }
 
-/// A text of [`lossless`] as people read it.
+/// Converts a text from [`lossless`] for display, showing its invalid bytes as `\xe9`.
 pub fn legible(text: &str) -> String {
     if !may_have_strays(text) {
         return text.to_owned();

@@ -84,17 +84,17 @@ impl std::str::FromStr for Named {
 }
 
 impl Named {
-    /// Whether a resource is among them.
+    /// Returns true if both wildcard patterns match a resource's kind and name.
     pub fn covers(&self, kind: &str, name: &str) -> bool {
         matches(&self.kind, kind) && self.is_called(name)
     }
 
-    /// The same, whatever its kind.
+    /// Returns true if the name pattern matches `name`, whatever the kind.
     pub fn is_called(&self, name: &str) -> bool {
         matches(&self.name, name)
     }
 
-    /// Whether a change is of one of them, or makes the directory that one is to stand in.
+    /// Returns true if a change is to a matching resource, or creates a parent directory of the named path.
     pub fn needs(&self, change: &Change) -> bool {
         let makes = change.action == Action::Create && change.kind == "directory";
         self.covers(&change.kind, &change.name) || makes && Path::new(&self.name).starts_with(&change.name)
@@ -115,7 +115,8 @@ impl Change {
     pub fn new(action: Action, kind: &str, name: impl Into<String>) -> Change {
         Change { action, kind: kind.to_string(), name: name.into(), fields: Vec::new(), needed: false, brought_by: None }
     }
-    /// Whether a plan can tell that it will come about: what something else may have done by then may not be left to do.
+    /// Returns true if a planned change is certain to happen; false if an earlier task may have made it already, or only parts of the
+    /// content are known.
     pub fn is_sure(&self) -> bool {
         let is_whole = |field: &Field| {
             field.name == "content" && field.partial.is_none() && matches!(&field.after, Value::Str(text) if !text.is_empty())
@@ -125,13 +126,13 @@ impl Change {
             None => !self.fields.iter().all(|field| field.partial.is_some()) || self.fields.is_empty(),
         }
     }
-    /// Whether a plan tells in words alone what becomes of a file that it does not know: there may be nothing that the words mean.
+    /// Returns true if the plan only describes in words an edit of a file whose content it does not know, so the edit may match nothing.
     pub fn may_find_nothing(&self) -> bool {
         let in_words =
             |field: &Field| field.partial == Some(Partial::Lines) && matches!(&field.after, Value::Str(text) if !text.ends_with('\n'));
         self.brought_by.is_none() && !self.fields.is_empty() && self.fields.iter().all(in_words)
     }
-    /// Whether it is one of state: what merely happens (a restart, a command, package lists that are fetched) is none that lasts.
+    /// Returns true if the change alters lasting state; false for mere events: a restart, reload, remount, command or package list update.
     pub fn lasts(&self) -> bool {
         let happens = |value: &Value| matches!(value.as_str(), Some("restarted" | "reloaded" | "remounted"));
         !self.may_be_none() && !self.fields.iter().any(|field| field.name == "state" && happens(&field.after))
@@ -146,8 +147,7 @@ impl Change {
             _ => false,
         }
     }
-    /// Whether a task that says that it changes nothing (`changed_when`) may mean it: programs run, and package lists are fetched, for
-    /// what is done with them.
+    /// Returns true if `changed_when` may rightly declare this to be no change: a command that runs, or an update of package lists.
     pub fn may_be_none(&self) -> bool {
         self.action == Action::Run || self.kind == PACKAGE_LISTS
     }

@@ -222,7 +222,7 @@ impl Resource {
         Some(Resource { kind: change.kind.clone(), name: change.name.clone(), absent, made, whole: false, mark: None, secret: false })
     }
 
-    /// This project has put its part into it, and with that perhaps made it.
+    /// Marks a resource that this project adds a part to as `made`; `whole` then tells whether it also created the resource.
     pub fn gets_a_part(&mut self) {
         (self.whole, self.made) = (self.made, true);
     }
@@ -249,7 +249,7 @@ impl Seen {
 }
 
 impl Ledger {
-    /// Writes down a run that is over, with the tasks that it did in their order; nothing, where it found everything as it was.
+    /// Records a finished run and its tasks in order; records nothing if nothing changed or failed and the tasks are the same.
     pub fn close(&mut self, run: Run, seen: Vec<Seen>) {
         let before = self.tasks.clone();
         self.declare(&run, seen);
@@ -263,7 +263,7 @@ impl Ledger {
         self.runs.drain(..spare);
     }
 
-    /// What a project no longer declares for a host, were this run over; and what others still declare of the same, with who does.
+    /// Returns the tasks that would be orphaned if this run ended now, and their resources that others still declare, with who does.
     pub fn undeclared(mut self, run: &Run, seen: Vec<Seen>) -> (Vec<Task>, Vec<(Resource, String)>) {
         self.declare(run, seen);
         let is_own = |task: &Task| task.project == run.project && run.hosts.iter().any(|host| host.host == task.host);
@@ -282,7 +282,7 @@ impl Ledger {
         (gone, others)
     }
 
-    /// Forgets what was undone of a task, but for what stayed and may still go.
+    /// Reduces an undone task to the resources that are left of it, and removes it if there are none.
     pub fn forget(&mut self, undone: &Undone) {
         for task in self.tasks.iter_mut().filter(|task| task.is(&undone.task)) {
             task.resources.clone_from(&undone.left);
@@ -291,7 +291,7 @@ impl Ledger {
         self.tasks.retain(|task| !task.resources.is_empty());
     }
 
-    /// Gives the tasks of a project another name for it, or forgets them: how many there were. What they made stays as it is.
+    /// Moves a project's tasks to the project `to`, or forgets them if `None`, and returns their number. Resources stay as they are.
     pub fn rename(&mut self, project: &str, to: Option<&str>) -> usize {
         let is_own = |task: &Task| task.project == project;
         let count = self.tasks.iter().filter(|task| is_own(task)).count();
@@ -326,7 +326,7 @@ impl Ledger {
         }
     }
 
-    /// Under which other names a host knows what a run declares for it: those of other projects, and other names of the host.
+    /// Returns the other project or host names under which the ledger has some of this run's tasks, with counts of the overlap.
     pub fn known_as(&self, run: &Run, seen: &[Seen]) -> Vec<Known> {
         let Some(own) = run.hosts.first() else { return Vec::new() };
         let declared: Vec<&Seen> = seen.iter().filter(|seen| seen.record.host == own.host && !seen.resources.is_empty()).collect();
@@ -360,7 +360,7 @@ impl Ledger {
         names.into_iter().map(known).filter(|known| known.same > 0).collect()
     }
 
-    /// The tasks that may be another project's of the same name: other clones declared them last.
+    /// Returns true if a task may belong to another project of the same name, because a different clone declared it last.
     pub fn is_doubtful(&self, run: &Run, task: &Task) -> bool {
         let Some(own) = &run.clone else { return false };
         match &task.clone {
@@ -402,7 +402,7 @@ impl Ledger {
                 Task { project, host, name, place, module, identity, args, environment, since, set, dropped: None, clone, resources };
             new.push(task);
         }
-        settle(&mut new);
+        keep_final_states(&mut new);
         for task in &mut old {
             let own = |host: &HostRun| host.complete && host.host == task.host;
             if task.project == run.project && task.dropped.is_none() && run.hosts.iter().any(own) {
@@ -421,8 +421,8 @@ impl Ledger {
     }
 }
 
-/// Leaves each resource as the last task of the run left it: what one made and a later one removed was not meant to stay.
-fn settle(tasks: &mut Vec<Task>) {
+/// Drops the resource entries that a later task of the run reverses: what one made and a later one removed was not meant to stay.
+fn keep_final_states(tasks: &mut Vec<Task>) {
     let mut last: HashMap<(String, String), bool> = HashMap::new();
     for resource in tasks.iter().flat_map(|task| &task.resources) {
         last.insert((resource.kind.clone(), resource.name.clone()), resource.absent);
@@ -441,8 +441,8 @@ impl Task {
     }
 }
 
-/// What a task manages. Some kinds tell all of it only when they change it (the folders made on the way to one): the same words
-/// that changed nothing manage what they did before.
+/// Returns the resources that a task manages. An unchanged task keeps those of its earlier entry `before`, since some kinds report all of
+/// them only on change (such as created parent folders).
 fn managed(before: Option<&Task>, seen: &Seen) -> Vec<Resource> {
     let is_known = |task: &&Task| task.identity == seen.record.identity || seen.resources.is_empty();
     let Some(before) = before.filter(|task| !seen.changed && is_known(task)) else {
@@ -453,7 +453,7 @@ fn managed(before: Option<&Task>, seen: &Seen) -> Vec<Resource> {
     before.resources.iter().map(now).collect()
 }
 
-/// The tasks in an order of their own: that of projects is the order in which they were applied.
+/// Returns the tasks sorted for comparing; the ledger itself has projects in the order in which they were applied.
 fn in_order(tasks: &[Task]) -> Vec<&Task> {
     let mut all: Vec<&Task> = tasks.iter().collect();
     all.sort_by_key(|task| (&task.project, &task.host, &task.place, &task.identity));
@@ -482,8 +482,8 @@ fn reworded(old: &[Task], seen: &[Seen]) -> HashMap<usize, String> {
     pairs.flat_map(|(before, numbers)| numbers.into_iter().zip(before.iter().map(|task| task.identity.clone()))).collect()
 }
 
-/// Takes out what earlier runs wrote down of the same task: the same words, or another wording for the same resources. `earlier` is the
-/// identity that it had before, if that is known.
+/// Removes and returns the ledger's earlier entry for a task: the one with the same identity, with its former identity `earlier`, or with
+/// the same resources.
 fn take(old: &mut Vec<Task>, seen: &Seen, earlier: Option<&str>) -> Option<Task> {
     let own = |task: &Task| (&task.project, &task.host, &task.module) == (&seen.record.project, &seen.record.host, &seen.module);
     let same = |task: &Task| {

@@ -90,7 +90,7 @@ impl Listing {
         Entries { left: &self.0 }
     }
 
-    /// What follows where [`Entries::left`] said that so many bytes were left.
+    /// Returns the entries in the last `left` bytes of the listing, to resume at a position from [`Entries::left`].
     pub fn last(&self, left: usize) -> Entries<'_> {
         Entries { left: self.0.get(self.0.len().saturating_sub(left)..).unwrap_or_default() }
     }
@@ -108,12 +108,14 @@ impl<'a> Entries<'a> {
         self.left.len()
     }
 
+    /// Consumes and returns the next NUL-terminated field.
     fn part(&mut self) -> Option<&'a str> {
         let (part, left) = self.left.split_once('\0')?;
         self.left = left;
         Some(part)
     }
 
+    /// Consumes the next field as a path, decoding Base64 unless `is_text`.
     fn name(&mut self, is_text: bool) -> Option<PathBuf> {
         let name = self.part()?;
         if is_text { Some(name.into()) } else { BASE64.decode(name).ok().map(|bytes| OsString::from_vec(bytes).into()) }

@@ -321,13 +321,13 @@ pub struct RunIdentity {
 }
 
 impl RunIdentity {
-    /// As a word of a command line that no shell reads anything into.
+    /// Encodes the identity as URL-safe Base64 of its JSON, which needs no quoting on a command line.
     pub fn to_word(&self) -> String {
         // Texts alone always have a form in JSON.
         URL_SAFE_NO_PAD.encode(serde_json::to_vec(self).unwrap_or_default())
     }
 
-    /// The claim that such a word stands for.
+    /// Decodes an identity from `to_word`; `None` if the word is malformed.
     pub fn of_word(word: &str) -> Option<RunIdentity> {
         serde_json::from_slice(&URL_SAFE_NO_PAD.decode(word).ok()?).ok()
     }

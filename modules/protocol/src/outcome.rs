@@ -103,12 +103,12 @@ impl ModuleError {
     pub fn failed(message: impl Into<String>) -> ModuleError {
         Failure::new(message).into()
     }
-    /// The same with another text as the `msg` that playbooks look at.
+    /// Sets the `msg` return value of a failure, which playbooks see instead of its message. Leaves `Unknown` as it is.
     #[must_use]
     pub fn returning(self, msg: impl Into<String>) -> ModuleError {
         self.telling("msg", msg.into())
     }
-    /// The same with another return value.
+    /// Adds a return value to a failure. Leaves `Unknown` as it is.
     #[must_use]
     pub fn telling(mut self, name: &str, value: impl Into<Value>) -> ModuleError {
         if let ModuleError::Failed(failure) = &mut self {
@@ -116,7 +116,7 @@ impl ModuleError {
         }
         self
     }
-    /// The same of a program that did not even begin.
+    /// Marks a failure as having happened before its program started, so that nothing has changed.
     pub fn before_anything(mut self) -> ModuleError {
         if let ModuleError::Failed(failure) = &mut self {
             failure.before_anything = true;

@@ -57,11 +57,11 @@ pub struct Hidden {
 pub const COVER: &str = "(sensitive)";
 
 impl Hidden {
-    /// The text that it was decrypted from, if it was.
+    /// Returns the encrypted text that the secret was decrypted from, if any.
     pub fn sealed(&self) -> Option<&Arc<str>> {
         self.sealed.as_ref()
     }
-    /// What may be shown of it: a text with covers in the places of secrets.
+    /// Returns the partly redacted text that may be displayed for the secret, if it has one.
     pub fn shown(&self) -> Option<&Arc<str>> {
         self.shown.as_ref()
     }
@@ -157,12 +157,12 @@ impl Value {
         }
     }
 
-    /// Marks the value secret, of which this may be shown.
+    /// Marks the value as secret, with `text` as the partly redacted form that may be displayed.
     pub fn into_secret_shown_as(self, text: impl AsRef<str>) -> Value {
         Value::Secret(Arc::new(Hidden { value: self.reveal().clone(), sealed: None, shown: Some(text.as_ref().into()) }))
     }
 
-    /// Marks the value secret, as what came out of this encrypted text.
+    /// Marks the value as secret, and keeps the encrypted `text` that it was decrypted from.
     pub fn into_sealed(self, text: Arc<str>) -> Value {
         Value::Secret(Arc::new(Hidden { value: self.reveal().clone(), sealed: Some(text), shown: None }))
     }
@@ -193,6 +193,7 @@ impl Value {
         if self.has_secret() { self.covered() } else { self.clone() }
     }
 
+    /// Returns a deep copy with every secret replaced by `(sensitive)`.
     fn covered(&self) -> Value {
         match self {
             Value::Secret(_) => Value::str(COVER),

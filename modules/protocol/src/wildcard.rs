@@ -36,7 +36,8 @@ fn after_one(pattern: &str, c: char) -> Option<&str> {
     }
 }
 
-/// What stands behind an opening bracket: whether it means all others, its members, and what follows. `None` if it is never closed.
+/// Parses a bracket expression from just after its `[`. Returns whether it is negated, its members, and the rest of the pattern; `None` if
+/// it is unclosed.
 fn set_of(text: &str) -> Option<(bool, &str, &str)> {
     let members = text.strip_prefix(['!', '^']);
     let (inverted, members) = (members.is_some(), members.unwrap_or(text));

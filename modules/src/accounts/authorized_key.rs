@@ -106,6 +106,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.path.is_some() { host.describe(&file, outcome) } else { Ok(outcome) }
 }
 
+/// Writes the keys file and, with `manage_dir`, makes its folder. Owner and mode 0600 are set if the file is new (`fresh`) or `manage_dir`
+/// is on.
 fn write(args: &Args, group: Option<String>, host: &mut Host, file: &Path, fresh: bool, text: Vec<u8>) -> Result<(), ModuleError> {
     let owned = |entry: Entry, mode: u32| Desired {
         entry: Some(entry),
@@ -174,6 +176,7 @@ impl Key {
     }
 }
 
+/// Parses a public key line and applies the task's `key_options` and `comment`. Fails if the result would not be read back as the same key.
 fn key(line: &str, args: &Args) -> Result<Key, ModuleError> {
     let mut key = Key::parse(line).ok_or_else(|| {
         Failure::new(format!("invalid key specified: {line}")).hint("a public key starts with its type, e.g. ssh-ed25519")
@@ -202,7 +205,8 @@ fn distinct(mut keys: Vec<Key>) -> Vec<Key> {
     keys
 }
 
-/// The file with the keys in it, or without them; other lines stay unless only these keys may be there.
+/// Returns the file's lines with `keys` added or updated if `present`, else removed. With `present` and `exclusive`, all other keys are
+/// removed.
 fn edit(mut lines: Lines, keys: &[Key], present: bool, exclusive: bool) -> Result<Lines, ModuleError> {
     let mut left: Vec<&Key> = keys.iter().collect();
     lines.retain(|line| {

@@ -97,7 +97,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("msg", msg))
 }
 
-/// A salt that this host and file have for the user: what a plan shows is what apply writes.
+/// Derives a salt from the machine id, the file's path and the user name, so that a plan shows the hash that apply writes.
 fn salt(path: &Path, name: &str, host: &mut Host) -> Result<String, ModuleError> {
     let machine = host.files().read(Path::new("/etc/machine-id"))?.unwrap_or_default();
     let mut digest = Sha256::new();
@@ -110,15 +110,15 @@ fn hashed(scheme: Scheme, password: &str, salt: &str, host: &mut Host) -> Result
     match scheme {
         Scheme::Plaintext => Ok(password.to_string()),
         Scheme::Sha1 => Ok(format!("{{SHA}}{}", STANDARD.encode(Sha1::digest(password.as_bytes())))),
-        Scheme::Apr => crypted("-apr1", password, salt, host),
-        Scheme::Md5 => crypted("-1", password, salt, host),
-        Scheme::Sha256 => crypted("-5", password, salt, host),
-        Scheme::Sha512 => crypted("-6", password, salt, host),
+        Scheme::Apr => openssl_passwd("-apr1", password, salt, host),
+        Scheme::Md5 => openssl_passwd("-1", password, salt, host),
+        Scheme::Sha256 => openssl_passwd("-5", password, salt, host),
+        Scheme::Sha512 => openssl_passwd("-6", password, salt, host),
     }
 }
 
-/// Asks openssl, to which the password goes on standard input.
-fn crypted(flag: &str, password: &str, salt: &str, host: &mut Host) -> Result<String, ModuleError> {
+/// Hashes a password with `openssl passwd` and the scheme option `flag`, passing the password on stdin.
+fn openssl_passwd(flag: &str, password: &str, salt: &str, host: &mut Host) -> Result<String, ModuleError> {
     if !host.has_program("openssl") {
         return Err(host.missing_program("openssl", "install the package `openssl`, or choose `hash_scheme: ldap_sha1`"));
     }
@@ -135,7 +135,7 @@ fn fits(password: &str, hash: &str, host: &mut Host) -> Result<bool, ModuleError
     for (prefix, flag) in [("$apr1$", "-apr1"), ("$1$", "-1"), ("$5$", "-5"), ("$6$", "-6")] {
         if let Some(salt) = hash.strip_prefix(prefix).and_then(|rest| rest.split('$').next()) {
             // With rounds of its own it is none that openssl makes.
-            return Ok(!salt.starts_with("rounds=") && crypted(flag, password, salt, host)? == hash);
+            return Ok(!salt.starts_with("rounds=") && openssl_passwd(flag, password, salt, host)? == hash);
         }
     }
     Ok(!hash.starts_with('$') && hash == password)

@@ -48,7 +48,8 @@ module! {
     examples: [r#"{"domain": "@app", "limit_type": "soft", "limit_item": "nofile", "value": 65536, "dest": "/scratch/limits.conf"}"#],
 }
 
-fn is_none(value: &str) -> bool {
+/// Returns true if a value means no limit: `unlimited`, `infinity` or `-1`.
+fn is_unlimited(value: &str) -> bool {
     matches!(value, "unlimited" | "infinity" | "-1")
 }
 
@@ -60,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let number: Option<i64> = args.value.parse().ok();
     let fits = match signed {
         true => number.is_some_and(|n| (-20..=19).contains(&n)),
-        false => is_none(&args.value) || number.is_some_and(|n| n >= 0),
+        false => is_unlimited(&args.value) || number.is_some_and(|n| n >= 0),
     };
     if !fits && args.limit_item != Item::Chroot {
         let message = if signed {
@@ -81,7 +82,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(host.with_copy(outcome, kept))
 }
 
-/// Gives the file the limit; the answer is its line.
+/// Sets the task's limit in the file's lines, removing duplicates, and returns the resulting line.
 fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
     let (domain, kind, item) = (word(&args.domain)?, args.limit_type.word(), args.limit_item.word());
     word(&args.value)?;
@@ -102,7 +103,7 @@ fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
             lines.remove(at);
             continue;
         }
-        let value = chosen(args, there);
+        let value = value_to_write(args, there);
         let new = if value == there && old.ends_with(&comment) { old.to_string() } else { line(value) };
         lines.set(at, &new)?;
         said = Some(new);
@@ -119,11 +120,11 @@ fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
     }
 }
 
-/// The value that stays or comes.
-fn chosen<'a>(args: &'a Args, there: &'a str) -> &'a str {
-    let size = |value: &str| if is_none(value) { i64::MAX } else { value.parse().unwrap_or(0) };
+/// Returns the existing value `there` if `use_max` or `use_min` keeps it or both mean unlimited; otherwise the task's value.
+fn value_to_write<'a>(args: &'a Args, there: &'a str) -> &'a str {
+    let size = |value: &str| if is_unlimited(value) { i64::MAX } else { value.parse().unwrap_or(0) };
     let (wanted, now) = (size(&args.value), size(there));
-    let keeps = args.use_max && now >= wanted || args.use_min && now <= wanted || is_none(there) && is_none(&args.value);
+    let keeps = args.use_max && now >= wanted || args.use_min && now <= wanted || is_unlimited(there) && is_unlimited(&args.value);
     if keeps { there } else { &args.value }
 }
 

@@ -78,6 +78,7 @@ impl Rule {
         Some(Rule { kind, control, module, arguments: words.collect(), comment: comment.trim_end().to_string() })
     }
 
+    /// Returns true if the rule has this type, control and module.
     fn is(&self, kind: &str, control: &str, module: &str) -> bool {
         self.kind == kind && self.control == control && self.module == module
     }
@@ -91,7 +92,7 @@ impl Rule {
         line
     }
 
-    /// The line, if it would be read as the same rule.
+    /// Formats the rule as a line that ends with `end`. Fails if it would be parsed back as a different rule.
     fn written(&self, end: &str) -> Result<String, ModuleError> {
         let line = one(&self.line())?.to_string();
         match Rule::parse(&line).as_ref() == Some(self) {
@@ -207,6 +208,7 @@ fn edited(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
     Ok((out, count))
 }
 
+/// Returns a rule as the task's state changes it: with the arguments `given` removed or added, or with its fields replaced.
 fn changed(args: &Args, rule: &Rule, given: &[String]) -> Rule {
     let mut rule = rule.clone();
     match args.state {

@@ -72,10 +72,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let entry = Some(Entry::File(Content::of(rule.into_bytes())));
     host.files().converge(&file, &Desired { entry, mode: Some(Mode::Bits(0o440)), ..Desired::default() })?;
     let outcome = Outcome::new();
-    Ok(if args.name.contains('.') || args.name.ends_with('~') { outcome.warn(ignored(&file)) } else { outcome })
+    Ok(if args.name.contains('.') || args.name.ends_with('~') { outcome.warn(ignored_file_warning(&file)) } else { outcome })
 }
 
-fn ignored(file: &Path) -> String {
+/// Returns the warning that sudo skips this file because of its name.
+fn ignored_file_warning(file: &Path) -> String {
     format!("sudo does not read {}: it leaves out files with a dot in their name, or `~` at its end", file.display())
 }
 

@@ -121,7 +121,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let unheeded = args.seuser.as_ref().filter(|_| !host.has_selinux());
     let seuser = args.seuser.clone().filter(|_| unheeded.is_none());
     let user = host.accounts().converge_user(&args.name, &DesiredUser { seuser, ..desired(args)? })?;
-    let mut outcome = warned(args, outcome(args, named, &user, existed));
+    let mut outcome = with_warnings(args, outcome(args, named, &user, existed));
     if let Some(seuser) = unheeded {
         let why = "SELinux is not enabled on this system. The 'seuser' parameter will be ignored.";
         outcome = outcome.warn(format!("'seuser' is set to '{seuser}' but {why}"));
@@ -138,7 +138,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(or_unknown(or_unknown(outcome, "ssh_public_key", key.public), "ssh_fingerprint", key.fingerprint))
 }
 
-/// What the programs that change local files only cannot do.
+/// Fails if `local` is combined with `umask`, `uid_min` or `uid_max`, which the local tools do not support.
 fn refuse_local(args: &Args) -> Result<(), ModuleError> {
     let given = [("umask", args.umask.is_some()), ("uid_min", args.uid_min.is_some()), ("uid_max", args.uid_max.is_some())];
     match given.iter().find(|(_, given)| args.local && *given) {
@@ -147,7 +147,8 @@ fn refuse_local(args: &Args) -> Result<(), ModuleError> {
     }
 }
 
-fn warned(args: &Args, outcome: Outcome) -> Outcome {
+/// Adds warnings to the outcome for a password that is not hashed, and for `append` without `groups`.
+fn with_warnings(args: &Args, outcome: Outcome) -> Outcome {
     let outcome = match &args.password {
         Some(password) if !is_hash(password) && !password.contains(GAP) => outcome.warn(
             "The input password appears not to have been hashed. The 'password' argument must be encrypted for this module to work properly.",
@@ -174,6 +175,7 @@ fn is_hash(password: &str) -> bool {
     }
 }
 
+/// Converts the argument `name` to a 32-bit user id; fails if it is out of range.
 fn number(name: &str, value: Option<i64>) -> Result<Option<u32>, ModuleError> {
     value
         .map(u32::try_from)
@@ -212,6 +214,7 @@ fn desired(args: &Args) -> Result<DesiredUser, ModuleError> {
     })
 }
 
+/// Builds the description of the user's SSH key pair from the `ssh_key_*` arguments and their defaults.
 fn key(args: &Args) -> KeyPair {
     let nodename = rustix::system::uname().nodename().to_string_lossy().into_owned();
     KeyPair {
@@ -224,6 +227,7 @@ fn key(args: &Args) -> KeyPair {
     }
 }
 
+/// Adds the user's return values to the outcome `named`; `existed` tells whether the account was there before the task.
 fn outcome(args: &Args, named: Outcome, user: &User, existed: bool) -> Outcome {
     let outcome =
         named.with("comment", user.entry.comment.as_str()).with("home", user.entry.home.as_str()).with("shell", user.entry.shell.as_str());

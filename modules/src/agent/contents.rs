@@ -60,6 +60,7 @@ struct Kept {
 }
 
 impl Kept {
+    /// Caches content by its digest, evicting the oldest beyond `CACHE` bytes. Content over half that size is not cached.
     fn keep(&mut self, hash: &str, content: &LargeContent) {
         if content.len() > CACHE / 2 || self.contents.insert(hash.to_string(), content.clone()).is_some() {
             return;
@@ -84,6 +85,8 @@ struct Ahead {
 }
 
 impl Ahead {
+    /// Returns how many contents to prefetch next: four times as many, from 1 up to `AHEAD`, if at least half of the last batch was used;
+    /// otherwise none.
     fn next(&mut self) -> usize {
         self.count = if self.unused.len() * 2 <= self.asked { (self.count * 4).clamp(1, AHEAD) } else { 0 };
         (self.asked, self.unused) = (0, HashSet::new());
@@ -96,7 +99,8 @@ impl Contents {
         Contents { asks, pieces, kept: Kept::default(), along: None, ahead: Ahead::default() }
     }
 
-    /// Content that was here lately, or comes with what the task needs next.
+    /// Returns content from the cache, first fetching it in a batch if it is the next small file of the current listing. `None` if it has
+    /// to be fetched by itself.
     fn kept(&mut self, hash: &str) -> Result<Option<LargeContent>, ModuleError> {
         if !self.kept.contents.contains_key(hash) {
             self.receive_small(hash)?;
@@ -105,7 +109,8 @@ impl Contents {
         Ok(self.kept.contents.get(hash).cloned())
     }
 
-    /// Asks for small content along with what the task will need after it: each question takes a round trip.
+    /// Fetches the content `hash` into the cache together with the small files that follow it in the current listing, to save round trips.
+    /// Does nothing unless it is the listing's next entry and small.
     fn receive_small(&mut self, hash: &str) -> Result<(), ModuleError> {
         let Some((listing, left)) = &self.along else { return Ok(()) };
         let small = |listed: Result<Listed<'_>, _>| match listed {
@@ -128,10 +133,10 @@ impl Contents {
             }
         }
         self.ahead.asked = wanted.len() - 1;
-        self.asks.send(Event::say(FromAgent::NeedSmallBlobs(wanted))).map_err(|_| gone())?;
+        self.asks.send(Event::say(FromAgent::NeedSmallBlobs(wanted))).map_err(|_| connection_lost())?;
         loop {
             // All else is the rest of something given up earlier.
-            let Data::Small(all) = self.pieces.recv().map_err(|_| gone())?.data else { continue };
+            let Data::Small(all) = self.pieces.recv().map_err(|_| connection_lost())?.data else { continue };
             for SmallBlob { hash, data } in all {
                 // What arrived damaged is asked for once more, by itself.
                 if digest::content(&data) == hash {
@@ -144,10 +149,10 @@ impl Contents {
 
     /// Asks for content and writes it as it arrives.
     fn receive(&mut self, hash: &str, most: u64, into: &mut dyn Write) -> Result<Arrived, ModuleError> {
-        self.asks.send(Event::say(FromAgent::NeedBlob { hash: hash.to_string(), most })).map_err(|_| gone())?;
+        self.asks.send(Event::say(FromAgent::NeedBlob { hash: hash.to_string(), most })).map_err(|_| connection_lost())?;
         let (mut naming, mut written) = (Naming::default(), Ok(()));
         loop {
-            let piece = self.pieces.recv().map_err(|_| gone())?;
+            let piece = self.pieces.recv().map_err(|_| connection_lost())?;
             match piece.data {
                 // The rest of something given up earlier.
                 _ if piece.hash != hash => {}
@@ -176,7 +181,8 @@ impl Contents {
     }
 }
 
-fn gone() -> ModuleError {
+/// Returns the error for a connection that ended while content was being fetched.
+fn connection_lost() -> ModuleError {
     ModuleError::failed("the connection to this host ended while file content was on its way")
 }
 

@@ -51,6 +51,8 @@ fn stop(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     (module.converge)(&other, host).map(|_| ())
 }
 
+/// Introduces drift at a managed path: appends a line to a file whose `whole` content the task gives; otherwise removes the file, link or
+/// empty directory.
 fn touch(resource: &Resource, whole: bool, host: &mut Host) -> Result<(), ModuleError> {
     let path = Path::new(&resource.name);
     let entry = match host.files().stat(path)?.map(|stat| stat.kind) {

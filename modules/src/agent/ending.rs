@@ -18,7 +18,7 @@ static TOLD: AtomicBool = AtomicBool::new(false);
 
 static ASKED: Mutex<Option<PipeReader>> = Mutex::new(None);
 
-/// From now on, such a signal is a byte in a pipe.
+/// Installs handlers for SIGHUP and SIGTERM that write a byte to the pipe that `watch` reads.
 pub(super) fn listen() {
     let Ok((reader, writer)) = io::pipe() else { return };
     *ASKED.lock().unwrap_or_else(PoisonError::into_inner) = Some(reader);
@@ -32,7 +32,8 @@ pub(super) fn listen() {
     }
 }
 
-/// Ends this process when it is asked to; where a program runs that is to come to its end, as when the connection is gone.
+/// Starts a thread that, on SIGHUP or SIGTERM, kills the running program and exits. If that program must not be interrupted, it reports a
+/// lost connection instead, so that it can finish.
 pub(super) fn watch(children: &Arc<Children>, events: &Sender<Event>) {
     let Some(mut asked) = ASKED.lock().unwrap_or_else(PoisonError::into_inner).take() else { return };
     let (children, events) = (Arc::clone(children), events.clone());
@@ -50,18 +51,18 @@ pub(super) fn watch(children: &Arc<Children>, events: &Sender<Event>) {
     });
 }
 
-/// Whether a signal has asked for the end: then the session is over, and nobody is shut out.
+/// Returns true if SIGHUP or SIGTERM has arrived; then the session was ended, and the lost connection is no lock-out.
 pub(super) fn is_told() -> bool {
     TOLD.load(Ordering::SeqCst)
 }
 
-/// Says whether a step is being done, or written down.
+/// Sets whether a step is running or being journalled, which `wait_for_step` waits on.
 pub(super) fn is_at_work(works: bool) {
     AT_WORK.store(works, Ordering::SeqCst);
 }
 
-/// Waits a short while until it is written down what the last step came to, since nothing begins any more: else the next run would do once
-/// more what a program has just come to by itself.
+/// Waits up to `NOTING` for the current step's result to be journalled, so that the next run does not repeat a command that has just
+/// finished.
 pub(super) fn wait_for_step() {
     let began = Instant::now();
     while AT_WORK.load(Ordering::SeqCst) && began.elapsed() < NOTING {

@@ -28,7 +28,7 @@ pub(super) struct Handover {
 }
 
 impl Handover {
-    /// Ends the work of a host; its temporary folders go with it.
+    /// Consumes the host, which removes its temporary folders, and collects the state that the full agent needs.
     pub(super) fn of(host: Host, progress: Progress, is_held: bool) -> Handover {
         Handover { host: host.into_memory(), progress, is_held }
     }
@@ -74,7 +74,8 @@ pub(super) struct Download {
 }
 
 impl Download {
-    /// Adds a piece. After the last one it returns only if the handover fails: what follows on the wire is for the full agent to read.
+    /// Adds a piece of the full agent's binary. After the last one it blocks, so that the rest of the input is left for the full agent, and
+    /// returns only if the handover fails.
     pub(super) fn add(&mut self, name: String, piece: &[u8], is_last: bool) -> Option<()> {
         self.packed.extend_from_slice(piece);
         if !is_last {
@@ -85,7 +86,7 @@ impl Download {
         paused.recv().ok()
     }
 
-    /// Says why it does not come.
+    /// Aborts the download and passes the reason to the runner; `None` if that has ended.
     pub(super) fn fail(&mut self, why: String) -> Option<()> {
         self.packed.clear();
         self.to_runner.send(Err(why)).ok()
@@ -98,7 +99,7 @@ pub(super) struct FullAgent {
 }
 
 impl FullAgent {
-    /// Asks for it, and puts it beside this program. From then on, nothing is read from the wire.
+    /// Downloads the full agent from the controller and installs it beside this program. No input is read while the result lives.
     pub(super) fn fetch(&self, events: &Sender<Event>) -> Result<Successor, Failure> {
         let failure = |why: &str| Failure::new(format!("the part of the agent that this task needs did not get onto the host: {why}"));
         // Where nobody listens, nothing arrives either.

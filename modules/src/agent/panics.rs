@@ -8,7 +8,8 @@ use std::thread;
 /// Whether a panic ends this process.
 pub(super) const END_ALL: bool = cfg!(panic = "abort");
 
-/// Has `tell` hear of each panic in another thread than this one. What that thread holds is for nobody any more, so it stays where it is.
+/// Installs a panic hook that passes the message of each panic in another thread to `tell`. If panics abort, that thread is then parked for
+/// ever, so that the process lives on to report it.
 pub(super) fn hear(tell: impl Fn(String) + Send + Sync + 'static) {
     let own = thread::current().id();
     hear_all(move |said| {
@@ -23,7 +24,7 @@ pub(super) fn hear(tell: impl Fn(String) + Send + Sync + 'static) {
     });
 }
 
-/// Has `tell` hear of each panic, in the thread in which it occurs.
+/// Installs a panic hook that prints each panic and passes its message to `tell`, in the panicking thread.
 pub(super) fn hear_all(tell: impl Fn(String) + Send + Sync + 'static) {
     set_hook(Box::new(move |panic| {
         eprintln!("engine agent: {panic}");

@@ -37,7 +37,7 @@ enum Way {
     Stays,
 }
 
-/// The modules whose doing can be undone exactly; all others' stays.
+/// Returns how the tasks of a module are undone; `Stays` unless they can be undone exactly.
 fn way(module: &str) -> Way {
     match module {
         "copy" | "file" | "get_url" | "assemble" => Way::Paths,
@@ -53,7 +53,8 @@ fn way(module: &str) -> Way {
     }
 }
 
-/// Whether what a module does is to add its part to something that is not its own: then a change is what it made.
+/// Returns true if a module adds an entry to a file that it does not own, as `lineinfile` does; then a change counts as having created that
+/// entry.
 pub(crate) fn adds_a_part(find: Find, module: &str) -> bool {
     matches!(
         name_of(find, module),
@@ -61,11 +62,12 @@ pub(crate) fn adds_a_part(find: Find, module: &str) -> bool {
     )
 }
 
+/// Returns a module's canonical name for an alias; an unknown name as it is.
 fn name_of(find: Find, module: &str) -> &str {
     find(module).map_or(module, |known| known.name)
 }
 
-/// Undoes a task: what stays of it.
+/// Undoes a task that its project does not declare any more. Returns the resources that are left in place, each with the reason.
 ///
 /// # Errors
 /// Those of what undoes it.
@@ -108,11 +110,11 @@ pub(crate) fn undo(find: Find, asked: &Undo, host: &mut Host) -> Result<Vec<Reta
         Way::Packages => {
             let names = made.iter().map(|resource| Value::str(&resource.name));
             let module = find(&task.module).unwrap_or(&package::MODULE);
-            say(module, &Map::from_iter([("name".into(), Value::list(names)), ("state".into(), "absent".into())]), host)?;
+            run_module(module, &Map::from_iter([("name".into(), Value::list(names)), ("state".into(), "absent".into())]), host)?;
         }
         Way::Says(argument, value) => match opposite(find, task, argument, value) {
             Ok((module, args)) => {
-                say(module, &args, host)?;
+                run_module(module, &args, host)?;
                 made.iter().filter(|resource| resource.whole).try_for_each(|resource| remove_if_empty(resource, host))?;
             }
             Err(why) => {
@@ -124,7 +126,7 @@ pub(crate) fn undo(find: Find, asked: &Undo, host: &mut Host) -> Result<Vec<Reta
     Ok(kept)
 }
 
-/// Undoes a task whose opposite can be said, whoever made what it manages.
+/// Runs a task again with its inverse argument, such as `state: absent`. Does nothing if it has no inverse or created nothing.
 ///
 /// # Errors
 /// Those of what undoes it.
@@ -132,16 +134,17 @@ pub(crate) fn say_opposite(find: Find, task: &Task, host: &mut Host) -> Result<(
     let Way::Says(argument, value) = way(name_of(find, &task.module)) else { return Ok(()) };
     let made = task.resources.iter().any(|resource| resource.made && !resource.absent);
     match opposite(find, task, argument, value).ok().filter(|_| made) {
-        Some((module, args)) => say(module, &args, host),
+        Some((module, args)) => run_module(module, &args, host),
         None => Ok(()),
     }
 }
 
-fn say(module: &Module, args: &Map, host: &mut Host) -> Result<(), ModuleError> {
+/// Runs a module with these arguments and discards its return values.
+fn run_module(module: &Module, args: &Map, host: &mut Host) -> Result<(), ModuleError> {
     (module.converge)(args, host).map(|_| ())
 }
 
-/// The task that says that it is not to be there; or why there is none.
+/// Returns the module and arguments that undo a task, by setting `argument` to `value`; or the reason why it cannot be undone.
 fn opposite(find: Find, task: &Task, argument: &str, value: &str) -> Result<(&'static Module, Map), &'static str> {
     let module = find(&task.module).ok_or("this program does not know its module")?;
     let args = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned());
@@ -157,7 +160,7 @@ fn opposite(find: Find, task: &Task, argument: &str, value: &str) -> Result<(&'s
     Ok((module, args))
 }
 
-/// Removes a file of which nothing is left but its name.
+/// Removes a file resource if it is empty.
 fn remove_if_empty(resource: &Resource, host: &mut Host) -> Result<(), ModuleError> {
     let path = Path::new(&resource.name);
     if resource.kind == "file" && host.files().read(path)?.is_some_and(|left| left.is_empty()) {
@@ -166,7 +169,8 @@ fn remove_if_empty(resource: &Resource, host: &mut Host) -> Result<(), ModuleErr
     Ok(())
 }
 
-/// Removes what stands at a path; why not, if it is no longer what was made.
+/// Removes a file, link or directory that the project created; a systemd unit file goes with its unit. Returns the reason if it is kept
+/// instead: its type or content has changed, or the directory is not empty.
 fn remove(resource: &Resource, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let path = Path::new(&resource.name);
     let Some(found) = host.files().stat(path)? else { return Ok(None) };
@@ -190,7 +194,7 @@ fn remove(resource: &Resource, host: &mut Host) -> Result<Option<String>, Module
     if path.parent() == Some(Path::new(UNITS)) && host.runs_systemd() {
         let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
         let args = Map::from_iter([("name".into(), Value::str(name)), ("state".into(), "absent".into())]);
-        return say(&systemd_unit::MODULE, &args, host).map(|()| None);
+        return run_module(&systemd_unit::MODULE, &args, host).map(|()| None);
     }
     host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
     Ok(None)

@@ -45,8 +45,9 @@ impl Log {
     }
 }
 
-/// Does a task only if it is for one of the resources asked for; else it stays a plan, which later tasks see.
-fn aim(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> Response {
+/// Plans a task, and applies a live request only if it touches one of the resources in `request.only`. Otherwise no changes are reported,
+/// but later tasks see the plan.
+fn run_if_targeted(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> Response {
     let only = request.only.clone().unwrap_or_default();
     let planned = Request { live: false, aside: false, record: None, owes: Vec::new(), ..request.clone() };
     let (mut response, (resources, _)) = perform(find, host, planned, limit, log);
@@ -72,15 +73,16 @@ pub(super) fn answer(find: Find, host: &mut Host, request: Request, limit: Optio
     if request.live {
         leftovers::watch();
     }
-    let mut response = answered(find, host, request, limit, log);
+    let mut response = run_or_resume(find, host, request, limit, log);
     response.warnings.extend(store::take_notices());
     response
 }
 
-fn answered(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> Response {
+/// Runs a request and journals its result. On resume, returns the journalled result instead if the step had finished and still holds.
+fn run_or_resume(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> Response {
     let (id, live) = (request.id, request.live);
     if request.only.is_some() {
-        return aim(find, host, request, limit, log);
+        return run_if_targeted(find, host, request, limit, log);
     }
     let Some(step) = request.step.clone() else { return perform(find, host, request, limit, log).0 };
     if step.resumes
@@ -133,7 +135,8 @@ fn still_holds(find: Find, host: &mut Host, request: &Request, finished: &Finish
     done.is_err() || !changes.iter().any(|change| change.lasts() && is_open(change))
 }
 
-/// Does what a request asks for; what it left. Where that may shut `engine` out, the host first makes ready to put it back.
+/// Runs a request, and returns its response with what the journal and ledger keep of it. With `revert_after`, it first plans the task and
+/// arms the rollback timer for its changes.
 fn perform(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> (Response, StepTraces) {
     let Some(guard) = request.guard.clone() else { return act(find, host, request, limit, log) };
     let id = request.id;
@@ -169,6 +172,8 @@ fn perform(find: Find, host: &mut Host, request: Request, limit: Option<Duration
 /// What modules return of a file's content.
 const OF_CONTENT: [&str; 3] = ["checksum", "md5sum", "size"];
 
+/// Runs one request on the host (a module, an undo or the start of an async job), as a plan or live. Returns its response with what the
+/// journal and ledger keep of it.
 fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> (Response, StepTraces) {
     if request.module == background::STARTER {
         return (begin_job(host, request), StepTraces::default());
@@ -313,7 +318,8 @@ pub(crate) fn planned(host: &mut Host, request: Request) -> Response {
 /// How long to look for what a failed module run left.
 const LOOK: Duration = Duration::from_secs(10);
 
-/// Of what a failed module run announced, what it did not come to, or took back, is still to be done: only the rest has changed.
+/// Reduces the changes of a failed module run to those that really happened, by planning it again and dropping the lasting changes that are
+/// still needed.
 fn retain_done(find: Find, host: &mut Host, (module, args): (&str, &Map), changes: &mut Vec<Change>) {
     host.look_again(LOOK);
     // It may well fail again: what it announces until then counts.
@@ -326,7 +332,7 @@ fn retain_done(find: Find, host: &mut Host, (module, args): (&str, &Map), change
     *changes = kept;
 }
 
-/// Starts what goes on without this agent.
+/// Starts an async job in a detached process, and returns the response with its job id.
 fn begin_job(host: &mut Host, request: Request) -> Response {
     let id = request.id;
     let mut response = Response { id, ..Response::default() };
@@ -340,15 +346,16 @@ fn begin_job(host: &mut Host, request: Request) -> Response {
 
 /// Runs a module, and returns once what it has written is on the disk.
 pub(crate) fn run(find: Find, host: &mut Host, name: &str, args: &Map) -> Result<Outcome, ModuleError> {
-    let done = foreseen(find, host, name, args);
+    let done = run_with_guesses(find, host, name, args);
     match sync_new_files() {
         Err(why) if done.is_ok() => Err(ModuleError::failed(format!("not all that was written is on the disk: {why}"))),
         _ => done,
     }
 }
 
-/// Runs a module. In a plan that cannot know what is there, it says what will be, as far as the module declares it.
-fn foreseen(find: Find, host: &mut Host, name: &str, args: &Map) -> Result<Outcome, ModuleError> {
+/// Runs a module by name. If a plan cannot know the current state, runs it again on the assumption that the module declares; a failure that
+/// earlier tasks may prevent becomes `Unknown`.
+fn run_with_guesses(find: Find, host: &mut Host, name: &str, args: &Map) -> Result<Outcome, ModuleError> {
     let Some(module) = find(name) else {
         return Err(Failure::new(format!("the agent has no module `{name}`")).hint("`engine modules` lists them").into());
     };
@@ -370,7 +377,7 @@ fn foreseen(find: Find, host: &mut Host, name: &str, args: &Map) -> Result<Outco
     }
 }
 
-/// In a plan, a task runs or not: from now on, what it would make may be there.
+/// Plans a task whose condition is unknown, and records in the overlay that what it would create may exist. `what` names it in messages.
 pub(super) fn may_run(find: Find, host: &mut Host, request: Request, what: &str) {
     let before = host.overlay().clone();
     host.begin(false, request.environment);
@@ -384,7 +391,7 @@ pub(super) fn may_run(find: Find, host: &mut Host, request: Request, what: &str)
     }
 }
 
-/// Undoes a task; `undone` remembers it.
+/// Undoes a task and returns the resources left in place. Adds it to `undone`, if given, for the ledger.
 fn take_back(find: Find, host: &mut Host, undo: Undo, undone: Option<&mut Vec<Undone>>) -> Result<Vec<RetainedResource>, ModuleError> {
     let kept = guarded(&undo.task.module, || undo::undo(find, &undo, host))?;
     if let Some(undone) = undone {
@@ -394,11 +401,13 @@ fn take_back(find: Find, host: &mut Host, undo: Undo, undone: Option<&mut Vec<Un
     Ok(kept)
 }
 
+/// Runs a module once, with the task's variables in effect for path arguments; a panic becomes a failure.
 fn attempt(module: &Module, host: &mut Host, args: &Map) -> Result<Outcome, ModuleError> {
     let names = host.path_names();
     guarded(module.name, || names.during(|| (module.converge)(args, host)))
 }
 
+/// Runs `work`, turning a panic into a failure of the module `name`.
 fn guarded<T>(name: &str, work: impl FnOnce() -> Result<T, ModuleError>) -> Result<T, ModuleError> {
     // The host holds no half-made state that a later module would believe: `begin` starts anew.
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {

@@ -93,33 +93,34 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (of_private, of_public) = (desired(&path, 0o600)?, desired(&beside, 0o644)?);
     if host.is_to_be_made(&path) && args.state == State::Present {
         host.files().converge(&path, &of_private)?;
-        return Ok(later(outcome, args));
+        return Ok(with_unknown_key(outcome, args));
     }
     let private = host.files().read(&path)?;
     let public = host.files().read(&beside)?.map(|bytes| Public::parse(&String::from_utf8_lossy(&bytes)));
     if args.state == State::Absent {
-        let outcome = if host.is_to_be_made(&path) { later(outcome, args) } else { tell(outcome, &public.unwrap_or_default(), host)? };
+        let outcome = if host.is_to_be_made(&path) { with_unknown_key(outcome, args) } else { with_public_key(outcome, &public.unwrap_or_default(), host)? };
         for path in [&path, &beside] {
             host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
         }
         return Ok(outcome);
     }
-    let Some(key) = kept(args, size, private.as_deref(), host)? else {
+    let Some(key) = reusable_public_key(args, size, private.as_deref(), host)? else {
         let made = make(args, size, &path, &beside, [of_private, of_public], host)?;
-        return made.map_or_else(|| Ok(later(outcome.clone(), args)), |public| tell(outcome.clone(), &public, host));
+        return made.map_or_else(|| Ok(with_unknown_key(outcome.clone(), args)), |public| with_public_key(outcome.clone(), &public, host));
     };
     host.files().converge(&path, &of_private)?;
     let known = public.filter(|public| public.key == key).map(|public| public.comment).unwrap_or_default();
     let public = Public { key, comment: args.comment.clone().unwrap_or(known) };
     host.edit(&beside, Content::of(public.line().into_bytes()), of_public, false, None)?;
-    tell(outcome, &public, host)
+    with_public_key(outcome, &public, host)
 }
 
-/// What a plan can tell of keys that it does not make yet.
-fn later(outcome: Outcome, args: &Args) -> Outcome {
+/// Adds the return values for a key that the plan has not generated: the comment, and an unknown public key and fingerprint.
+fn with_unknown_key(outcome: Outcome, args: &Args) -> Outcome {
     outcome.with_unknown("public_key").with_unknown("fingerprint").with("comment", args.comment.clone().unwrap_or_default())
 }
 
+/// Returns the key size in bits, as given or the type's default. Fails if the type does not allow it.
 fn size(args: &Args) -> Result<i64, ModuleError> {
     let (usual, allowed): (i64, &[i64]) = match args.kind {
         Kind::Rsa | Kind::Rsa1 => (4096, &[]),
@@ -139,8 +140,9 @@ fn size(args: &Args) -> Result<i64, ModuleError> {
     Ok(size)
 }
 
-/// The public half of the private key that stays; `None` where one is to be made.
-fn kept(args: &Args, size: i64, private: Option<&[u8]>, host: &mut Host) -> Result<Option<String>, ModuleError> {
+/// Returns the public key of the existing private key if that can stay, or `None` if a new one is to be generated. Fails if it is
+/// unreadable or does not match and `regenerate` forbids replacing it.
+fn reusable_public_key(args: &Args, size: i64, private: Option<&[u8]>, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let Some(private) = private.filter(|_| !args.force && args.regenerate != Regenerate::Always) else { return Ok(None) };
     let found = host.with_private_file("key", private, |host, file| {
         let passphrase = args.passphrase.as_deref().unwrap_or_default();
@@ -199,7 +201,7 @@ fn measure(key: &str, host: &mut Host) -> Result<(i64, String, String), ModuleEr
     Ok((bits, words.get(1).copied().unwrap_or_default().to_string(), word(words.last())))
 }
 
-/// Makes both keys; the public one is known once they are there.
+/// Generates the key pair and writes it to `path` and `beside`. Returns the public key; `None` in a plan.
 fn make(args: &Args, size: i64, path: &Path, beside: &Path, desired: [Desired; 2], host: &mut Host) -> Result<Option<Public>, ModuleError> {
     let [of_private, of_public] = desired;
     let mut public = None;
@@ -239,7 +241,8 @@ fn generate(args: &Args, size: i64, host: &mut Host) -> Result<(Vec<u8>, String)
     })
 }
 
-fn tell(outcome: Outcome, public: &Public, host: &mut Host) -> Result<Outcome, ModuleError> {
+/// Adds the return values `public_key`, `comment` and `fingerprint`.
+fn with_public_key(outcome: Outcome, public: &Public, host: &mut Host) -> Result<Outcome, ModuleError> {
     let fingerprint = if public.key.is_empty() { String::new() } else { measure(&public.key, host)?.1 };
     let outcome = outcome.with("public_key", public.key.as_str()).with("comment", public.comment.as_str());
     Ok(outcome.with("fingerprint", Value::from(fingerprint)))

@@ -52,13 +52,13 @@ impl Pattern {
         self.0.captures(text).ok().flatten()
     }
 
-    /// Replaces every match; the answer says how many there were.
+    /// Replaces every match with `template`, as Python's `re.subn` does. Returns the new text and the number of replacements.
     ///
     /// # Errors
     /// When `template` names a group that the pattern does not have, or holds an escape without meaning.
     pub fn replace_all(&self, text: &str, template: &str) -> Result<(String, usize), String> {
         let (mut out, mut last, mut count, mut from) = (String::with_capacity(text.len()), 0, 0, 0);
-        self.check(template)?;
+        self.check_template(template)?;
         while from <= text.len() {
             let Some(captures) = self.0.captures_from_pos(text, from).map_err(|e| e.to_string())? else { break };
             let whole = captures.get(0).map_or(from..from, |m| m.range());
@@ -74,9 +74,9 @@ impl Pattern {
         Ok((out, count))
     }
 
-    /// Refuses a template that no match could fill.
-    fn check(&self, template: &str) -> Result<(), String> {
-        fill(template, |group| match group.parse::<usize>() {
+    /// Fails if a replacement template has a bad escape or refers to a group that the pattern lacks.
+    fn check_template(&self, template: &str) -> Result<(), String> {
+        fill_template(template, |group| match group.parse::<usize>() {
             Ok(number) if number < self.0.captures_len() => Ok(""),
             Ok(number) => Err(format!("invalid group reference {number}")),
             Err(_) if self.names().any(|name| name == group) => Ok(""),
@@ -93,10 +93,11 @@ impl Pattern {
 
 /// Fills `\1`, `\g<name>` and escapes such as `\n` of a replacement.
 pub fn expand(captures: &Captures<'_>, template: &str) -> Result<String, String> {
-    fill(template, |group| group_text(captures, group))
+    fill_template(template, |group| group_text(captures, group))
 }
 
-fn fill<'t>(template: &str, text_of: impl Fn(&str) -> Result<&'t str, String>) -> Result<String, String> {
+/// Expands the escapes and group references of a replacement template; `text_of` returns a group's text by its number or name.
+fn fill_template<'t>(template: &str, text_of: impl Fn(&str) -> Result<&'t str, String>) -> Result<String, String> {
     let mut out = String::with_capacity(template.len());
     let mut chars = template.chars().peekable();
     while let Some(c) = chars.next() {
@@ -144,7 +145,7 @@ fn group_text<'t>(captures: &Captures<'t>, group: &str) -> Result<&'t str, Strin
     Ok(found.map_or("", |m| m.as_str()))
 }
 
-/// Writes a pattern of Python's `re` in the words of fancy-regex.
+/// Translates a pattern from the syntax of Python's `re` to that of fancy-regex.
 fn translate(source: &str, multiline: bool) -> String {
     let chars: Vec<char> = source.chars().collect();
     let mut out = String::with_capacity(source.len() + 8);
@@ -152,14 +153,14 @@ fn translate(source: &str, multiline: bool) -> String {
     while at < chars.len() {
         match chars[at] {
             '\\' => at += escape(&chars[at..], &mut out, false),
-            '[' => at += class(&chars[at..], &mut out),
+            '[' => at += translate_class(&chars[at..], &mut out),
             // Python's `$` also matches before a newline at the very end.
             '$' if !multiline => {
                 out.push_str(r"(?=\n?\z)");
                 at += 1;
             }
             '{' => {
-                match counted(&chars[at..]) {
+                match count_lacks_minimum(&chars[at..]) {
                     Some(true) => out.push_str("{0"),
                     Some(false) => out.push('{'),
                     None => out.push_str(r"\{"),
@@ -175,14 +176,15 @@ fn translate(source: &str, multiline: bool) -> String {
     out
 }
 
-/// Whether `{…}` is a repetition count, and if so whether it lacks its lower bound.
-fn counted(chars: &[char]) -> Option<bool> {
+/// Returns whether the repetition count `{…}` that starts `chars` lacks its lower bound, or `None` if the brace starts no count.
+fn count_lacks_minimum(chars: &[char]) -> Option<bool> {
     let inner: String = chars[1..].iter().take_while(|c| **c != '}').collect();
     let closed = chars.len() > inner.chars().count() + 1;
     let digits = inner.chars().all(|c| c.is_ascii_digit() || c == ',') && inner.matches(',').count() <= 1;
     (closed && digits && inner.chars().any(|c| c.is_ascii_digit() || c == ',')).then(|| inner.starts_with(','))
 }
 
+/// Appends the translation of the backslash escape that starts `chars` to `out`. Returns the number of characters consumed.
 fn escape(chars: &[char], out: &mut String, in_class: bool) -> usize {
     match chars.get(1) {
         None => out.push_str(r"\\"),
@@ -194,8 +196,9 @@ fn escape(chars: &[char], out: &mut String, in_class: bool) -> usize {
     2.min(chars.len())
 }
 
-/// A character class: nested brackets and set operations are plain characters in Python.
-fn class(chars: &[char], out: &mut String) -> usize {
+/// Appends the translation of the character class that starts `chars` to `out`, and returns the number of characters consumed. Nested
+/// brackets and set operators are escaped, since they are literals in Python.
+fn translate_class(chars: &[char], out: &mut String) -> usize {
     out.push('[');
     let mut at = 1;
     if chars.get(at) == Some(&'^') {

@@ -2,7 +2,7 @@
 
 use std::io;
 
-/// A word as a POSIX shell needs it written to read it back unchanged.
+/// Quotes a word for a POSIX shell, unless it holds only safe characters.
 pub fn quoted(word: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "_@%+=:,./-".contains(c);
     if !word.is_empty() && word.chars().all(plain) {
@@ -60,7 +60,7 @@ pub fn words(line: &str) -> Result<Vec<String>, String> {
     Ok(words)
 }
 
-/// The system's words of an error, without its number.
+/// Returns the message of an I/O error without the trailing `(os error N)`.
 pub(crate) fn words_of(error: &io::Error) -> String {
     let text = error.to_string();
     match text.rfind(" (os error ") {

@@ -46,7 +46,7 @@ impl Guesses {
         }
     }
 
-    /// What may bring the first thing that was taken for missing.
+    /// Returns the description of the earlier planned action that may create the first path assumed missing, if any was.
     pub(crate) fn bringer(&self) -> Option<String> {
         self.paths.values().next().cloned()
     }

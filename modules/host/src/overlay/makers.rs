@@ -56,21 +56,24 @@ pub struct Package {
 }
 
 impl Package {
-    /// One of this name. `homemade`: it need not keep to the rules of a distribution; `archive`: its archive, where the host has kept one.
+    /// Describes a package to be installed. `homemade`: it need not keep to the rules of a distribution; `archive`: its cached package
+    /// file, if any.
     pub(crate) fn new(name: &str, homemade: bool, archive: Option<PathBuf>) -> Package {
         Package { name: PackageName::of(name), homemade, archive, lists: None, elsewhere: BTreeSet::new(), files: OnceLock::new() }
     }
 
-    /// The same with what it holds on other hosts of the run.
+    /// Returns the package with the paths that it is known to hold on other hosts of the run.
     pub(crate) fn holding(self, elsewhere: BTreeSet<PathBuf>) -> Package {
         Package { elsewhere, ..self }
     }
 
-    /// The same with lists of its files.
+    /// Returns the package with the package manager's file lists as a source of its paths.
     pub(crate) fn listed(self, lists: Option<FileLists>) -> Package {
         Package { lists, ..self }
     }
 
+    /// Returns the package's paths, read once from its archive, else from the manager's file lists, else from other hosts. Empty if
+    /// unknown.
     fn files(&self) -> &BTreeSet<PathBuf> {
         self.files.get_or_init(|| match (&self.archive, &self.lists) {
             (Some(archive), _) => files_of_archive(archive, self.homemade),
@@ -79,7 +82,7 @@ impl Package {
         })
     }
 
-    /// How likely it brings the thing; `None`: it does not.
+    /// Returns how likely installing the package creates the object in question, or `None` if it does not.
     pub(crate) fn may_bring(&self, question: &Question<'_>) -> Option<Likeness> {
         // Its scripts may make more than it holds.
         let by_name = question.bringer().likeness(&self.name).filter(|_| !self.name.is_code || !question.is_of_settings());
@@ -121,23 +124,24 @@ pub(crate) struct Question<'a> {
 }
 
 impl<'a> Question<'a> {
-    /// Who may make this thing?
+    /// Creates the query for which planned actions may create `thing`.
     pub(crate) fn of(thing: HostObject<'a>) -> Question<'a> {
         Question { thing, bringer: OnceCell::new() }
     }
 
+    /// Returns which packages may create the object, computed once.
     fn bringer(&self) -> &Bringer {
         self.bringer.get_or_init(|| Bringer::of(self.thing))
     }
 
-    /// Whether it is about a file where packages keep settings and data, which bear names.
+    /// Returns true if the object is a configuration or data path, which only a package of a similar name would create.
     fn is_of_settings(&self) -> bool {
         matches!((self.thing, self.bringer()), (HostObject::Path(_), Bringer::Named(_)))
     }
 }
 
 impl PossibleEffects {
-    /// Whether the thing that is asked for may come of it.
+    /// Returns true if these effects may create the object in question.
     pub(crate) fn may_make(&self, question: &Question<'_>) -> bool {
         match self {
             PossibleEffects::Anything => true,
@@ -179,7 +183,7 @@ pub(crate) fn likeliest_package<'m>(makers: &'m [Maker], question: &Question<'_>
     best.map(|(_, maker)| maker)
 }
 
-/// Whether a file makes a unit known: its own, or the template of its instances.
+/// Returns true if `file` is named like the unit's file or its template, ignoring the extension and the instance.
 fn is_of_unit(file: &Path, unit: &str) -> bool {
     let stem = |name: &str| name.split_once('.').map_or(name, |(stem, _)| stem).split('@').next().unwrap_or_default().to_owned();
     file.file_name().and_then(|name| name.to_str()).is_some_and(|name| stem(name) == stem(unit))

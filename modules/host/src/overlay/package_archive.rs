@@ -4,8 +4,8 @@ use crate::command::{Children, Command, Surroundings, run};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// What an archive holds outside `/usr`. `whole` reads all of it; else its two lists have to do, which leave out links and empty folders
-/// and are read a hundred times as fast.
+/// Returns the paths outside `/usr` in a `.deb`; empty on failure. `whole` reads the full contents; otherwise only `conffiles` and
+/// `md5sums` are read, which omit links and empty folders but are a hundred times as fast.
 pub(crate) fn files_of_archive(archive: &Path, whole: bool) -> BTreeSet<PathBuf> {
     let archive = archive.to_string_lossy();
     let argv =

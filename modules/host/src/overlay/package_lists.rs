@@ -16,7 +16,7 @@ pub(crate) struct FileLists {
 }
 
 impl FileLists {
-    /// Those that a manager has of these packages.
+    /// Creates a handle on the file lists that `manager` has of these packages. Nothing is read before `read`.
     pub(crate) fn of<'n>(manager: &str, names: impl Iterator<Item = &'n str>) -> FileLists {
         FileLists { manager: manager.to_owned(), names: names.map(str::to_owned).collect() }
     }
@@ -24,21 +24,22 @@ impl FileLists {
     /// What the packages hold outside `/usr`; what is there may be anyone's anyway. Nothing where the manager has no list of them.
     pub(crate) fn read(&self) -> BTreeSet<PathBuf> {
         let asked = match self.manager.as_str() {
-            "dnf" => self.of_dnf(),
-            "yum" => said(["repoquery", "-C", "-q", "-l", "--"], &self.names),
-            "pacman" => said(["pacman", "-Flq", "--"], &self.names),
+            "dnf" => self.query_dnf(),
+            "yum" => stdout_of(["repoquery", "-C", "-q", "-l", "--"], &self.names),
+            "pacman" => stdout_of(["pacman", "-Flq", "--"], &self.names),
             _ => String::new(),
         };
-        let kept = || self.archives().iter().map(|archive| self.of_archive(archive)).collect::<Vec<_>>().concat();
+        let kept = || self.archives().iter().map(|archive| self.list_archive(archive)).collect::<Vec<_>>().concat();
         paths(&if asked.is_empty() { kept() } else { asked })
     }
 
-    /// dnf 5 has the files in the format of its answer alone; dnf 4 knows that too.
-    fn of_dnf(&self) -> String {
+    /// Returns the packages' files as `dnf repoquery` prints them from its cache; empty on failure. Uses `--qf`, the only way in dnf 5,
+    /// which dnf 4 knows too.
+    fn query_dnf(&self) -> String {
         let Ok(private) = PrivateFolder::new() else { return String::new() };
         let Ok(options) = cache_apart(private.path()) else { return String::new() };
         let words = ["dnf", "-q", "-C"].map(String::from).into_iter().chain(options);
-        said(words.chain(["repoquery", "--qf", "%{files}\\n", "--"].map(String::from)), &self.names)
+        stdout_of(words.chain(["repoquery", "--qf", "%{files}\\n", "--"].map(String::from)), &self.names)
     }
 
     /// The archives of these packages that the manager has kept.
@@ -54,7 +55,7 @@ impl FileLists {
         while let Some(folder) = pending.pop() {
             for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
                 let name = entry.file_name().to_string_lossy().into_owned();
-                let is_asked_for = |package: &String| is_of(&name, package);
+                let is_asked_for = |package: &String| is_archive_of(&name, package);
                 match entry.file_type() {
                     Ok(kind) if kind.is_dir() => pending.push(entry.path()),
                     _ if name.contains(ending) && !name.ends_with(".sig") && self.names.iter().any(is_asked_for) => {
@@ -67,17 +68,18 @@ impl FileLists {
         found
     }
 
-    fn of_archive(&self, archive: &Path) -> String {
+    /// Returns the file listing of a package archive, as `tar`, `pacman` or `rpm` prints it.
+    fn list_archive(&self, archive: &Path) -> String {
         let archive = [archive.display().to_string()];
         match self.manager.as_str() {
-            "apk" => said(["tar", "-tzf"], &archive),
-            "pacman" => said(["pacman", "-Qlqp", "--"], &archive),
-            _ => said(["rpm", "-qlp", "--"], &archive),
+            "apk" => stdout_of(["tar", "-tzf"], &archive),
+            "pacman" => stdout_of(["pacman", "-Qlqp", "--"], &archive),
+            _ => stdout_of(["rpm", "-qlp", "--"], &archive),
         }
     }
 }
 
-/// The options by which dnf reads what it has fetched, and writes only into this folder.
+/// Creates a cache of symlinks to dnf's own in `folder`, and returns the options that make dnf use it and write only there.
 pub(crate) fn cache_apart(folder: &Path) -> Result<[String; 2], ModuleError> {
     let cache = folder.join("cache");
     let link = |entry: std::fs::DirEntry| std::os::unix::fs::symlink(entry.path(), cache.join(entry.file_name()));
@@ -88,7 +90,7 @@ pub(crate) fn cache_apart(folder: &Path) -> Result<[String; 2], ModuleError> {
     Ok([format!("--setopt=cachedir={}", cache.display()), format!("--setopt=logdir={}", folder.display())])
 }
 
-/// Where dnf keeps what it has fetched.
+/// Returns the cache directory of the installed version of dnf.
 pub(crate) fn cache_of_dnf() -> &'static Path {
     Path::new(if is_dnf5() { "/var/cache/libdnf5" } else { "/var/cache/dnf" })
 }
@@ -99,21 +101,21 @@ pub(crate) fn is_dnf5() -> bool {
     program.file_name().is_some_and(|name| name == "dnf5")
 }
 
-/// Whether an archive is of this package: behind its name stands the version, which begins with a digit.
-fn is_of(archive: &str, package: &str) -> bool {
+/// Returns true if the file name `archive` is the package's name, a dash, and a version that begins with a digit.
+fn is_archive_of(archive: &str, package: &str) -> bool {
     let version = archive.strip_prefix(package).and_then(|rest| rest.strip_prefix('-'));
     version.is_some_and(|version| version.starts_with(|first: char| first.is_ascii_digit()))
 }
 
-/// What a program prints that is asked about these; nothing where it cannot be asked.
-fn said(words: impl IntoIterator<Item = impl Into<String>>, about: &[String]) -> String {
+/// Runs the command `words` with the further arguments `about` in the C locale, and returns its stdout; empty if it cannot be run.
+fn stdout_of(words: impl IntoIterator<Item = impl Into<String>>, about: &[String]) -> String {
     let around = Surroundings { environment: &[], deadline: None, children: &Children::default() };
     let argv = words.into_iter().map(Into::into).chain(about.iter().cloned());
     let command = Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) };
     run(&command, &around).map(|output| output.text()).unwrap_or_default()
 }
 
-/// Reads paths, with a slash before them or without, and adds the folders above.
+/// Parses a file listing into the absolute paths outside `/usr`, with all their parent directories.
 fn paths(text: &str) -> BTreeSet<PathBuf> {
     let is_path = |line: &&str| !line.is_empty() && !line.starts_with(['(', '.']) && !line.contains(": ");
     let paths = text.lines().filter(is_path).map(|line| Path::new("/").join(line.trim_end_matches('/')));
@@ -146,7 +148,7 @@ mod tests {
             ("python-3.12.7-1-x86_64.pkg.tar.zst", "python", true),
             ("git-lfs-3.5-1.x86_64.rpm", "git", false),
         ] {
-            assert_eq!(is_of(archive, package), is, "{archive}");
+            assert_eq!(is_archive_of(archive, package), is, "{archive}");
         }
     }
 }

@@ -202,7 +202,7 @@ impl Bringer {
         }
     }
 
-    /// How likely a package is one of them, by its name; `None`: it is not.
+    /// Returns how well a package's name matches the object that is looked for, or `None` if that package cannot create it.
     pub(crate) fn likeness(&self, package: &PackageName) -> Option<Likeness> {
         let Bringer::Named(names) = self else { return (*self == Bringer::Any).then_some(Likeness::Alike) };
         // A letter alone tells nothing: `libx1` does not bring `conf.x`.
@@ -213,12 +213,14 @@ impl Bringer {
         (!package.is_library && is_near()).then_some(Likeness::Alike)
     }
 
+    /// Builds a `Bringer::Named` from the distinctive lower-case words of these names.
     fn named<'a>(names: impl Iterator<Item = &'a str>) -> Bringer {
         let all: Vec<String> = names.map(str::to_lowercase).collect();
         let telling = all.iter().flat_map(|name| words(name)).filter(|word| !COMMON_WORDS.contains(word));
         Bringer::Named(telling.map(str::to_owned).collect())
     }
 
+    /// Returns which packages may create a path: none, any, or those named like it.
     fn of_path(path: &Path) -> Bringer {
         // Only whoever runs the host changes units by files in a folder `NAME.service.d`.
         let is_drop_in = || path.starts_with("/etc/systemd") && path.iter().any(|part| part.to_string_lossy().ends_with(".d"));
@@ -286,7 +288,7 @@ impl PackageName {
     }
 }
 
-/// The words that the things of a package may bear: those of its name, and others that they are known to go by.
+/// Returns the words that a package's files, units and users may be named after: those of its name, and their known aliases.
 fn own_words(package: &str) -> Vec<String> {
     let package = package.to_lowercase();
     let all: Vec<&str> = words(package.strip_prefix("lib").unwrap_or(&package)).collect();

@@ -28,6 +28,7 @@ struct Relations {
 /// How rpm is asked for them.
 const RELATIONS: &str = "=%{NAME}\\n[+%{PROVIDENAME}\\n][-%{REQUIRENAME}\\n][-%{RECOMMENDNAME}\\n]";
 
+/// Parses rpm's output in the `RELATIONS` query format into what each package provides and requires or recommends.
 fn parse_relations(text: &str) -> HashMap<String, Relations> {
     let mut all: HashMap<String, Relations> = HashMap::new();
     let mut name = String::new();
@@ -43,8 +44,8 @@ fn parse_relations(text: &str) -> HashMap<String, Relations> {
     all
 }
 
-/// Takes out of what has come the packages of these names, with what they brought.
-fn claim<T>(names: &[String], left: &mut Vec<T>, name_of: fn(&T) -> &str, relations: &HashMap<String, Relations>) -> Vec<T> {
+/// Removes from `left`, and returns, the packages that provide `names` together with their transitive dependencies.
+fn take_with_dependencies<T>(names: &[String], left: &mut Vec<T>, name_of: fn(&T) -> &str, relations: &HashMap<String, Relations>) -> Vec<T> {
     let provides =
         |row: &T, what: &String| name_of(row) == what || relations.get(name_of(row)).is_some_and(|own| own.provides.contains(what));
     let mut wanted = names.to_vec();
@@ -59,8 +60,9 @@ fn claim<T>(names: &[String], left: &mut Vec<T>, name_of: fn(&T) -> &str, relati
 }
 
 impl Packages<'_> {
-    /// Waiting tasks, each with those of its packages that are not there; up to the first that asks for more than a package.
-    fn new_along(
+    /// Takes the queued package tasks and returns those with missing packages, each with the names that are neither in `own` nor installed
+    /// according to `has`. Stops at the first task that asks for more than plain package names.
+    fn waiting_with_missing(
         &mut self,
         own: &[String],
         mut has: impl FnMut(&mut Self, &str) -> Result<bool, ModuleError>,
@@ -83,7 +85,8 @@ impl Packages<'_> {
         Ok(along)
     }
 
-    /// Installs packages by dnf with those of waiting tasks. Returns false if these have to be installed alone; `rows` is what dnf would do then.
+    /// Installs `names` with dnf in one transaction with the packages of queued tasks. `rows` is dnf's transaction for `names` alone.
+    /// Returns false if the caller still has to install `names` by themselves.
     pub(super) fn install_by_dnf_along(
         &mut self,
         manager: Manager,
@@ -91,7 +94,7 @@ impl Packages<'_> {
         rows: &[Row],
         options: &DnfOptions,
     ) -> Result<bool, ModuleError> {
-        let mut along = self.new_along(names, |packages, name| packages.has(name, options))?;
+        let mut along = self.waiting_with_missing(names, |packages, name| packages.has(name, options))?;
         let (all, found) = loop {
             if along.is_empty() {
                 return Ok(false);
@@ -123,7 +126,7 @@ impl Packages<'_> {
         let relations = if left.is_empty() { HashMap::new() } else { parse_relations(&self.rpm(&names_come, options)?.text()) };
         let mut came = Vec::new();
         for (names, new) in asked.into_iter().zip(wanted) {
-            let own = claim(&new, &mut left, |row| &row.name, &relations);
+            let own = take_with_dependencies(&new, &mut left, |row| &row.name, &relations);
             if new.iter().all(|name| there.contains_key(name)) {
                 let step = |row: &Row| Step { name: row.name.clone(), after: Some(row.version.clone()), ..Step::default() };
                 let said = own.iter().map(|row| format!("Installed: {}\n", row.full())).collect();
@@ -134,9 +137,10 @@ impl Packages<'_> {
         Ok(rows.iter().all(has_come))
     }
 
-    /// The same by zypper, apk or pacman, of which only the packages are told that a task names.
+    /// Installs `names` with zypper, apk or pacman in one transaction with the packages of queued tasks, for which only the packages that
+    /// they name are reported. Returns `None` if the caller still has to install `names` by themselves.
     pub(super) fn install_along(&mut self, program: &Program, names: &[String]) -> Result<Option<Output>, ModuleError> {
-        let mut along = self.new_along(names, |packages, name| Ok(!packages.installed(program, &[name.to_owned()])?.is_empty()))?;
+        let mut along = self.waiting_with_missing(names, |packages, name| Ok(!packages.installed(program, &[name.to_owned()])?.is_empty()))?;
         if !along.is_empty() && program.manager != Manager::Zypper {
             along = self.not_brought_earlier(program, names, along)?;
         }
@@ -164,7 +168,7 @@ impl Packages<'_> {
         let mut came = Vec::new();
         for (names, new) in asked.into_iter().zip(wanted) {
             // What an earlier task has brought is there already when it is this one's turn.
-            for brought in claim(&earlier, &mut left, String::as_str, &relations) {
+            for brought in take_with_dependencies(&earlier, &mut left, String::as_str, &relations) {
                 told.extend(relations.get(&brought).into_iter().flat_map(|own| own.provides.iter().cloned()));
             }
             earlier = new.into_iter().filter(|name| !told.contains(name)).collect();
@@ -178,7 +182,7 @@ impl Packages<'_> {
         Ok(names.iter().all(|name| there.contains_key(name)).then_some(output))
     }
 
-    /// What all installed packages provide and need, where the manager is zypper.
+    /// Returns what each installed package provides and requires if the manager is zypper; otherwise an empty map.
     fn relations_for(&mut self, program: &Program) -> Result<HashMap<String, Relations>, ModuleError> {
         if program.manager != Manager::Zypper {
             return Ok(HashMap::new());
@@ -186,8 +190,8 @@ impl Packages<'_> {
         Ok(parse_relations(&self.rpm(&["-qa", "--qf", RELATIONS], &DnfOptions::default())?.text()))
     }
 
-    /// The waiting tasks without the packages that come for earlier ones anyway: named, these would be kept for their own sake. It ends before
-    /// the first task that cannot be done, or for whose sake an earlier one would get other packages.
+    /// Returns the queued tasks without the packages that earlier tasks pull in anyway, since naming those would mark them as manually
+    /// installed. Stops before the first task that cannot be installed, or that would change which packages an earlier one gets.
     fn not_brought_earlier(&mut self, program: &Program, own: &[String], along: Vec<Along>) -> Result<Vec<Along>, ModuleError> {
         let mut all = own.to_vec();
         let Some(mut coming) = self.simulate(program, &all)? else { return Ok(Vec::new()) };
@@ -239,7 +243,7 @@ mod tests {
         );
         let mut claimed = |name: &str| {
             let mut names: Vec<String> =
-                claim(&[name.to_owned()], &mut left, |row| &row.name, &relations).into_iter().map(|row| row.name).collect();
+                take_with_dependencies(&[name.to_owned()], &mut left, |row| &row.name, &relations).into_iter().map(|row| row.name).collect();
             names.sort();
             names
         };

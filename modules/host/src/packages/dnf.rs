@@ -51,7 +51,7 @@ fn lacks_lists() -> bool {
 }
 
 impl Packages<'_> {
-    /// Makes packages, groups and package files be as wanted; what was done, in dnf's words.
+    /// Installs, upgrades or removes packages, groups and package files with dnf or yum. Returns the lines of the module's `results`.
     pub fn converge_dnf(
         &mut self,
         manager: Manager,
@@ -105,7 +105,8 @@ impl Packages<'_> {
         self.transact(manager, "autoremove", &[], options)
     }
 
-    /// Whether a name, with or without a version, or what it stands for is installed.
+    /// Returns true if a package or capability is installed, or would be by this plan. Groups, `.rpm` files and version comparisons that
+    /// the plan does not know count as missing, which leaves them to dnf.
     pub(super) fn has(&mut self, name: &str, options: &DnfOptions) -> Result<bool, ModuleError> {
         if let Some(planned) = self.planned(name) {
             return Ok(planned.is_some());
@@ -118,13 +119,15 @@ impl Packages<'_> {
         Ok(installed || self.rpm(&["-q", "--whatprovides", "--", name], options)?.success())
     }
 
+    /// Runs a read-only `rpm` query with these arguments, in the install root of `options`.
     pub(super) fn rpm(&mut self, words: &[&str], options: &DnfOptions) -> Result<Output, ModuleError> {
         let root = options.root.iter().flat_map(|root| ["--root", root]);
         let argv: Vec<&str> = ["rpm"].into_iter().chain(root).chain(words.iter().copied()).collect();
-        self.host.query(&Command { environment: plain(), ..Command::new(argv) })
+        self.host.query(&Command { environment: untranslated_locale(), ..Command::new(argv) })
     }
 
-    /// Asks dnf what it would do, records it, and lets it be done.
+    /// Asks dnf what `verb` would do, records that as changes, and runs it unless this is a plan. Returns the lines of the module's
+    /// `results`.
     fn transact(&mut self, manager: Manager, verb: &str, names: &[String], options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
         let mut names = names.to_vec();
         if names.is_empty() && verb != "autoremove" {
@@ -172,7 +175,7 @@ impl Packages<'_> {
                 if now == before {
                     steps.iter().for_each(|_| self.host.take_back());
                 }
-                return Err(refused(manager, &output, &names));
+                return Err(dnf_error(manager, &output, &names));
             }
             let left = planned.iter().filter(|row| now.contains_key(&row.name) == (row.action == Action::Delete));
             let left: Vec<String> = left.map(|row| row.name.clone()).collect();
@@ -183,7 +186,7 @@ impl Packages<'_> {
         Ok(told(&planned, &before))
     }
 
-    /// The packages that a transaction would touch; `None` in a plan that cannot know them.
+    /// Dry-runs a dnf transaction and returns the packages that it would touch; `None` in a plan that cannot know them yet.
     pub(super) fn foresee(
         &mut self,
         manager: Manager,
@@ -204,13 +207,14 @@ impl Packages<'_> {
             return Ok(Some(rows));
         }
         let lists_to_come = manager == Manager::Dnf && lacks_lists();
-        if !self.host.is_live() && (is_blind(&said) || lists_to_come || !self.host.overlay().is_pristine()) {
+        if !self.host.is_live() && (lacks_fresh_cache(&said) || lists_to_come || !self.host.overlay().is_pristine()) {
             return Ok(None);
         }
-        Err(refused(manager, &output, names))
+        Err(dnf_error(manager, &output, names))
     }
 
-    /// Runs a command that only looks. In a plan that takes the package lists as they are, and writes no logs.
+    /// Runs a read-only dnf or yum command, which `command` builds from extra options. A plan uses cached package lists only, and keeps
+    /// dnf's logs off the host.
     fn ask(&mut self, manager: Manager, command: impl Fn(&[&str]) -> Command) -> Result<Output, ModuleError> {
         if self.host.is_live() {
             return self.host.query(&command(&[]));
@@ -242,7 +246,8 @@ impl Packages<'_> {
         Ok(text.lines().filter_map(pair).collect())
     }
 
-    /// Fetches the packages of a transaction into a folder.
+    /// Downloads the packages of a transaction into `folder` (dnf's cache if empty) without installing them. Returns a `Downloaded: …` line
+    /// for each that was not in `folder` yet.
     fn fetch(
         &mut self,
         manager: Manager,
@@ -267,7 +272,7 @@ impl Packages<'_> {
         let folder = (!folder.is_empty()).then(|| format!("{option}={folder}"));
         let more: Vec<&str> = ["-y", "--downloadonly"].into_iter().chain(folder.as_deref()).collect();
         match self.host.perform(&command(manager, verb, names, options, &more))? {
-            Some(output) if !output.success() => Err(refused(manager, &output, names)),
+            Some(output) if !output.success() => Err(dnf_error(manager, &output, names)),
             _ => Ok(wanted.iter().map(|row| format!("Downloaded: {}", row.full())).collect()),
         }
     }
@@ -299,7 +304,7 @@ impl Packages<'_> {
                 name => look(&[&format, "--available", "--", name]),
             };
             let output = self.ask(manager, |more| command(manager, "repoquery", &words, options, &[&["-q"], more].concat()))?;
-            if !self.host.is_live() && is_blind(&output.errors()) {
+            if !self.host.is_live() && lacks_fresh_cache(&output.errors()) {
                 return Err(ModuleError::Unknown("what the repositories hold, whose lists were never fetched".into()));
             }
             lines.extend(output.require(&format!("{} cannot list packages", manager.name()))?.text().lines().map(str::to_owned));
@@ -317,16 +322,18 @@ impl Packages<'_> {
 }
 
 impl Row {
-    /// Name, version and architecture, as rpm writes them.
+    /// Returns `name-version.arch`, as rpm writes it.
     pub(super) fn full(&self) -> String {
         format!("{}-{}.{}", self.name, self.version, self.arch)
     }
 }
 
-fn plain() -> Vec<(String, String)> {
+/// Returns the environment `LC_ALL=C.UTF-8`, which keeps the output of dnf and rpm untranslated.
+fn untranslated_locale() -> Vec<(String, String)> {
     vec![("LC_ALL".into(), "C.UTF-8".into())]
 }
 
+/// Builds the dnf or yum command for `verb` and `names`, with the task's options and the extra options `more`.
 pub(super) fn command(manager: Manager, verb: &str, names: &[String], options: &DnfOptions, more: &[&str]) -> Command {
     let root = options.root.iter().map(|root| format!("--installroot={root}"));
     let argv = [manager.name().to_owned()].into_iter().chain(more.iter().map(|word| (*word).to_owned()));
@@ -335,11 +342,11 @@ pub(super) fn command(manager: Manager, verb: &str, names: &[String], options: &
     let (own, argv): (Vec<String>, Vec<String>) = all.partition(|word| OF_COMMAND.iter().any(|option| word.starts_with(option)));
     // Without a name, `upgrade` means all.
     let names = names.iter().filter(|name| !(verb.starts_with("upgrade") && *name == "*")).cloned();
-    Command { environment: plain(), ..Command::new(argv.into_iter().chain([verb.to_owned()]).chain(own).chain(names)) }
+    Command { environment: untranslated_locale(), ..Command::new(argv.into_iter().chain([verb.to_owned()]).chain(own).chain(names)) }
 }
 
-/// Whether dnf lacks the package lists that it may not fetch.
-fn is_blind(said: &str) -> bool {
+/// Returns true if the output of a cache-only dnf or yum run says that the package lists are missing or at least a day old.
+fn lacks_fresh_cache(said: &str) -> bool {
     // `Last metadata expiration check: 2 days, 0:00:01 ago on …`: by itself dnf would fetch them anew.
     let old = |line: &str| line.starts_with("Last metadata expiration check") && line.contains(" day");
     // The second is yum's.
@@ -352,7 +359,7 @@ fn asks_for(asked: &str, package: &str) -> bool {
     asked.strip_prefix(package).is_some_and(|rest| rest.is_empty() || rest.starts_with(['-', ' ', '.', '=', '<']))
 }
 
-/// What a transaction did, as the module answers it.
+/// Returns the `Installed: …` and `Removed: …` lines of the module's `results` for a transaction; `before` has the previous versions.
 fn told(rows: &[Row], before: &HashMap<String, String>) -> Vec<String> {
     let mut installed: Vec<String> =
         rows.iter().filter(|row| row.action != Action::Delete).map(|row| format!("Installed: {}", row.full())).collect();
@@ -404,8 +411,8 @@ fn parse_table(text: &str) -> Vec<Row> {
     rows
 }
 
-/// Why dnf refuses, by what it says.
-fn refused(manager: Manager, output: &Output, names: &[String]) -> ModuleError {
+/// Builds the module's failure from the output of a failed dnf or yum, naming the package if one was not found.
+fn dnf_error(manager: Manager, output: &Output, names: &[String]) -> ModuleError {
     let said = output.text() + &output.errors();
     let missing = |name: &&String| {
         ["No match for argument: ", "Unable to find a match: ", "No package "].iter().any(|start| {
@@ -466,7 +473,7 @@ mod tests {
             ("Last metadata expiration check: 2 days, 0:00:01 ago on Fri Dec 18 21:34:20 2026.\n", true),
             ("Last metadata expiration check: 0:00:01 ago on Fri Dec 18 21:34:20 2026.\nNo match for argument: none\n", false),
         ] {
-            assert_eq!(is_blind(said), blind, "{said}");
+            assert_eq!(lacks_fresh_cache(said), blind, "{said}");
         }
     }
 

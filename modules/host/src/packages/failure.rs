@@ -66,7 +66,7 @@ pub(super) fn broken_packages(output: &Output) -> Vec<Broken> {
     broken(&format!("{}\n{}", output.text(), output.errors()))
 }
 
-/// What dpkg or apt-get failed for, a package each; else what was said last.
+/// Returns one error message for each package that dpkg or apt-get failed on; if none is named, the last lines of the output.
 pub(super) fn of_dpkg(output: &Output) -> Vec<String> {
     let packages = broken_packages(output);
     if packages.is_empty() {
@@ -81,7 +81,7 @@ const FAILED: [&str; 4] = ["scriptlet failed", "script exited with error", "comm
 /// Lines before which stands nothing of it.
 const BEGUN: [&str; 8] = ["Running scriptlet", "Executing ", "installing ", "upgrading ", "removing ", "Installing", "Upgrading", "("];
 
-/// What the scripts of packages said that failed, through another manager; `None` where none did.
+/// Extracts the output of failed package scripts from the output of a manager other than apt. Returns `None` if no script failed.
 pub(super) fn of_scripts(output: &Output) -> Option<String> {
     let of = |said: String| {
         let lines: Vec<&str> = said.lines().map(str::trim_end).collect();
@@ -99,7 +99,7 @@ pub(super) fn of_scripts(output: &Output) -> Option<String> {
     Some(told.join("\n")).filter(|told| !told.is_empty())
 }
 
-/// The last lines of a text.
+/// Returns the last five lines of a text.
 pub(super) fn last(said: &str) -> String {
     let lines: Vec<&str> = said.trim().lines().collect();
     lines[lines.len().saturating_sub(5)..].join("\n")

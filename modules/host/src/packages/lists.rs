@@ -29,8 +29,8 @@ impl Packages<'_> {
         newest.and_then(|t| t.duration_since(SystemTime::UNIX_EPOCH).ok()).map_or(0, |d| d.as_secs())
     }
 
-    /// The folder with the lists that this plan has fetched; none where it fetches none, or could not. What would be fetched is fetched once,
-    /// when it is first asked for.
+    /// Returns the private folder with fresh package lists for this plan, calling `fetch` to fill it on first use. Returns `None` in an
+    /// apply or drift check, if the plan updates no lists, or if the fetch failed.
     fn folder_with_lists(
         &mut self,
         fetch: impl FnOnce(&mut Host, &Path) -> Result<bool, ModuleError>,
@@ -48,7 +48,8 @@ impl Packages<'_> {
         Ok(self.host.new_lists.as_ref().and_then(Option::as_ref).map(|folder| folder.path().to_owned()))
     }
 
-    /// The options by which apt knows what new lists offer.
+    /// Returns the options that point apt at this plan's private, freshly fetched package lists, fetching them on first use. Empty if the
+    /// host's own lists are to be used.
     pub(super) fn lists_of_apt(&mut self) -> Result<Vec<String>, ModuleError> {
         let folder = self.folder_with_lists(|host, folder| {
             if prepare(folder).is_err() {
@@ -59,14 +60,15 @@ impl Packages<'_> {
             // A plan does not wait long for a mirror.
             let patience = ["Acquire::Retries=0", "Acquire::http::Timeout=5", "Acquire::https::Timeout=5"];
             let patience = patience.into_iter().flat_map(|option| ["-o".to_string(), option.to_string()]);
-            let argv = words.into_iter().chain(of_apt(folder)).chain(patience);
+            let argv = words.into_iter().chain(apt_list_options(folder)).chain(patience);
             let said = host.query(&Command { environment: plain(), ..Command::new(argv) })?;
             Ok(said.success() && !said.errors().lines().any(|line| line.starts_with("E:") || line.contains("Failed to fetch")))
         })?;
-        Ok(folder.map(|folder| of_apt(&folder)).unwrap_or_default())
+        Ok(folder.map(|folder| apt_list_options(&folder)).unwrap_or_default())
     }
 
-    /// The options by which another manager knows what new lists offer, where it can be told of a folder.
+    /// Returns the options that point apk or pacman at this plan's private, freshly fetched package lists, fetching them on first use.
+    /// Empty for other managers, or if the host's own lists are to be used.
     pub(super) fn lists_of(&mut self, program: &Program) -> Result<Vec<String>, ModuleError> {
         let (option, words): (&str, &[&str]) = match program.manager {
             Manager::Apk => ("--cache-dir", &["update"]),
@@ -87,7 +89,8 @@ impl Packages<'_> {
         Ok(folder.map(|folder| options(&folder).to_vec()).unwrap_or_default())
     }
 
-    /// The folder with what dnf has fetched anew.
+    /// Returns the private cache folder with this plan's freshly fetched dnf metadata, fetching it on first use. `None` if the host's own
+    /// cache is to be used.
     pub(super) fn lists_of_dnf(&mut self) -> Result<Option<PathBuf>, ModuleError> {
         self.folder_with_lists(|host, folder| {
             let set = |name: &str, folder: &Path| format!("--setopt={name}={}", folder.display());
@@ -110,8 +113,8 @@ fn prepare(folder: &Path) -> io::Result<()> {
     fs::read_dir(LISTS).map_or(Ok(()), |mut found| found.try_for_each(|entry| link(entry?)))
 }
 
-/// The options by which apt takes the lists of a folder for the host's.
-fn of_apt(folder: &Path) -> Vec<String> {
+/// Returns the `-o` options that make apt use the package lists in `folder` instead of the host's.
+fn apt_list_options(folder: &Path) -> Vec<String> {
     let folder = folder.display();
     let options = [
         format!("Dir::State::lists={folder}/lists"),

@@ -68,7 +68,7 @@ impl Manager {
         }
     }
 
-    /// The one that the host has.
+    /// Detects the host's package manager by the programs that are installed.
     pub fn detect() -> Option<Manager> {
         let program = |paths: &[&str]| paths.iter().any(|p| Path::new(p).exists());
         // Tools of other distributions may lie around: what dpkg keeps its status in is Debian's, whatever else is there.
@@ -169,7 +169,8 @@ impl Packages<'_> {
         self.record_asked(steps, &[]);
     }
 
-    /// The same for packages that a task asks for in these words.
+    /// Records each step as a change and, in a plan, in the overlay. `asked` are the names as the task gives them: a version pinned there
+    /// stays known even if the lists or apt's preferences change first.
     fn record_asked(&mut self, steps: &[Step], asked: &[String]) {
         let foreseen = if self.host.is_live() { &[] } else { steps };
         let is_new = |step: &&Step| step.before.is_none() && (step.after.is_some() || step.unknown);
@@ -200,14 +201,15 @@ impl Packages<'_> {
         }
     }
 
-    /// What other hosts of the run have of packages that may hold anything, and of which this host has no archive.
+    /// Fetches from other hosts of the run the file lists of those new packages that are `homemade` and have no cached archive here.
     fn files_elsewhere<'s>(&mut self, new: impl Iterator<Item = &'s Step>) -> Vec<PackageFiles> {
         let asked = new.filter(|step| step.homemade && dpkg::archive_in_cache(&step.name).is_none());
         let names: Vec<String> = asked.map(|step| step.name.clone()).collect();
         if names.is_empty() { Vec::new() } else { self.host.blobs.package_files(names) }
     }
 
-    /// In a plan: from now on, packages come in the versions of lists that apply fetches, or newer ones.
+    /// Notes in a plan's overlay that the package lists get updated here, so later packages may come in newer versions. Does nothing in an
+    /// apply.
     fn expect_new_lists(&mut self) {
         if !self.host.is_live() {
             self.host.overlay().set_state(PACKAGE_LISTS, "", Value::Bool(true));
@@ -236,7 +238,8 @@ impl Packages<'_> {
         }
     }
 
-    /// The version that this plan would leave installed: `Some(None)` when it would remove it.
+    /// Returns the version that this plan would leave installed, empty if it is unknown. `Some(None)`: the plan removes the package;
+    /// `None`: the plan has not touched it.
     fn planned(&mut self, name: &str) -> Option<Option<String>> {
         match self.host.remembered(KIND, name)? {
             Value::Null => Some(None),
@@ -245,6 +248,7 @@ impl Packages<'_> {
         }
     }
 
+    /// Runs a changing command and fails with the message `doing` if it does not succeed. Returns `None` in a plan, where nothing runs.
     fn perform(&mut self, command: &Command, doing: &str) -> Result<Option<Output>, ModuleError> {
         self.host.perform(&command.clone().whole())?.map(|o| o.require(doing)).transpose()
     }

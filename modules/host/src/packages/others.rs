@@ -86,7 +86,8 @@ impl Packages<'_> {
         self.carry_out(program, verb, &steps)
     }
 
-    /// Makes all that is installed be what the repositories have, through zypper: older versions and other vendors' packages too.
+    /// Runs `zypper dist-upgrade`, which may also downgrade packages and change their vendor. Returns `None` in a plan or if there is
+    /// nothing to do.
     pub fn follow_repositories(&mut self, program: &Program) -> Result<Option<Output>, ModuleError> {
         let verb = "dist-upgrade";
         let words = ["--xmlout", verb, "--dry-run"].map(String::from).into_iter().chain(program.of_command.iter().cloned());
@@ -97,6 +98,7 @@ impl Packages<'_> {
         self.carry_out(program, verb, &summary(&output.text()))
     }
 
+    /// Records `steps` as changes and runs the manager's command `verb`. Returns `None` in a plan or if there are no steps.
     fn carry_out(&mut self, program: &Program, verb: &str, steps: &[Step]) -> Result<Option<Output>, ModuleError> {
         if steps.is_empty() {
             return Ok(None);
@@ -132,8 +134,8 @@ impl Packages<'_> {
         Ok(names.iter().filter(is_missing).cloned().collect())
     }
 
-    /// Sets whether installed packages are kept for their own sake (`explicit`) or for others' (`dependency`): by a command of the
-    /// manager, before their name. `kept` tells which are kept for their own sake now.
+    /// Sets the install reason of packages to `explicit` or `dependency`, by running the manager with `words` and each name. `kept` lists
+    /// the packages that are explicitly installed at present.
     pub fn keep_as(
         &mut self,
         program: &Program,
@@ -196,10 +198,12 @@ impl Program {
         Program { manager, executable: None, options, of_command: Vec::new(), done: Vec::new() }
     }
 
+    /// Returns true if the exit code is 0 or another that counts as success for this manager.
     pub(super) fn did_it(&self, output: &Output) -> bool {
         output.success() || self.done.contains(&output.code)
     }
 
+    /// Builds the manager's non-interactive command line with its common options, followed by `words`.
     pub(super) fn command(&self, words: Vec<String>) -> Command {
         let start: &[&str] = match self.manager {
             Manager::Dnf | Manager::Yum | Manager::Apt => &["-y"],
@@ -216,6 +220,7 @@ impl Program {
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) }
     }
 
+    /// Returns the subcommand, options and names that bring packages into the wanted state.
     pub(super) fn verb(&self, wanted: Wanted, names: &[String]) -> Vec<String> {
         let words: &[&str] = match (self.manager, wanted) {
             (Manager::Apk, Wanted::Absent) => &["del"],
@@ -229,6 +234,7 @@ impl Program {
         words.iter().map(|w| w.to_string()).chain(self.of_command.iter().cloned()).chain(names.iter().cloned()).collect()
     }
 
+    /// Builds the module's failure from the output of a failed manager, naming the package if one was not found.
     fn refused(&self, output: &Output, names: &[String]) -> Failure {
         let said = format!("{}{}", output.text(), output.errors());
         let markers = [
@@ -271,7 +277,7 @@ fn version_of(manager: Manager, name: &str, text: &str) -> Option<String> {
     Some(version.to_string())
 }
 
-/// What a dry run of zypper says that it would do; patches, products and patterns are only names for packages.
+/// Parses the XML of a zypper dry run into steps. Patches, products and patterns are skipped, as they are only names for packages.
 fn summary(xml: &str) -> Vec<Step> {
     let Ok(tree) = Tree::parse(xml, Reading::default()) else { return Vec::new() };
     let mut steps = BTreeMap::new();

@@ -25,7 +25,7 @@ impl Spec {
         matches!(self.version, Some((false, _)))
     }
 
-    /// As the task wrote it.
+    /// Returns the spec as a task writes it: `name`, `name=version` or `name>=version`.
     pub(super) fn written(&self) -> String {
         match &self.version {
             Some((exact, version)) => format!("{}{}{version}", self.name, if *exact { "=" } else { ">=" }),
@@ -33,6 +33,7 @@ impl Spec {
         }
     }
 
+    /// Returns the argument for apt-get: `name=version` for an exact version, otherwise the name alone.
     pub(super) fn argument(&self) -> String {
         match &self.version {
             Some((true, version)) => format!("{}={version}", self.name),
@@ -53,7 +54,8 @@ impl Spec {
         installed.versions.get(&self.name).cloned()
     }
 
-    /// Whether another package provides the name. That is enough only where no package that has it can be had.
+    /// Returns true if the spec has no version and is not installed itself, but an installed package provides its name. That suffices only
+    /// if no real package of that name is available.
     pub(super) fn is_provided(&self, installed: &Installed) -> bool {
         let name = self.name.split(':').next().unwrap_or_default();
         self.version.is_none() && self.installed(installed).is_none() && installed.provided.contains(name)

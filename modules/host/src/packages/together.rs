@@ -43,7 +43,8 @@ pub(crate) struct Together {
 }
 
 impl Host {
-    /// The next task wants packages, as do these right behind it; `None` where it wants something else.
+    /// Announces that the next task installs packages, and which queued tasks right behind it may share its transaction. `None` means that
+    /// it is another kind of task, which ends the batch.
     pub fn expect_packages(&mut self, waiting: Option<Vec<Waiting>>) {
         let went_on = self.has_neighbours();
         if went_on != waiting.is_some() {
@@ -59,7 +60,7 @@ impl Host {
         }
     }
 
-    /// Whether the task at work is one of several that follow each other and want packages.
+    /// Returns true if the current task belongs to a batch of consecutive package tasks.
     pub(crate) fn has_neighbours(&mut self) -> bool {
         self.kept.of::<Together>().goes_on
     }
@@ -82,7 +83,8 @@ impl Packages<'_> {
         self.host.query(&Command::new(argv)).is_ok_and(|said| !said.success())
     }
 
-    /// The tasks right behind this one whose packages may come with its own.
+    /// Removes and returns the queued tasks whose packages may be installed in this task's transaction. Empty in a plan, or once a joint
+    /// transaction has failed.
     pub fn take_waiting(&mut self) -> Vec<Waiting> {
         let is_live = self.host.is_live();
         let together = self.host.kept.of::<Together>();
@@ -90,7 +92,8 @@ impl Packages<'_> {
         if is_live && !together.has_failed { waiting } else { Vec::new() }
     }
 
-    /// Writes down that tasks begin: whatever becomes of this run, the next one knows.
+    /// Writes the journal entries and pending handlers of queued tasks before their packages are installed, so that the next run knows of
+    /// them if this one is interrupted.
     pub fn begin(&mut self, tasks: impl Iterator<Item = Waiting>) {
         for task in tasks {
             task.beginning.into_iter().for_each(Beginning::write);
@@ -102,32 +105,35 @@ impl Packages<'_> {
         }
     }
 
-    /// The tasks right behind this one whose libraries may come with its own.
+    /// Removes and returns the queued tasks whose language libraries may be installed together with `own`. Empty if `own` was marked as
+    /// unavailable by `lose_libraries`.
     pub fn take_waiting_with(&mut self, own: &[String]) -> Vec<Waiting> {
         let waiting = self.take_waiting();
         if self.host.kept.of::<Together>().lost.iter().any(|names| names == own) { Vec::new() } else { waiting }
     }
 
-    /// The libraries of a waiting task cannot be had: nothing is to come with them when it is its turn.
+    /// Marks the libraries of a queued task as unavailable, so that no others are batched with them when its turn comes.
     pub fn lose_libraries(&mut self, names: Vec<String>) {
         self.host.kept.of::<Together>().lost.push(names);
     }
 
-    /// Libraries of waiting tasks have come, or did not: then each task is done by itself.
+    /// Stores the library names and installer output of each queued task whose libraries were installed ahead. `None` means that the joint
+    /// installation failed, so each task installs its own.
     pub fn keep_libraries(&mut self, came: Option<Vec<(Vec<String>, String)>>) {
         let together = self.host.kept.of::<Together>();
         together.has_failed = came.is_none();
         together.libraries = came.unwrap_or_default();
     }
 
-    /// What an installer said when these libraries came with those of an earlier task.
+    /// Removes and returns the installer's output for these libraries, if an earlier task installed them with its own.
     pub fn take_libraries(&mut self, names: &[String]) -> Option<String> {
         let libraries = &mut self.host.kept.of::<Together>().libraries;
         let place = libraries.iter().position(|(along, _)| along == names)?;
         Some(libraries.remove(place).1)
     }
 
-    /// What came for these packages with those of an earlier task; recorded as this task's own change.
+    /// If an earlier task's transaction installed these packages, records them as this task's changes and returns the manager's output for
+    /// them.
     pub(super) fn take_what_came_along(&mut self, names: &[String]) -> Option<Output> {
         let along = &mut self.host.kept.of::<Together>().came_along;
         let task = along.remove(along.iter().position(|task| task.names == names)?);

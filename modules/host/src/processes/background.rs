@@ -51,13 +51,13 @@ pub struct Content {
 /// Arguments that name file content by its digest.
 const CONTENTS: [&str; 2] = ["_blob", "_support"];
 
-/// Whether a text can be a job's name: it becomes that of a file.
+/// Returns true if `id` is a valid async job id, and so safe as a file name.
 pub fn is_name(id: &str) -> bool {
     !id.is_empty() && !id.starts_with('.') && id.chars().all(|c| c.is_ascii_alphanumeric() || c == '.')
 }
 
 impl Job {
-    /// The job that a request for [`STARTER`] asks for.
+    /// Builds an async job from a request for [`STARTER`], fetching the file content that its module will need.
     pub fn asked(host: &mut Host, request: Request) -> Result<Job, ModuleError> {
         let text = |name: &str| request.args.get(name).and_then(Value::as_str).unwrap_or_default().to_string();
         let id = text("jid");
@@ -73,7 +73,7 @@ impl Job {
         Ok(Job { id, file, seconds, contents, request: Request { module: text("module"), args, timeout: 0, ..request } })
     }
 
-    /// Starts it; it does not end with this process.
+    /// Starts the job in a detached process that outlives this one, and returns its initial status (`ansible_job_id`, `results_file` …).
     pub fn start(&self) -> Result<Map, ModuleError> {
         let folder = self.file.parent().unwrap_or(Path::new("/"));
         let refuse =
@@ -108,17 +108,17 @@ impl Job {
         messages::read_frame(&mut from)?.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))
     }
 
-    /// Shows that the job goes on, for as long as the file is open.
+    /// Locks the job's results file to show that the job is running, for as long as the returned file stays open.
     ///
     /// # Errors
-    /// When its file is gone.
+    /// The file is gone or is locked already.
     pub fn hold(&self) -> io::Result<File> {
         let file = File::open(&self.file)?;
         rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive)?;
         Ok(file)
     }
 
-    /// Writes down what came of it.
+    /// Writes the module's response to the job's results file and marks the job as finished.
     pub fn finish(&self, response: Response) -> io::Result<()> {
         let mut state = self.state(true);
         let changed = !response.changes.is_empty();
@@ -141,13 +141,14 @@ impl Job {
         self.write(&state)
     }
 
-    /// Writes down that its time was over.
+    /// Marks the job as failed with `Timeout exceeded` in its results file.
     pub fn give_up(&self) -> io::Result<()> {
         let mut state = self.state(true);
         state.extend([(Value::from("failed"), Value::from(true)), ("msg".into(), "Timeout exceeded".into())]);
         self.write(&state)
     }
 
+    /// Returns the basic fields of the job's status: its id, its results file, `started` and `finished`.
     fn state(&self, finished: bool) -> Map {
         let mut state = Map::default();
         state.insert("ansible_job_id".into(), self.id.as_str().into());
@@ -157,7 +158,7 @@ impl Job {
         state
     }
 
-    /// Whole or not at all: somebody may be reading.
+    /// Replaces the job's results file with `state` as JSON, atomically since it may be read at any time.
     fn write(&self, state: &Map) -> io::Result<()> {
         let beside = self.file.with_extension(format!("{}.tmp", std::process::id()));
         let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&beside)?;
@@ -176,7 +177,7 @@ pub struct Progress {
 }
 
 impl Host {
-    /// What the job of this name has come to.
+    /// Reads the status and changes of the async job `id` from its results file in `folder`.
     ///
     /// # Errors
     /// When there is none, or its file cannot be read.
@@ -196,7 +197,8 @@ impl Host {
         Ok(Progress { state, changes: changes.unwrap_or_default() })
     }
 
-    /// Whether a job that answered so when it began has a result, or is on its way to one: that of one that was killed never comes.
+    /// Returns true if an async job has finished or is still running, and false if it was killed or its file is gone. `began` is the status
+    /// that starting it returned.
     pub fn job_goes_on(&self, began: &Map) -> bool {
         let Some(file) = began.get("results_file").and_then(Value::as_str) else { return false };
         let state: serde_json::Value = fs::read(file).ok().and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
@@ -204,7 +206,7 @@ impl Host {
         state["finished"] == true || File::open(file).is_ok_and(is_held)
     }
 
-    /// Removes what a job left; where it stood.
+    /// Deletes the results file of an async job and returns its path. A plan only checks that it exists.
     ///
     /// # Errors
     /// When there is none, or its file cannot be removed.
@@ -218,7 +220,7 @@ impl Host {
         }
     }
 
-    /// Takes over what a job changed as this task's.
+    /// Records the changes of an async job as the current task's own.
     pub fn adopt(&mut self, changes: Vec<Change>) {
         changes.into_iter().for_each(|change| self.record(change));
     }

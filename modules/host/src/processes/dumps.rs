@@ -16,10 +16,11 @@ const ENDS: [(&str, &str); 4] = [
 const PART: u64 = 4096;
 
 impl Host {
-    /// Fails if a file that is to be read into a database is not whole. `unpack` unpacks it to standard output, if it is packed.
+    /// Fails if an SQL dump is truncated, that is, lacks the closing line that its dump program writes. `unpack` is the command that
+    /// decompresses it to stdout, if it is compressed.
     pub fn require_whole_dump(&mut self, file: &Path, unpack: Option<&str>) -> Result<(), ModuleError> {
         let (first, last) = match unpack {
-            None => ends(file).map_err(|e| ModuleError::failed(format!("cannot read {}: {e}", file.display())))?,
+            None => head_and_tail(file).map_err(|e| ModuleError::failed(format!("cannot read {}: {e}", file.display())))?,
             Some(unpack) => {
                 let place = file.display().to_string();
                 let first = self.query(&Command::new(["sh", "-c", &format!("{unpack} -- \"$0\" | head -c {PART}"), &place]))?.text();
@@ -42,13 +43,15 @@ impl Host {
     }
 }
 
-/// What a dump should end with and does not.
+/// Returns the closing line that a dump should have, judging by its head `first`, if its tail `last` lacks it. `None` also for unknown
+/// formats.
 fn missing_end(first: &str, last: &str) -> Option<&'static str> {
     let (_, end) = ENDS.iter().find(|(begin, _)| first.lines().any(|line| line.starts_with(begin)))?;
     (!last.lines().any(|line| line.starts_with(end))).then_some(end)
 }
 
-fn ends(file: &Path) -> std::io::Result<(String, String)> {
+/// Returns the first and the last `PART` bytes of a file as text; both empty if it is no regular file.
+fn head_and_tail(file: &Path) -> std::io::Result<(String, String)> {
     let mut open = std::fs::File::open(file)?;
     let read = |open: &mut std::fs::File| {
         let mut part = Vec::new();

@@ -29,7 +29,7 @@ impl CommandEffects {
         CommandEffects { anything: true, ..CommandEffects::default() }
     }
 
-    /// Whether all is as it was.
+    /// Returns true if the command creates nothing.
     pub fn is_nothing(&self) -> bool {
         *self == CommandEffects::default()
     }
@@ -41,7 +41,8 @@ impl CommandEffects {
         self.paths.extend(other.paths);
     }
 
-    /// A file that is written, by its name as a shell reads it.
+    /// Notes that the command writes to the path `name`, a shell word relative to `folder`. A name with a variable or `~` counts as any
+    /// effect.
     fn write(&mut self, name: &str, folder: &Path) {
         match name {
             _ if name.contains('$') || name.starts_with('~') || name.contains(GAP) => self.anything = true,
@@ -139,8 +140,8 @@ const PROGRAMS: &[(&str, Looks)] = &[
     ),
 ];
 
-/// Whether a name is in a list.
-fn lists(list: &str, name: &str) -> bool {
+/// Returns true if `name` is an entry of the comma-separated `list`.
+fn list_contains(list: &str, name: &str) -> bool {
     list.split(", ").any(|known| known == name)
 }
 
@@ -173,7 +174,7 @@ const MAKE_NOTHING: [&str; 16] = [
     "wait",
 ];
 
-/// What a task of this module and these arguments may leave, where it runs a command.
+/// Predicts what a `command`, `shell` or `raw` task with these arguments may create. Any other module may create anything.
 pub fn left_by_task(module: &str, args: &Map) -> CommandEffects {
     let text = |name: &str| args.get(name).map(|value| value.reveal().to_string()).filter(|text| !text.trim().is_empty());
     let written = || text("_raw_params").or_else(|| text("cmd")).unwrap_or_default();
@@ -190,12 +191,12 @@ pub fn left_by_task(module: &str, args: &Map) -> CommandEffects {
     }
 }
 
-/// What a command of these words may leave that starts in a folder.
+/// Predicts what the command with the argv `words` may create when it runs in `folder`.
 pub fn left_by(words: &[String], folder: &Path) -> CommandEffects {
     if let Some(line) = line_of(words) {
         return line::left_by(line, folder);
     }
-    if only_looks(words) {
+    if is_read_only(words) {
         return CommandEffects::default();
     }
     let words: Vec<&str> = words.iter().map(String::as_str).skip_while(|word| is_assignment(word)).collect();
@@ -246,8 +247,8 @@ fn line_of(words: &[String]) -> Option<&str> {
     (is_shell && option.starts_with('-') && !option.starts_with("--") && option.ends_with('c')).then_some(line)
 }
 
-/// Whether a command of these words changes nothing.
-fn only_looks(words: &[String]) -> bool {
+/// Returns true if the command with the argv `words` is known to change nothing.
+fn is_read_only(words: &[String]) -> bool {
     let words: Vec<&str> = words.iter().map(String::as_str).skip_while(|word| is_assignment(word)).collect();
     let Some((program, rest)) = words.split_first() else { return true };
     let name = program.rsplit('/').next().unwrap_or(program);
@@ -255,7 +256,7 @@ fn only_looks(words: &[String]) -> bool {
     if let ["--version" | "--help"] = rest {
         return true;
     }
-    let Some((_, looks)) = PROGRAMS.iter().find(|(names, _)| lists(names, name)) else { return false };
+    let Some((_, looks)) = PROGRAMS.iter().find(|(names, _)| list_contains(names, name)) else { return false };
     match looks {
         Always => true,
         As(beginnings) => begins(rest, beginnings),
@@ -265,11 +266,11 @@ fn only_looks(words: &[String]) -> bool {
     }
 }
 
-/// The command that a program like `sudo` is given after its options; those listed take a value.
+/// Returns the command that a wrapper such as `sudo` runs, by skipping the wrapper's options. `valued` lists those that take a value.
 fn given(words: &[&str], valued: &str) -> Vec<String> {
     let mut left = words;
     while let Some((word, after)) = left.split_first().filter(|(word, _)| word.starts_with('-')) {
-        left = if lists(valued, word) { after.get(1..).unwrap_or_default() } else { after };
+        left = if list_contains(valued, word) { after.get(1..).unwrap_or_default() } else { after };
     }
     left.iter().map(ToString::to_string).collect()
 }
@@ -278,7 +279,8 @@ fn is_assignment(word: &str) -> bool {
     word.split_once('=').is_some_and(|(name, _)| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_'))
 }
 
-/// Whether words begin like one of these, options before that and between left out where it has none itself.
+/// Returns true if `words` start with one of the comma-separated subcommands `beginnings`. Options among the words are skipped unless that
+/// subcommand contains one.
 fn begins(words: &[&str], beginnings: &str) -> bool {
     beginnings.split(", ").any(|beginning| {
         let wanted: Vec<&str> = beginning.split(' ').collect();

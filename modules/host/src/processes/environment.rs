@@ -17,14 +17,16 @@ impl Host {
         self.environment.iter().rev().find(|(n, _)| n == name).map(|(_, v)| v.clone()).or_else(|| std::env::var(name).ok())
     }
 
-    /// What a task's paths may name beside the environment and the users of this process.
+    /// Returns the task's environment variables and the home folders of users that this plan makes or changes, for expanding `$VAR` and
+    /// `~user` in paths.
     pub fn path_names(&mut self) -> PathNames {
         let variables = self.environment.clone();
         let homes = if self.is_live() { Vec::new() } else { self.overlay().homes() };
         PathNames { variables, homes }
     }
 
-    /// Paths with colons between them, as a variable has them: relative ones begin where whoever set it was.
+    /// Splits a colon-separated environment variable into paths, with `~` expanded; `None` if it is unset or empty. Relative paths start
+    /// from the agent's initial directory, unless the task itself sets the variable.
     pub fn paths_of_variable(&self, name: &str) -> Option<Vec<PathBuf>> {
         let list = self.variable(name).filter(|list| !list.is_empty())?;
         let is_of_task = self.environment.iter().any(|(own, _)| own == name);
@@ -32,7 +34,7 @@ impl Host {
         Some(list.split(':').filter(|path| !path.is_empty()).map(|path| folder.join(self.expand_home(path))).collect())
     }
 
-    /// What this plan expects of a resource by now; `None` when live.
+    /// Returns the state that this plan's overlay predicts for a resource; `None` if it has none, or in an apply.
     pub fn remembered(&mut self, kind: &str, name: &str) -> Option<protocol::value::Value> {
         if self.is_live() { None } else { self.overlay().state(kind, name).cloned() }
     }
@@ -92,7 +94,8 @@ impl Host {
         self.perform(&Command { cwd, ..Command::new(argv) })
     }
 
-    /// Hands `work` a file that only this user can read, removed afterwards: for what programs read and nobody may see.
+    /// Writes `content` to a temporary file that only this user can read, calls `work` with its path, and removes it. For secrets that a
+    /// program has to read from a file.
     pub fn with_private_file<T>(
         &mut self,
         name: &str,
@@ -105,8 +108,8 @@ impl Host {
         work(self, &file)
     }
 
-    /// Carries a change out by programs, each of which must succeed. A plan records the change, and does not know any more what is missing
-    /// at the path that it names, or else of what is no file: the programs may make it.
+    /// Records a change and runs the commands that make it, each of which must succeed. A plan runs none, and from then on treats as
+    /// unknown what is missing at the change's path or, if it names no path, any missing thing that is not a file.
     pub fn carry_out(&mut self, change: Change, steps: &[Command]) -> Result<(), ModuleError> {
         if !self.is_live() && !steps.is_empty() {
             let path = Path::new(&change.name);
@@ -120,7 +123,8 @@ impl Host {
         self.carry_out_quietly(steps)
     }
 
-    /// Runs programs that are part of a change recorded elsewhere, or of none if they find nothing to do. Each comes to its end.
+    /// Runs commands without recording a change, because that is recorded elsewhere or there is none. Each must succeed and is not
+    /// interrupted; a plan runs none.
     pub fn carry_out_quietly(&mut self, steps: &[Command]) -> Result<(), ModuleError> {
         for step in steps {
             if let Some(output) = self.perform(&step.clone().whole())? {

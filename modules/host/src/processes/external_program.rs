@@ -48,7 +48,8 @@ except Exception as error:
 const PYTHONS: [&str; 4] = ["/usr/bin/python3", "/usr/local/bin/python3", "/usr/libexec/platform-python", "/usr/bin/python"];
 
 impl Host {
-    /// Runs it; `None` in a plan, unless it is `aware` of check mode and the plan has changed nothing that it could look at.
+    /// Runs an external module from a temporary folder and returns its output. A plan only records it and returns `None`, unless the module
+    /// supports check mode (`aware`) and the plan has changed nothing yet.
     pub fn run_program(&mut self, program: &Program<'_>, aware: bool) -> Result<Option<Output>, ModuleError> {
         let may_run = self.is_live() || aware && self.overlay().is_pristine();
         if !may_run {
@@ -76,14 +77,14 @@ impl Host {
         self.query(&Command::new(argv)).map(Some)
     }
 
-    /// A plan cannot tell what this module would do, nor what is there after it.
+    /// Records in a plan that this module would run, with unknown effects on the host.
     pub fn would_run(&mut self, module: &str) {
         self.record(Change::new(Action::Run, "module", module));
         self.overlay().add_maker(format!("the module `{module}`"), PossibleEffects::Anything);
     }
 }
 
-/// The Python of this host.
+/// Returns the Python interpreter that the user configured, or else the first of the usual paths that exists.
 fn python(program: &Program<'_>) -> Result<String, ModuleError> {
     if let Some(python) = program.python {
         return Ok(python.to_string());
@@ -96,7 +97,8 @@ fn python(program: &Program<'_>) -> Result<String, ModuleError> {
     })
 }
 
-/// The words before the file's path: what its first line names, nothing for a binary.
+/// Returns the interpreter and its arguments from the program's shebang line, with any Python replaced by the host's. Empty if there is no
+/// shebang.
 fn interpreter(program: &Program<'_>) -> Result<Vec<String>, ModuleError> {
     let line = program.source.split(|byte| *byte == b'\n').next().unwrap_or_default();
     let line = String::from_utf8_lossy(line);

@@ -67,17 +67,18 @@ impl Host {
             return Ok(None);
         }
         let around = Surroundings { environment: &self.environment, deadline: self.deadline, children: &self.children };
-        let talked = talk(command, dialogue, &around).map(Some);
+        let talked = run_on_terminal(command, dialogue, &around).map(Some);
         self.take_back_unbegun(&talked);
         talked
     }
 }
 
-fn talk(command: &Command, dialogue: &Dialogue, around: &Surroundings<'_>) -> Result<Ended, ModuleError> {
+/// Starts a command on a new pseudo-terminal and answers its prompts until it exits or times out.
+fn run_on_terminal(command: &Command, dialogue: &Dialogue, around: &Surroundings<'_>) -> Result<Ended, ModuleError> {
     let (ours, theirs) = terminal(dialogue.echo).map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))?;
     let mut child = spawn(command, around, Some(&theirs))?;
     drop(theirs);
-    let talked = answer(&mut child, dialogue, around, File::from(ours));
+    let talked = answer_prompts(&mut child, dialogue, around, File::from(ours));
     if talked.is_err() {
         around.children.signal(rustix::process::Signal::KILL);
         // What became of it is told already.
@@ -90,7 +91,7 @@ fn talk(command: &Command, dialogue: &Dialogue, around: &Surroundings<'_>) -> Re
     talked
 }
 
-/// The two sides of a new terminal: ours, and that of programs.
+/// Opens a pseudo-terminal and returns its master and slave sides.
 fn terminal(echo: bool) -> rustix::io::Result<(OwnedFd, OwnedFd)> {
     let ours = new_terminal()?;
     grantpt(&ours)?;
@@ -105,9 +106,11 @@ fn terminal(echo: bool) -> rustix::io::Result<(OwnedFd, OwnedFd)> {
     Ok((ours, theirs))
 }
 
-fn answer(child: &mut Child, dialogue: &Dialogue, around: &Surroundings<'_>, mut ours: File) -> Result<Ended, ModuleError> {
+/// Reads the child's output from the terminal master `ours` and answers its prompts until it exits; kills it on timeout. Fails if a prompt
+/// has no answer left.
+fn answer_prompts(child: &mut Child, dialogue: &Dialogue, around: &Surroundings<'_>, mut ours: File) -> Result<Ended, ModuleError> {
     let broken = |e: std::io::Error| ModuleError::failed(format!("cannot talk to the program: {}", words_of(&e)));
-    let said = listen(ours.try_clone().map_err(broken)?);
+    let said = spawn_reader(ours.try_clone().map_err(broken)?);
     let mut asked = vec![0; dialogue.questions.len()];
     let (mut all, mut pending) = (Vec::new(), Vec::new());
     let patience = || dialogue.patience.and_then(|patience| Instant::now().checked_add(patience));
@@ -146,14 +149,14 @@ fn answer(child: &mut Child, dialogue: &Dialogue, around: &Surroundings<'_>, mut
             break;
         }
     }
-    let status = finish(child, if late { None } else { until }, around).map_err(broken)?;
+    let status = wait_for_exit(child, if late { None } else { until }, around).map_err(broken)?;
     late |= status.1;
     let code = status.0.code().unwrap_or_else(|| 128 + status.0.signal().unwrap_or(0));
     Ok(Ended { output: Output { code, stdout: all, ..Output::default() }, late })
 }
 
-/// Waits for the end of a program that says no more.
-fn finish(child: &mut Child, until: Option<Instant>, around: &Surroundings<'_>) -> std::io::Result<(std::process::ExitStatus, bool)> {
+/// Waits for the child to exit, killing it at `until` or the task's deadline. Returns its status and whether it timed out.
+fn wait_for_exit(child: &mut Child, until: Option<Instant>, around: &Surroundings<'_>) -> std::io::Result<(std::process::ExitStatus, bool)> {
     let mut late = false;
     loop {
         if let Some(status) = child.try_wait()? {
@@ -167,7 +170,7 @@ fn finish(child: &mut Child, until: Option<Instant>, around: &Surroundings<'_>) 
     }
 }
 
-/// The question that was asked first, and what was said after it.
+/// Finds the earliest prompt in the pending output. Returns its index in `dialogue.questions` and the output that follows it.
 fn question(dialogue: &Dialogue, pending: &[u8]) -> Option<(usize, Vec<u8>)> {
     let text = encoding::lossless(&pending[pending.len().saturating_sub(WINDOW)..]);
     let found = dialogue.questions.iter().enumerate().filter_map(|(number, question)| {
@@ -178,8 +181,8 @@ fn question(dialogue: &Dialogue, pending: &[u8]) -> Option<(usize, Vec<u8>)> {
     Some((number, encoding::restored(&text[end..])))
 }
 
-/// What comes from a terminal, until nobody has it any more.
-fn listen(mut ours: File) -> Receiver<Vec<u8>> {
+/// Starts a thread that sends the terminal's output to the returned channel until the last program has closed it.
+fn spawn_reader(mut ours: File) -> Receiver<Vec<u8>> {
     let (sender, said) = channel();
     std::thread::spawn(move || {
         let mut buffer = vec![0; 8 << 10];

@@ -35,10 +35,11 @@ impl Host {
         HostMemory { overlay, secret_files: self.secret_files.take(), hides_all: self.hides_all, guarded_run: access::kept_run() }
     }
 
-    /// Goes on from what an earlier program of this process knew.
+    /// Restores the overlay, the secret files and the rollback on connection loss that the previous agent binary handed over from
+    /// `into_memory`.
     ///
     /// # Errors
-    /// Its plan cannot be read.
+    /// The overlay cannot be parsed.
     pub fn restore(&mut self, memory: HostMemory) -> io::Result<()> {
         let HostMemory { overlay, secret_files, hides_all, guarded_run } = memory;
         guarded_run.as_deref().into_iter().for_each(access::stand_by);
@@ -75,8 +76,8 @@ fn install_in(folder: &Path, name: &str, sha256: &str, mut content: impl Read) -
     Ok(path)
 }
 
-/// Has this process run another program with these arguments, and one more: the file descriptor that [`inherited`] reads `state` from.
-/// Returns only if that fails.
+/// Executes `program` in place of this process, with `args` and one more argument: the file descriptor that [`inherited`] reads `state`
+/// from. Returns only if that fails.
 pub fn replace_with(program: &Path, args: &[&str], state: &impl Serialize) -> io::Error {
     // In memory, since it may hold secrets.
     let written = memory_file().and_then(|mut file| {
@@ -92,7 +93,8 @@ pub fn replace_with(program: &Path, args: &[&str], state: &impl Serialize) -> io
     io::Error::other(format!("cannot start {}: {}", program.display(), words_of(&error)))
 }
 
-/// Reads and closes what [`replace_with`] has left for this program. It has to be called before this process opens anything.
+/// Deserialises the state that [`replace_with`] passed in the file descriptor with this number, and closes it. It has to be called before
+/// this process opens anything.
 ///
 /// # Errors
 /// The word names no open file descriptor, or one with something else.

@@ -21,8 +21,8 @@ impl Host {
         self.run(command)
     }
 
-    /// The same for a program that takes long, and that several tasks ask: a plan, which changes nothing meanwhile, asks it once. So do tasks
-    /// that follow each other and want packages, until one of them installs any.
+    /// Runs a slow read-only command as `query` does, but caches its output for `TRUE_FOR`: in a plan, and across consecutive package tasks
+    /// until one of them installs something.
     ///
     /// # Errors
     /// Those of [`Host::query`].
@@ -66,7 +66,7 @@ impl Host {
         }
         self.record(Change::new(protocol::change::Action::Run, "command", command.line()));
         if !self.live {
-            self.remember_left(command);
+            self.note_possible_effects(command);
         }
         let done = self.perform(command);
         self.take_back_unbegun(&done);
@@ -101,8 +101,8 @@ impl Host {
             && folders.iter().all(|folder| matches!(self.files().stat_followed(&folder.join(program)), Ok(None)))
     }
 
-    /// In a plan: what a program may leave is unknown from now on.
-    fn remember_left(&mut self, command: &Command) {
+    /// Records in the overlay what a command that the plan does not run may create, so that later tasks treat that as unknown.
+    fn note_possible_effects(&mut self, command: &Command) {
         let folder = command.cwd.clone().or_else(|| std::env::current_dir().ok()).unwrap_or_else(|| "/".into());
         let left = crate::processes::effects::left_by(&command.argv, &folder);
         let paths: std::collections::BTreeSet<PathBuf> =
@@ -117,15 +117,15 @@ impl Host {
         makes.into_iter().filter(|(may, _)| *may).for_each(|(_, makes)| self.overlay.add_maker(what.clone(), makes));
     }
 
-    /// Takes back the change that a program was recorded as if it could not even be started.
+    /// Removes the last recorded change if `done` says that its command could not even be started.
     pub(crate) fn take_back_unbegun<T>(&mut self, done: &Result<T, ModuleError>) {
         if matches!(done, Err(ModuleError::Failed(failure)) if failure.before_anything) {
             self.take_back();
         }
     }
 
-    /// Runs a program as part of a kind's own recorded change; `None` under the overlay. Nothing becomes unknown:
-    /// the kind remembers in the overlay what the program would have done.
+    /// Runs a changing command for which the caller records the change. A plan does not run it and returns `None`; unlike with `execute`,
+    /// nothing becomes unknown, as the caller updates the overlay itself.
     pub fn perform(&mut self, command: &Command) -> Result<Option<Output>, ModuleError> {
         if !self.live {
             return Ok(None);

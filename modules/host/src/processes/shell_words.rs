@@ -27,6 +27,7 @@ pub fn split(line: &str) -> Result<Vec<String>, String> {
     Ok(words)
 }
 
+/// Appends the characters up to the closing single quote to `word`.
 fn quoted(chars: &mut std::str::Chars<'_>, word: &mut String) -> Result<(), String> {
     for c in chars {
         if c == '\'' {
@@ -37,6 +38,7 @@ fn quoted(chars: &mut std::str::Chars<'_>, word: &mut String) -> Result<(), Stri
     Err("a quotation (') is not closed".into())
 }
 
+/// Appends the characters up to the closing double quote to `word`, unescaping `\"` and `\\`.
 fn double_quoted(chars: &mut std::str::Chars<'_>, word: &mut String) -> Result<(), String> {
     const OPEN: &str = "a quotation (\") is not closed";
     while let Some(c) = chars.next() {

@@ -20,7 +20,8 @@ pub struct Patience {
 }
 
 impl Host {
-    /// Looks until `check` finds something; `None` when the time is over. `what` completes "not known before …".
+    /// Polls `check` until it returns a value; returns `None` on timeout. A plan checks only once; `what` completes its message "not known
+    /// before …".
     ///
     /// # Errors
     /// `ModuleError::Unknown` in a plan when the first look finds nothing; errors of `check`.
@@ -47,17 +48,18 @@ impl Host {
         }
     }
 
-    /// Lets time pass; a plan does not wait.
+    /// Sleeps for `time` in an apply, and returns at once in a plan. Fails if the task's timeout expires.
     pub fn rest(&mut self, time: Duration) -> Result<(), ModuleError> {
         if self.is_live() { self.pause(time) } else { Ok(()) }
     }
 
-    /// Whether something accepts connections there.
+    /// Returns true if a TCP connection to this address and port succeeds within `timeout`.
     pub fn accepts(&mut self, address: &str, port: u16, timeout: Duration) -> bool {
         connect(address, port, timeout).is_some()
     }
 
-    /// What a server says on its own after the connection, until `enough` is satisfied or `timeout` is over.
+    /// Connects by TCP and reads what the server sends unprompted, until `enough` accepts it, the connection ends or `timeout` expires.
+    /// Returns `None` if it cannot connect.
     pub fn hear(&mut self, address: &str, port: u16, timeout: Duration, mut enough: impl FnMut(&[u8]) -> bool) -> Option<Vec<u8>> {
         let end = Instant::now() + timeout;
         let mut stream = connect(address, port, timeout)?;
@@ -76,7 +78,8 @@ impl Host {
         Some(heard)
     }
 
-    /// What a program says to a line on its socket, after which it closes the connection. In a plan the line may only ask.
+    /// Sends a line to a Unix socket and returns the reply, read until the peer closes. It also runs in plans, where callers may send only
+    /// read-only queries.
     pub fn ask_socket(&mut self, socket: &Path, line: &str, timeout: Duration) -> std::io::Result<String> {
         let mut stream = UnixStream::connect(socket)?;
         stream.set_read_timeout(Some(timeout))?;

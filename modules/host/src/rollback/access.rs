@@ -47,7 +47,7 @@ pub struct Access {
 }
 
 impl Access {
-    /// Nothing yet, under the name of a run.
+    /// Creates the lock-out tracking of one module run, under the id of the playbook run.
     pub fn of(id: String) -> Access {
         Access { id, changed: false, before: None }
     }
@@ -57,12 +57,13 @@ impl Access {
 static LAST: Mutex<Option<LoginState>> = Mutex::new(None);
 
 impl Host {
-    /// From now on, what decides who gets in is kept under the name of a run before the module run that began changes it.
+    /// Turns on lock-out protection for the current module run: whatever affects logins is backed up under the id `run` before it changes.
     pub fn keep_who_gets_in(&mut self, run: String) {
         self.current.set(Access::of(run));
     }
 
-    /// Something is about to change: where that decides who gets in, what is there is kept first.
+    /// Backs up what a change is about to replace if it may lock users out; a failed backup is only a warning. A plan only notes whether
+    /// the change turns on a firewall.
     pub(crate) fn watch(&mut self, change: &Change) {
         if !self.is_live() {
             // A plan tells of it at its end, when all rules are known.
@@ -81,7 +82,7 @@ impl Host {
         self.current.set(access);
     }
 
-    /// A program is about to run, and nobody knows what it does: what decides who gets in is looked at before and after.
+    /// Snapshots the login configuration before the first command of a module run, for `take_access` to compare afterwards.
     pub(crate) fn watch_program(&mut self) {
         if self.current.get::<Access>().is_none_or(|access| access.before.is_some()) {
             return;
@@ -99,7 +100,8 @@ impl Host {
         now
     }
 
-    /// The module run is over. Whether anything has changed that decides who gets in; what programs did is kept only now.
+    /// Ends lock-out tracking for the module run, and returns true if anything that affects logins has changed. Saves the rollback of what
+    /// commands changed, found by comparing snapshots.
     pub fn take_access(&mut self) -> bool {
         let Some(access) = self.current.take::<Access>() else { return false };
         let (Some(login), Some(before)) = (login(), access.before) else { return access.changed };
@@ -107,15 +109,16 @@ impl Host {
         if !before.differs(&now) {
             return access.changed;
         }
-        let kept = self.keep_puts(&access.id, |_, folder, puts| before.keep(&now, folder, puts));
+        let kept = self.add_rollback_steps(&access.id, |_, folder, puts| before.keep(&now, folder, puts));
         if let Err(ModuleError::Failed(failure)) = kept {
             self.warn(format!("should this shut everybody out, it cannot be put back: {}", failure.message));
         }
         true
     }
 
-    /// Adds to what puts back, and sees to it that somebody does.
-    fn keep_puts(
+    /// Lets `add` append rollback steps for the run `id`, rewrites the rollback script, and starts the watchdog that runs it if the
+    /// connection is lost.
+    fn add_rollback_steps(
         &mut self,
         id: &str,
         add: impl FnOnce(&mut Host, &Path, &mut Vec<Put>) -> Result<(), ModuleError>,
@@ -138,10 +141,13 @@ impl Host {
         Ok(())
     }
 
+    /// Backs up what one change replaces, and adds its undo command to the lock-out rollback of the run `id`.
     fn keep_access(&mut self, id: &str, change: &Change) -> Result<(), ModuleError> {
-        self.keep_puts(id, |host, folder, puts| host.keep_change(change, folder, puts))
+        self.add_rollback_steps(id, |host, folder, puts| host.keep_change(change, folder, puts))
     }
 
+    /// Backs up what a change replaces in `folder`, and appends its undo command to `puts`. For a command, only the firewall that it
+    /// touches is saved. Also notes a firewall that the change turns on.
     fn keep_change(&mut self, change: &Change, folder: &Path, puts: &mut Vec<Put>) -> Result<(), ModuleError> {
         let what = format!("{} {}", change.kind, change.name);
         match change.kind.as_str() {
@@ -163,7 +169,8 @@ impl Host {
         Ok(())
     }
 
-    /// A line that makes an account as it is now, also where it is gone by then.
+    /// Returns the shell command that restores a user account to its current state, recreating it if need be; `None` if there is no such
+    /// user.
     pub(super) fn keep_account(&mut self, name: &str) -> Result<Option<String>, ModuleError> {
         let Some(user) = self.accounts().user(name)? else { return Ok(None) };
         let (uid, gid, quoted_name) = (user.entry.uid, user.entry.gid, quoted(name));
@@ -186,26 +193,26 @@ impl Host {
     }
 }
 
-/// `engine` is there, and will say so again and again.
+/// Notes that the controller is alive now and sends heartbeats from here on.
 pub fn expect() {
     HEARD.store(now().max(1), Ordering::Relaxed);
 }
 
-/// When the sshd began that serves this login, as proc(5) counts it.
+/// Returns the start time of the sshd process that serves this login, in clock ticks since boot (proc(5)).
 fn login_began() -> Option<u64> {
     let is_sshd = |id: &u32| fs::read_to_string(format!("/proc/{id}/comm")).is_ok_and(|name| name.starts_with("sshd"));
     ancestors(std::process::id()).into_iter().find(is_sshd).and_then(began)
 }
 
-/// The time in the same count: hundredths of a second since the machine started.
+/// Returns the uptime in hundredths of a second, the unit of `login_began`.
 fn ticks() -> Option<u64> {
     let uptime = fs::read_to_string("/proc/uptime").ok()?;
     uptime.split_whitespace().next()?.replace('.', "").parse().ok()
 }
 
-/// A run has this host to itself. Where its login began after the last change of who gets in, somebody does get in: what an earlier run has
-/// kept for the other case is not put back any more, though its process may still be waiting for a word. A connection that stood before the
-/// change proves nothing: then it is put back at once, and not while this run is at work.
+/// Settles the lock-out rollbacks that earlier runs left pending, once this run has the host to itself. If this login began after their
+/// last change, access works and they are cancelled, even if their process still waits. An older connection proves nothing: then an
+/// abandoned rollback runs at once, or one in progress is awaited, so that none happens during this run.
 pub fn come_in() {
     let (own, Some(all)) = (login_began(), store::place("guards")) else { return };
     for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
@@ -215,7 +222,7 @@ pub fn come_in() {
         if own.is_some_and(|own| changed < own) && !folder.join("begun").exists() {
             let _ = fs::remove_dir_all(&folder);
         } else if fs::rename(folder.join("left"), folder.join("begun")).is_ok() {
-            carry_out(&folder);
+            run_rollback_script(&folder);
         } else {
             // Somebody is at it.
             let is_recent = |begun: fs::Metadata| begun.modified().ok()?.elapsed().ok().filter(|age| *age < super::PATIENCE);
@@ -228,14 +235,15 @@ pub fn come_in() {
     }
 }
 
-/// Something was heard of `engine`.
+/// Updates the time of the controller's last sign of life, if `expect` has announced heartbeats.
 pub fn hear() {
     if HEARD.load(Ordering::Relaxed) != 0 {
         expect();
     }
 }
 
-/// Puts back by itself once nothing is heard of `engine` any more: the change has cut the connection that stands.
+/// Starts, once, a watchdog thread that rolls back the run `id` when the controller has been silent for `SILENCE` seconds, as the change
+/// has then cut the connection. No thread starts if the controller sends no heartbeats.
 pub(crate) fn stand_by(id: &str) {
     if KEPT.set(id.to_owned()).is_err() || HEARD.load(Ordering::Relaxed) == 0 {
         return;
@@ -249,13 +257,13 @@ pub(crate) fn stand_by(id: &str) {
     });
 }
 
-/// The run whose changes this process would put back, if it has kept any.
+/// Returns the id of the run whose login changes this process would roll back, if it has saved any.
 pub(crate) fn kept_run() -> Option<String> {
     KEPT.get().cloned()
 }
 
-/// `engine` is gone without a word, as when it was killed. If nobody has tried by then whether the host still lets in, it puts back after a
-/// moment, in which a host that starts anew is down.
+/// Schedules the lock-out rollback after the controller has vanished, as when it was killed. It runs after `MOMENT` seconds unless a new
+/// login cancels it; a rebooting host is down by then.
 pub fn left() {
     let Some(folder) = KEPT.get().and_then(|id| folder(id)).filter(|folder| folder.join("put-back").exists()) else { return };
     let token = folder.join("left");
@@ -265,17 +273,18 @@ pub fn left() {
     }
 }
 
-/// Puts back what a run has changed of who gets in.
+/// Rolls back, at most once, the changes of the run `id` that affect logins, and returns what was restored.
 pub fn put_back(id: &str) -> RollbackState {
     let Some(folder) = folder(id).filter(|folder| folder.join("put-back").exists()) else { return RollbackState::PutBack(Vec::new()) };
     // Whoever makes this file does it: once is enough.
     if File::create_new(folder.join("begun")).is_ok() {
-        carry_out(&folder);
+        run_rollback_script(&folder);
     }
     super::look(id, true)
 }
 
-fn carry_out(folder: &Path) {
+/// Runs the script `put-back` in `folder` with its output in `log`, and marks the rollback as over even if it fails.
+fn run_rollback_script(folder: &Path) {
     // Who resumes the run looks again at what it did.
     let _ = store::place(store::PUT_BACK).map(File::create);
     let log = || File::options().create(true).append(true).open(folder.join("log")).map_or_else(|_| Stdio::null(), Stdio::from);
@@ -286,7 +295,8 @@ fn carry_out(folder: &Path) {
     let _ = File::create(folder.join("over"));
 }
 
-/// Has the firewall that a run turned on let ssh in; which port of which firewall.
+/// Opens the SSH port in the firewall that the run `id` turned on. Returns the port and firewall in words, or `None` if there is no such
+/// firewall or opening fails.
 pub fn let_in(host: &mut Host, id: &str) -> Option<String> {
     let turned_on = fs::read_to_string(folder(id)?.join("turned-on")).ok()?;
     // A ruleset of nftables is its owner's: it is put back as it was.
@@ -299,7 +309,7 @@ pub fn let_in(host: &mut Host, id: &str) -> Option<String> {
     opened.ok().map(|()| format!("port {port}/tcp of {}", backend.name()))
 }
 
-/// The port by which `engine` came in, and the firewall that would refuse it once the plan was carried out.
+/// Returns a message that names the firewall and the port, if applying the plan would block the SSH port of this connection.
 pub fn would_shut(host: &mut Host) -> Option<String> {
     let port = login()?.port;
     host.begin(false, Vec::new());

@@ -27,14 +27,15 @@ pub(super) struct Put {
     pub(super) what: String,
 }
 
-/// Whether a change can be put back; a command that applies what is there (`again`) by running it once more.
+/// Returns true if a change can be rolled back. A command counts only with `again`, since running it once more applies what was restored.
 pub(super) fn is_known(change: &Change, again: bool) -> bool {
     let known = ["file", "directory", "link", "unit", "service", "parameter", "mount", "port", "rule", "chain"];
     let firewalls = ["firewall", "firewall rule", "firewalld", "firewalld zone"];
     known.contains(&change.kind.as_str()) || firewalls.contains(&change.kind.as_str()) || again && change.kind == "command"
 }
 
-/// The script: the last change goes first, but for services, which come back in the order in which they changed.
+/// Builds the rollback shell script: paths, system settings, services, then firewalls. Each group is undone last change first, except
+/// services, which keep their order.
 pub(super) fn script(puts: &[Put], folder: &Path) -> String {
     let of = |turn: Turn| puts.iter().filter(move |put| put.turn == turn).map(|put| put.line.as_str());
     let mut lines = vec!["#!/bin/sh", "# Puts back what was there before a change that shut engine out."];
@@ -49,7 +50,7 @@ pub(super) fn script(puts: &[Put], folder: &Path) -> String {
 }
 
 impl Host {
-    /// Keeps what a change replaces, unless the same guard has it already.
+    /// Backs up what a change replaces in `folder`, and appends its undo command to `puts` unless that has it already.
     pub(super) fn keep(&mut self, change: &Change, folder: &Path, puts: &mut Vec<Put>) -> Result<(), ModuleError> {
         let what = format!("{} {}", change.kind, change.name);
         if let Some(backend) = self.firewall_of(change)?
@@ -70,7 +71,7 @@ impl Host {
             }
             "unit" | "service" => (Turn::Service, service(change)),
             "command" => (Turn::Service, Some(change.name.clone())),
-            "parameter" => (Turn::System, parameter(change)),
+            "parameter" => (Turn::System, undo_sysctl_command(change)),
             "mount" => (Turn::System, mount(change)),
             _ => return Ok(()),
         };
@@ -80,6 +81,8 @@ impl Host {
         Ok(())
     }
 
+    /// Backs up the path of a change as `folder/number` where a copy is needed, and returns the shell command that restores it, or removes
+    /// it if it is new.
     fn keep_path(&mut self, change: &Change, folder: &Path, number: usize) -> Result<String, ModuleError> {
         let name = quoted(&change.name);
         let Ok(stat) = fs::symlink_metadata(&change.name) else {
@@ -107,10 +110,12 @@ fn field<'a>(change: &'a Change, name: &str) -> Option<&'a Field> {
     change.fields.iter().find(|field| field.name == name)
 }
 
-fn parameter(change: &Change) -> Option<String> {
+/// Returns the `sysctl` command that restores a kernel parameter's previous value.
+fn undo_sysctl_command(change: &Change) -> Option<String> {
     field(change, "value").map(|value| format!("sysctl -w {}", quoted(&format!("{}={}", change.name, value.before))))
 }
 
+/// Returns the shell commands that revert a change of a service's masked, enabled and running state; `None` if there is nothing to revert.
 fn service(change: &Change) -> Option<String> {
     let name = quoted(&change.name);
     let is_unit = change.kind == "unit";
@@ -126,6 +131,7 @@ fn service(change: &Change) -> Option<String> {
     Some(lines.join("; ")).filter(|line| !line.is_empty())
 }
 
+/// Returns the shell command that reverts this change of a mount; `None` if its state does not change.
 fn mount(change: &Change) -> Option<String> {
     let (name, state) = (quoted(&change.name), field(change, "state")?);
     Some(match (state.before.as_str(), state.after.as_str()) {

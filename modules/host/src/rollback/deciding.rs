@@ -125,14 +125,14 @@ const CHANGES: [&str; 24] = [
     "try-restart",
 ];
 
-/// Whether a change may shut somebody out. Rules that only let in shut nobody out.
+/// Returns true if a change may lock users out of the host. New firewall rules that only allow traffic do not.
 pub(super) fn decides(change: &Change) -> bool {
     let (creates, name) = (change.action == Action::Create, change.name.as_str());
     let becomes =
         |field: &str, words: &[&str]| change.fields.iter().any(|f| f.name == field && f.after.as_str().is_some_and(|w| words.contains(&w)));
     match change.kind.as_str() {
-        "file" | "directory" | "link" => decides_path(name) || !creates && holds_what_decides(name),
-        "unit" | "service" => is_unit(name),
+        "file" | "directory" | "link" => path_affects_login(name) || !creates && holds_what_decides(name),
+        "unit" | "service" => unit_affects_login(name),
         "firewall" => !becomes("state", &["disabled"]) && !change.fields.iter().any(|field| field.name == "logging"),
         "firewall rule" => !(creates && ["allow ", "limit ", "route "].iter().any(|word| name.starts_with(word))),
         "firewalld" => !(creates && [" port ", " service "].iter().any(|kind| name.contains(kind))),
@@ -151,7 +151,8 @@ pub(super) fn decides(change: &Change) -> bool {
     }
 }
 
-fn decides_path(path: &str) -> bool {
+/// Returns true if a path configures sshd, accounts, `sudo`, the network or a firewall, or is the login user's shell, home or `.ssh`.
+fn path_affects_login(path: &str) -> bool {
     // A link on the way leads to the same file.
     let name = Path::new(path);
     let real = name.parent().and_then(|folder| fs::canonicalize(folder).ok()).zip(name.file_name()).map(|(folder, name)| folder.join(name));
@@ -168,19 +169,20 @@ fn decides_path(path: &str) -> bool {
     decides(name) || real.is_some_and(|real| decides(&real))
 }
 
-/// Whether a folder holds any of it, however deep: who removes it, or lets nobody in, takes that away as well.
+/// Returns true if a folder contains, at any depth, a path that affects logins; removing or closing the folder takes that away too.
 fn holds_what_decides(folder: &str) -> bool {
     let is_below = |path: &str| Path::new(path).starts_with(folder);
     PATHS.iter().any(|path| is_below(path)) || login().is_some_and(|login| is_below(&login.home) || is_below(&login.shell))
 }
 
-/// Whether a unit decides, be it one of many that are made after one template.
-fn is_unit(name: &str) -> bool {
+/// Returns true if a unit, or the template that it is an instance of, is an SSH, login, network or firewall service.
+fn unit_affects_login(name: &str) -> bool {
     let name = name.strip_suffix(".service").unwrap_or(name);
     UNITS.contains(&name.split('@').next().unwrap_or(name))
 }
 
-/// The program of a command line that decides who gets in, unless it only looks.
+/// Returns `Some` if a command line runs a program that may change who can log in, with the firewall that it changes, if any. Returns
+/// `None` for other or read-only commands.
 pub(super) fn program(line: &str) -> Option<Option<Backend>> {
     let words = || line.split(|c: char| c.is_whitespace() || "'\"`;&|()".contains(c)).filter(|word| !word.is_empty());
     let looks = |word: &str| {
@@ -193,18 +195,18 @@ pub(super) fn program(line: &str) -> Option<Option<Backend>> {
     words().find_map(|word| {
         let name = word.rsplit('/').next().unwrap_or(word);
         let known = PROGRAMS.iter().find(|(program, _)| *program == name).map(|(_, backend)| *backend);
-        known.or_else(|| (manager && is_unit(name)).then_some(None))
+        known.or_else(|| (manager && unit_affects_login(name)).then_some(None))
     })
 }
 
-/// Whether a line for a shell, of which nothing is known but its words, may decide who gets in.
+/// Returns true if a shell line, judged by its words alone, may change who can log in.
 pub fn may_decide(line: &str) -> bool {
     let mut words = line.split(|c: char| c.is_whitespace() || "'\"`;&|()<>=".contains(c)).filter(|word| !word.is_empty());
     let only_reads = words.clone().next().is_some_and(|first| ["cat", "grep", "head", "ls", "stat", "tail", "test"].contains(&first));
     program(line).is_some() || !only_reads && words.any(|word| PATHS.iter().any(|start| word.starts_with(start)))
 }
 
-/// The firewall that begins to refuse what no rule lets in.
+/// Returns the firewall that this change enables or makes deny by default, if any.
 pub(super) fn turns_on(change: &Change) -> Option<Backend> {
     let name = change.name.strip_suffix(".service").unwrap_or(&change.name);
     let (backend, fields) = match (change.kind.as_str(), name) {

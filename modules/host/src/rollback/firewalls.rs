@@ -41,7 +41,8 @@ impl Host {
         }
     }
 
-    /// Keeps all rules of a firewall, since one guards the others; the line that puts them back, unless the same guard has it already.
+    /// Backs up all rules of a firewall in `folder`, since they depend on each other, and returns the shell command that restores them.
+    /// Returns `None` if `puts` has it already or there is nothing to save with.
     pub(super) fn keep_firewall(&mut self, backend: Backend, folder: &Path, puts: &[Put]) -> Result<Option<String>, ModuleError> {
         let file = |name: &str| folder.join(name).display().to_string();
         let lines: Vec<(String, String)> = match backend {

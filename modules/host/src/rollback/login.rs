@@ -15,7 +15,8 @@ pub(super) struct Login {
     pub port: u16,
 }
 
-/// By what the processes around this one tell; `None` where none of them is an sshd.
+/// Returns the user and port of the SSH login that this agent runs under, found once from its ancestor processes; `None` if none of them is
+/// an sshd.
 pub(super) fn login() -> Option<&'static Login> {
     static LOGIN: OnceLock<Option<Login>> = OnceLock::new();
     let find = || {

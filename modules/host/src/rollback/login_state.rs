@@ -41,11 +41,12 @@ struct Entry {
 }
 
 impl Entry {
+    /// Returns true if both snapshots have the same owner, group, mode, type and content.
     fn is(&self, other: &Entry) -> bool {
         (self.owner, self.is_folder, &self.content) == (other.owner, other.is_folder, &other.content)
     }
 
-    /// `same`: how it was when it was last looked at.
+    /// Snapshots a path's owner, mode and content. Reuses the content of the earlier snapshot `same` if the file is unchanged since.
     fn read(path: &Path, meta: &Metadata, same: Option<&Entry>) -> Entry {
         let stamp = stamp(meta);
         let known = same.filter(|same| same.stamp == stamp).map(|same| same.content.clone());
@@ -56,6 +57,7 @@ impl Entry {
     }
 }
 
+/// Returns a file's inode, size and ctime, which show whether it was written without reading it.
 fn stamp(meta: &Metadata) -> [i64; 4] {
     [meta.ino().cast_signed(), meta.size().cast_signed(), meta.ctime(), meta.ctime_nsec()]
 }
@@ -75,7 +77,8 @@ pub(crate) struct LoginState {
 }
 
 impl LoginState {
-    /// Reads it; of what nobody has written to since `last`, what is known.
+    /// Snapshots the files, accounts, SSH listener and firewall generation that affect logins. Reuses from `last` what has not been written
+    /// since.
     pub(super) fn read(host: &mut Host, entrance: &Entrance<'_>, last: &LoginState) -> LoginState {
         let is_of_client = |path: &Path| {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -101,7 +104,7 @@ impl LoginState {
         LoginState { paths, accounts, databases, listens: listens(entrance.port), rules: rules() }
     }
 
-    /// Whether anything is otherwise now.
+    /// Returns true if files, accounts or firewall rules differ in the later snapshot `now`, or the SSH port has lost its listener.
     pub(super) fn differs(&self, now: &LoginState) -> bool {
         let is_same = |path: &PathBuf| match (self.paths.get(path), now.paths.get(path)) {
             (Some(before), Some(after)) => before.is(after),
@@ -111,7 +114,8 @@ impl LoginState {
         !paths || self.accounts != now.accounts || self.listens && !now.listens || self.rules != now.rules
     }
 
-    /// What puts back all that is otherwise now, but for rules of the kernel, of which only the number is known.
+    /// Appends to `puts` the commands that restore this snapshot where `now` differs, saving old file content in `folder`. Firewall rules
+    /// are left out, as only their generation number is known.
     pub(super) fn keep(&self, now: &LoginState, folder: &Path, puts: &mut Vec<Put>) -> Result<(), ModuleError> {
         let mut restarts = self.listens && !now.listens;
         let mut names: Vec<&PathBuf> = self.paths.keys().chain(now.paths.keys()).collect();
@@ -148,7 +152,7 @@ impl LoginState {
 }
 
 impl Entry {
-    /// A line that makes a path as it was; what it held is written beside the script.
+    /// Returns the shell command that restores the path `name` to this snapshot, after saving its content as `folder/number`.
     fn line(&self, name: &str, folder: &Path, number: usize) -> Result<String, ModuleError> {
         let ([uid, gid, mode], name) = (self.owner, quoted(name));
         let owned = |name: &str| format!("chown {uid}:{gid} -- {name}; chmod {mode:o} -- {name}");
@@ -190,7 +194,7 @@ fn listens_by_table(port: u16) -> bool {
     })
 }
 
-/// Asks as sock_diag(7) says; nothing where the kernel cannot tell.
+/// Asks the kernel through sock_diag(7) whether a TCP port of this address family has a listener; `None` if it cannot tell.
 fn is_listener_there(family: u8, port: u16) -> Option<bool> {
     const SOCK_DIAG_BY_FAMILY: u16 = 20;
     const DONE: u16 = 3;
@@ -213,8 +217,8 @@ fn is_listener_there(family: u8, port: u16) -> Option<bool> {
     }
 }
 
-/// The number of the kernel's ruleset, which every change of nftables' rules raises, those of iptables among them where it works with these:
-/// `NFT_MSG_GETGEN` of `linux/netfilter/nf_tables.h`. Only root may ask.
+/// Returns the generation number of the kernel's nftables ruleset, which every rule change raises, including those of iptables-nft:
+/// `NFT_MSG_GETGEN` of `linux/netfilter/nf_tables.h`. `None` if the query fails; only root may ask.
 fn rules() -> Option<u32> {
     // A head of netlink (length, type, flags, number, sender) and one of netfilter (family, version, resource).
     let mut question = Vec::new();

@@ -20,30 +20,31 @@ pub enum Init {
 const KIND: &str = "service";
 
 impl Init {
-    /// The one that the host has.
+    /// Returns `Openrc` if the host has `openrc-run`, and `Sysvinit` otherwise.
     pub fn detect() -> Init {
         if Path::new("/sbin/openrc-run").exists() || Path::new("/usr/sbin/openrc-run").exists() { Init::Openrc } else { Init::Sysvinit }
     }
 
+    /// Builds the command that runs an action such as `start` or `status` on a service.
     fn control(self, name: &str, verb: &str) -> Command {
         match self {
             Init::Openrc => Command::new(["rc-service", "--", name, verb]),
             // On hosts of systemd `service` asks that, which knows of a script only what it did itself.
-            Init::Sysvinit if program("service") && !Path::new("/run/systemd/system").exists() => Command::new(["service", name, verb]),
+            Init::Sysvinit if is_installed("service") && !Path::new("/run/systemd/system").exists() => Command::new(["service", name, verb]),
             Init::Sysvinit => Command::new([format!("/etc/init.d/{name}"), verb.to_string()]),
         }
     }
 
-    /// What makes a service start with the system, or not.
+    /// Builds the commands that enable or disable a service at boot in these runlevels.
     fn enable(self, name: &str, enabled: bool, runlevels: &[String]) -> Vec<Command> {
         let words = |words: &[&str]| Command::new(words.iter().copied().chain(runlevels.iter().map(String::as_str)));
         match self {
             Init::Openrc => vec![words(&["rc-update", if enabled { "add" } else { "delete" }, name])],
             // It only turns links on and off that are there.
-            Init::Sysvinit if program("update-rc.d") && enabled => {
+            Init::Sysvinit if is_installed("update-rc.d") && enabled => {
                 vec![Command::new(["update-rc.d", name, "defaults"]), words(&["update-rc.d", name, "enable"])]
             }
-            Init::Sysvinit if program("update-rc.d") => vec![words(&["update-rc.d", name, "disable"])],
+            Init::Sysvinit if is_installed("update-rc.d") => vec![words(&["update-rc.d", name, "disable"])],
             Init::Sysvinit => {
                 let given = ["--level".to_string(), runlevels.concat()].into_iter().filter(|_| !runlevels.is_empty());
                 let words = [name.to_string(), if enabled { "on" } else { "off" }.to_string()];
@@ -53,7 +54,8 @@ impl Init {
     }
 }
 
-fn program(name: &str) -> bool {
+/// Returns true if a program of this name is in one of the standard `bin` and `sbin` folders.
+fn is_installed(name: &str) -> bool {
     ["/usr/sbin", "/sbin", "/usr/bin", "/bin"].iter().any(|folder| Path::new(folder).join(name).exists())
 }
 
@@ -140,6 +142,7 @@ impl Host {
         Ok(())
     }
 
+    /// Runs a changing command, except in a plan, and fails with the message `doing` if it does not succeed.
     fn service_act(&mut self, command: Command, doing: &str) -> Result<(), ModuleError> {
         self.perform(&command)?.map(|o| o.require(doing)).transpose().map(|_| ())
     }

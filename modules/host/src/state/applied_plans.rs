@@ -24,7 +24,8 @@ struct Applied {
     whole: bool,
 }
 
-/// Writes down that a run applies a plan; when another one did and who it was, if that is so.
+/// Records that the run `run` applies a saved plan on this host. If another run has applied it already, records nothing and returns when
+/// and by whom.
 ///
 /// # Errors
 /// Where and why it cannot be written.
@@ -46,7 +47,7 @@ pub fn use_up(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<Stri
     Ok(earlier)
 }
 
-/// How a plan was applied here, if it was.
+/// Returns when, by whom and whether completely a saved plan was applied on this host; `None` if it was not.
 ///
 /// # Errors
 /// Where and why that cannot be read.

@@ -138,14 +138,14 @@ struct Log {
     is_begun: bool,
 }
 
-/// Digits that stand for a name in that of a file.
-fn short(name: &str) -> String {
+/// Returns the first 16 hex digits of the SHA-256 of `name`, for use in file names.
+fn short_hash(name: &str) -> String {
     Sha256::digest(name).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// The runs of a project that broke off here, as far as this user sees them.
+/// Returns the ids of a project's interrupted runs on this host, from this user's journals and root's.
 pub fn broken(project: &str) -> Vec<String> {
-    let own = format!("{}.", short(project));
+    let own = format!("{}.", short_hash(project));
     let folders = store::place("runs").into_iter().chain([PathBuf::from(ROOTS)]);
     let names = folders.filter_map(|folder| fs::read_dir(folder).ok()).flatten().flatten().map(|entry| entry.file_name());
     let run = |name: &str| {
@@ -160,7 +160,7 @@ pub(crate) fn any_broke_off() -> bool {
     names.map(|entry| entry.file_name()).any(|name| !name.to_string_lossy().ends_with(DONE))
 }
 
-/// Whether a guard has put something back since this file was made.
+/// Returns true if a rollback has run on this host since the journal `file` was created.
 fn was_put_back_since(file: &Path) -> bool {
     let mark = store::place(PUT_BACK).and_then(|mark| fs::metadata(mark).ok()?.modified().ok());
     // Where a file system does not tell when a file was made, it is looked at again: that costs time, and nothing else.
@@ -168,8 +168,8 @@ fn was_put_back_since(file: &Path) -> bool {
     mark.is_some_and(|mark| file.exists() && made().map_or(true, |made| made <= mark))
 }
 
-/// How a path is: what it is, whose, and of files size and time; nothing where it is missing.
-fn look(path: &str) -> String {
+/// Returns a path's mode and owner with a file's size and mtime or a link's target; empty if it is missing.
+fn path_fingerprint(path: &str) -> String {
     let Ok(stat) = fs::symlink_metadata(path) else { return String::new() };
     let content = match () {
         () if stat.is_file() => format!("{} {}.{:09}", stat.size(), stat.mtime(), stat.mtime_nsec()),
@@ -179,6 +179,7 @@ fn look(path: &str) -> String {
     format!("{:o} {} {} {content}", stat.mode(), stat.uid(), stat.gid())
 }
 
+/// Returns the name that a journal file gets once its run has succeeded.
 fn done(file: &Path) -> PathBuf {
     let mut name = file.as_os_str().to_owned();
     name.push(DONE);
@@ -190,8 +191,9 @@ fn is_path(resource: &Resource) -> bool {
 }
 
 impl Steps {
+    /// Returns the path and the cached journal of a step's run and host; `None` without a home folder.
     fn log(&mut self, step: &Step) -> Option<(PathBuf, &mut Log)> {
-        let name = format!("{}.{}.{}", short(&step.project), short(&step.host), step.run);
+        let name = format!("{}.{}.{}", short_hash(&step.project), short_hash(&step.host), step.run);
         let file = store::place("runs")?.join(name);
         let own = self.claim.as_ref().map(|claim| claim.run.as_str());
         let log = self.logs.entry(file.clone()).or_insert_with(|| Log::read(&file).of_run(own));
@@ -209,10 +211,10 @@ impl Steps {
         Ok(())
     }
 
-    /// What earlier processes have done in a run.
+    /// Returns the ledger entries that earlier agent processes of this same run wrote to the journal.
     pub fn seen_before(&mut self, run: &Run) -> Vec<Seen> {
         // This one may have been asked for nothing yet.
-        let names = run.hosts.iter().map(|host| format!("{}.{}.", short(&run.project), short(&host.host))).collect::<Vec<_>>();
+        let names = run.hosts.iter().map(|host| format!("{}.{}.", short_hash(&run.project), short_hash(&host.host))).collect::<Vec<_>>();
         let is_its = |name: &str| !name.ends_with(DONE) && !name.contains(store::DAMAGED) && names.iter().any(|own| name.starts_with(own));
         for file in store::place("runs").and_then(|folder| fs::read_dir(folder).ok()).into_iter().flatten().flatten() {
             if !is_its(&file.file_name().to_string_lossy()) || self.logs.contains_key(&file.path()) {
@@ -226,12 +228,12 @@ impl Steps {
         self.logs.values().filter_map(|log| log.before.clone()).flatten().collect()
     }
 
-    /// Why it cannot be told whether a step was finished before its run broke off.
+    /// Returns why the journal of a step's run cannot be read, if it is damaged.
     pub fn damage(&mut self, step: &Step) -> Option<String> {
         self.log(step)?.1.damaged.clone()
     }
 
-    /// What a step came to, if it was finished before its run broke off.
+    /// Returns a step's journalled result, if it finished before its run was interrupted.
     pub fn finished(&mut self, step: &Step) -> Option<Finished> {
         self.log(step)?.1.finished(step)
     }
@@ -241,7 +243,7 @@ impl Steps {
         self.log(step).is_some_and(|(_, log)| log.open.contains(&step.id))
     }
 
-    /// What is to be written down before a step changes anything.
+    /// Opens the journal and prepares the entry to write before a step's first change; `None` if that fails.
     pub fn beginning(&mut self, step: &Step) -> Option<Beginning> {
         let claim = self.claim.clone()?;
         let (file, log) = self.log(step)?;
@@ -251,7 +253,7 @@ impl Steps {
         Some(Beginning { file: log.out.as_ref()?.try_clone().ok()?, line })
     }
 
-    /// Writes down what a step came to; `changed` says that it had before its run broke off, `anew` that the run goes another way from here.
+    /// Appends a step's result to the journal. `changed`: it made changes before the interruption; `anew`: the resumed run diverges here.
     ///
     /// # Errors
     /// Why it cannot be written.
@@ -265,7 +267,7 @@ impl Steps {
         written.map_err(|e| format!("cannot write {}: {}", file.display(), words_of(&e)))
     }
 
-    /// What a step came to stands, though it failed.
+    /// Journals that the run went on although this step failed, so that its result counts on resume.
     pub fn stand(&mut self, step: &Step) {
         if let Some((_, log)) = self.log(step) {
             // What is not written down is done once more.
@@ -273,7 +275,7 @@ impl Steps {
         }
     }
 
-    /// The run is over, and the ledger knows of it; `well`: everywhere, so that there is nothing to resume.
+    /// Marks the journals as entered in the ledger. `well`: the run succeeded everywhere, so they are renamed to `.done`.
     pub fn close(&mut self, well: bool) {
         for (file, log) in &mut self.logs {
             // What is missing is written into the ledger once more.
@@ -285,7 +287,7 @@ impl Steps {
         }
     }
 
-    /// Every host has heard that the run has ended well.
+    /// Deletes the journals of a run, once every host has heard that it succeeded.
     pub fn forget(&mut self) {
         for (file, _) in self.logs.drain() {
             // What stays goes when the next run begins.
@@ -350,7 +352,7 @@ impl Log {
         log
     }
 
-    /// What it is for a run: if the run itself has written it so far, all of it stands.
+    /// Returns the journal with all its steps counted as reached, if `run` itself wrote it rather than an interrupted run.
     fn of_run(mut self, run: Option<&str>) -> Log {
         if run.is_some() && self.begun.as_ref().map(|(claim, _)| claim.run.as_str()) == run {
             self.done.iter_mut().for_each(|done| done.met = true);
@@ -359,6 +361,7 @@ impl Log {
         self
     }
 
+    /// Applies one journal entry to the state in memory.
     fn take(&mut self, line: Line) {
         let all = self.done.iter_mut();
         match line {
@@ -379,12 +382,13 @@ impl Log {
         }
     }
 
+    /// Returns a step's journalled result with what may have changed since, and marks the step as reached.
     fn finished(&mut self, step: &Step) -> Option<Finished> {
         // It may be asked for again: an answer that came too early is void.
         let at = self.done.iter().position(|done| done.id == step.id)?;
         let (done, later) = (&self.done[at], &self.done[at + 1..]);
         let response = done.response(step)?;
-        let is_other = |path: &str| self.left.get(path).is_some_and(|left| *left != look(path));
+        let is_other = |path: &str| self.left.get(path).is_some_and(|left| *left != path_fingerprint(path));
         let touched = done.resources.iter().any(|resource| is_path(resource) && is_other(&resource.name));
         // What a program did to it since cannot be told, unless the machine was off: then all is gone that does not last. A guard may have
         // put back anything.
@@ -398,7 +402,7 @@ impl Log {
         Some(finished)
     }
 
-    /// Makes it ready to be written to; other runs of the project there cannot be resumed any more.
+    /// Opens the journal for appending, and removes those of the project's other runs on this host, which cannot be resumed then.
     fn open(&mut self, file: &Path, claim: RunIdentity) -> io::Result<()> {
         if self.out.is_some() {
             return Ok(());
@@ -443,7 +447,7 @@ impl Log {
         self.append(&[begun], false)
     }
 
-    /// Has the ledger write down what a run did that did not come to do so itself.
+    /// Enters the finished steps of an interrupted run in the ledger, where they are still missing.
     fn catch_up(&mut self) {
         let open: Vec<&Done> = self.done.iter().filter(|done| !done.closed).collect();
         let seen: Vec<Seen> = open.iter().filter_map(|done| done.seen.clone()).collect();
@@ -457,6 +461,7 @@ impl Log {
         self.done.iter_mut().for_each(|done| done.closed = true);
     }
 
+    /// Appends a finished step and its paths' fingerprints. `anew` first drops the old steps that the resumed run has not reached.
     fn add(&mut self, done: Done, anew: bool) -> io::Result<()> {
         let mut lines = Vec::new();
         if anew && self.done.iter().any(|done| !done.met) {
@@ -466,7 +471,7 @@ impl Log {
         let own = done.resources.iter().filter(|resource| is_path(resource)).map(|resource| resource.name.clone());
         let may_change_more = done.ran || done.resources.iter().any(|resource| resource.absent);
         let others = self.left.keys().filter(|_| may_change_more).cloned();
-        let now = own.chain(others).map(|path| (path.clone(), look(&path)));
+        let now = own.chain(others).map(|path| (path.clone(), path_fingerprint(&path)));
         let left: Vec<(String, String)> = now.filter(|(path, left)| self.left.get(path) != Some(left)).collect();
         let lasts = done.ran;
         lines.push(Line::Done(Box::new(done)));
@@ -477,6 +482,7 @@ impl Log {
         self.append(&lines, lasts)
     }
 
+    /// Appends entries to the journal if it is open; `lasts` syncs them to disk.
     fn append(&mut self, lines: &[Line], lasts: bool) -> io::Result<()> {
         let Some(out) = &mut self.out else { return Ok(()) };
         let lines = lines.iter().map(messages::encode).collect::<io::Result<Vec<_>>>()?;

@@ -11,20 +11,20 @@ fn file() -> Option<PathBuf> {
     store::place("ledger.json")
 }
 
-/// What is managed here as this user.
+/// Reads this user's ledger of managed resources; empty if there is none.
 ///
 /// # Errors
-/// Where it is and why it cannot be read.
+/// The file exists but cannot be read or parsed.
 pub fn read() -> Result<Ledger, String> {
     file().map_or_else(|| Ok(Ledger::default()), |file| store::read(&file))
 }
 
-/// Whether root keeps a ledger here, seen by somebody else.
+/// Returns true if this process is not root and root has a ledger on this host.
 pub fn is_kept_by_root() -> bool {
     !rustix::process::geteuid().is_root() && std::fs::exists("/var/lib/engine/ledger.json").unwrap_or(false)
 }
 
-/// Writes a run down that is over.
+/// Enters a finished run in the ledger with the tasks that it has `seen`, and drops what was `undone`.
 ///
 /// # Errors
 /// Where and why it cannot be written.
@@ -44,7 +44,8 @@ pub fn close(run: Run, mut seen: Vec<Seen>, undone: &[Undone]) -> Result<(), Str
     store::change(&file, write, |_| false)
 }
 
-/// What the project of a run would no longer declare here, were the run over.
+/// Returns the ledger's tasks and resources that the project would not declare any more if the run ended with the tasks `seen`. The ledger
+/// is not changed.
 pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
     let (ledger, damaged) = match read() {
         Ok(ledger) => (ledger, None),
@@ -71,7 +72,7 @@ fn is_there(resource: &Resource) -> bool {
     !resource.absent && (!is_file || std::fs::symlink_metadata(&resource.name).is_ok())
 }
 
-/// Gives a project another name, or forgets it: how many tasks it had here.
+/// Renames a project in the ledger, or removes it if `to` is `None`. Returns the number of its tasks.
 ///
 /// # Errors
 /// Where and why it cannot be written.
@@ -85,12 +86,13 @@ pub fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
     Ok(count)
 }
 
+/// Returns the ledger's format version if it is newer than this program supports.
 fn newer(ledger: &Ledger) -> Option<u32> {
     (ledger.version > VERSION).then_some(ledger.version)
 }
 
-/// Of what a remembered task would change, leaves out the content of files that are as the last run left them: a later task of that run may
-/// have had more to say of them.
+/// Drops content differences from the changes of a task replayed from the ledger, for files that are still as the last run left them: a
+/// later task of that run may have edited them further.
 pub fn retain_touched(changes: &mut Vec<Change>) {
     let is_text =
         |change: &Change| change.kind == "file" && change.action == Action::Update && change.fields.iter().any(|f| f.name == "content");
@@ -112,7 +114,7 @@ pub fn retain_touched(changes: &mut Vec<Change>) {
     });
 }
 
-/// How a resource is left: size and time of a file's content.
+/// Returns a file resource's size and mtime, to detect later edits; `None` for other kinds and for absent files.
 pub fn mark(resource: &Resource) -> Option<String> {
     if resource.kind != "file" || resource.absent {
         return None;

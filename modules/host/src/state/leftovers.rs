@@ -21,8 +21,8 @@ fn folder() -> Option<PathBuf> {
     store::place("temporary")
 }
 
-/// This process, as the names of links tell it: its number, when it began, and where these count.
-fn own() -> &'static str {
+/// Returns the tag that names this process in temporary names: its PID, its start time, and its boot and PID namespace.
+fn process_tag() -> &'static str {
     static OWN: OnceLock<String> = OnceLock::new();
     OWN.get_or_init(|| {
         let id = std::process::id();
@@ -30,19 +30,20 @@ fn own() -> &'static str {
     })
 }
 
-/// Where numbers of processes mean the same: a boot, and since a container counts its processes anew, the namespace that does.
+/// Returns the scope in which PIDs are unique: the short boot id and, since containers count anew, the PID namespace.
 fn place() -> String {
     let namespace = fs::read_link("/proc/self/ns/pid").unwrap_or_default();
     let digits: String = namespace.to_string_lossy().chars().filter(char::is_ascii_digit).collect();
     format!("{}.{digits}", boot())
 }
 
+/// Returns the first eight characters of the boot id.
 fn boot() -> String {
     run_lock::boot().chars().take(8).collect()
 }
 
-/// Whether the process is gone that a name begins with. Others may work in the same tree whose processes cannot be seen from here, as in a
-/// container, or where `/proc` is not mounted: what they leave counts as left after a day.
+/// Returns true if the process whose tag starts `name` has ended. For processes that cannot be seen from here, as in a container or without
+/// `/proc`, returns true once `entry` is a day old.
 fn is_gone(name: &str, entry: &Path) -> bool {
     let mut parts = name.split('-');
     let (id, began, of) = (parts.next(), parts.next(), parts.next().unwrap_or_default());
@@ -61,7 +62,7 @@ fn is_old(entry: &Path) -> bool {
     made.and_then(|made| made.elapsed().ok()).is_some_and(|age| age > DAY)
 }
 
-/// From now on this process may change the host.
+/// Turns on the tracking of temporary files, as this process may change the host from here on.
 pub fn watch() {
     FOLDER.get_or_init(folder);
 }
@@ -70,11 +71,12 @@ pub fn watch() {
 #[derive(Debug, Default)]
 pub(crate) struct Moment(Option<PathBuf>);
 
-/// To be called before the file is made.
+/// Registers a temporary file before it is created, so that a later run removes it if this process is killed. Dropping the result
+/// unregisters it.
 pub(crate) fn note(path: &Path) -> Moment {
     let Some(folder) = FOLDER.get().and_then(Option::as_ref) else { return Moment::default() };
     let Ok(path) = std::path::absolute(path) else { return Moment::default() };
-    let link = folder.join(format!("{}-{}", own(), COUNT.fetch_add(1, Ordering::Relaxed)));
+    let link = folder.join(format!("{}-{}", process_tag(), COUNT.fetch_add(1, Ordering::Relaxed)));
     let make = || std::os::unix::fs::symlink(&path, &link);
     // Where it cannot be written, only a killed process leaves something.
     let made = make().or_else(|_| fs::create_dir_all(folder).and_then(|()| make()));
@@ -88,12 +90,12 @@ impl Drop for Moment {
     }
 }
 
-/// The name of a folder of this process in that for temporary files.
+/// Returns a new, unique name for a temporary folder, which identifies this process as its owner.
 pub(crate) fn name() -> String {
-    format!("engine-{}-{}", own(), COUNT.fetch_add(1, Ordering::Relaxed))
+    format!("engine-{}-{}", process_tag(), COUNT.fetch_add(1, Ordering::Relaxed))
 }
 
-/// Where the folders of processes may be: among the temporary files, or beside this program where a folder of this user holds it.
+/// Returns the directories that may hold temporary folders: the system's, and this program's own if that is private to this user.
 pub(crate) fn folders() -> Vec<PathBuf> {
     let user = rustix::process::geteuid().as_raw();
     let is_private = |folder: &PathBuf| fs::metadata(folder).is_ok_and(|meta| meta.uid() == user && meta.mode() & 0o777 == 0o700);
@@ -101,7 +103,7 @@ pub(crate) fn folders() -> Vec<PathBuf> {
     std::iter::once(std::env::temp_dir()).chain(beside).collect()
 }
 
-/// Removes what processes left that are gone.
+/// Removes the temporary files and folders that dead processes left behind.
 pub fn clear() {
     if let Some(folder) = folder() {
         clear_in(&folder);
@@ -125,10 +127,12 @@ fn is_number(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
+/// Returns true if a process with this PID exists.
 fn exists(id: &str) -> bool {
     Path::new("/proc").join(id).exists()
 }
 
+/// Removes the temporary files that dead processes registered as links in `folder`, and those links.
 fn clear_in(folder: &Path) {
     for link in fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()) {
         let name = link.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
@@ -146,7 +150,7 @@ fn clear_in(folder: &Path) {
     let _ = fs::remove_dir(folder);
 }
 
-/// This process makes no more of them.
+/// Removes the folder that tracks temporary files if it is empty; for when this process is done.
 pub fn leave() {
     if let Some(Some(folder)) = FOLDER.get() {
         let _ = fs::remove_dir(folder);
@@ -170,7 +174,7 @@ mod tests {
         let without_processes = format!("{}-0-.", child.id());
         let of_other_boot = format!("{}-{}-00000000", std::process::id(), run_lock::began(std::process::id()).expect("it runs"));
         let all = [
-            (own(), "living"),
+            (process_tag(), "living"),
             (&of_container, "in a container"),
             (&of_dead, "dead"),
             (&of_older_version, "of an older version"),

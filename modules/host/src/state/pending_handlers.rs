@@ -7,12 +7,13 @@ use crate::state::store;
 use protocol::messages::PendingHandler;
 use std::path::{Path, PathBuf};
 
-/// The file of the user that this process runs as; `None` without a home.
+/// Returns the path of this user's file of pending handlers; `None` without a home.
 pub fn place() -> Option<PathBuf> {
     store::place("handlers.json")
 }
 
-/// What this process's user owes here. `changes`: a file that cannot be read is set aside.
+/// Returns the handlers that earlier runs notified but did not run. An unreadable file yields none and a notice, and is set aside if the
+/// run `changes` the host.
 pub fn known(changes: bool) -> Vec<PendingHandler> {
     let Some(file) = place() else { return Vec::new() };
     store::read(&file).unwrap_or_else(|why| {
@@ -25,7 +26,7 @@ pub fn known(changes: bool) -> Vec<PendingHandler> {
     })
 }
 
-/// Adds what is not there yet, and has it on the disk before it returns.
+/// Adds handlers to the file of pending ones, without duplicates, and syncs it to disk.
 ///
 /// # Errors
 /// The system's words, with the file.
@@ -36,7 +37,7 @@ pub(crate) fn add(file: &Path, more: &[PendingHandler]) -> Result<(), String> {
     })
 }
 
-/// Takes away what has run.
+/// Removes handlers that have run from the file of pending ones.
 ///
 /// # Errors
 /// The system's words, with the file.

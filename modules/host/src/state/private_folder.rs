@@ -13,7 +13,7 @@ impl PrivateFolder {
         &self.0
     }
 
-    /// Makes one.
+    /// Creates a temporary folder with mode 0700, which is removed on drop.
     ///
     /// # Errors
     /// If the system does not let it.
@@ -21,7 +21,7 @@ impl PrivateFolder {
         PrivateFolder::below(&std::env::temp_dir())
     }
 
-    /// Makes one from which programs can be started: not all folders for temporary files are on such a file system.
+    /// Creates a private temporary folder, if possible on a file system that allows executing programs.
     ///
     /// # Errors
     /// If the system does not let it.

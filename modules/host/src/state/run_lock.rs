@@ -56,17 +56,17 @@ const AROUND: &str = "ENGINE_AROUND";
 /// What tells others that this process lives, once for each run that it works for.
 static SIGNS: Mutex<Vec<(String, UnixDatagram)>> = Mutex::new(Vec::new());
 
-/// The name of a process's socket: one without a place in the file system, which goes with the process.
-fn sign(run: &str, process: u32) -> io::Result<SocketAddr> {
+/// Returns the abstract socket address that shows that a process of a run is alive; it vanishes with the process.
+fn liveness_address(run: &str, process: u32) -> io::Result<SocketAddr> {
     placeless(format!("engine {} {process}", run.chars().take(40).collect::<String>()))
 }
 
-/// Lets others see that this process lives and works for a run.
+/// Binds an abstract socket by which others can see, without `/proc`, that this process is alive and works for `run`.
 pub fn show(run: &str) {
     let mut signs = SIGNS.lock().unwrap_or_else(PoisonError::into_inner);
     if signs.iter().all(|(known, _)| known != run) {
         // Without it, `/proc` has to tell.
-        let socket = sign(run, std::process::id()).and_then(|name| UnixDatagram::bind_addr(&name));
+        let socket = liveness_address(run, std::process::id()).and_then(|name| UnixDatagram::bind_addr(&name));
         signs.extend(socket.ok().map(|socket| (run.to_owned(), socket)));
     }
 }
@@ -92,7 +92,7 @@ pub fn release() {
     }
 }
 
-/// Changes what stands there, if anything does.
+/// Edits the lock file's entries if it exists, ignoring errors.
 fn amend(with: impl FnOnce(&mut Vec<Held>)) {
     if let Some(file) = place().filter(|file| file.exists()) {
         // Where it cannot be written, it could not be taken either.
@@ -100,12 +100,12 @@ fn amend(with: impl FnOnce(&mut Vec<Held>)) {
     }
 }
 
-/// The run that this process works for is still there.
+/// Refreshes this process's heartbeat in the lock file.
 pub fn hear() {
     amend(|all| all.iter_mut().filter(|held| held.process == std::process::id()).for_each(|held| held.heard = now()));
 }
 
-/// The run that this process works for is gone, but what it does is to come to its end.
+/// Marks this process's lock entry as exempt from the heartbeat timeout, so that it can finish its work although its controller is gone.
 pub fn finish() {
     let own = std::process::id();
     amend(|all| {
@@ -116,7 +116,7 @@ pub fn finish() {
     });
 }
 
-/// A program begins that is to come to its end, even if this process is killed: who takes the lock then waits for it.
+/// Adds the child process `id`, which must not be interrupted, to the lock file, so that it holds the lock even if this agent is killed.
 pub(crate) fn work_begins(id: u32, program: &str) {
     let own = std::process::id();
     amend(|all| {
@@ -127,11 +127,12 @@ pub(crate) fn work_begins(id: u32, program: &str) {
     });
 }
 
-/// It has ended.
+/// Removes the child process `id`, which has exited, from the lock file.
 pub(crate) fn work_ends(id: u32) {
     amend(|all| all.retain(|held| held.process != id));
 }
 
+/// Returns the heartbeat time that never expires.
 fn always() -> u64 {
     u64::MAX
 }
@@ -141,13 +142,16 @@ pub(crate) fn now() -> u64 {
     rustix::time::clock_gettime(rustix::time::ClockId::Monotonic).tv_sec.unsigned_abs()
 }
 
-/// Ends a process whose run is gone; whether it was one. What it does comes to its end first: the run may only sleep.
-fn end_deaf(held: &Held, processes: Processes<'_>) -> bool {
+/// Kills a lock holder that has had no heartbeat for `DEAF` seconds, and returns true if it did. One with a running child is spared, as its
+/// controller may only be asleep.
+fn kill_if_stale(held: &Held, processes: Processes<'_>) -> bool {
     let deaf = number(held.process).filter(|_| held.process != std::process::id() && now().saturating_sub(held.heard) > DEAF);
     let deaf = deaf.filter(|_| processes.tell() && !processes.works(held.process));
     deaf.is_some_and(|id| rustix::process::kill_process(id, rustix::process::Signal::KILL).is_ok())
 }
 
+/// Takes the lock in `file` for a run, after dropping dead and stale holders. Returns the entry of another run that holds it, or `None` on
+/// success.
 fn take_in(file: &Path, claim: &RunIdentity, processes: Processes<'_>) -> Result<Option<Held>, String> {
     let own = std::process::id();
     let boot = boot();
@@ -159,7 +163,7 @@ fn take_in(file: &Path, claim: &RunIdentity, processes: Processes<'_>) -> Result
         // A task may apply playbooks of its own: what runs within a run does not wait for it.
         let around = processes.around(own);
         let is_same = |held: &&Held| (&held.claim.run, &held.claim.by) == (&claim.run, &claim.by) || around.contains(&held.process);
-        all.retain(|held| is_same(&held) || !end_deaf(held, processes));
+        all.retain(|held| is_same(&held) || !kill_if_stale(held, processes));
         holder = all.iter().find(|held| !is_same(held)).cloned();
         if holder.is_none() && !all.iter().any(|held| held.process == own) {
             let began = processes.find(own).map_or(0, |process| process.began);
@@ -173,17 +177,19 @@ fn change(file: &Path, with: impl FnOnce(&mut Vec<Held>)) -> Result<(), String> 
     store::change_until_boot(file, with, Vec::is_empty)
 }
 
-/// The boot of this machine.
+/// Returns the kernel's boot id; empty if it cannot be read.
 pub(super) fn boot() -> String {
     std::fs::read_to_string("/proc/sys/kernel/random/boot_id").map(|id| id.trim().to_owned()).unwrap_or_default()
 }
 
+/// Converts a process id to a `Pid`; `None` if it is out of range.
 fn number(id: u32) -> Option<Pid> {
     i32::try_from(id).ok().and_then(Pid::from_raw)
 }
 
 impl Processes<'_> {
-    /// Fields of `/proc/PID/stat`, as proc(5) counts them: 3 the state, 4 the parent, 22 the start. The name before may hold anything.
+    /// Reads a process's state, parent and start time: fields 3, 4 and 22 of `/proc/PID/stat` (proc(5)), after a name that may hold
+    /// anything.
     fn find(self, id: u32) -> Option<Process> {
         let stat = std::fs::read_to_string(self.0.join(id.to_string()).join("stat")).ok()?;
         let fields: Vec<&str> = stat.get(stat.rfind(')')? + 1..)?.split_whitespace().collect();
@@ -194,12 +200,12 @@ impl Processes<'_> {
         })
     }
 
-    /// Whether anything is told here.
+    /// Returns true if `/proc` is readable and shows this process.
     fn tell(self) -> bool {
         self.find(std::process::id()).is_some()
     }
 
-    /// Whether the process that holds something is still there.
+    /// Returns true if the process of a lock entry is still alive.
     fn have(self, held: &Held) -> bool {
         match self.find(held.process) {
             Some(now) if held.began != 0 => !now.dead && now.began == held.began,
@@ -208,19 +214,19 @@ impl Processes<'_> {
             _ if held.agent != 0 => number(held.process).is_some_and(|id| rustix::process::getsid(Some(id)) == Ok(id)),
             _ => {
                 let answers = |name| UnixDatagram::unbound()?.connect_addr(&name);
-                sign(&held.claim.run, held.process).and_then(answers).is_ok()
+                liveness_address(&held.claim.run, held.process).and_then(answers).is_ok()
             }
         }
     }
 
-    /// Whether a process waits for a program that it has started.
+    /// Returns true if the process has a live child.
     fn works(self, id: u32) -> bool {
         let all = std::fs::read_dir(self.0).into_iter().flatten().flatten();
         let mut others = all.filter_map(|entry| self.find(entry.file_name().to_str()?.parse().ok()?));
         others.any(|other| other.parent == id && !other.dead)
     }
 
-    /// The processes within which one runs, the nearest first.
+    /// Returns the ancestors of a process, parent first; without `/proc`, those that the variable `AROUND` lists.
     fn around(self, id: u32) -> Vec<u32> {
         if !self.tell() {
             let told = std::env::var(AROUND).unwrap_or_default();
@@ -240,7 +246,8 @@ pub(crate) fn ancestors(id: u32) -> Vec<u32> {
     Processes(Path::new(ALL)).around(id)
 }
 
-/// What tells a program of a task which processes are around it, where it could not find out.
+/// Returns the environment variable that lists this process and its ancestors for a task's programs; `None` if they can read `/proc`
+/// instead.
 pub(crate) fn surroundings() -> Option<(&'static str, String)> {
     let (own, processes) = (std::process::id(), Processes(Path::new(ALL)));
     let all = || std::iter::once(own).chain(processes.around(own)).map(|id| id.to_string()).collect::<Vec<_>>();
@@ -326,7 +333,7 @@ mod tests {
 
         let mut other = std::process::Command::new("sleep").arg("60").spawn().expect("a process");
         let held = |began| held("other", other.id(), began, &boot());
-        let socket = UnixDatagram::bind_addr(&sign("other", other.id()).expect("a name")).expect("free");
+        let socket = UnixDatagram::bind_addr(&liveness_address("other", other.id()).expect("a name")).expect("free");
         for began in [0, process(other.id()).expect("it runs").began] {
             write(&held(began));
             assert_eq!(take_in("two"), Ok(Some(claim("other"))), "whether or not it could read when it began");

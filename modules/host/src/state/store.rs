@@ -16,18 +16,19 @@ use std::time::SystemTime;
 /// The file whose time tells when something was last put back here: what a run did before that may not stand any more.
 pub(crate) const PUT_BACK: &str = "put-back";
 
-/// A file of the user that this process runs as; `None` without a home.
+/// Returns the path of this user's state file `name`; `None` without a home.
 pub(crate) fn place(name: &str) -> Option<PathBuf> {
-    below("/var/lib", name)
+    state_path("/var/lib", name)
 }
 
-/// The same for what means nothing once the machine was off. Only root has a folder for that which every login finds.
+/// Returns the path of a state file that means nothing after a reboot. Root's is under `/run`; other users have no such folder that every
+/// login finds, so theirs is that of `place`.
 pub(crate) fn place_until_boot(name: &str) -> Option<PathBuf> {
-    below("/run", name)
+    state_path("/run", name)
 }
 
-/// `roots`: the folder that is root's.
-fn below(roots: &str, name: &str) -> Option<PathBuf> {
+/// Returns `engine/NAME` below `$XDG_STATE_HOME`, else below `roots` for root and `~/.local/state` for others; `None` without a home.
+fn state_path(roots: &str, name: &str) -> Option<PathBuf> {
     let given = |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let usual = || match rustix::process::geteuid().is_root() {
         true => Some(PathBuf::from(roots)),
@@ -43,7 +44,7 @@ fn is_own(home: &Path) -> bool {
     fs::metadata(home).is_ok_and(|home| home.uid() == rustix::process::geteuid().as_raw())
 }
 
-/// What a file holds; nothing where it is missing.
+/// Reads a JSON state file; returns the default value if it is missing.
 ///
 /// # Errors
 /// Where it is there and cannot be read, its path and why: what it held is unknown then, and not nothing.
@@ -63,7 +64,7 @@ pub(crate) fn read<T: DeserializeOwned + Default>(file: &Path) -> Result<T, Stri
 /// What the user should know of files that cannot be read, and was not told yet.
 static NOTICES: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// Has the user told something.
+/// Queues a notice for the user, unless it is a duplicate; `take_notices` returns it.
 pub(crate) fn note(text: String) {
     let mut notices = NOTICES.lock().unwrap_or_else(PoisonError::into_inner);
     if !notices.contains(&text) {
@@ -71,7 +72,7 @@ pub(crate) fn note(text: String) {
     }
 }
 
-/// What the user should know of the files that are kept here, each once.
+/// Removes and returns the queued notices about state files that could not be read.
 pub fn take_notices() -> Vec<String> {
     std::mem::take(&mut *NOTICES.lock().unwrap_or_else(PoisonError::into_inner))
 }
@@ -79,7 +80,7 @@ pub fn take_notices() -> Vec<String> {
 /// What tells files that were set aside from others.
 pub(crate) const DAMAGED: &str = ".damaged-";
 
-/// Keeps a file that cannot be read, for `why`, under another name beside it, and has the user told.
+/// Renames an unreadable state file to `NAME.damaged-TIME`, and queues a notice with the reason `why`.
 ///
 /// # Errors
 /// When it cannot be moved.
@@ -92,8 +93,8 @@ pub(crate) fn set_aside(file: &Path, why: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// Changes what a file holds, while no other run does: the old or the new is on the disk, whatever happens. What is empty is
-/// removed.
+/// Edits a JSON state file atomically, under a lock, and syncs it to disk. The file is removed if the result `is_empty`; an unreadable one
+/// is set aside first.
 ///
 /// # Errors
 /// The system's words, with the file.
@@ -104,7 +105,7 @@ where
     rewrite(file, with, is_empty, true)
 }
 
-/// The same for what means nothing once the machine was off: nobody waits for the disk.
+/// Edits a JSON state file as `change` does, but without syncing; for state that means nothing after a reboot.
 ///
 /// # Errors
 /// As for [`change`].
@@ -115,6 +116,7 @@ where
     rewrite(file, with, is_empty, false)
 }
 
+/// Edits a JSON state file atomically under a lock on its folder; `lasts` syncs it to disk.
 fn rewrite<T>(file: &Path, with: impl FnOnce(&mut T), is_empty: impl FnOnce(&T) -> bool, lasts: bool) -> Result<(), String>
 where
     T: Serialize + DeserializeOwned + Default + Clone + PartialEq,

@@ -52,7 +52,7 @@ impl Device {
         }
     }
 
-    /// The device with a number.
+    /// Returns the device with this device number; a loop device that covers a whole file counts as that file.
     pub(crate) fn numbered(number: u64) -> Device {
         let of_loop = |name: &str| fs::read(folder(number).join("loop").join(name)).ok();
         let whole = of_loop("offset").is_some_and(|offset| offset.trim_ascii() == b"0")
@@ -67,13 +67,13 @@ impl Device {
     }
 }
 
-/// A name that is no path: its tag, the folder of its links, and its value.
+/// Splits a name such as `UUID=…` into its tag, its folder in `/dev/disk` and its value; `None` for a path.
 fn tagged(name: &str) -> Option<(&'static str, &'static str, &str)> {
     let (tag, links) = TAGS.into_iter().find(|(tag, _)| name.starts_with(tag))?;
     Some((tag, links, name[tag.len()..].trim_matches('"')))
 }
 
-/// What the kernel says of a block device.
+/// Returns the sysfs folder of a block device.
 fn folder(number: u64) -> PathBuf {
     let (major, minor) = device_parts(number);
     PathBuf::from(format!("/sys/dev/block/{major}:{minor}"))
@@ -84,7 +84,7 @@ pub fn is_table(signature: &str) -> bool {
     TABLES.contains(&signature)
 }
 
-/// What was found on a device, in words.
+/// Describes libblkid signatures in words, for messages.
 pub fn described(signatures: &[String]) -> String {
     let word = |signature: &String| match signature.as_str() {
         table if is_table(table) => format!("a table of partitions ({table})"),
@@ -182,7 +182,7 @@ impl Host {
         Ok(listed(&said.require(&format!("cannot tell what is on {device}"))?.text()))
     }
 
-    /// Whether this plan has put a new file system on a device.
+    /// Returns true if this plan has rewritten the device's signatures, as by making a new file system on it.
     pub(super) fn is_planned_empty(&mut self, device: &str) -> bool {
         let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
         self.remembered(KIND, &known).is_some()
@@ -194,16 +194,16 @@ impl Host {
         self.remembered(KIND, &known).is_some_and(|planned| planned == Value::list([Value::str("LVM2_member")]))
     }
 
-    /// In a plan: what will be on a device.
+    /// Records in a plan's overlay the signatures that a device will have.
     pub fn foresee_signatures(&mut self, device: &str, signatures: &[&str]) {
         let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
         self.foresee(KIND, &known, Value::list(signatures.iter().map(|name| Value::str(*name))));
     }
 
-    /// What becomes of a device is about to be decided anew: what is on it and would be lost.
+    /// Checks that a device may be overwritten, and returns the signatures on it that would be lost.
     ///
     /// # Errors
-    /// When it is in use, whatever `force` says; when something is on it and `force` does not say that it may go.
+    /// It is in use, whatever `force` says; or it has signatures and `force` is false.
     pub fn claim_device(&mut self, device: &str, force: bool) -> Result<Vec<String>, ModuleError> {
         self.require_unused(device)?;
         let found = self.signatures(device)?;
@@ -224,7 +224,7 @@ impl Host {
         Err(self.unless_prevented(failure.hint("take it out of use first, if it is the right device")))
     }
 
-    /// What uses a device.
+    /// Returns, in words, how a device or image file is in use (mounted, swap, part of another device); `None` if it is unused.
     pub(crate) fn use_of(&mut self, device: &str) -> Option<String> {
         let there = fs::metadata(device).ok()?;
         let mounts = mount_points();
@@ -277,6 +277,8 @@ impl Host {
         is_swap(&there).then(|| "used as swap".to_string())
     }
 
+    /// Returns, in words, how a block device or one of its partitions is in use. `whole` is false for a partition of the device asked
+    /// about.
     fn use_of_number(&mut self, number: u64, mounts: &[MountPoint], whole: bool) -> Option<String> {
         let folder = folder(number);
         let path = fs::canonicalize(&folder).unwrap_or_else(|_| folder.clone());
@@ -304,7 +306,7 @@ impl Host {
         (whole && busy && !unmounts).then(|| "the kernel has it in use, perhaps mounted in a container".to_string())
     }
 
-    /// What a failure means that an earlier task of the plan may prevent, where it is not known what that does.
+    /// Returns the failure as an error, or as unknown in a plan where an earlier action with unknown effects may prevent it.
     pub fn unless_prevented(&mut self, failure: Failure) -> ModuleError {
         match self.may_still_come(HostObject::Other) {
             Some(why) => ModuleError::Unknown(format!("now: {} ({why})", failure.message)),

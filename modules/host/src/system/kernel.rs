@@ -6,7 +6,7 @@ use protocol::outcome::ModuleError;
 use protocol::value::Value;
 
 impl Host {
-    /// Sets a parameter of the kernel; `None` in a plan.
+    /// Sets a kernel parameter with `sysctl -w` and returns the output; `None` in a plan. With `record`, records the change from `before`.
     pub fn set_parameter(&mut self, name: &str, before: &str, value: &str, record: bool) -> Result<Option<Output>, ModuleError> {
         const KIND: &str = "parameter";
         if self.remembered(KIND, name).is_some_and(|v| v == Value::str(value)) {

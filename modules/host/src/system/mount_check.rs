@@ -44,7 +44,7 @@ impl Mounts<'_> {
         }
     }
 
-    /// What is mounted, for people: of a folder that shows in two places, the folder.
+    /// Describes the source of a mount for messages; a bind mount of a subfolder reads `FOLDER of SOURCE`.
     pub(super) fn shown_source(&self, now: &Mounted) -> String {
         match top(Path::new(&now.path)).filter(|point| point.root != Path::new("/")) {
             Some(point) => format!("{} of {}", point.root.display(), now.source),
@@ -71,7 +71,8 @@ impl Mounts<'_> {
         Err(self.host.unless_prevented(failure.hint("is its name right, and is it made before?")))
     }
 
-    /// Mounts at a folder of its own what is to take another's place, and unmounts it again: where that fails, the other stays.
+    /// Test-mounts a line at a temporary folder and unmounts it again, so that the mount that it is to replace stays if it fails. Does
+    /// nothing in a plan or for a bind mount of a file.
     pub(super) fn prove(&mut self, line: &Line) -> Result<(), ModuleError> {
         if !self.host.is_live() {
             return Ok(());

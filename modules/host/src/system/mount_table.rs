@@ -27,7 +27,7 @@ pub(crate) fn mount_points() -> Vec<MountPoint> {
     parse(&table().unwrap_or_default())
 }
 
-/// The kernel's own table. A thread may have another one than its process.
+/// Reads the raw `mountinfo` of this thread, which may differ from its process's; falls back to the process's.
 pub(crate) fn table() -> std::io::Result<Vec<u8>> {
     std::fs::read("/proc/thread-self/mountinfo").or_else(|_| std::fs::read("/proc/self/mountinfo"))
 }
@@ -50,7 +50,7 @@ fn parse(table: &[u8]) -> Vec<MountPoint> {
     table.split(|byte| *byte == b'\n').filter_map(point).collect()
 }
 
-/// Bytes in which the kernel has written spaces and the like as `\040`.
+/// Decodes the octal escapes, such as `\040` for a space, of the kernel's mount tables.
 pub(crate) fn unescaped(raw: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(raw.len());
     let mut at = 0;
@@ -98,7 +98,8 @@ pub fn is_one(one: &Path, other: &Path) -> bool {
     number(one).is_some_and(|found| Some(found) == number(other))
 }
 
-/// Whether something is mounted from a device without a number of its own, such as btrfs, or by its name.
+/// Returns true if a mount comes from the block device `number`: by its device number or, for file systems without one such as btrfs, by
+/// its source path.
 pub(crate) fn is_from(point: &MountPoint, number: u64) -> bool {
     use std::os::unix::fs::{FileTypeExt, MetadataExt};
     let by_name = || {

@@ -68,7 +68,7 @@ impl Line {
         })
     }
 
-    /// The line; what a field cannot hold stands in it as `\040`, as fstab(5) has it.
+    /// Formats the fstab line, with octal escapes such as `\040` as in fstab(5). Fails if a field is empty.
     fn text(&self) -> Result<String, ModuleError> {
         let Line { source, path, fstype, options, dump, passno } = self;
         let fields = [source, path, fstype, options, dump, passno];
@@ -92,12 +92,13 @@ impl Line {
         self.source == wanted.source || Device::named(&self.source).is_some_and(|device| Device::named(&wanted.source) == Some(device))
     }
 
+    /// Returns true if the options include `bind` or `rbind`.
     pub(super) fn bind(&self) -> bool {
         self.options.split(',').any(|o| matches!(o, "bind" | "rbind"))
     }
 }
 
-/// Spaces and the like as fstab and the kernel write them: `\040`.
+/// Decodes the octal escapes of fstab and the kernel, such as `\040` for a space.
 pub fn unescape(text: &str) -> String {
     encoding::lossless(&super::mount_table::unescaped(&encoding::restored(text)))
 }
@@ -161,7 +162,8 @@ impl Mounts<'_> {
         Ok(table.into_iter().rev().find(|m| Path::new(&m.path) == real))
     }
 
-    /// Makes fstab have the line, or none for its mount; true when it differed.
+    /// Adds or updates a line in fstab or, unless `keep`, removes the lines for its mount. Returns whether the file changed, and the path
+    /// of the backup if one was made.
     pub fn converge_fstab(&mut self, fstab: &Path, line: &Line, keep: bool, backup: bool) -> Result<(bool, Option<PathBuf>), ModuleError> {
         let before = self.host.files().read(fstab)?;
         if before.is_none() && !keep {
@@ -178,7 +180,8 @@ impl Mounts<'_> {
         Ok((self.host.files().converge(fstab, &desired)?, kept))
     }
 
-    /// Makes it be mounted; `again` mounts it anew when it is already, because its line changed.
+    /// Mounts a line, through `fstab` if one is given, replacing a different source that is mounted there. `again` remounts it even if it
+    /// is mounted, because its line changed.
     pub fn mount(&mut self, line: &Line, fstab: Option<&Path>, again: bool) -> Result<(), ModuleError> {
         self.host.declare(KIND, &*line.path, false);
         let path = PathBuf::from(&line.path);
@@ -238,7 +241,8 @@ impl Mounts<'_> {
         }
     }
 
-    /// Makes it be mounted with these options, without a line in fstab. What another source has mounted there stays.
+    /// Mounts a line without an fstab entry, or remounts it if generic options such as `ro` differ. Fails if another source is mounted
+    /// there.
     pub fn mount_for_now(&mut self, line: &Line) -> Result<(), ModuleError> {
         let now = self.mounted(Path::new(&line.path))?;
         if let Some(other) = &now
@@ -247,7 +251,7 @@ impl Mounts<'_> {
             let message = format!("{} is mounted at {} already, not {}", self.shown_source(other), line.path, line.source);
             return Err(Failure::new(message).hint("`state: unmounted` makes room for it").into());
         }
-        let again = now.is_some_and(|now| lacks(&now.options, &line.options));
+        let again = now.is_some_and(|now| generic_options_differ(&now.options, &line.options));
         self.mount(line, None, again)
     }
 
@@ -283,6 +287,7 @@ impl Mounts<'_> {
         Ok(())
     }
 
+    /// Stores in a plan's overlay whether the line is mounted. Does nothing in an apply.
     fn remember(&mut self, line: &Line, mounted: bool) {
         if !self.host.is_live() {
             let text = |t: &str| Value::str(t);
@@ -291,8 +296,8 @@ impl Mounts<'_> {
         }
     }
 
-    /// In a plan: what was at the mount point is gone from sight, and what is mounted there shows instead, which may hold anything unless
-    /// it is new.
+    /// Updates a plan's overlay for a new mount: the mount point's old content is hidden, and its new content is unknown unless the source
+    /// is known to be empty.
     fn foresee_content(&mut self, line: &Line) -> Result<(), ModuleError> {
         let (path, source) = (Path::new(&line.path), Path::new(&line.source));
         let by = format!("the mount {}", line.path);
@@ -307,13 +312,15 @@ impl Mounts<'_> {
         self.host.replace_directory(path, Some(by.as_str()).filter(|_| !is_empty))
     }
 
+    /// Runs a changing command, except in a plan, and fails with the message `doing` if it does not succeed.
     pub(super) fn act(&mut self, argv: &[&str], doing: &str) -> Result<(), ModuleError> {
         self.host.perform(&Command::new(argv.iter().copied()))?.map(|o| o.require(doing)).transpose().map(|_| ())
     }
 }
 
-/// Whether one of the options is wanted that every file system has, and what is mounted has it not.
-fn lacks(mounted: &str, wanted: &str) -> bool {
+/// Returns true if the `wanted` options ask for a generic flag (`ro`, `nosuid`, `noexec` … or its opposite) that the `mounted` options do
+/// not have.
+fn generic_options_differ(mounted: &str, wanted: &str) -> bool {
     const OPPOSITES: [(&str, &str); 6] =
         [("ro", "rw"), ("nosuid", "suid"), ("nodev", "dev"), ("noexec", "exec"), ("noatime", "atime"), ("sync", "async")];
     let has = |option: &str| mounted.split(',').any(|o| o == option);
@@ -387,7 +394,7 @@ mod tests {
         for (mounted, wanted, is_lacking) in
             [("rw,relatime", "ro", true), ("ro,nosuid", "nosuid,ro", false), ("ro", "rw", true), ("rw,relatime", "defaults,x-a,dev", false)]
         {
-            assert_eq!(lacks(mounted, wanted), is_lacking, "{mounted} {wanted}");
+            assert_eq!(generic_options_differ(mounted, wanted), is_lacking, "{mounted} {wanted}");
         }
     }
 

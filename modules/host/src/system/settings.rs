@@ -31,7 +31,8 @@ pub struct Settled {
 }
 
 impl Host {
-    /// What the host says of a setting, or what this plan would have made of it.
+    /// Returns a setting's value: the one that this plan has set, else what `observe` reads. It is unknown if reading it depends on
+    /// something that the plan only assumes.
     pub fn setting(
         &mut self,
         setting: Setting<'_>,
@@ -72,7 +73,8 @@ impl Host {
         })
     }
 
-    /// The same by any work, which a plan leaves out.
+    /// Converges a setting as `converge_setting` does, but by the closure `work`, which gets the previous value and is not called in a
+    /// plan.
     pub fn settle(
         &mut self,
         setting: Setting<'_>,
@@ -107,7 +109,8 @@ impl Host {
         Ok(Settled { before, differed: true, outputs })
     }
 
-    /// Makes several resources change together by one program: each of a kind, by name, with a field before and after.
+    /// Records the changes of several resources and runs the one command that makes them all; returns `None` in a plan. `of` is their kind
+    /// and field, and each step is a name with its value before and after.
     ///
     /// # Errors
     /// What the program says.
@@ -137,7 +140,8 @@ impl Host {
         }
     }
 
-    /// In a plan, where a module run guesses: that a program is not there yet, but may still come.
+    /// Fails if the plan is running the module on assumptions and the command's program is not installed; the error is `Unknown` if an
+    /// earlier task may install it.
     pub fn require_program(&mut self, command: &Command) -> Result<(), ModuleError> {
         let program = command.argv.first().map_or("", String::as_str);
         if !self.supposes() || program.contains('/') || self.finds_program(program) {
@@ -146,7 +150,7 @@ impl Host {
         Err(self.missing_program(program, "is its package installed?"))
     }
 
-    /// Fails, as what is needed is not there; in a plan it may come with what stands before.
+    /// Returns the error for a missing program: `Unknown` in a plan where an earlier task may install it, otherwise a failure with `hint`.
     pub fn missing_program(&mut self, program: &str, hint: &str) -> ModuleError {
         match self.may_still_come(HostObject::Program(program)) {
             Some(why) => ModuleError::Unknown(format!("the program {program} ({why})")),

@@ -7,6 +7,7 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
 use std::path::PathBuf;
 
+/// Builds the message "must be a KIND, not VALUE" for a value of the wrong type.
 fn expected(kind: &str, value: &Value) -> String {
     let shown = match value {
         Value::Str(s) if s.len() <= 60 => format!("{s:?}"),
@@ -257,7 +258,8 @@ impl<T: FromValue> FromValue for Vec<T> {
     }
 }
 
-/// What stands for a list, item by item.
+/// Converts a value to a list by applying `one` to each item. As in Ansible, a string is split at commas and another value is a list of
+/// one.
 pub(super) fn items<T>(value: &Value, one: impl Fn(&Value) -> Result<T, String>) -> Result<Vec<T>, String> {
     match value.reveal() {
         Value::List(l) => l.iter().map(one).collect(),

@@ -43,11 +43,13 @@ fn unknown(module: &str, path: &str, value: &Value, options: &[Argument]) -> Opt
     })
 }
 
-/// An argument's value as its module reads it: where options are declared, each stands under its first name and is of its type.
+/// Normalises an argument's value: declared suboptions get their canonical names and are coerced to their types. Other values are returned
+/// as they are.
 pub(super) fn typed<'v>(argument: &Argument, value: &'v Value) -> Result<Cow<'v, Value>, String> {
     if argument.kind.options.is_empty() { Ok(Cow::Borrowed(value)) } else { read(argument, value).map(Cow::Owned) }
 }
 
+/// Coerces a value, or each item of a list, to the argument's declared type.
 fn read(argument: &Argument, value: &Value) -> Result<Value, String> {
     match argument.kind.lists {
         0 => one(argument, value),
@@ -55,6 +57,7 @@ fn read(argument: &Argument, value: &Value) -> Result<Value, String> {
     }
 }
 
+/// Coerces a single value to the argument's declared type or choices.
 fn one(argument: &Argument, value: &Value) -> Result<Value, String> {
     let Argument { kind, choices, .. } = argument;
     if !choices.is_empty() {
@@ -76,6 +79,7 @@ fn one(argument: &Argument, value: &Value) -> Result<Value, String> {
     })
 }
 
+/// Coerces a dictionary's suboptions to their types under their canonical names. Fails if a required one is missing.
 fn dictionary(options: &[Argument], given: &Map) -> Result<Value, String> {
     let mut out = Map::default();
     for option in options {

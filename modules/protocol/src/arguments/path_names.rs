@@ -27,13 +27,14 @@ impl Drop for Before {
 }
 
 impl PathNames {
-    /// Lets arguments that `work` reads on this thread name these.
+    /// Runs `work` with these variables and home folders in effect for expanding path arguments on this thread.
     pub fn during<T>(self, work: impl FnOnce() -> T) -> T {
         let _before = Before(NAMES.replace(self));
         work()
     }
 }
 
+/// Returns the value of the last pair with this name.
 fn last(pairs: &[(String, String)], name: &str) -> Option<String> {
     pairs.iter().rev().find(|(known, _)| known == name).map(|(_, value)| value.clone())
 }

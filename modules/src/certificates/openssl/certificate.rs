@@ -113,7 +113,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(told(&host.files().read(&path)?.unwrap_or_default(), outcome))
 }
 
-/// Whether its own key signs it; refuses what cannot be made.
+/// Validates the arguments, and returns true if the certificate is to be self-signed.
 pub(super) fn check(args: &Args) -> Result<bool, ModuleError> {
     let Some(provider) = args.provider else {
         return Err(ModuleError::failed("state is present but all of the following are missing: provider"));
@@ -142,7 +142,7 @@ pub(super) fn says_the_same(args: &Args, there: &[u8], fresh: &[u8], host: &mut 
     Ok(is.is_some() && is == wanted && (args.provider == Some(Provider::SelfSigned) || is_signed_by(args, there, host)?))
 }
 
-/// What it is made of.
+/// Returns an outcome with the paths of the CSR, the private key and, for `ownca`, the CA's certificate and key.
 pub(super) fn sources(args: &Args) -> Outcome {
     let place = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
     let outcome = Outcome::new().with("csr", place(&args.csr_path)).with("privatekey", place(&args.privatekey_path));
@@ -152,7 +152,7 @@ pub(super) fn sources(args: &Args) -> Outcome {
     }
 }
 
-/// What a certificate says of itself.
+/// Adds a certificate's `notBefore`, `notAfter` and `serial_number` to the return values; unknown if it cannot be parsed, as in a plan.
 pub(super) fn told(certificate: &[u8], outcome: Outcome) -> Outcome {
     let names = [("not_before", "notBefore"), ("not_after", "notAfter"), ("serial_number", "serial_number")];
     let Ok(said) = describe(certificate) else {
@@ -163,7 +163,8 @@ pub(super) fn told(certificate: &[u8], outcome: Outcome) -> Outcome {
     known.fold(outcome, |outcome, (name, value)| outcome.with(name, value))
 }
 
-/// What openssl would make now; `None` in a plan that makes what it needs.
+/// Signs a certificate from the arguments without writing it, self-signed if `own`, and returns it as PEM. Returns `None` in a plan that
+/// has yet to create one of its input files.
 pub(super) fn candidate(args: &Args, own: bool, host: &mut Host) -> Result<Option<Vec<u8>>, ModuleError> {
     for path in [&args.csr_path, &args.privatekey_path, &args.ownca_path, &args.ownca_privatekey_path].into_iter().flatten() {
         if host.is_to_be_made(path) {
@@ -231,7 +232,8 @@ pub(super) fn candidate(args: &Args, own: bool, host: &mut Host) -> Result<Optio
     .map(Some)
 }
 
-/// A line that keeps openssl from naming a key by itself; older ones do not, and know no `none`.
+/// Returns `line`, an extension such as `subjectKeyIdentifier=none` that stops openssl from adding a key identifier; `None` for OpenSSL 1,
+/// which adds none and does not know `none`.
 fn unless_named(line: &'static str, host: &mut Host) -> Result<Option<&'static str>, ModuleError> {
     let version = host.query(&openssl(&["version"], None, None))?.text();
     Ok((!version.starts_with("OpenSSL 1.")).then_some(line))
@@ -255,7 +257,7 @@ fn signing<T>(
     })
 }
 
-/// The request, or one that says nothing but the key where `selfsigned` has none.
+/// Returns the task's CSR. For a self-signed certificate (`own`) without one, generates a CSR with an empty subject.
 fn request(args: &Args, own: bool, key: &Key<'_>, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     if let Some(content) = &args.csr_content {
         return Ok(content.as_bytes().to_vec());
@@ -278,6 +280,7 @@ fn request(args: &Args, own: bool, key: &Key<'_>, host: &mut Host) -> Result<Vec
     })
 }
 
+/// Calls `work` with the path of the CA's certificate, written to a temporary file if the task gives its content.
 fn authority<T>(args: &Args, host: &mut Host, work: impl FnOnce(&mut Host, &str) -> Result<T, ModuleError>) -> Result<T, ModuleError> {
     match (&args.ownca_content, &args.ownca_path) {
         (Some(content), _) => host.with_private_file("ca.pem", content.as_bytes(), |host, file| work(host, &file.display().to_string())),
@@ -311,6 +314,8 @@ fn text(certificate: Vec<u8>, timeless: bool, host: &mut Host) -> Result<Option<
     Ok(output.success().then(|| essence(&in_order(&output.text()), timeless)))
 }
 
+/// Normalises the output of `openssl x509 -text` for comparing: drops the serial number, the signature and, if `timeless`, the validity,
+/// and sorts the extensions.
 fn essence(text: &str, timeless: bool) -> String {
     let mut out: Vec<String> = Vec::new();
     // Where the extensions begin, each of which is a line and those below it.

@@ -38,7 +38,7 @@ pub(super) fn request(args: &Args, subject: &[(String, String)], names: &[String
         (None, false) => {}
     }
     extensions.extend(constraints(args)?.map(|value| written("nameConstraints", args.name_constraints_critical, value)));
-    extensions.extend(authority(args)?.map(|value| written("authorityKeyIdentifier", false, value)));
+    extensions.extend(authority_key_id_der(args)?.map(|value| written("authorityKeyIdentifier", false, value)));
     if let Some(points) = &args.crl_distribution_points {
         let points = points.iter().map(revocations).collect::<Result<Vec<_>, _>>()?;
         extensions.push(written("crlDistributionPoints", false, holding(SEQUENCE, points)));
@@ -50,7 +50,7 @@ pub(super) fn request(args: &Args, subject: &[(String, String)], names: &[String
     Ok(text + &format!("[dn]\n{}\n", parts(subject)?.join("\n")))
 }
 
-/// What an authority may sign for (RFC 5280, section 4.2.1.10).
+/// Encodes the `nameConstraints` extension as DER (RFC 5280, section 4.2.1.10); `None` if the task gives no constraints.
 fn constraints(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
     let mut trees = Vec::new();
     for (tag, names) in [(0xa0, &args.name_constraints_permitted), (0xa1, &args.name_constraints_excluded)] {
@@ -60,8 +60,8 @@ fn constraints(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
     Ok((!trees.is_empty()).then(|| holding(SEQUENCE, trees)))
 }
 
-/// Whose key signs (RFC 5280, section 4.2.1.1).
-fn authority(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
+/// Encodes the `authorityKeyIdentifier` extension as DER (RFC 5280, section 4.2.1.1); `None` if the task gives none of its fields.
+fn authority_key_id_der(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
     let mut parts = Vec::new();
     if let Some(id) = &args.authority_key_identifier {
         parts.push(element(0x80, &hex(id)?));
@@ -79,7 +79,7 @@ fn authority(args: &Args) -> Result<Option<Vec<u8>>, ModuleError> {
     Ok((!parts.is_empty()).then(|| holding(SEQUENCE, parts)))
 }
 
-/// A place where revocations are listed (RFC 5280, section 4.2.1.13).
+/// Encodes one CRL distribution point as DER (RFC 5280, section 4.2.1.13).
 fn revocations(point: &Map) -> Result<Vec<u8>, ModuleError> {
     if point.contains_key("full_name") && point.contains_key("relative_name") {
         return Err(ModuleError::failed("crl_distribution_points: parameters are mutually exclusive: full_name|relative_name"));
@@ -122,7 +122,7 @@ fn parts(name: &[(String, String)]) -> Result<Vec<String>, ModuleError> {
     name.iter().enumerate().map(line).collect()
 }
 
-/// A value in openssl's configuration.
+/// Escapes a value for an openssl configuration file; line breaks become spaces.
 fn value(text: &str) -> String {
     let mut out = String::new();
     for c in text.chars() {
@@ -134,7 +134,7 @@ fn value(text: &str) -> String {
     out
 }
 
-/// Why certificates are revoked, as bits: the first byte says how many of the last one do not count.
+/// Encodes revocation reasons as the content of a DER bit string, whose first byte is the number of unused bits.
 fn reasons(words: &[String]) -> Result<Vec<u8>, ModuleError> {
     // By their numbers, the first of which means nothing.
     const WORDS: [&str; 9] = [
@@ -161,7 +161,7 @@ fn reasons(words: &[String]) -> Result<Vec<u8>, ModuleError> {
     Ok(if second == 0 { vec![unused(first), first] } else { vec![unused(second), first, second] })
 }
 
-/// `Key Encipherment` and `keyEncipherment` are the same.
+/// Converts a key usage such as `Key Encipherment` to openssl's name for it, `keyEncipherment`.
 fn usage_word(word: &str) -> String {
     if matches!(word, "Certificate Sign" | "certificateSign") {
         return "keyCertSign".into();
@@ -171,6 +171,8 @@ fn usage_word(word: &str) -> String {
     chars.next().map_or(String::new(), |c| c.to_lowercase().chain(chars).collect())
 }
 
+/// Converts an extended key usage such as `TLS Web Server Authentication` to openssl's short name, `serverAuth`; other words stay as they
+/// are.
 fn extended_word(word: &str) -> &str {
     match word {
         "TLS Web Server Authentication" => "serverAuth",

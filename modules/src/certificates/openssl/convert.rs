@@ -62,7 +62,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     settle(&path, desired, same, args.backup, Outcome::new(), host, make)
 }
 
-/// The form asked for, the key itself, and the key in that form.
+/// Converts a private key as the task asks. Returns the target form, the key as unencrypted PKCS #8, and the key in the target form.
 fn converted<'a>(args: &'a Args, key: &[u8], host: &mut Host) -> Result<(Form<'a>, Vec<u8>, Vec<u8>), ModuleError> {
     let kind = Seen::of(key, args.src_passphrase.as_deref(), None, host)?.and_then(|seen| seen.kind);
     let kind = kind.ok_or_else(|| ModuleError::failed("the private key cannot be read"))?;

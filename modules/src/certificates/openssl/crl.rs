@@ -161,7 +161,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let Some(public) = public else {
         let outcome = settle(&path, args.desired(), false, args.backup, outcome, host, |_| Ok(Vec::new()))?;
-        return Ok(unknown(args, outcome));
+        return Ok(with_unknown_crl(args, outcome));
     };
     let list = unsigned(args, &issuer, old.as_deref(), &public, host)?;
     let stays = match &old {
@@ -181,7 +181,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let is_settled = planned || stays && is_text == (args.format == Format::Pem);
     let outcome = settle(&path, args.desired(), is_settled, args.backup, outcome, host, make)?;
     if host.is_to_be_made(&path) {
-        return Ok(unknown(args, outcome));
+        return Ok(with_unknown_crl(args, outcome));
     }
     let content = host.files().read(&path)?.unwrap_or_default();
     let said = describe(&content, true)?;
@@ -193,14 +193,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
-/// What a plan tells of a list that is to be made.
-fn unknown(args: &Args, outcome: Outcome) -> Outcome {
+/// Adds the return values for a CRL that the plan has not generated: its format, and the rest as unknown.
+fn with_unknown_crl(args: &Args, outcome: Outcome) -> Outcome {
     let names = ["digest", "issuer", "issuer_ordered", "last_update", "next_update", "revoked_certificates"];
     let outcome = names.iter().fold(outcome.with("format", args.format.word()), |outcome, name| outcome.with_unknown(name));
     if args.return_content { outcome.with_unknown("crl") } else { outcome }
 }
 
-/// The parts of the authority's name; refuses what is no list.
+/// Validates the required and mutually exclusive arguments, and returns the attributes of the issuer's name.
 fn check(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
     let missing = [(args.revoked_certificates.is_none(), "revoked_certificates"), (args.next_update.is_none(), "next_update")];
     if let Some((_, name)) = missing.iter().find(|(is_missing, _)| *is_missing) {
@@ -222,13 +222,15 @@ struct List {
 }
 
 impl List {
+    /// Returns the complete CRL as DER, with this signature.
     fn whole(&self, signature: &[u8]) -> Vec<u8> {
         let signature = element(BITS, &[&[0], signature].concat());
         holding(SEQUENCE, [self.signed.clone(), self.algorithm.clone(), signature])
     }
 }
 
-/// The list that the task asks for, where there is this one.
+/// Builds the unsigned CRL that the task asks for. `old` is the existing CRL as DER, whose entries are kept with `crl_mode: update`;
+/// `public` is the signing key's public key.
 fn unsigned(args: &Args, issuer: &[(String, String)], old: Option<&[u8]>, public: &[u8], host: &mut Host) -> Result<List, ModuleError> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
     let old: Vec<Entry> = old.map(entries).unwrap_or_default().into_iter().map(|(said, der)| Entry { said, der }).collect();
@@ -261,13 +263,13 @@ fn unsigned(args: &Args, issuer: &[(String, String)], old: Option<&[u8]>, public
     Ok(List { signed: holding(SEQUENCE, parts), algorithm, entries: listed })
 }
 
-/// What an entry says but for its date.
+/// Returns the fields of a CRL entry without `revocation_date`.
 fn undated(said: &Value) -> Vec<(String, Value)> {
     let all = said.as_map().into_iter().flatten().filter(|(name, _)| name.as_str() != Some("revocation_date"));
     all.map(|(name, value)| (name.to_string(), value.clone())).collect()
 }
 
-/// How a key of this kind signs (RFC 3279, 4055, 5758 and 8410).
+/// Encodes the signature algorithm identifier for a key type and digest as DER (RFC 3279, 4055, 5758 and 8410).
 fn algorithm(kind: &str, digest: &str) -> Result<Vec<u8>, ModuleError> {
     let name = match kind {
         "RSA" => format!("{digest}WithRSAEncryption"),
@@ -284,7 +286,8 @@ fn algorithm(kind: &str, digest: &str) -> Result<Vec<u8>, ModuleError> {
     Ok(holding(SEQUENCE, [oid, nothing]))
 }
 
-/// The entry of a certificate (RFC 5280, section 5.3).
+/// Builds the CRL entry for one revoked certificate (RFC 5280, section 5.3). `at` is its index, for messages; relative dates count from
+/// `now`.
 fn entry(args: &Args, revoked: &Revoked, at: usize, now: i64, host: &mut Host) -> Result<Entry, ModuleError> {
     let mut extensions = Vec::new();
     let mut extend = |oid: &str, is_critical: bool, value: Vec<u8>| {
@@ -308,7 +311,7 @@ fn entry(args: &Args, revoked: &Revoked, at: usize, now: i64, host: &mut Host) -
     Ok(Entry { said, der })
 }
 
-/// The bytes of a certificate's number.
+/// Returns the serial number of a revoked certificate as bytes, from its `path`, `content` or `serial_number`.
 fn serial(args: &Args, revoked: &Revoked, at: usize, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     let wrong = |what: &str| ModuleError::failed(format!("revoked_certificates[{at}]: {what}"));
     let of_certificate = |content: &[u8]| -> Result<Value, ModuleError> {

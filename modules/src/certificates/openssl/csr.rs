@@ -135,7 +135,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(if args.return_content { outcome.with("csr", returned(&path, host)?) } else { outcome })
 }
 
-/// What a task says of the request.
+/// Returns an outcome with the return values that follow from the arguments alone: subject, alternative names, key usages and constraints.
 pub(super) fn described(args: &Args) -> Result<Outcome, ModuleError> {
     let subject = subject(args)?;
     let names = alternative_names(args, &subject);
@@ -164,7 +164,8 @@ fn alternative_names(args: &Args, subject: &[(String, String)]) -> Vec<String> {
     }
 }
 
-/// The request as openssl makes it now; `None` in a plan that makes its key.
+/// Generates the CSR with openssl without writing it, and returns it as PEM. Returns `None` in a plan that has yet to create the private
+/// key.
 pub(super) fn fresh(args: &Args, host: &mut Host) -> Result<Option<Vec<u8>>, ModuleError> {
     let subject = subject(args)?;
     let config = request(args, &subject, &alternative_names(args, &subject))?;
@@ -179,7 +180,7 @@ pub(super) fn fresh(args: &Args, host: &mut Host) -> Result<Option<Vec<u8>>, Mod
             let digest = format!("-{}", args.digest);
             let words: Vec<&str> = ["req", "-new", "-batch", "-key", file, "-config", &config]
                 .into_iter()
-                .chain(signed(&digest))
+                .chain(digest_option(&digest))
                 // A name of no parts cannot be configured.
                 .chain(subject.is_empty().then_some(["-subj", "/"]).into_iter().flatten())
                 .chain(pass.iter().copied())
@@ -197,8 +198,8 @@ pub(super) fn fresh(args: &Args, host: &mut Host) -> Result<Option<Vec<u8>>, Mod
     }
 }
 
-/// Keys of Edwards' curves sign without a digest.
-fn signed(digest: &str) -> Option<&str> {
+/// Returns the digest option for openssl, or `None` for `-none`, since EdDSA keys sign without a digest.
+fn digest_option(digest: &str) -> Option<&str> {
     (digest != "-none").then_some(digest)
 }
 
@@ -213,7 +214,8 @@ pub(super) fn says_the_same(args: &Args, there: &[u8], fresh: &[u8], host: &mut 
 const DESCRIBED: [&str; 8] =
     ["1.3.6.1.5.5.7.1.24", "2.5.29.14", "2.5.29.15", "2.5.29.17", "2.5.29.19", "2.5.29.30", "2.5.29.35", "2.5.29.37"];
 
-/// What of a description counts: the order of names, purposes and extensions does not, nor that of the subject unless the task gives one.
+/// Normalises a CSR's description for comparing: the order of names, purposes and extensions is ignored, as is that of the subject unless
+/// the task gives `subject_ordered`.
 fn essence(args: &Args, said: Description) -> Vec<(&'static str, Value)> {
     let sorted = |value: &Value| {
         let all: BTreeSet<String> = value.as_list().unwrap_or_default().iter().map(ToString::to_string).collect();
@@ -237,7 +239,7 @@ fn essence(args: &Args, said: Description) -> Vec<(&'static str, Value)> {
     said.into_iter().filter_map(counts).collect()
 }
 
-/// What openssl tells of a request; `None` if it cannot be read or does not fit its key.
+/// Returns the output of `openssl req -text` for a CSR; `None` if it cannot be parsed or its signature does not verify.
 pub(super) fn text(request: Vec<u8>, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let output = host.query(&openssl(&["req", "-noout", "-text", "-verify"], None, Some(request)))?;
     Ok(output.success().then(|| output.text()))
@@ -263,7 +265,7 @@ fn subject(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
     Ok(out)
 }
 
-/// The parts of a name that dictionaries hold, each a text or a list of them.
+/// Flattens dictionaries of distinguished name attributes, whose values are strings or lists, into pairs of attribute and value.
 pub(super) fn parts_of<'a>(all: impl Iterator<Item = &'a Map>) -> Vec<(String, String)> {
     let texts = |value: &Value| value.as_list().unwrap_or(std::slice::from_ref(value)).iter().map(ToString::to_string).collect::<Vec<_>>();
     all.flatten().flat_map(|(name, value)| texts(value).into_iter().map(|text| (name.to_string(), text))).collect()

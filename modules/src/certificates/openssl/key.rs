@@ -103,7 +103,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("fingerprint", fingerprints(args, content, host)?))
 }
 
-/// Refuses what no key can be.
+/// Fails if an ECC key has no `curve`, or if the format does not suit the key type or passphrase.
 pub(super) fn check(args: &Args) -> Result<(), ModuleError> {
     if args.kind == Kind::Ecc && args.curve.is_none() {
         return Err(ModuleError::failed("type is ECC but all of the following are missing: curve"));
@@ -117,7 +117,7 @@ impl Args {
     }
 }
 
-/// What a task says of the key.
+/// Returns an outcome with the task's `type`, `size` and, for ECC, `curve`.
 pub(super) fn told(args: &Args) -> Outcome {
     let outcome = Outcome::new().with("type", args.kind.word()).with("size", args.size);
     match args.curve.filter(|_| args.kind == Kind::Ecc) {
@@ -134,7 +134,7 @@ pub(super) enum Step {
 }
 
 impl Step {
-    /// The key that there is to be then.
+    /// Carries out the step and returns the resulting private key: `old` unchanged, `old` converted, or a new one.
     pub(super) fn key(&self, args: &Args, old: &[u8], host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         let key = match self {
             Step::Stay => return Ok(old.to_vec()),
@@ -145,7 +145,8 @@ impl Step {
     }
 }
 
-/// What has to happen to the key that is there.
+/// Decides whether the existing key `there` is kept, converted or generated anew. Fails if it is unreadable or does not match and
+/// `regenerate` forbids replacing it.
 pub(super) fn step(args: &Args, there: Option<&[u8]>, host: &mut Host) -> Result<Step, ModuleError> {
     let Some(content) = there else { return Ok(Step::Make) };
     if args.force || args.regenerate == Regenerate::Always {

@@ -27,7 +27,7 @@ use std::path::Path;
 /// The variable by which openssl is told a passphrase.
 const PASSPHRASE: &str = "ENGINE_PASSPHRASE";
 
-/// A run of openssl; what it may not show goes to it by its environment.
+/// Builds an `openssl` command. The passphrase goes in the environment variable `ENGINE_PASSPHRASE`, to keep it off the command line.
 pub(crate) fn openssl(args: &[&str], passphrase: Option<&str>, stdin: Option<Vec<u8>>) -> Command {
     let argv = std::iter::once("openssl").chain(args.iter().copied());
     let environment = passphrase.map(|p| (PASSPHRASE.to_string(), p.to_string())).into_iter().collect();
@@ -43,7 +43,7 @@ struct Key<'a> {
 }
 
 impl Key<'_> {
-    /// What the file or the text holds.
+    /// Returns the private key from its file or inline content, still encrypted if it is, after checking the passphrase.
     fn read(&self, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         let key = match (self.path, self.content) {
             (Some(_), Some(_)) => return Err(ModuleError::failed("parameters are mutually exclusive: privatekey_path|privatekey_content")),
@@ -94,8 +94,8 @@ impl Key<'_> {
     }
 }
 
-/// What openssl prints of a certificate, the purposes and names that it lists in the order of the alphabet, each once:
-/// their order says nothing.
+/// Sorts and deduplicates the extended key usages and alternative names in openssl's text of a certificate, since their order has no
+/// meaning.
 fn in_order(text: &str) -> String {
     let mut lists = false;
     let mut lines = Vec::new();
@@ -111,7 +111,7 @@ fn in_order(text: &str) -> String {
     lines.join("\n")
 }
 
-/// Fails unless a file is there whose content is known.
+/// Fails unless the input file exists; the error is `Unknown` if the plan is yet to create it, or may. `what` names it in messages.
 fn needs(path: &Path, what: &str, host: &mut Host) -> Result<(), ModuleError> {
     if host.is_to_be_made(path) {
         return Err(ModuleError::Unknown(format!("the {what} {}", path.display())));
@@ -125,14 +125,14 @@ fn needs(path: &Path, what: &str, host: &mut Host) -> Result<(), ModuleError> {
     })
 }
 
-/// What a file holds that a task needs.
+/// Reads an input file, failing as `needs` does if it is not there.
 fn content(path: &Path, what: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     needs(path, what, host)?;
     Ok(host.files().read(path)?.unwrap_or_default())
 }
 
-/// Makes a file hold what only this host's openssl can make, which shows nowhere, and tells of the old one that was kept aside. Of one that
-/// `stays` only the mode and the owner count.
+/// Writes what `make` generates to a file without showing the content; if the file `stays`, only sets its attributes. Returns `told` with
+/// the backup's name added, if one was made.
 fn settle(
     path: &Path,
     desired: Desired,
@@ -149,7 +149,8 @@ fn settle(
     Ok(host.with_copy(told, kept))
 }
 
-/// Makes a file go, of which a task tells the rest; `content` is the name by which it would return what the file holds.
+/// Removes a file for `state: absent`, after a backup if asked. Returns `told` with `filename` and the backup's name added, and with the
+/// return value that `content` names set to null.
 fn gone(path: &Path, told: Outcome, content: Option<&str>, backup: bool, host: &mut Host) -> Result<Outcome, ModuleError> {
     let kept = if backup && host.files().stat(path)?.is_some() { Some(host.files().backup(path)?) } else { None };
     host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
@@ -157,6 +158,7 @@ fn gone(path: &Path, told: Outcome, content: Option<&str>, backup: bool, host: &
     Ok(content.into_iter().fold(told, |told, name| told.with(name, Value::Null)))
 }
 
+/// Returns the file attributes with `mode` as the default if the task sets none.
 fn with_mode(mut desired: Desired, mode: u32) -> Desired {
     desired.mode = Some(desired.mode.unwrap_or(Mode::Bits(mode)));
     desired

@@ -90,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Absent {
         return gone(&path, Outcome::new(), args.return_content.then_some("pkcs12"), args.backup, host);
     }
-    let wanted = match known(args, host) {
+    let wanted = match wanted_contents(args, host) {
         // Something that it is made of is made by this plan: so is this file.
         Err(ModuleError::Unknown(_)) if sources(args).any(|path| host.is_to_be_made(path)) => None,
         wanted => Some(wanted?),
@@ -124,8 +124,8 @@ fn sources(args: &Args) -> impl Iterator<Item = &PathBuf> {
     [&args.src, &args.privatekey_path, &args.certificate_path].into_iter().flatten().chain(args.other_certificates.iter().flatten())
 }
 
-/// What the file is to hold.
-fn known(args: &Args, host: &mut Host) -> Result<Packed, ModuleError> {
+/// Collects the name, key and certificates that the output file is to hold: from `src` for `action: parse`, otherwise from the arguments.
+fn wanted_contents(args: &Args, host: &mut Host) -> Result<Packed, ModuleError> {
     if args.action == Action::Parse {
         let source = args.src.as_ref().ok_or_else(|| ModuleError::failed("action is parse but all of the following are missing: src"))?;
         let packed = unpack(&content(source, "file", host)?, args.passphrase.as_deref(), host)?;
@@ -171,7 +171,7 @@ fn known(args: &Args, host: &mut Host) -> Result<Packed, ModuleError> {
     Ok(Packed { name, key, certificate, others })
 }
 
-/// The private key, which has to be that of the certificate.
+/// Returns the task's private key as unencrypted PEM.
 fn key(args: &Args, host: &mut Host) -> Result<String, ModuleError> {
     let key = Key {
         path: args.privatekey_path.as_deref(),
@@ -197,7 +197,7 @@ fn certificates(text: &[u8], all: bool) -> Result<Vec<String>, ModuleError> {
 }
 
 impl Packed {
-    /// The order of other certificates says nothing.
+    /// Returns true if both have the same name, key and certificates, whatever the order of the other certificates.
     fn is_same(&self, other: &Packed) -> bool {
         let all = |packed: &Packed| packed.others.iter().cloned().collect::<BTreeSet<_>>();
         (&self.name, &self.key, &self.certificate) == (&other.name, &other.key, &other.certificate) && all(self) == all(other)
@@ -209,7 +209,7 @@ impl Packed {
     }
 }
 
-/// Packs it.
+/// Builds the PKCS #12 file from `wanted` with openssl, and returns its bytes.
 fn pack(args: &Args, wanted: &Packed, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     let name = args.friendly_name.as_deref().unwrap_or_default();
     let mut words = vec!["pkcs12", "-export", "-passout", "env:ENGINE_PASSPHRASE"];

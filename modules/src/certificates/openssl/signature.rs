@@ -51,7 +51,7 @@ pub(super) fn kind(public: &[u8]) -> Result<String, ModuleError> {
     Ok(said.into_iter().find(|(name, _)| *name == "type").map(|(_, kind)| kind.to_string()).unwrap_or_default())
 }
 
-/// Keys of Edwards' curves sign what is given itself, not a digest of it.
+/// Returns true for EdDSA key types, which sign the message itself rather than a digest of it.
 pub(super) fn signs_itself(kind: &str) -> bool {
     kind.starts_with("Ed")
 }

@@ -16,20 +16,21 @@ pub struct Editor<'a> {
 }
 
 impl Editor<'_> {
-    /// The nodes found.
+    /// Returns the nodes and attributes that an XPath expression selects. Fails if it evaluates to a string, number or boolean.
     pub fn items(&self, expression: &Expression) -> Result<Vec<Item>, String> {
-        match self.found(expression, self.tree.root())? {
+        match self.evaluate_at(expression, self.tree.root())? {
             Found::Items(items) => Ok(items),
             _ => Err(format!("Xpath {} does not reference a node!", self.shown)),
         }
     }
 
-    fn found(&self, expression: &Expression, from: Id) -> Result<Found, String> {
+    /// Evaluates an XPath expression with `from` as the context node.
+    fn evaluate_at(&self, expression: &Expression, from: Id) -> Result<Found, String> {
         let wrong = |why| format!("Syntax error in xpath expression: {} ({why})", self.shown);
         evaluate(&self.tree, self.spaces, expression, from).map_err(wrong)
     }
 
-    /// The elements found.
+    /// Returns the elements that an XPath expression selects. Fails if it selects anything else.
     pub fn elements(&self, expression: &Expression) -> Result<Vec<Id>, String> {
         let is_element = |item: &Item| item.attribute.is_none() && self.tree.name(item.node).is_some();
         let items = self.items(expression)?;
@@ -39,7 +40,7 @@ impl Editor<'_> {
         }
     }
 
-    /// Takes out what is found.
+    /// Deletes the nodes and attributes that an XPath expression selects. Fails for the root element.
     pub fn delete(&mut self, expression: &Expression) -> Result<(), String> {
         let items = self.items(expression)?;
         // From the last, so that numbers of attributes stay true.
@@ -60,21 +61,23 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Makes what a path names and the document lacks.
+    /// Creates the missing elements and attributes that an XPath expression needs in order to match.
     pub fn ensure(&mut self, expression: &Expression) -> Result<(), String> {
         self.satisfy(expression, self.tree.root())
     }
 
-    fn cannot(&self) -> String {
+    /// Returns the error message for an XPath expression from which no nodes can be created.
+    fn cannot_create_message(&self) -> String {
         format!("Can't process Xpath {} in order to spawn nodes!", self.shown)
     }
 
-    /// Makes an expression true of an element.
+    /// Creates nodes and sets values until an expression holds at the element `at`. Only paths, `and` and `path = literal` can be made
+    /// true.
     fn satisfy(&mut self, expression: &Expression, at: Id) -> Result<(), String> {
-        match (expression, self.found(expression, at)?) {
+        match (expression, self.evaluate_at(expression, at)?) {
             (_, Found::Bool(true)) => Ok(()),
             (_, Found::Items(items)) if !items.is_empty() => Ok(()),
-            (Expression::Path(path), _) => self.make(path, at).map(|_| ()),
+            (Expression::Path(path), _) => self.find_or_create(path, at).map(|_| ()),
             (Expression::Binary("and", left, right), _) => {
                 self.satisfy(left, at)?;
                 self.satisfy(right, at)
@@ -82,13 +85,14 @@ impl Editor<'_> {
             (Expression::Binary("=", path, value), _) => match (&**path, &**value) {
                 (Expression::Path(path), Expression::Text(value)) => self.assign(path, value, at),
                 (Expression::Path(path), Expression::Number(value)) => self.assign(path, &value.to_string(), at),
-                _ => Err(self.cannot()),
+                _ => Err(self.cannot_create_message()),
             },
-            _ => Err(self.cannot()),
+            _ => Err(self.cannot_create_message()),
         }
     }
 
-    /// Makes what a path names equal to a text.
+    /// Sets the elements' text or the attributes that `path` selects to `value`, creating them if missing. A path of the form `name/text()`
+    /// appends a new element instead.
     fn assign(&mut self, path: &Path, value: &str, at: Id) -> Result<(), String> {
         let mut path = path.clone();
         let is_text = path.steps.last().is_some_and(|step| step.test == Test::Text && step.predicates.is_empty());
@@ -98,7 +102,7 @@ impl Editor<'_> {
         // None of the elements has the text: there is to be another one, not one less.
         if let Some(last) = if is_text { path.steps.pop() } else { None } {
             let parents =
-                if path.steps.is_empty() && !path.absolute { vec![Item { node: at, attribute: None }] } else { self.make(&path, at)? };
+                if path.steps.is_empty() && !path.absolute { vec![Item { node: at, attribute: None }] } else { self.find_or_create(&path, at)? };
             for parent in parents.iter().filter(|item| item.attribute.is_none()).map(|item| item.node) {
                 let child = self.spawn(parent, &last)?;
                 self.tree.set_text(child, value);
@@ -107,7 +111,7 @@ impl Editor<'_> {
         }
         let targets = match path.steps.is_empty() && !path.absolute {
             true => vec![Item { node: at, attribute: None }],
-            false => self.make(&path, at)?,
+            false => self.find_or_create(&path, at)?,
         };
         for Item { node, attribute } in targets {
             match attribute.and_then(|at| self.tree.attributes_mut(node)?.get_mut(at)) {
@@ -118,25 +122,25 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// What a path names, made where it is missing.
-    fn make(&mut self, path: &Path, at: Id) -> Result<Vec<Item>, String> {
+    /// Returns the nodes that `path` selects from `at`, after creating them and their ancestors if there are none.
+    fn find_or_create(&mut self, path: &Path, at: Id) -> Result<Vec<Item>, String> {
         let expression = Expression::Path(path.clone());
-        if let Found::Items(items) = self.found(&expression, at)?
+        if let Found::Items(items) = self.evaluate_at(&expression, at)?
             && !items.is_empty()
         {
             return Ok(items);
         }
         let mut above = path.clone();
-        let Some(step) = above.steps.pop() else { return Err(self.cannot()) };
-        let Test::Name(_, local) = &step.test else { return Err(self.cannot()) };
+        let Some(step) = above.steps.pop() else { return Err(self.cannot_create_message()) };
+        let Test::Name(_, local) = &step.test else { return Err(self.cannot_create_message()) };
         // `//name` names no parent.
         let homeless = above.steps.last().map_or(above.absolute, |last| last.axis == Axis::DescendantOrSelf && last.test == Test::Node);
         if local == "*" || homeless || !matches!(step.axis, Axis::Child | Axis::Attribute) {
-            return Err(self.cannot());
+            return Err(self.cannot_create_message());
         }
         let parents = match above.steps.is_empty() {
             true => vec![Item { node: at, attribute: None }],
-            false => self.make(&above, at)?,
+            false => self.find_or_create(&above, at)?,
         };
         for parent in parents.iter().filter(|item| item.attribute.is_none()).map(|item| item.node) {
             if step.axis == Axis::Attribute {
@@ -146,19 +150,19 @@ impl Editor<'_> {
                 self.spawn(parent, &step)?;
             }
         }
-        match self.found(&expression, at)? {
+        match self.evaluate_at(&expression, at)? {
             Found::Items(items) if !items.is_empty() => Ok(items),
-            _ => Err(self.cannot()),
+            _ => Err(self.cannot_create_message()),
         }
     }
 
     fn name_of(&self, step: &Step) -> Result<Name, String> {
-        let Test::Name(prefix, local) = &step.test else { return Err(self.cannot()) };
+        let Test::Name(prefix, local) = &step.test else { return Err(self.cannot_create_message()) };
         let space = space_of(self.spaces, prefix)?.map(str::to_string);
         Ok(Name { prefix: prefix.clone(), local: local.clone(), space })
     }
 
-    /// Makes the element that a step names, behind the others.
+    /// Appends to `parent` the element that a step names, makes the step's predicates true of it, and returns it.
     fn spawn(&mut self, parent: Id, step: &Step) -> Result<Id, String> {
         let child = self.name_of(step)?;
         let child = self.tree.add_element(child);
@@ -167,7 +171,7 @@ impl Editor<'_> {
         Ok(child)
     }
 
-    /// Copies of elements for a place in the document, whose own namespace is that of names without one.
+    /// Returns unattached deep copies of `children`, in which elements without a namespace take the default namespace of `place`.
     fn copies(&mut self, children: &[Id], place: Id) -> Vec<Id> {
         let source = self.tree.clone();
         let copies: Vec<Id> = children.iter().map(|child| self.tree.graft(&source, *child)).collect();
@@ -175,7 +179,8 @@ impl Editor<'_> {
         copies
     }
 
-    /// Puts elements into others, or beside them.
+    /// Adds copies of `children` at each selected element: as its last children if `beside` is `None`, after it if `Some(true)`, before it
+    /// if `Some(false)`.
     pub fn add(&mut self, expression: &Expression, children: &[Id], beside: Option<bool>) -> Result<(), String> {
         for target in self.elements(expression)? {
             let copies = self.copies(children, target);
@@ -198,7 +203,7 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Makes elements the only ones in others, unless they are.
+    /// Replaces the children of each selected element with copies of `children`, unless they are equal already.
     pub fn set(&mut self, expression: &Expression, children: &[Id]) -> Result<(), String> {
         for target in self.elements(expression)? {
             let inside = |id: &Id| !matches!(self.tree.nodes[*id].kind, Kind::Text(_) | Kind::Cdata(_));
@@ -213,7 +218,8 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Whether two elements say the same, whatever lies between the elements in them.
+    /// Returns true if two elements have equal names, attributes, leading text and child elements. What lies between child elements is
+    /// ignored.
     fn same(&self, one: Id, other: Id) -> bool {
         let elements =
             |id: Id| -> Vec<Id> { self.tree.nodes[id].children.iter().copied().filter(|c| self.tree.name(*c).is_some()).collect() };
@@ -229,8 +235,8 @@ impl Editor<'_> {
             && inner.iter().zip(&wished).all(|(one, other)| self.same(*one, *other))
     }
 
-    /// An element as a task describes it: by its name; by name and text, or name and attributes, of which `_` lists what is in it
-    /// and `+value` is its text.
+    /// Builds an unattached element from a task's value: a name, `{name: text}` or `{name: attributes}`. Among the attributes, `_` lists
+    /// the children and `+value` is the text.
     pub fn child(&mut self, given: &Value) -> Result<Id, String> {
         match given.reveal() {
             Value::Str(name) => {
@@ -254,6 +260,7 @@ impl Editor<'_> {
         }
     }
 
+    /// Sets an element's attributes, children (key `_`) and text (key `+value`) from a task's mapping.
     fn fill(&mut self, id: Id, parts: &protocol::value::Map) -> Result<(), String> {
         for (key, value) in parts {
             let key = key.to_string();
@@ -275,13 +282,13 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// An element as XML.
+    /// Parses XML text and returns its root element as an unattached node of this document.
     pub fn literal(&mut self, text: &str) -> Result<Id, String> {
         let other = Tree::parse(text, Reading::default()).map_err(|why| format!("Error while parsing child element: {why}"))?;
         Ok(self.tree.graft(&other, other.root()))
     }
 
-    /// A name with its namespace, of a word as `prefix:local`.
+    /// Parses `prefix:local` or `local` into a name and resolves its namespace prefix.
     pub fn named(&self, word: &str) -> Result<Name, String> {
         if !is_name(word) {
             return Err(format!("Invalid name '{word}'"));

@@ -35,16 +35,17 @@ pub enum Found {
 /// Namespaces by the prefixes that expressions use.
 pub(crate) type Spaces = [(String, String)];
 
-/// Evaluates an expression where `from` is what it starts at.
+/// Evaluates an XPath expression with `from` as the context node.
 ///
 /// # Errors
-/// Prefixes and functions that are not known, and nodes wanted of what has none.
+/// An unknown prefix or function, wrong arguments, or another type where a node set is needed.
 pub fn evaluate(tree: &Tree, spaces: &Spaces, expression: &Expression, from: Id) -> Result<Found, String> {
     let mut order = vec![0; tree.nodes.len()];
     number(tree, 0, &mut 0, &mut order);
     Evaluator { tree, spaces, order }.value(expression, &Context { item: Item::of(from), position: 1, size: 1 })
 }
 
+/// Writes the document-order position of a node and of its descendants into `order`, counting on from `next`.
 fn number(tree: &Tree, id: Id, next: &mut usize, order: &mut [usize]) {
     order[id] = *next;
     *next += 1;
@@ -78,6 +79,7 @@ struct Evaluator<'a> {
 }
 
 impl Evaluator<'_> {
+    /// Evaluates an expression in a context.
     fn value(&self, expression: &Expression, context: &Context) -> Result<Found, String> {
         Ok(match expression {
             Expression::Text(text) => Found::Text(text.clone()),
@@ -123,6 +125,7 @@ impl Evaluator<'_> {
         })
     }
 
+    /// Evaluates an expression that must yield a node set.
     fn items(&self, expression: &Expression, context: &Context) -> Result<Vec<Item>, String> {
         match self.value(expression, context)? {
             Found::Items(items) => Ok(items),
@@ -130,12 +133,14 @@ impl Evaluator<'_> {
         }
     }
 
+    /// Sorts nodes into document order and removes duplicates.
     fn sorted(&self, mut items: Vec<Item>) -> Vec<Item> {
         items.sort_by_key(|item| (self.order[item.node], item.attribute));
         items.dedup();
         items
     }
 
+    /// Applies the steps of a path to the starting nodes `items`, and returns the selected nodes in document order.
     fn walk(&self, path: &Path, mut items: Vec<Item>) -> Result<Vec<Item>, String> {
         for step in &path.steps {
             let mut next = Vec::new();
@@ -147,10 +152,11 @@ impl Evaluator<'_> {
         Ok(items)
     }
 
+    /// Returns the nodes on a step's axis from `from` that pass its node test and predicates.
     fn step(&self, step: &Step, from: Item) -> Result<Vec<Item>, String> {
         let mut found = Vec::new();
         for item in self.axis(step.axis, from) {
-            if self.fits(&step.test, item)? {
+            if self.passes_node_test(&step.test, item)? {
                 found.push(item);
             }
         }
@@ -183,7 +189,7 @@ impl Evaluator<'_> {
             if after { all[(at + 1).min(all.len())..].to_vec() } else { all[..at].iter().rev().copied().collect() }
         };
         let ancestors = || std::iter::successors(parent, |id| self.tree.nodes[*id].parent);
-        let all = || self.below(0);
+        let all = || self.descendants(0);
         let inside = from.attribute.is_some();
         let ids: Vec<Id> = match axis {
             Axis::Own => return vec![from],
@@ -205,15 +211,15 @@ impl Evaluator<'_> {
                 if inside {
                     Vec::new()
                 } else {
-                    self.below(node)
+                    self.descendants(node)
                 }
             }
             Axis::DescendantOrSelf if inside => return vec![from],
-            Axis::DescendantOrSelf => std::iter::once(node).chain(self.below(node)).collect(),
+            Axis::DescendantOrSelf => std::iter::once(node).chain(self.descendants(node)).collect(),
             Axis::FollowingSibling => siblings(true),
             Axis::PrecedingSibling => siblings(false),
             Axis::Following => {
-                let own = self.below(node);
+                let own = self.descendants(node);
                 all().into_iter().filter(|id| self.order[*id] > self.order[node] && !own.contains(id)).collect()
             }
             Axis::Preceding => {
@@ -224,17 +230,18 @@ impl Evaluator<'_> {
         ids.into_iter().map(Item::of).collect()
     }
 
-    /// All below a node, in the document's order.
-    fn below(&self, id: Id) -> Vec<Id> {
+    /// Returns all descendants of a node in document order.
+    fn descendants(&self, id: Id) -> Vec<Id> {
         let mut all = Vec::new();
         for child in &self.tree.nodes[id].children {
             all.push(*child);
-            all.extend(self.below(*child));
+            all.extend(self.descendants(*child));
         }
         all
     }
 
-    fn fits(&self, test: &Test, item: Item) -> Result<bool, String> {
+    /// Returns true if a node or attribute passes an XPath node test.
+    fn passes_node_test(&self, test: &Test, item: Item) -> Result<bool, String> {
         let kind = &self.tree.nodes[item.node].kind;
         let whole = item.attribute.is_none();
         Ok(match test {
@@ -267,6 +274,7 @@ impl Evaluator<'_> {
         }
     }
 
+    /// Converts a value to a string, as XPath's `string()` does.
     fn text(&self, found: &Found) -> String {
         match found {
             Found::Items(items) => items.first().map(|item| self.string_of(*item)).unwrap_or_default(),
@@ -277,6 +285,7 @@ impl Evaluator<'_> {
         }
     }
 
+    /// Converts a value to a number, as XPath's `number()` does; NaN if it is not numeric.
     fn number(&self, found: &Found) -> f64 {
         match found {
             Found::Number(number) => *number,
@@ -318,6 +327,7 @@ impl Evaluator<'_> {
         }
     }
 
+    /// Calls the built-in XPath function `name` with the arguments `given`.
     fn call(&self, name: &str, given: &[Expression], context: &Context) -> Result<Found, String> {
         let values = given.iter().map(|one| self.value(one, context)).collect::<Result<Vec<_>, _>>()?;
         let own = Found::Items(vec![context.item]);
@@ -378,6 +388,7 @@ impl Evaluator<'_> {
     }
 }
 
+/// Converts a value to a boolean, as XPath's `boolean()` does.
 fn truth(found: &Found) -> bool {
     match found {
         Found::Items(items) => !items.is_empty(),

@@ -28,15 +28,15 @@ pub struct Name {
 }
 
 impl Name {
-    /// As it is written: `prefix:local`.
+    /// Returns the qualified name as it is written in XML: `prefix:local`, or `local` without a prefix.
     pub fn written(&self) -> String {
         if self.prefix.is_empty() { self.local.clone() } else { format!("{}:{}", self.prefix, self.local) }
     }
-    /// With its namespace: `{space}local`.
+    /// Returns the name in Clark notation: `{namespace}local`, or `local` without a namespace.
     pub fn full(&self) -> String {
         self.space.as_ref().map_or_else(|| self.local.clone(), |space| format!("{{{space}}}{}", self.local))
     }
-    /// Whether both mean the same, whatever their prefixes.
+    /// Returns true if both names have the same local part and namespace, whatever their prefixes.
     pub(crate) fn same(&self, other: &Name) -> bool {
         self.local == other.local && self.space == other.space
     }
@@ -220,7 +220,7 @@ impl Tree {
         self.insert(parent, self.nodes[parent].children.len(), child);
     }
 
-    /// Copies a node of another document, with all below it.
+    /// Deep-copies a node of another document into this one, and returns the copy, which has no parent yet.
     pub(crate) fn graft(&mut self, other: &Tree, id: Id) -> Id {
         let copy = self.add(other.nodes[id].kind.clone());
         for child in other.nodes[id].children.clone() {
@@ -240,7 +240,7 @@ impl Tree {
         self.nodes[parent].children.drain(at..=at + tail);
     }
 
-    /// Gives elements without a namespace the one that names without a prefix have at a place.
+    /// Gives an element and its descendants the default namespace in scope at `place`, where they have no namespace, prefix or declaration.
     pub(crate) fn settle_in(&mut self, id: Id, place: Id) {
         let own = self.space(place, "");
         if let Kind::Element { name, spaces, .. } = &mut self.nodes[id].kind
@@ -270,7 +270,7 @@ impl Tree {
         None
     }
 
-    /// Gives a name the prefix that its namespace has here, and declares it where it has none.
+    /// Gives `name` a prefix that is bound to its namespace at the element `id`. If none is in scope, declares one (`ns0`, `ns1` …) there.
     fn settle_prefix(&mut self, id: Id, name: &mut Name, attribute: bool) {
         let fits = |tree: &Tree, prefix: &str| tree.space(id, prefix) == name.space && (!attribute || !prefix.is_empty());
         let plain = attribute && name.space.is_none();
@@ -299,7 +299,7 @@ impl Tree {
         }
     }
 
-    /// Where an element stands: `/a/b[2]`.
+    /// Returns the absolute XPath of a node, such as `/a/b[2]`.
     pub fn place(&self, id: Id) -> String {
         let Some(parent) = self.nodes[id].parent else { return String::new() };
         let word = |id: Id| match &self.nodes[id].kind {
@@ -346,7 +346,8 @@ impl Tree {
         out + if pretty { ends } else { &self.tail }
     }
 
-    /// A text, or the attribute of this name: as it was written if it says what it did.
+    /// Returns the XML for a text node (`attribute` is empty) or an attribute value: the source spelling with its entity references if the
+    /// value is unchanged, else `text` escaped.
     fn as_written(&self, id: Id, attribute: &str, text: &str) -> String {
         let was = self.written.get(&(id, attribute.to_string())).filter(|(was, _)| was == text);
         was.map_or_else(|| escaped(text, !attribute.is_empty()), |(_, written)| written.clone())
@@ -415,7 +416,7 @@ fn escaped(text: &str, attribute: bool) -> String {
     out
 }
 
-/// Whether it is a name, with or without a prefix.
+/// Returns true if `word` is a valid XML name, with or without a prefix.
 pub(crate) fn is_name(word: &str) -> bool {
     let rest = |c: char| c.is_alphanumeric() || "_-.·".contains(c);
     word.split(':').count() <= 2

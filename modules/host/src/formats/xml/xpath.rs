@@ -144,7 +144,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, String> {
     Ok(out)
 }
 
-/// The length of a name, with its prefix.
+/// Returns the length in bytes of the name that starts `text`, including its prefix.
 fn word(text: &str) -> usize {
     let part = |text: &str| text.find(|c: char| !c.is_alphanumeric() && !"_-.·".contains(c)).unwrap_or(text.len());
     let end = part(text);
@@ -166,10 +166,12 @@ impl Parser {
         self.tokens.get(self.at)
     }
 
+    /// Returns true if the next token is the symbol `sign`.
     fn is(&self, sign: &str) -> bool {
         matches!(self.peek(), Some(Token::Sign(found)) if *found == sign)
     }
 
+    /// Consumes the next token if it is the symbol `sign`, and returns whether it did.
     fn take(&mut self, sign: &str) -> bool {
         let found = self.is(sign);
         self.at += usize::from(found);
@@ -180,6 +182,7 @@ impl Parser {
         if self.take(sign) { Ok(()) } else { Err("Invalid expression".to_string()) }
     }
 
+    /// Parses an expression whose binary operators have at least the precedence `level`, an index into `OPERATORS`.
     fn binary(&mut self, level: usize) -> Result<Expression, String> {
         let Some(operators) = OPERATORS.get(level) else { return self.operand() };
         // `-` binds weaker than `|` alone.
@@ -219,7 +222,7 @@ impl Parser {
                 inner
             }
             Some(Token::Sign("$")) => return Err("it has a variable, and there are none".into()),
-            Some(Token::Word(name)) if next == Some(&Token::Sign("(")) && !is_type(name) => {
+            Some(Token::Word(name)) if next == Some(&Token::Sign("(")) && !is_node_type(name) => {
                 let name = name.clone();
                 self.at += 2;
                 let mut given = Vec::new();
@@ -290,6 +293,7 @@ impl Parser {
         Ok(Step { axis, test, predicates: self.predicates()? })
     }
 
+    /// Parses a node test: a name, `*`, or a node type such as `text()`.
     fn test(&mut self) -> Result<Test, String> {
         let found = self.peek().cloned();
         self.at += 1;
@@ -298,7 +302,7 @@ impl Parser {
             Some(Token::Word(word)) => word,
             _ => return Err("Invalid expression".into()),
         };
-        if self.is("(") && is_type(&word) {
+        if self.is("(") && is_node_type(&word) {
             self.at += 1;
             let target = match self.peek().cloned() {
                 Some(Token::Text(target)) => {
@@ -332,6 +336,7 @@ impl Parser {
     }
 }
 
-fn is_type(word: &str) -> bool {
+/// Returns true if `word` names an XPath node type, such as `text` or `comment`, and so is no function.
+fn is_node_type(word: &str) -> bool {
     ["text", "comment", "node", "processing-instruction"].contains(&word)
 }

@@ -56,7 +56,7 @@ struct Need {
 }
 
 impl Simulated {
-    /// Reads what a simulation printed; nothing comes where anything but new packages would change.
+    /// Parses the output of `apt-get --simulate`. The result is empty if the transaction does anything but install new packages.
     fn read(said: &str) -> Simulated {
         let mut found = Simulated::default();
         for line in said.lines() {
@@ -77,7 +77,8 @@ impl Simulated {
         found
     }
 
-    /// Reads the lists of packages that come before an installation; the same where anything but new packages would change.
+    /// Parses the list of new packages from `apt-get --print-uris -V`. The result is empty if the transaction does anything but install new
+    /// packages.
     fn read_lists(said: &str) -> Simulated {
         let mut found = Simulated { is_listed: true, ..Simulated::default() };
         let mut are_new = false;
@@ -100,7 +101,7 @@ impl Simulated {
         if found.count.is_empty() { Simulated::default() } else { found }
     }
 
-    /// Takes in what `apt-cache show` prints of the packages that come.
+    /// Fills in the dependencies and `Provides` of the packages to be installed, from the output of `apt-cache show`.
     fn learn(&mut self, shown: &str) {
         for paragraph in shown.split("\n\n") {
             let field =
@@ -117,7 +118,8 @@ impl Simulated {
         }
     }
 
-    /// Those of the packages that come for the sake of these, as if they were asked for after what is there; `None` where it cannot be told.
+    /// Returns the indices in `self.coming` of the packages `own` and of the dependencies that they pull in, given what `is_there`. Returns
+    /// `None` if the batch simulation does not show what apt would choose for them alone.
     fn brought_by(&self, own: &[&str], is_there: impl Fn(&str) -> bool) -> Option<BTreeSet<usize>> {
         let place = |name: &str| self.coming.iter().position(|coming| coming.name == name);
         let mut come: BTreeSet<usize> = own.iter().map(|name| place(name)).collect::<Option<_>>()?;
@@ -148,13 +150,14 @@ impl Simulated {
         Some(come)
     }
 
-    /// What comes with these packages, and what apt would say of it; `None` where it cannot be told.
+    /// Derives from the batch simulation the steps and the apt output of installing only the packages `own`. Returns `None` if they cannot
+    /// be derived.
     pub(in crate::packages) fn told(&self, own: &[&str], is_there: impl Fn(&str) -> bool) -> Option<(Vec<Step>, String)> {
         let said = self.printed(&self.brought_by(own, is_there)?, own);
         Some((parse_simulation(&said), said))
     }
 
-    /// What apt would have printed for these packages alone.
+    /// Builds the output that `apt-get --simulate` would print for the packages at the indices `come`, of which `own` were requested.
     fn printed(&self, come: &BTreeSet<usize>, own: &[&str]) -> String {
         let listed = |title: &str, names: BTreeSet<&str>| {
             let names: Vec<&str> = names.into_iter().collect();
@@ -181,7 +184,7 @@ impl Simulated {
     }
 }
 
-/// The name in `python3:any (>= 3.9)`.
+/// Returns the package name of a dependency such as `python3:any (>= 3.9)`, without architecture and version.
 fn bare(text: &str) -> String {
     text.split_whitespace().next().unwrap_or_default().split(':').next().unwrap_or_default().to_string()
 }
@@ -192,7 +195,8 @@ fn is_plain(name: &str) -> bool {
 }
 
 impl Packages<'_> {
-    /// What a simulation would print, if one that was made for several tasks tells it; `command` ends with the packages.
+    /// Returns the output of the simulation `command`, which ends with the packages `todo`, derived from a cached simulation that also
+    /// covers later tasks' packages; runs that first if needed. Returns `None` if the task needs a simulation of its own.
     pub(in crate::packages) fn simulated_ahead(&mut self, command: &Command, todo: &[Spec]) -> Result<Option<Output>, ModuleError> {
         let later = self.host.packages_later.clone();
         let known = self.host.kept.get::<Simulated>().map(|simulated| simulated.asked.clone()).unwrap_or_default();
@@ -236,6 +240,8 @@ impl Packages<'_> {
         Ok(told.map(|(_, said)| Output { stdout: said.into_bytes(), ..Output::default() }))
     }
 
+    /// Simulates one apt transaction for `own` and up to `MOST` missing packages of `later` tasks, and reads their dependencies. `words` is
+    /// the command without packages; `lists` is when the package lists were fetched.
     fn simulate_all(
         &mut self,
         words: &[String],

@@ -65,8 +65,8 @@ pub enum Upgrade {
 pub(in crate::packages) const STATUS: &str = "/var/lib/dpkg/status";
 
 impl Packages<'_> {
-    /// Fetches the package lists unless they are younger than this; true when it did, or would. A plan leaves them as they
-    /// are. It is a change of its own where the task asks for nothing else.
+    /// Runs `apt-get update`, with retries, unless the lists are younger than `valid_for` seconds. Returns true if it did or, in a plan,
+    /// would. `record` reports it as a change of its own, for tasks that ask for nothing else.
     pub fn fetch_lists(&mut self, valid_for: u64, retries: Retries, options: &AptOptions, record: bool) -> Result<bool, ModuleError> {
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         if valid_for > 0 && self.lists_fetched() + valid_for > now {
@@ -108,7 +108,9 @@ impl Packages<'_> {
         held || overlay.maker_of(HostObject::Other).is_some() || self.awaits_new_lists()
     }
 
-    /// Makes packages be as wanted. A name may carry a version: `nginx=1.22.1-9`, `nginx=1.22.*`, or `nginx>=1.22`.
+    /// Installs, upgrades or removes packages with apt, and returns its output, or `None` if nothing ran. A name may carry a version:
+    /// `nginx=1.22.1-9`, `nginx=1.22.*`, or `nginx>=1.22`. `lists_to_come`: the package lists would be fetched first, so a plan accepts
+    /// packages that apt cannot find yet.
     pub fn converge_apt(
         &mut self,
         names: &[String],
@@ -146,7 +148,8 @@ impl Packages<'_> {
         Ok(output)
     }
 
-    /// The packages that names mean; `hel?o` and the like mean all that fit.
+    /// Parses package names into specs, expanding wildcards such as `hel?o` to all matching available packages, or installed ones for a
+    /// removal.
     fn specs(&mut self, names: &[String], wanted: Wanted) -> Result<Vec<Spec>, ModuleError> {
         let mut specs: Vec<Spec> = Vec::new();
         for spec in names.iter().map(|n| Spec::parse(n)) {
@@ -205,7 +208,8 @@ impl Packages<'_> {
         Ok(todo)
     }
 
-    /// Those of the packages, each with the version it has, for which apt has a version that is wanted more.
+    /// Returns those packages, each given with its installed version, for which apt's best matching version is another one. Fails if that
+    /// version does not meet the spec.
     fn newer(&mut self, asked: Vec<(Spec, Option<String>)>, options: &AptOptions) -> Result<Vec<Spec>, ModuleError> {
         let policy = self.policy(&asked.iter().map(|(spec, _)| spec).collect::<Vec<_>>(), options)?;
         let mut newer = Vec::new();
@@ -233,7 +237,7 @@ impl Packages<'_> {
         Ok(newer)
     }
 
-    /// What apt could install of packages, by name.
+    /// Runs `apt-cache policy` and returns each package's candidate and available versions by name.
     fn policy(&mut self, specs: &[&Spec], options: &AptOptions) -> Result<HashMap<String, Policy>, ModuleError> {
         let mut argv = vec!["apt-cache".to_string()];
         argv.extend(self.lists_of_apt()?);
@@ -243,7 +247,8 @@ impl Packages<'_> {
         Ok(parse_policy(&self.host.query(&Command { environment: plain(), ..Command::new(argv) })?.text()))
     }
 
-    /// Simulates, records the steps, performs; `asked` are the words of the task.
+    /// Simulates the apt-get command `words`, records its steps as changes, and runs it unless this is a plan. `asked` are the names as the
+    /// task gives them. Returns the output (in a plan the simulation's), or `None` if the plan cannot simulate it yet.
     fn transaction(
         &mut self,
         words: &[String],
@@ -282,7 +287,7 @@ impl Packages<'_> {
                 self.record(&steps);
                 return Ok(None);
             }
-            false => return Err(refused(&said, todo)),
+            false => return Err(simulation_error(&said, todo)),
         };
         self.require_reviewed(&steps)?;
         self.record_asked(&steps, asked);
@@ -295,14 +300,15 @@ impl Packages<'_> {
             command.argv.splice(0..0, ["sh".into(), "-c".into(), crate::packages::repair::under_policy(), code.to_string()]);
         }
         match self.host.perform(&command.whole())? {
-            Some(output) if !output.success() => self.settle(words[0], output, &steps, todo).map(Some),
+            Some(output) if !output.success() => self.tolerate_unrelated_failure(words[0], output, &steps, todo).map(Some),
             // A plan answers with what the simulation told.
             output => Ok(output.or(Some(said))),
         }
     }
 
-    /// After apt-get has failed: that is no failure of a task whose own packages are as it wants them, when another one is broken.
-    fn settle(&mut self, verb: &str, output: Output, steps: &[Step], todo: &[Spec]) -> Result<Output, ModuleError> {
+    /// Turns a failed apt-get run into a success with warnings if the task's own packages are as wanted and only others are broken.
+    /// Otherwise returns the failure.
+    fn tolerate_unrelated_failure(&mut self, verb: &str, output: Output, steps: &[Step], todo: &[Spec]) -> Result<Output, ModuleError> {
         let installed = self.dpkg()?;
         let is_own = |name: &str| todo.iter().any(|spec| spec.name == name);
         let own: Vec<&Step> = steps.iter().filter(|step| is_own(&step.name)).collect();
@@ -315,7 +321,7 @@ impl Packages<'_> {
         Ok(Output { code: 0, ..output })
     }
 
-    /// Tells of a package that is not ready, and that no task has asked for.
+    /// Warns about a broken package that no task has asked for.
     pub(in crate::packages) fn warn_of_other(&mut self, other: &failure::Broken) {
         self.host.warn(format!("another package of this host is not ready: {}: {}", other.package, other.why));
     }
@@ -360,11 +366,13 @@ impl Packages<'_> {
     }
 }
 
+/// Returns the environment `LC_ALL=C.UTF-8`, which keeps the output of apt and dpkg untranslated.
 pub(in crate::packages) fn plain() -> Vec<(String, String)> {
     vec![("LC_ALL".into(), "C.UTF-8".into())]
 }
 
-fn refused(output: &Output, todo: &[Spec]) -> ModuleError {
+/// Builds the error for a failed `apt-get --simulate`: an unknown package, no matching version, or apt's own message.
+fn simulation_error(output: &Output, todo: &[Spec]) -> ModuleError {
     let said = output.errors();
     let missing = todo.iter().find(|s| {
         said.contains(&format!("Unable to locate package {}", s.name))

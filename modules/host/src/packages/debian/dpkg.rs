@@ -37,7 +37,7 @@ impl Installed {
         found
     }
 
-    /// Reads what dpkg was about to write there, package by package, when it was stopped.
+    /// Applies the entries of dpkg's journal, which an interrupted dpkg had not yet written to its status file.
     pub(in crate::packages) fn amend(&mut self, journal: &str) {
         let paragraphs = journal.split("\nPackage: ").map(|rest| format!("Package: {}", rest.trim_start_matches("Package: ")));
         paragraphs.for_each(|paragraph| self.take(&paragraph, true));
@@ -48,7 +48,7 @@ impl Installed {
         self.unfinished.iter().any(|(unfinished, _)| unfinished == name)
     }
 
-    /// The versions of all packages that are there, ready or not.
+    /// Returns the version of each installed package by name, including half-installed and unconfigured ones.
     pub(in crate::packages) fn with_unfinished(&self) -> HashMap<String, String> {
         self.versions
             .iter()
@@ -57,6 +57,7 @@ impl Installed {
             .collect()
     }
 
+    /// Records one package's paragraph of dpkg's status file. With `again`, it replaces what was recorded of that package.
     fn take(&mut self, paragraph: &str, again: bool) {
         {
             let found = self;
@@ -108,7 +109,7 @@ pub(crate) struct DpkgStatus {
 }
 
 impl Packages<'_> {
-    /// What dpkg knows, read anew only when it has written since.
+    /// Returns dpkg's parsed status with its journal applied, cached until dpkg's files change.
     pub(in crate::packages) fn dpkg(&mut self) -> Result<Arc<Installed>, ModuleError> {
         let files = [STATUS, JOURNAL].map(|path| {
             let found = std::fs::metadata(path).ok();
@@ -160,7 +161,7 @@ pub(in crate::packages) fn archive_in_cache(name: &str) -> Option<PathBuf> {
     std::fs::read_dir(ARCHIVES).into_iter().flatten().flatten().map(|entry| entry.path()).filter(is_of_package).max()
 }
 
-/// What installed packages hold outside `/usr`, of those that are here.
+/// Returns the paths outside `/usr` of those of the named packages that dpkg has installed.
 pub fn installed_files(names: &[String]) -> Vec<PackageFiles> {
     let installed = Installed::parse(&String::from_utf8_lossy(&std::fs::read(STATUS).unwrap_or_default()));
     // Of a package that was removed, the list tells only what stayed.

@@ -12,7 +12,7 @@ const EXTENDED_STATES: &str = "/var/lib/apt/extended_states";
 /// The name in the overlay's memory of what came with other packages.
 const MARK: &str = "package mark";
 
-/// The packages that came with others, out of apt's `extended_states`.
+/// Returns the packages that apt's `extended_states` marks as automatically installed.
 fn automatic(states: &str) -> HashSet<&str> {
     states
         .split("\n\n")
@@ -22,7 +22,8 @@ fn automatic(states: &str) -> HashSet<&str> {
 }
 
 impl Packages<'_> {
-    /// What came with other packages and is asked for by name does not go with them, as after `apt-get install`.
+    /// Marks those of `specs` that are installed automatically as manually installed, as `apt-get install` does, so that autoremove keeps
+    /// them.
     pub(in crate::packages) fn keep_asked(&mut self, specs: &[Spec]) -> Result<(), ModuleError> {
         let Ok(states) = std::fs::read_to_string(EXTENDED_STATES) else { return Ok(()) };
         let (automatic, installed) = (automatic(&states), self.dpkg()?);

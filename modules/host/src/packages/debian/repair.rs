@@ -30,7 +30,7 @@ pub(in crate::packages) fn under_policy() -> String {
     )
 }
 
-/// The journal, oldest first; nothing unless dpkg was stopped, or is at work.
+/// Returns the text of dpkg's journal, oldest entry first; empty unless dpkg is running or was interrupted.
 pub(in crate::packages) fn journal() -> String {
     let names = fs::read_dir(JOURNAL).into_iter().flatten().flatten().map(|entry| entry.path());
     let is_number = |path: &std::path::PathBuf| path.file_name().is_some_and(|name| name.as_encoded_bytes().iter().all(u8::is_ascii_digit));
@@ -40,21 +40,22 @@ pub(in crate::packages) fn journal() -> String {
     texts.map(|text| String::from_utf8_lossy(&text).into_owned()).collect::<Vec<_>>().join("\n\n")
 }
 
-/// Whether dpkg works at the moment.
-fn is_at_work() -> bool {
+/// Returns true if another process holds dpkg's lock.
+fn is_dpkg_locked() -> bool {
     let ours = Flock::from(FlockType::WriteLock);
     File::open(DPKG_LOCK).is_ok_and(|lock| matches!(fcntl_getlk(&lock, &ours), Ok(Some(_))))
 }
 
 impl Packages<'_> {
-    /// Ends what dpkg was stopped in the middle of.
+    /// Finishes an interrupted dpkg run with `dpkg --configure -a`, and restores `policy-rc.d`. An apply waits up to `patience` seconds for
+    /// dpkg's lock; nothing is done if it stays held.
     pub(in crate::packages) fn mend_dpkg(&mut self, dpkg_options: &[String], patience: u64) -> Result<(), ModuleError> {
         const LINE: &str = "dpkg --configure -a";
         if !Path::new(STATUS).exists() {
             return Ok(());
         }
         let mut waited = 0;
-        while is_at_work() {
+        while is_dpkg_locked() {
             // A plan waits for nobody, and apt-get says who has the lock.
             if !self.host.is_live() || waited >= patience {
                 return Ok(());
@@ -88,7 +89,8 @@ impl Packages<'_> {
         Ok(())
     }
 
-    /// What kept services from starting during an installation that was interrupted goes.
+    /// Removes the temporary `policy-rc.d` that an interrupted installation left, and restores the original, if any. Does nothing in a
+    /// plan.
     fn put_back_policy(&mut self) -> Result<(), ModuleError> {
         let is_ours = fs::read_to_string(POLICY).is_ok_and(|text| text.lines().any(|line| line == OURS));
         if !is_ours || !self.host.is_live() {
@@ -99,9 +101,9 @@ impl Packages<'_> {
         done.map_err(|e| ModuleError::failed(format!("cannot put back {POLICY}, which an interrupted installation left: {}", words_of(&e))))
     }
 
-    /// Removes the lock that a manager left which was killed.
+    /// Removes the stale lock file of a pacman that was killed. Does nothing for other managers.
     pub(in crate::packages) fn mend_others(&mut self, manager: Manager) -> Result<(), ModuleError> {
-        if manager != Manager::Pacman || !Path::new(PACMAN_LOCK).exists() || runs("pacman") {
+        if manager != Manager::Pacman || !Path::new(PACMAN_LOCK).exists() || is_process_running("pacman") {
             return Ok(());
         }
         if self.host.remembered("file", PACMAN_LOCK).is_some() {
@@ -122,8 +124,8 @@ impl Packages<'_> {
     }
 }
 
-/// Whether a program of this name runs.
-fn runs(name: &str) -> bool {
+/// Returns true if a process with this name is running.
+fn is_process_running(name: &str) -> bool {
     let all = fs::read_dir("/proc").into_iter().flatten().flatten();
     all.filter_map(|entry| fs::read_to_string(entry.path().join("comm")).ok()).any(|comm| comm.trim_end() == name)
 }

@@ -21,7 +21,7 @@ impl Packages<'_> {
         let own: Vec<&str> = todo.iter().map(|spec| spec.name.as_str()).collect();
         let Some(simulated) = self.host.kept.get::<Simulated>() else { return Ok(None) };
         let Some((steps, said, along)) =
-            come_along(simulated, &own, &waiting, |name| installed.versions.contains_key(name) || installed.provided.contains(name))
+            split_by_task(simulated, &own, &waiting, |name| installed.versions.contains_key(name) || installed.provided.contains(name))
         else {
             return Ok(None);
         };
@@ -46,8 +46,9 @@ impl Packages<'_> {
     }
 }
 
-/// What apt would say of this task's own packages, and what comes for each waiting one after it; `None` where nothing can come along.
-fn come_along(
+/// Splits a batch simulation by task. Returns the steps and apt output for the packages `own`, and the share of each queued task; `None` if
+/// no queued task can join the transaction.
+fn split_by_task(
     simulated: &Simulated,
     own: &[&str],
     waiting: &[Waiting],
@@ -81,7 +82,7 @@ mod tests {
     fn comes(own: &str, behind: &[&str]) -> Option<Vec<Vec<String>>> {
         let task = |name: &&str| Waiting { names: vec![(*name).to_string()], owes: Vec::new(), beginning: None };
         let waiting: Vec<Waiting> = behind.iter().map(task).collect();
-        let (own, _, along) = come_along(&simulated(), &[own], &waiting, |name| name == "libc6" || name == "there")?;
+        let (own, _, along) = split_by_task(&simulated(), &[own], &waiting, |name| name == "libc6" || name == "there")?;
         let names = |steps: Vec<Step>| steps.into_iter().map(|step| step.name).collect();
         Some(std::iter::once(own).chain(along.into_iter().map(|task| task.steps)).map(names).collect())
     }

@@ -46,7 +46,8 @@ struct Coming {
 }
 
 impl Coming {
-    /// The packages of a table with what `repoquery` has printed of them; `None` where it has left one out.
+    /// Pairs each row of a transaction with its provides, requires and recommends, parsed from `repoquery` output. Returns `None` if the
+    /// output lacks one of the packages.
     fn all(rows: Vec<Row>, printed: &str) -> Option<Vec<Coming>> {
         let mut lists: HashMap<(&str, &str), Vec<String>> = HashMap::new();
         let (mut name, mut list) = ("", "");
@@ -75,7 +76,8 @@ impl Resolved {
         (0..self.coming.len()).filter(|at| self.coming[*at].provides.contains(capability)).collect()
     }
 
-    /// The rows that dnf would show for these packages alone; `None` where that cannot be told.
+    /// Derives from the batch resolution the transaction that dnf would show for the packages `own` alone. Returns `None` if that is
+    /// uncertain.
     fn rows_for(&self, own: &[String]) -> Option<Vec<Row>> {
         let place = |name: &String| self.coming.iter().position(|coming| coming.row.name == *name);
         let mut come: BTreeSet<usize> = own.iter().map(place).collect::<Option<_>>()?;
@@ -126,7 +128,8 @@ fn words_of_condition(condition: &str) -> impl Iterator<Item = &str> {
 }
 
 impl Packages<'_> {
-    /// What dnf would install for these packages in a plan, if an answer for several tasks tells it.
+    /// Returns dnf's install transaction for `names` in a plan, derived from a cached resolution that also covers later tasks' packages;
+    /// runs that first if worthwhile. Returns `None` if the task has to ask dnf itself.
     pub(super) fn resolved_ahead(&mut self, names: &[String], options: &DnfOptions) -> Result<Option<Vec<Row>>, ModuleError> {
         if self.host.is_live() || options.root.is_some() || !names.iter().all(|name| is_plain(name)) {
             return Ok(None);
@@ -144,7 +147,7 @@ impl Packages<'_> {
         Ok(self.host.of_plan.get::<Resolved>().and_then(|resolved| resolved.rows_for(names)))
     }
 
-    /// These packages, and those of later tasks that are not installed: dnf would upgrade the others.
+    /// Returns `names` followed by the packages of later tasks that are not installed; dnf would upgrade the installed ones.
     fn with_later(&mut self, names: &[String], options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
         let later = self.host.packages_later.iter().filter(|name| is_plain(name) && !names.contains(name));
         let later: BTreeSet<String> = later.take(MOST).cloned().collect();
@@ -163,7 +166,8 @@ impl Packages<'_> {
         Ok(names.into_iter().filter(|name| !missing.contains(name)).map(str::to_owned).collect())
     }
 
-    /// Asks dnf what comes with these packages, and what each of that needs; `None` where anything but new packages would change.
+    /// Dry-runs the installation of `asked` and queries the dependencies of every package in it. Returns `None` if it does anything but
+    /// install new packages, or cannot be split up by task.
     fn resolve(&mut self, asked: &[String], options: &DnfOptions) -> Result<Option<Resolved>, ModuleError> {
         let mut install = |names: &[String]| self.ask_dnf("install", "--assumeno", names, options);
         let mut said = install(asked)?;
@@ -181,7 +185,7 @@ impl Packages<'_> {
         let Some(coming) = Coming::all(rows, &self.ask_dnf("repoquery", "-q", &words, options)?) else { return Ok(None) };
         let recommends = said.contains("\nInstalling weak dependencies:");
         let mut resolved = Resolved { coming, recommends, asked: found.into_iter().collect(), ..Resolved::default() };
-        if !self.learn_of_files(&mut resolved, options)? {
+        if !self.add_file_provides(&mut resolved, options)? {
             return Ok(None);
         }
         let needs = resolved.coming.iter().flat_map(|coming| coming.requires.iter().chain(&coming.recommends));
@@ -190,8 +194,9 @@ impl Packages<'_> {
         Ok(resolved.is_explained().then_some(resolved))
     }
 
-    /// Has packages provide the required files that they hold, which they do not say by themselves. Returns false if there are too many.
-    fn learn_of_files(&mut self, resolved: &mut Resolved, options: &DnfOptions) -> Result<bool, ModuleError> {
+    /// Adds each required file that the host lacks to the provides of the incoming packages that contain it, which do not list it
+    /// themselves. Returns false if more than `FILES` files would have to be looked up.
+    fn add_file_provides(&mut self, resolved: &mut Resolved, options: &DnfOptions) -> Result<bool, ModuleError> {
         let needs = resolved.coming.iter().flat_map(|coming| coming.requires.iter().chain(&coming.recommends));
         let files: BTreeSet<String> = needs.filter(|need| need.starts_with('/')).cloned().collect();
         let (there, missing): (Vec<String>, Vec<String>) = files.into_iter().partition(|file| Path::new(file).exists());
@@ -210,7 +215,7 @@ impl Packages<'_> {
         Ok(true)
     }
 
-    /// All that a command of dnf prints which only looks.
+    /// Runs a read-only dnf command and returns its stdout, followed by its stderr for `install`.
     fn ask_dnf(&mut self, verb: &str, option: &str, words: &[String], options: &DnfOptions) -> Result<String, ModuleError> {
         let output = self.ask(Manager::Dnf, |more| command(Manager::Dnf, verb, words, options, &[&[option], more].concat()))?;
         Ok(if verb == "install" { output.text() + &output.errors() } else { output.text() })

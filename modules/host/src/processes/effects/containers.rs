@@ -3,7 +3,8 @@
 use super::CommandEffects;
 use std::path::Path;
 
-/// What a command of these words, the program left out, may leave that starts in a folder.
+/// Predicts what a `docker`, `podman` or `nerdctl` command may create on the host. `words` are its arguments, `folder` its working
+/// directory.
 pub(super) fn left_by(words: &[&str], folder: &Path) -> CommandEffects {
     let mut left = CommandEffects { others: true, ..CommandEffects::default() };
     let mut verbs = words.iter().copied().filter(|word| !word.starts_with('-'));
@@ -43,7 +44,8 @@ pub(super) fn left_by(words: &[&str], folder: &Path) -> CommandEffects {
     left
 }
 
-/// `SOURCE:TARGET[:OPTIONS]`; a source without a `/` is a volume of the engine's own.
+/// Adds the host path of a writable `-v SOURCE:TARGET[:OPTIONS]` to the effects `left`. A source without a `/` is a named volume and is
+/// ignored.
 fn volume(given: &str, folder: &Path, left: &mut CommandEffects) {
     let mut parts = given.split(':');
     let (source, _, options) = (parts.next().unwrap_or_default(), parts.next(), parts.next().unwrap_or_default());
@@ -52,7 +54,7 @@ fn volume(given: &str, folder: &Path, left: &mut CommandEffects) {
     }
 }
 
-/// `type=bind,source=/x,target=/y[,readonly]`.
+/// Adds the host path of a writable `--mount type=bind,source=/x,target=/y[,readonly]` to the effects `left`.
 fn mount(given: &str, folder: &Path, left: &mut CommandEffects) {
     let options: Vec<&str> = given.split(',').collect();
     let source = options.iter().find_map(|option| option.strip_prefix("src=").or_else(|| option.strip_prefix("source=")));

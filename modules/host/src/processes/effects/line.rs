@@ -12,7 +12,7 @@ enum Part {
     End,
 }
 
-/// What a line may leave that starts in a folder. One that is not understood may leave anything.
+/// Predicts what a shell command line may create when it runs in `folder`. A line that cannot be parsed may create anything.
 pub(super) fn left_by(line: &str, folder: &Path) -> CommandEffects {
     let (mut left, mut folder) = (CommandEffects::default(), folder.to_path_buf());
     let Some(parts) = parts(line, &folder, &mut left) else { return CommandEffects::anything() };
@@ -41,8 +41,8 @@ pub(super) fn left_by(line: &str, folder: &Path) -> CommandEffects {
     left
 }
 
-/// The words of a line and where its commands end; nothing for programs that go on, and for what is harder to read. What is run within
-/// words is added to `left`.
+/// Tokenises a shell line into words, output redirections and command ends, and adds the effects of `$(…)` to `left`. Returns `None` for
+/// background jobs, subshells, backticks, here-documents and unclosed quotes.
 fn parts(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<Part>> {
     let (mut parts, mut word) = (Vec::new(), None::<String>);
     let mut rest = line;
@@ -94,7 +94,7 @@ fn parts(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<Par
     Some(parts)
 }
 
-/// Takes a text up to its closing `"` into the word; what follows it.
+/// Appends the text up to the closing `"` to `word` and returns the rest of the line; `None` if the quote is unclosed or holds a backtick.
 fn double_quoted<'a>(mut rest: &'a str, word: &mut String, folder: &Path, left: &mut CommandEffects) -> Option<&'a str> {
     loop {
         let c = rest.chars().next()?;
@@ -116,7 +116,8 @@ fn double_quoted<'a>(mut rest: &'a str, word: &mut String, folder: &Path, left: 
     }
 }
 
-/// What follows `(LINE)`, whose effects are added.
+/// Adds the effects of the command substitution `(LINE)` that starts `text` to `left`, and returns the text after it; `None` if it is
+/// unclosed.
 fn substituted<'a>(text: &'a str, folder: &Path, left: &mut CommandEffects) -> Option<&'a str> {
     let mut depth = 0;
     for (at, c) in text.char_indices() {

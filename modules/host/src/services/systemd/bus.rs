@@ -17,7 +17,7 @@ const MOST: usize = 1 << 20;
 const RETURN: u8 = 2;
 const ERROR: u8 = 3;
 
-/// Some properties of an object.
+/// Reads the named properties of a systemd D-Bus object through the manager's private socket.
 ///
 /// # Errors
 /// For other users than root, and where no systemd runs.
@@ -36,6 +36,7 @@ struct Bus {
 }
 
 impl Bus {
+    /// Authenticates on a new D-Bus connection as the effective user.
     fn greet(mut stream: UnixStream) -> io::Result<Bus> {
         stream.set_read_timeout(Some(PATIENCE))?;
         stream.set_write_timeout(Some(PATIENCE))?;
@@ -76,7 +77,7 @@ impl Bus {
     }
 }
 
-/// The object of a unit.
+/// Returns the D-Bus object path of a unit.
 pub(super) fn unit(name: &str) -> String {
     let escaped = name.bytes().enumerate().map(|(at, byte)| match byte {
         b'a'..=b'z' | b'A'..=b'Z' => char::from(byte).to_string(),
@@ -86,7 +87,7 @@ pub(super) fn unit(name: &str) -> String {
     format!("{MANAGER}/unit/{}", escaped.collect::<String>())
 }
 
-/// A call of `Get`.
+/// Encodes the D-Bus message that calls `Properties.Get` for one property.
 fn call(object: &str, interface: &str, name: &str) -> Vec<u8> {
     let mut fields = Vec::new();
     for (code, kind, value) in [
@@ -118,12 +119,14 @@ fn pad(bytes: &mut Vec<u8>, to: usize) {
     bytes.resize(bytes.len().next_multiple_of(to), 0);
 }
 
+/// Appends `text` encoded as a D-Bus signature.
 fn signature(bytes: &mut Vec<u8>, text: &str) {
     bytes.push(text.len() as u8);
     bytes.extend(text.as_bytes());
     bytes.push(0);
 }
 
+/// Appends `text` encoded as a D-Bus string.
 fn string(bytes: &mut Vec<u8>, text: &str) {
     pad(bytes, 4);
     bytes.extend((text.len() as u32).to_le_bytes());
@@ -131,7 +134,8 @@ fn string(bytes: &mut Vec<u8>, text: &str) {
     bytes.push(0);
 }
 
-/// The value in an answer, which begins with its signature.
+/// Decodes the variant in a D-Bus reply as `systemctl show` would print it. Returns `None` unless it is a string, boolean, `u64` or string
+/// array.
 fn text(body: &[u8]) -> Option<String> {
     let length = usize::from(*body.first()?);
     let kind = body.get(1..1 + length)?;

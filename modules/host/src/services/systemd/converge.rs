@@ -4,7 +4,8 @@ use super::*;
 use crate::files::FileKind;
 
 impl Units<'_> {
-    /// In a plan: what becomes of a unit that something else is to bring, whose state nobody knows but where the plan has made it.
+    /// Records the planned changes of a unit that does not exist yet but that an earlier task may install. Its prior state is unknown,
+    /// except where this plan has set it.
     pub(super) fn foresee(&mut self, name: &str, mut unit: Unit, desired: &DesiredUnit) -> Converged {
         let by = unit.property(BROUGHT_BY).to_string();
         let unknown = || Value::unknown(format!("the unit {name} may be brought by {by}"));
@@ -52,6 +53,7 @@ impl Units<'_> {
         Converged { found: Unit::default(), unit }
     }
 
+    /// Masks or unmasks a unit as desired, and updates `unit`.
     pub(super) fn mask(&mut self, name: &str, unit: &mut Unit, desired: &DesiredUnit) -> Result<(), ModuleError> {
         let Some(masked) = desired.masked.filter(|m| *m != unit.masked()) else { return Ok(()) };
         if masked && self.scope == Scope::System {
@@ -73,7 +75,8 @@ impl Units<'_> {
         Ok(())
     }
 
-    /// Takes away what there is of a unit without a file: what it started can be stopped, and links to it can go.
+    /// Stops a unit that has no unit file and removes the links that enable it, as desired. Fails as not found if it is to be started or
+    /// enabled, or if nothing is left of it and the ledger does not know it.
     pub(super) fn take_away(&mut self, name: &str, mut unit: Unit, desired: &DesiredUnit) -> Result<Converged, ModuleError> {
         let only_takes = matches!(desired.run, None | Some(Run::Stopped)) && desired.enabled != Some(true);
         let links = if desired.enabled == Some(false) { self.links(name) } else { Vec::new() };
@@ -94,7 +97,7 @@ impl Units<'_> {
         Ok(Converged { found, unit })
     }
 
-    /// Nothing starts or enables what is masked.
+    /// Fails if the unit is masked, since it can then be neither started nor enabled.
     pub(super) fn refuse_masked(&self, verb: &str, name: &str, unit: &Unit) -> Result<(), ModuleError> {
         if !unit.masked() {
             return Ok(());
@@ -103,6 +106,7 @@ impl Units<'_> {
         Err(failure.hint("`masked: false` lets it be started again").into())
     }
 
+    /// Enables or disables a unit as desired, and updates `unit`.
     pub(super) fn enable(&mut self, name: &str, unit: &mut Unit, desired: &DesiredUnit) -> Result<(), ModuleError> {
         let Some(enabled) = desired.enabled else { return Ok(()) };
         let before = match (unit.property("UnitFileState"), self.scope) {
@@ -150,6 +154,7 @@ impl Units<'_> {
         Ok(any)
     }
 
+    /// Starts, stops, restarts or reloads a unit as desired, and updates `unit`.
     pub(super) fn run(&mut self, name: &str, unit: &mut Unit, desired: &DesiredUnit) -> Result<(), ModuleError> {
         let Some(run) = desired.run.filter(|_| unit.property("ActiveState") != "unknown") else { return Ok(()) };
         let before = if unit.property("ActiveState").is_empty() { "inactive" } else { unit.property("ActiveState") }.to_string();
@@ -186,7 +191,8 @@ impl Units<'_> {
         Ok(())
     }
 
-    /// After an action: what is there now, or what a plan expects to be.
+    /// Updates `unit` after an action: an apply reads its state again, a plan sets the `expected` properties and stores them in the
+    /// overlay.
     pub(super) fn settle(&mut self, name: &str, unit: &mut Unit, expected: &[(&str, &str)]) -> Result<(), ModuleError> {
         if self.host.is_live() {
             *unit = if self.offline()? { self.by_files(name)? } else { self.show(name)? };
@@ -200,12 +206,13 @@ impl Units<'_> {
     }
 }
 
-/// A unit of which nothing is known but what may bring it.
+/// Returns a placeholder for a unit of unknown state that the earlier planned action `by` may install.
 pub(super) fn awaited(by: String) -> Unit {
     Unit { properties: [("LoadState".to_string(), "loaded".to_string()), (BROUGHT_BY.to_string(), by)].into_iter().collect() }
 }
 
-/// What the manager will make of a unit file that is not there yet; `linked`: a link of another unit is.
+/// Predicts the state of a unit whose file, with this `content`, only the plan has written. `linked`: another unit wants or requires it by
+/// a link.
 pub(super) fn predicted(content: &str, linked: bool) -> Unit {
     let enabled = match content.lines().any(|l| l.trim() == "[Install]") {
         _ if linked => "enabled",

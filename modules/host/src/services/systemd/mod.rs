@@ -132,7 +132,7 @@ impl Units<'_> {
         }
     }
 
-    /// In a plan, a unit that rests may run when its turn comes: packages start the units that bear their names.
+    /// In a plan, marks an inactive unit's running state as unknown if an earlier planned package of a similar name may start it.
     fn perhaps_started(&mut self, name: &str, mut unit: Unit) -> Unit {
         let may_start = !unit.running() && matches!(unit.property("UnitFileState"), "enabled" | "disabled");
         if may_start && !self.host.is_live() && self.scope == Scope::System {
@@ -145,7 +145,8 @@ impl Units<'_> {
         unit
     }
 
-    /// The few properties by which to tell what a unit lacks, where nobody looks at the others: all of them take systemd much longer.
+    /// Reads only a unit's id and its load, active and file state over D-Bus, which is much faster than all properties. Returns `None`
+    /// unless this is an apply on a system unit whose result nobody reads, or if the query fails.
     fn glance(&mut self, name: &str) -> Result<Option<Unit>, ModuleError> {
         // A plan remembers units as a whole.
         if !self.host.unseen || !self.host.is_live() || self.scope != Scope::System || self.offline()? {
@@ -154,7 +155,7 @@ impl Units<'_> {
         Ok(bus::ask(&bus::unit(name), "Unit", &["Id", "LoadState", "ActiveState", "UnitFileState"]).ok())
     }
 
-    /// What the files say of a unit where no manager runs.
+    /// Determines a unit's state from its files alone, for when no manager runs; its `ActiveState` is `unknown`.
     fn by_files(&mut self, name: &str) -> Result<Unit, ModuleError> {
         let said = self.systemctl(&["is-enabled", name])?;
         let state = said.text().trim().lines().last().unwrap_or_default().to_string();
@@ -196,12 +197,12 @@ impl Units<'_> {
         Ok(Converged { found, unit })
     }
 
-    /// Replaces the manager's own process.
+    /// Runs `systemctl daemon-reexec`.
     pub fn reexecute_manager(&mut self) -> Result<(), ModuleError> {
         self.act(&["daemon-reexec"], "cannot execute the manager anew")
     }
 
-    /// Forgets what a plan or the manager remembers of a unit whose file is gone.
+    /// Runs `daemon-reload` and `reset-failed` for a unit whose file was removed; a plan records the unit as not found.
     pub fn forget(&mut self, name: &str) -> Result<(), ModuleError> {
         self.read_anew()?;
         self.systemctl_perform(&["reset-failed", name])?;
@@ -210,7 +211,8 @@ impl Units<'_> {
         Ok(())
     }
 
-    /// Which of these files changed after what the unit runs was started. A folder stands for all the files in it.
+    /// Returns the first of `files` that changed after the unit was started, searching folders recursively. `None` if there is none or the
+    /// unit is not running.
     pub fn newer_than_start(&mut self, unit: &Unit, files: &[PathBuf]) -> Result<Option<PathBuf>, ModuleError> {
         let Some(started) = unit.started_at().filter(|_| unit.running()) else { return Ok(None) };
         let clock = |id| {
@@ -227,6 +229,7 @@ impl Units<'_> {
         Ok(None)
     }
 
+    /// Returns true if the ctime of a path, or of anything below it, lies between two Unix times, or if this plan writes it.
     fn changed_between(&mut self, path: &Path, from: f64, to: f64, depth: u32) -> Result<bool, ModuleError> {
         if !self.host.is_live() && matches!(self.host.overlay().nodes.get(path), Some(Some(_))) {
             return Ok(true);
@@ -248,6 +251,7 @@ impl Units<'_> {
         Ok(false)
     }
 
+    /// Stores a unit's predicted state in the overlay. Does nothing in an apply.
     fn remember(&mut self, name: &str, unit: &Unit) {
         if !self.host.is_live() {
             let key = self.key(name);
@@ -255,6 +259,7 @@ impl Units<'_> {
         }
     }
 
+    /// Returns the unit's key in the overlay: its name, prefixed with the scope unless that is the system.
     fn key(&self, name: &str) -> String {
         match self.scope {
             Scope::System => name.to_string(),
@@ -289,6 +294,7 @@ impl Units<'_> {
         failure.hint(near.map_or("is its package installed?".to_string(), |n| format!("did you mean `{n}`?"))).into()
     }
 
+    /// Builds the error for a failed start, stop, restart or reload, with the unit's state and its last log lines.
     fn could_not(&mut self, verb: &str, name: &str, output: &Output) -> ModuleError {
         let said = output.errors();
         let scope = if self.scope == Scope::User { "--user" } else { "--system" };
@@ -303,6 +309,7 @@ impl Units<'_> {
         Failure::new(message).hint(format!("see `journalctl -u {name}` on the host")).with("rc", output.code).into()
     }
 
+    /// Runs a changing `systemctl` command, except in a plan, and fails with the message `doing` if it does not succeed.
     fn act(&mut self, words: &[&str], doing: &str) -> Result<(), ModuleError> {
         match self.systemctl_perform(words)? {
             Some(output) => output.require(doing).map(|_| ()),
@@ -310,11 +317,13 @@ impl Units<'_> {
         }
     }
 
+    /// Runs a read-only `systemctl` command, in plans too.
     fn systemctl(&mut self, words: &[&str]) -> Result<Output, ModuleError> {
         let command = self.command(words);
         self.host.query(&command)
     }
 
+    /// Runs a changing `systemctl` command and returns its output, whatever the exit code; `None` in a plan.
     fn systemctl_perform(&mut self, words: &[&str]) -> Result<Option<Output>, ModuleError> {
         let command = self.command(words);
         self.host.perform(&command)

@@ -42,13 +42,13 @@ const TICK: f64 = 0.012;
 struct Manager(Option<Unit>);
 
 impl Units<'_> {
-    /// Lets the manager read its unit files again, unless it has read all there is. Nothing of the host's state changes by it, so
-    /// nothing is recorded.
+    /// Runs `daemon-reload`, unless nothing that systemd reads has changed since the last one. No change is recorded, as the host's state
+    /// stays the same.
     pub fn reload_manager(&mut self) -> Result<(), ModuleError> {
         if self.is_up_to_date()? { Ok(()) } else { self.read_anew() }
     }
 
-    /// Lets the manager read its unit files again on the way to what is desired.
+    /// Runs `daemon-reload` if needed before a unit is converged, first enabling the unit if it is disabled and is to be enabled.
     ///
     /// Enabling ends with the same: a unit that is to be enabled is not read twice. The reload comes a tick after the links, so that
     /// the next look at them tells that they have been read.
@@ -66,7 +66,7 @@ impl Units<'_> {
         self.read_anew()
     }
 
-    /// Lets the manager read its unit files again, whatever it has read.
+    /// Runs `systemctl daemon-reload` unconditionally, except in a plan.
     pub(super) fn read_anew(&mut self) -> Result<(), ModuleError> {
         self.act(&["daemon-reload"], "cannot reload the manager's unit files")
     }
@@ -81,7 +81,8 @@ impl Units<'_> {
         Ok(heard.is_some_and(|manager| has_read_all(&manager)) || self.ask_manager()?.is_some_and(|manager| has_read_all(&manager)))
     }
 
-    /// What the system's manager says of itself; `None` where none runs, or one that is too old to tell.
+    /// Queries and caches the system manager's properties in `ASKED`, such as its version and last reload time. Returns `None` if none runs
+    /// or it is too old to tell.
     pub fn ask_manager(&mut self) -> Result<Option<Unit>, ModuleError> {
         let manager = match bus::ask(bus::MANAGER, "Manager", &ASKED) {
             Ok(mut manager) => {
@@ -90,14 +91,15 @@ impl Units<'_> {
                 manager.properties.insert("UnitsLoadTimestamp".into(), format!("@{}", read as f64 / 1e6));
                 manager
             }
-            Err(_) => self.by_program()?,
+            Err(_) => self.ask_by_systemctl()?,
         };
         let manager = Some(manager).filter(|manager| !manager.property("Version").is_empty());
         self.host.kept.set(Manager(manager.clone()));
         Ok(manager)
     }
 
-    fn by_program(&mut self) -> Result<Unit, ModuleError> {
+    /// Reads the manager's properties in `ASKED` with `systemctl show`; empty if that fails.
+    fn ask_by_systemctl(&mut self) -> Result<Unit, ModuleError> {
         let mut command = Command::new(["systemctl", "show", "--timestamp=unix"]);
         command.argv.extend(ASKED.iter().map(|name| format!("--property={name}")));
         command.environment.push(("LC_ALL".into(), "C".into()));
@@ -158,13 +160,15 @@ impl Look {
         rustix::fs::fstat(&opened).is_ok_and(|own| changed(&own) < self.time) && self.holds_older(&opened, 0)
     }
 
+    /// Returns true if everything in an open folder, recursively, was last changed before `self.time`.
     fn holds_older(&mut self, folder: &OwnedFd, depth: u32) -> bool {
         let Ok(entries) = Dir::read_from(folder) else { return false };
         let names = entries.filter(|entry| !entry.as_ref().is_ok_and(|entry| [c".", c".."].contains(&entry.file_name())));
         names.into_iter().all(|entry| entry.is_ok_and(|entry| self.is_entry_older(folder, entry.file_name(), depth + 1)))
     }
 
-    /// Names within an open folder: their paths would be looked up from the root each time.
+    /// Returns true if the entry `name`, its link target and all below it were last changed before `self.time`; false too if the search
+    /// limits are hit. It takes an open folder so that paths are not resolved from the root each time.
     fn is_entry_older(&mut self, folder: &OwnedFd, name: &CStr, depth: u32) -> bool {
         let Ok(own) = statat(folder, name, AtFlags::SYMLINK_NOFOLLOW) else { return true };
         if self.left == 0 || depth > 12 || changed(&own) >= self.time {
@@ -189,7 +193,7 @@ fn open(folder: impl AsFd, name: impl rustix::path::Arg) -> rustix::io::Result<O
     rustix::fs::openat(folder, name, OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty())
 }
 
-/// When anything of it last changed, as its file system noted it: no program can set this time.
+/// Returns the ctime in seconds since 1970, which no program can set.
 fn changed(stat: &Stat) -> f64 {
     stat.st_ctime as f64 + stat.st_ctime_nsec as f64 / 1e9
 }

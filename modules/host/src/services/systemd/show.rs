@@ -63,7 +63,7 @@ impl Unit {
         matches!(self.property("ActiveState"), "active" | "activating" | "reloading" | "refreshing")
     }
 
-    /// Whether stopping it has something to do.
+    /// Returns true if the unit is running, starting or still stopping.
     pub fn stoppable(&self) -> bool {
         self.running() || self.property("ActiveState") == "deactivating"
     }

@@ -22,7 +22,8 @@ fn key(bytes: &[u8]) -> Option<LessSafeKey> {
     UnboundKey::new(&CHACHA20_POLY1305, bytes).ok().map(LessSafeKey::new)
 }
 
-/// With a key of 32 bytes; a nonce of its own comes first. `None` where the system gives no random numbers.
+/// Encrypts `text` with ChaCha20-Poly1305 under the 32-byte key `bytes`, and prepends the random nonce. `None` if the key's length is wrong
+/// or no random numbers are available.
 pub(super) fn close(bytes: &[u8], mut text: Vec<u8>) -> Option<Vec<u8>> {
     let mut nonce = [0; NONCE_LEN];
     SystemRandom::new().fill(&mut nonce).ok()?;
@@ -30,7 +31,7 @@ pub(super) fn close(bytes: &[u8], mut text: Vec<u8>) -> Option<Vec<u8>> {
     Some([&nonce[..], &text].concat())
 }
 
-/// What was closed with the same key.
+/// Decrypts what `close` encrypted with the key `bytes`. `None` if the key is wrong or the data damaged.
 pub(super) fn open(bytes: &[u8], sealed: Vec<u8>) -> Option<Vec<u8>> {
     let (nonce, text) = sealed.split_at_checked(NONCE_LEN)?;
     let mut text = text.to_vec();

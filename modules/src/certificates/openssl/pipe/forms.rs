@@ -21,7 +21,8 @@ pub(crate) struct Seen {
 }
 
 impl Seen {
-    /// Looks at a key, which is `expected` to be of this kind, if of any; `None` if it cannot be read.
+    /// Determines a private key's type, size and curve; `None` if it cannot be read. `expected` decides the type of a raw key, whose bytes
+    /// do not tell.
     pub(crate) fn of(key: &[u8], passphrase: Option<&str>, expected: Option<Kind>, host: &mut Host) -> Result<Option<Seen>, ModuleError> {
         // Nothing in the bytes themselves tells which curve they are for.
         let kinds = expected.map_or_else(|| vec![Kind::Ed25519, Kind::X448, Kind::Ed448], |kind| vec![kind]);
@@ -68,7 +69,7 @@ impl<'a> Form<'a> {
         Form { kind, format, passphrase: passphrase.filter(|passphrase| !passphrase.is_empty()) }
     }
 
-    /// Refuses what no key can be.
+    /// Fails if this key type cannot be written in the format, or if a raw key is to be encrypted.
     pub(crate) fn check(&self) -> Result<(), ModuleError> {
         let kind = self.kind.word();
         let failure = match self.format {
@@ -80,7 +81,7 @@ impl<'a> Form<'a> {
         Err(failure.hint("pkcs8 holds every kind of key, also encrypted").into())
     }
 
-    /// Whether a key is written so; the passphrase is not looked at.
+    /// Returns true if a key is in this format; its encryption is not checked.
     pub(crate) fn fits(&self, key: &[u8]) -> bool {
         let text = String::from_utf8_lossy(key);
         let traditional = text.contains("BEGIN RSA") || text.contains("BEGIN EC") || text.contains("BEGIN DSA");
@@ -95,7 +96,7 @@ impl<'a> Form<'a> {
         }
     }
 
-    /// Writes a key that is not encrypted.
+    /// Converts an unencrypted key to this format, encrypting it if there is a passphrase, and returns the bytes.
     pub(crate) fn write(&self, key: Vec<u8>, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         let mut words = vec!["pkey"];
         words.extend((self.format != Format::Pkcs8 && can_be_traditional(self.kind)).then_some("-traditional"));
@@ -115,7 +116,7 @@ impl<'a> Form<'a> {
     }
 }
 
-/// A key in the form of PKCS #8, not encrypted.
+/// Decrypts a private key and returns it as unencrypted PKCS #8 in PEM.
 pub(crate) fn plain(kind: Kind, key: &[u8], passphrase: Option<&str>, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     let words = ["pkey", "-passin", "env:ENGINE_PASSPHRASE"];
     let output = host.query(&openssl(&words, Some(passphrase.unwrap_or_default()), Some(from_raw(kind, key))))?;
@@ -126,7 +127,7 @@ fn can_be_traditional(kind: Kind) -> bool {
     matches!(kind, Kind::Rsa | Kind::Dsa | Kind::Ecc)
 }
 
-/// The last number of a curve's identifier `1.3.101.…`, and the bytes of its keys, for those that are only bytes.
+/// Returns the last number of the OID `1.3.101.…` and the key length in bytes for a key type that has a raw format; otherwise `None`.
 fn raw_form(kind: Kind) -> Option<(u8, usize)> {
     match kind {
         Kind::X25519 => Some((110, 32)),
@@ -137,7 +138,7 @@ fn raw_form(kind: Kind) -> Option<(u8, usize)> {
     }
 }
 
-/// A key as openssl reads it (RFC 8410, section 7), if it is one of only bytes.
+/// Wraps a raw key in PKCS #8 DER so that openssl can read it (RFC 8410, section 7). Other keys are returned unchanged.
 pub(crate) fn from_raw(kind: Kind, key: &[u8]) -> Vec<u8> {
     match raw_form(kind) {
         Some((curve, length)) if key.len() == length => {

@@ -37,12 +37,14 @@ macro_rules! piped {
 }
 use piped;
 
+/// Returns the arguments of a `_pipe` module: those of the file-writing module `M` without `LEFT_OUT`, followed by its own, `O`.
 fn declared<M: Arguments, O: Arguments>() -> Vec<Argument> {
     let own = O::declared();
     let is_shared = |a: &&Argument| !LEFT_OUT.split_whitespace().any(|name| name == a.name) && !own.iter().any(|own| own.name == a.name);
     M::declared().iter().filter(is_shared).chain(own).copied().collect()
 }
 
+/// Parses a `_pipe` task's arguments into those of the file-writing module `M`, with a dummy `path`, and its own, `O`.
 fn parse<M: Arguments, O: Arguments>(module: &str, given: &Map, declared: &[Argument]) -> Result<(M, O), ArgumentError> {
     refuse_unknown(module, given, declared)?;
     refuse_missing(module, given, declared)?;

@@ -29,7 +29,7 @@ pub(super) struct Resolved {
 }
 
 impl Entities {
-    /// Reads a document type that begins at the text's start; where it ends.
+    /// Parses the DOCTYPE that starts `text` and records its entities. Returns its length in bytes.
     pub(super) fn read(&mut self, text: &str) -> Result<usize, String> {
         let unclosed = || "the document type is not closed".to_string();
         let (head, mut at) = declaration(text, &['[', '>']).ok_or_else(unclosed)?;
@@ -62,6 +62,7 @@ impl Entities {
         }
     }
 
+    /// Records an entity, given the text after `<!ENTITY`. Parameter entities and repeated declarations are ignored.
     fn declare(&mut self, declared: &str) {
         let declared = declared.trim();
         let Some((name, value)) = declared.split_once(char::is_whitespace).filter(|(name, _)| *name != "%") else {
@@ -82,12 +83,14 @@ impl Entities {
         Rc::make_mut(&mut self.known).entry(name.to_string()).or_insert(value);
     }
 
-    /// A text of the document, or of an attribute, where no markup may be.
+    /// Expands the character and entity references in text content, or in an attribute value if `attribute`, where entities may hold no
+    /// markup.
     pub(super) fn resolve(&self, raw: &str, attribute: bool) -> Result<Resolved, String> {
-        self.within(raw, attribute, self.depth)
+        self.resolve_at_depth(raw, attribute, self.depth)
     }
 
-    fn within(&self, raw: &str, attribute: bool, depth: usize) -> Result<Resolved, String> {
+    /// Expands the character and entity references in `raw`, which is nested in `depth` entities.
+    fn resolve_at_depth(&self, raw: &str, attribute: bool, depth: usize) -> Result<Resolved, String> {
         let (mut text, mut written, mut own) = (String::with_capacity(raw.len()), String::new(), false);
         let mut rest = raw;
         while let Some(at) = rest.find('&') {
@@ -111,7 +114,7 @@ impl Entities {
                 written.push_str(&escaped(sign.encode_utf8(&mut [0; 4]), attribute));
                 continue;
             }
-            text.push_str(&self.meaning(name, attribute, depth)?);
+            text.push_str(&self.expand_entity(name, attribute, depth)?);
             written.push_str(&format!("&{name};"));
             own = true;
         }
@@ -120,8 +123,9 @@ impl Entities {
         Ok(Resolved { text, written: own.then_some(written) })
     }
 
-    /// The text that an entity stands for.
-    fn meaning(&self, name: &str, attribute: bool, depth: usize) -> Result<String, String> {
+    /// Returns the expanded text of an entity; empty if it is external or may be declared externally. Fails if it is undefined or exceeds
+    /// the size or depth limit.
+    fn expand_entity(&self, name: &str, attribute: bool, depth: usize) -> Result<String, String> {
         let value = match self.known.get(name) {
             Some(Some(value)) => value.clone(),
             Some(None) => return Ok(String::new()),
@@ -137,7 +141,7 @@ impl Entities {
             return Err("Unescaped '<' not allowed in attributes values".to_string());
         }
         if !markup {
-            return Ok(self.within(&value, attribute, depth + 1)?.text);
+            return Ok(self.resolve_at_depth(&value, attribute, depth + 1)?.text);
         }
         // Elements that an entity brings along cannot be edited: only their text is seen.
         let inner = Entities { depth: depth + 1, ..self.clone() };
@@ -146,7 +150,7 @@ impl Entities {
     }
 }
 
-/// The sign of a number: `233` or `xe9`.
+/// Decodes the digits of a numeric character reference (`233` or `xe9`). Returns `None` if they are invalid or mean NUL.
 fn number(digits: &str) -> Option<char> {
     let number = match digits.strip_prefix('x') {
         Some(hex) => u32::from_str_radix(hex, 16).ok(),
@@ -155,7 +159,7 @@ fn number(digits: &str) -> Option<char> {
     number.and_then(char::from_u32).filter(|sign| *sign != '\0')
 }
 
-/// A declaration up to one of the signs that stands outside of quotes, and where the next begins.
+/// Returns the text before the first unquoted character of `ends`, and the byte offset after that character.
 fn declaration<'a>(text: &'a str, ends: &[char]) -> Option<(&'a str, usize)> {
     let mut quote = None;
     for (at, sign) in text.char_indices() {

@@ -25,18 +25,21 @@ impl<'a> Reader<'a> {
         &self.text[self.at..]
     }
 
-    fn until(&mut self, end: &str, what: &str) -> Result<&'a str, String> {
+    /// Consumes the input up to and including `end`, and returns the text before it. `what` names the construct in the error.
+    fn read_until(&mut self, end: &str, what: &str) -> Result<&'a str, String> {
         let length = self.rest().find(end).ok_or_else(|| format!("{what} is not closed"))?;
         let found = &self.rest()[..length];
         self.at += length + end.len();
         Ok(found)
     }
 
+    /// Returns the innermost open element, or the document node if none is open.
     fn top(&self) -> Id {
         self.open.last().copied().unwrap_or(0)
     }
 
-    fn put(&mut self, kind: Kind) -> Id {
+    /// Appends a node to the innermost open element and returns its id.
+    fn append_node(&mut self, kind: Kind) -> Id {
         let (parent, id) = (self.top(), self.tree.nodes.len());
         self.tree.nodes.push(Node { kind, parent: Some(parent), children: Vec::new() });
         self.tree.nodes[parent].children.push(id);
@@ -46,9 +49,10 @@ impl<'a> Reader<'a> {
         id
     }
 
+    /// Parses the whole input into `self.tree`.
     pub(super) fn document(&mut self) -> Result<(), String> {
         if self.rest().starts_with("<?xml") && self.rest()[5..].starts_with(char::is_whitespace) {
-            let declaration = self.until("?>", "the declaration")?;
+            let declaration = self.read_until("?>", "the declaration")?;
             // It is written in UTF-8: what says so, or says nothing, stays.
             let encoding = declaration.split_once("encoding").map(|(_, name)| name.to_ascii_lowercase());
             if encoding.is_none_or(|name| name.contains("utf-8")) {
@@ -59,25 +63,25 @@ impl<'a> Reader<'a> {
             let rest = self.rest();
             if rest.starts_with("<!--") {
                 self.at += 4;
-                let text = self.until("-->", "a comment")?;
-                self.put(Kind::Comment(text.to_string()));
+                let text = self.read_until("-->", "a comment")?;
+                self.append_node(Kind::Comment(text.to_string()));
             } else if rest.starts_with("<![CDATA[") && self.open.len() > 1 {
                 self.at += 9;
-                let text = self.until("]]>", "a CDATA section")?.to_string();
+                let text = self.read_until("]]>", "a CDATA section")?.to_string();
                 if self.reading.no_cdata {
-                    self.say(text, None);
+                    self.append_text(text, None);
                 } else {
-                    self.put(Kind::Cdata(text));
+                    self.append_node(Kind::Cdata(text));
                 }
             } else if rest.starts_with("<!DOCTYPE") && self.open.len() == 1 {
                 self.doctype()?;
             } else if rest.starts_with("<?") {
                 self.at += 2;
-                let text = self.until("?>", "a processing instruction")?;
-                self.put(Kind::Instruction(text.to_string()));
+                let text = self.read_until("?>", "a processing instruction")?;
+                self.append_node(Kind::Instruction(text.to_string()));
             } else if rest.starts_with("</") {
                 self.at += 2;
-                let name = self.until(">", "an end tag")?.trim_end();
+                let name = self.read_until(">", "an end tag")?.trim_end();
                 let id = self.top();
                 let open = self.tree.name(id).map(Name::written).unwrap_or_default();
                 if open != name || self.open.len() == 1 {
@@ -108,6 +112,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
+    /// Parses the character data up to the next `<` into a text node. With `no_blanks`, drops whitespace between elements.
     fn characters(&mut self) -> Result<(), String> {
         let length = self.rest().find('<').unwrap_or(self.rest().len());
         let raw = &self.rest()[..length];
@@ -128,19 +133,19 @@ impl<'a> Reader<'a> {
             _ => !self.rest().starts_with("</"),
         };
         if !(self.reading.no_blanks && between && text.trim().is_empty()) {
-            self.say(text, written);
+            self.append_text(text, written);
         }
         Ok(())
     }
 
-    /// Puts text; neighbours become one.
-    fn say(&mut self, text: String, written: Option<String>) {
+    /// Appends text to the open element, merging it with a text node just before. `written` is its source spelling, if it uses entities.
+    fn append_text(&mut self, text: String, written: Option<String>) {
         let last = self.tree.nodes[self.top()].children.last().copied();
         let Some((id, before)) = last.and_then(|id| match &mut self.tree.nodes[id].kind {
             Kind::Text(before) => Some((id, before)),
             _ => None,
         }) else {
-            let id = self.put(Kind::Text(text.clone()));
+            let id = self.append_node(Kind::Text(text.clone()));
             self.tree.written.extend(written.map(|written| ((id, String::new()), (text, written))));
             return;
         };
@@ -151,6 +156,7 @@ impl<'a> Reader<'a> {
         self.tree.written.extend(joined.map(|written| ((id, String::new()), (before.clone(), written))));
     }
 
+    /// Parses a start tag with its attributes and namespaces, and opens the element unless the tag is self-closing.
     fn element(&mut self) -> Result<(), String> {
         if self.open.len() == 1 && self.tree.root() != 0 {
             return Err("Extra content at the end of the document".to_string());
@@ -161,7 +167,7 @@ impl<'a> Reader<'a> {
         self.at += 1;
         let name = self.name()?;
         let (mut spaces, mut attributes) = (Vec::new(), Vec::<(Name, String)>::new());
-        let id = self.put(Kind::Document);
+        let id = self.append_node(Kind::Document);
         let closed = loop {
             let blank = self.rest().len() - self.rest().trim_start().len();
             self.at += blank;
@@ -185,7 +191,7 @@ impl<'a> Reader<'a> {
             self.at += 1 + after.len() - after.trim_start().len();
             let quote = self.rest().chars().next().filter(|c| "\"'".contains(*c)).ok_or("AttValue: \" or ' expected")?;
             self.at += 1;
-            let raw = self.until(&quote.to_string(), "an attribute's value")?;
+            let raw = self.read_until(&quote.to_string(), "an attribute's value")?;
             if raw.contains('<') {
                 return Err("Unescaped '<' not allowed in attributes values".to_string());
             }
@@ -222,6 +228,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
+    /// Consumes and returns an element or attribute name.
     fn name(&mut self) -> Result<&'a str, String> {
         let rest = self.rest();
         let end = rest.find(|c: char| c.is_whitespace() || "=/><\"'".contains(c)).unwrap_or(rest.len());

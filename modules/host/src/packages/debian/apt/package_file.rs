@@ -25,7 +25,7 @@ impl Packages<'_> {
         self.converge_deb(&file, options)
     }
 
-    /// Installs a package file that lies on the host.
+    /// Installs a `.deb` file on the host. Returns `None` if that version is installed, or a newer one and downgrades are not allowed.
     pub fn converge_deb(&mut self, file: &Path, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
         if self.host.files().stat_followed(file)?.is_none() {
             return Err(Failure::new(format!("Unable to install package: there is no file {}", file.display()))

@@ -30,7 +30,7 @@ impl Packages<'_> {
         self.whole(&words, options)
     }
 
-    /// Mends what an interrupted installation left.
+    /// Runs `apt-get install --fix-broken`, to repair what an interrupted installation left.
     pub fn fix_apt(&mut self, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
         self.whole(&["install".to_string(), "--fix-broken".into()], options)
     }
@@ -52,6 +52,8 @@ impl Packages<'_> {
         self.perform(&command, &doing).map(|_| ())
     }
 
+    /// Simulates an apt-get command such as `upgrade`, records its steps as changes, and runs it if there are any. Returns the simulation's
+    /// output if it is not run.
     fn whole(&mut self, words: &[String], options: &AptOptions) -> Result<Option<Output>, ModuleError> {
         self.mend_dpkg(&options.dpkg_options, options.lock_timeout)?;
         let simulation = self.simulation(options, &words.iter().map(String::as_str).collect::<Vec<_>>())?;
