@@ -140,6 +140,7 @@ pub struct HostMemory {
 }
 
 impl HostMemory {
+    /// Stores facts without their `ansible_` prefix, and notes which were reported without it.
     fn learn(&self, facts: &Map) {
         let (mut known, mut plain) = (write(&self.facts), write(&self.plain));
         let known = Arc::make_mut(&mut known);
@@ -168,7 +169,8 @@ impl HostMemory {
         read(&self.facts).iter().map(|(bare, value)| (name(bare), value.clone())).collect()
     }
 
-    /// The fact that a variable stands for.
+    /// Returns the fact that a top-level variable such as `ansible_hostname` refers to. Returns `None` if there is none or facts may not
+    /// set that name.
     fn fact(&self, name: &str) -> Option<Value> {
         if !facts::counts(name) {
             return None;
@@ -206,7 +208,7 @@ impl Fleet {
         self.warns_of_vars.store(true, Ordering::Relaxed);
     }
 
-    /// Notes that a template reads `vars`.
+    /// Emits the deprecation warning for a template that reads `vars`, if `warn_of_vars` has turned it on.
     pub(crate) fn note_vars(&self) {
         if self.warns_of_vars.load(Ordering::Relaxed) {
             self.loader.warn(Diagnostic::input(
@@ -215,7 +217,7 @@ impl Fleet {
         }
     }
 
-    /// What the run knows about a host.
+    /// Returns the facts and variables collected for a host. On first use, creates them and loads the fact cache.
     pub fn memory(&self, host: &str) -> Arc<HostMemory> {
         if let Some(memory) = read(&self.memories).get(host) {
             return memory.clone();
@@ -223,7 +225,7 @@ impl Fleet {
         let memory = HostMemory { name: host.into(), ..HostMemory::default() };
         if let Some(facts) = self.options.cache.as_ref().and_then(|cache| cache.load(host)) {
             memory.learn(&facts);
-            self.warn_of(&facts, host);
+            self.warn_of_restricted(&facts, host);
         }
         write(&self.memories).entry(host.to_string()).or_insert_with(|| Arc::new(memory)).clone()
     }
@@ -256,7 +258,7 @@ impl Fleet {
         found
     }
 
-    /// Reads the `group_vars/` and `host_vars/` beside another playbook.
+    /// Switches to the `group_vars/` and `host_vars/` of another playbook, and invalidates cached values.
     pub fn enter_playbook(&self, beside: PlaybookVars) {
         *write(&self.playbook_vars) = Arc::new(beside);
         self.forget_computed();
@@ -283,7 +285,7 @@ impl Fleet {
         self.generation.load(Ordering::Acquire)
     }
 
-    /// A number that grows whenever a variable of this name may have changed on a host.
+    /// Returns a version number for cache invalidation that grows whenever a variable of this name may have changed on any host.
     pub fn age(&self, name: &str) -> u64 {
         self.changes.load(Ordering::Acquire) + lock(&self.set).get(name).copied().unwrap_or_default()
     }
@@ -299,21 +301,22 @@ impl Fleet {
         lock(&self.groups).take();
     }
 
-    /// Remembers facts, with or without `ansible_`.
+    /// Stores facts for a host, named with or without `ansible_`, and updates the fact cache except in a plan.
     pub fn learn(&self, host: &str, facts: &Map) {
         let memory = self.memory(host);
         memory.learn(facts);
         self.changed();
-        self.keep_facts(host, &memory);
+        self.cache_facts(host, &memory);
     }
 
     /// Remembers facts that a host has reported, and warns of those that do not count as variables.
     pub fn hear(&self, host: &str, facts: &Map) {
-        self.warn_of(facts, host);
+        self.warn_of_restricted(facts, host);
         self.learn(host, facts);
     }
 
-    fn warn_of(&self, facts: &Map, host: &str) {
+    /// Warns of each fact whose name is restricted, and so does not become a variable.
+    fn warn_of_restricted(&self, facts: &Map, host: &str) {
         let names = facts.keys().map(Value::to_string).filter(|name| !facts::counts(name));
         names.for_each(|name| self.loader.warn(facts::left_out(&name, host)));
     }
@@ -324,17 +327,18 @@ impl Fleet {
         *write(&memory.facts) = Arc::default();
         write(&memory.plain).clear();
         self.changed();
-        self.keep_facts(host, &memory);
+        self.cache_facts(host, &memory);
     }
 
-    fn keep_facts(&self, host: &str, memory: &HostMemory) {
+    /// Writes a host's facts to the fact cache, if there is one and this is not a plan.
+    fn cache_facts(&self, host: &str, memory: &HostMemory) {
         // A plan changes nothing, not even the cache.
         if let Some(cache) = self.options.cache.as_ref().filter(|_| !self.options.check) {
             cache.store(host, &memory.by_name());
         }
     }
 
-    /// Remembers the variables of a file.
+    /// Stores the variables that `include_vars` read for a host, merging dictionaries if `hash_behaviour` is `merge`.
     pub fn include(&self, host: &str, vars: IndexMap<String, Node>) {
         let memory = self.memory(host);
         let mut known = write(&memory.included);
@@ -370,7 +374,7 @@ impl Fleet {
     }
 }
 
-/// The last value of a name.
+/// Returns the last definition of `name` in `vars`, which is the one that wins.
 pub(crate) fn last<'a>(vars: &'a playbook::Vars, name: &str) -> Option<&'a Node> {
     vars.iter().rev().find(|(k, _)| k == name).map(|(_, v)| v)
 }

@@ -40,7 +40,7 @@ impl Step {
 pub(crate) struct Timings(Mutex<Vec<Timing>>);
 
 impl Timings {
-    /// Notes how long `work` takes.
+    /// Awaits `work`, records how long it took as this step of the host, and returns its output.
     pub(crate) async fn note<T>(&self, host: &str, step: Step, work: impl Future<Output = T>) -> T {
         let began = Instant::now();
         let done = work.await;
@@ -49,7 +49,7 @@ impl Timings {
         done
     }
 
-    /// All of them, in the order of their ends.
+    /// Returns all recorded timings, in the order in which they ended.
     pub(crate) fn all(&self) -> Vec<Timing> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }

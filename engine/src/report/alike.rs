@@ -9,8 +9,8 @@ const ADDRESS: &str = "(address)";
 /// What stands for the host's own name there.
 const HOST: &str = "the host";
 
-/// A text with `{{ inventory_hostname }}` in place of the host's name, if that stands in it. A text that already holds these words is left as
-/// it is: nobody could tell which is meant.
+/// Replaces the host's name, as a whole word, with `{{ inventory_hostname }}`. Returns `None` if the name does not occur, or if the text
+/// already holds that placeholder: nobody could tell which is meant.
 pub(crate) fn without_name(text: &str, host: &str) -> Option<String> {
     if host.is_empty() || text.contains(OWN_NAME) {
         return None;
@@ -31,7 +31,7 @@ pub(crate) fn without_name(text: &str, host: &str) -> Option<String> {
     found.then_some(out)
 }
 
-/// What messages of several hosts have in common: their own names and IPv4 addresses do not count.
+/// Replaces the host's name and all IPv4 addresses in a message with placeholders, so that messages of several hosts can be grouped.
 pub(crate) fn common(text: &str, host: &str) -> String {
     // A failure is read by people alone: a name as templates write it would look like one that was not filled in.
     let without = |text: String| text.replace(&format!(" of {OWN_NAME}"), "").replace(OWN_NAME, HOST);

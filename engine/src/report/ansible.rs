@@ -110,7 +110,7 @@ struct State {
 }
 
 impl AnsibleOutput {
-    /// Ready to tell.
+    /// Creates the output, and prints the `DRY RUN` banner if check mode markers apply.
     pub fn new(style: Style, console: Console, paint: Paint) -> AnsibleOutput {
         let familiar =
             AnsibleOutput { paint, style, layout: ResultLayout::default(), console, events: None, alone: None, state: Mutex::default() };
@@ -118,36 +118,36 @@ impl AnsibleOutput {
         familiar
     }
 
-    /// The same, with results laid out otherwise.
+    /// Sets the indentation and line width of printed results.
     pub fn with_result_layout(self, layout: ResultLayout) -> AnsibleOutput {
         AnsibleOutput { layout, ..self }
     }
 
-    /// The same, with events.
+    /// Sets the emitter of job events for callbacks and ansible-runner.
     pub fn with_events(self, events: Option<JobEvents>) -> AnsibleOutput {
         AnsibleOutput { events, ..self }
     }
 
-    /// The same, but only results are told, without headings and recap.
+    /// Makes the output print only results, through `results`, without headings and recap.
     pub fn with_results_alone(self, results: Minimal) -> AnsibleOutput {
         AnsibleOutput { alone: Some(results), ..self }
     }
 
-    /// Says what belongs to headings and sums.
+    /// Prints a heading or recap text, unless the output shows results only.
     fn frame(&self, text: &str) {
         if self.alone.is_none() {
             self.console.say(text);
         }
     }
 
-    /// The patterns of plays, by the names of these, for who reads events.
+    /// Passes the host patterns of plays, keyed by play name, to the job events. Calls `patterns` only if events are emitted.
     pub fn know_patterns(&self, patterns: impl FnOnce() -> HashMap<String, String>) {
         if let Some(events) = &self.events {
             events.know_patterns(patterns());
         }
     }
 
-    /// The mark around a run that changes nothing.
+    /// Prints the `DRY RUN` banner in check mode, if `check_mode_markers` is on.
     fn dry_run(&self) {
         if self.style.markers && self.style.checks {
             self.console.say(&format!("\n{}", banner("DRY RUN")));
@@ -159,9 +159,9 @@ impl AnsibleOutput {
         self.recap_with(counts, &IndexMap::new());
     }
 
-    /// The same for who reads events, with what `set_stats` added.
+    /// Prints the `PLAY RECAP`, and emits the final job event with the run-wide data of `set_stats`.
     pub fn recap_with(&self, counts: &[(String, Counts)], stats: &IndexMap<Option<String>, Map>) {
-        self.flush_included();
+        self.print_pending_includes();
         let mut out = format!("\n{}\n", banner("PLAY RECAP"));
         let all = counts;
         let mut counts: Vec<_> = counts.iter().filter(|(_, c)| *c != Counts::default()).collect();
@@ -186,7 +186,7 @@ impl AnsibleOutput {
         }
     }
 
-    /// What `set_stats` added.
+    /// Prints the `CUSTOM STATS` section with the data of `set_stats`, if there is any.
     pub fn statistics(&self, stats: &IndexMap<Option<String>, Map>) {
         if stats.is_empty() {
             return;
@@ -199,21 +199,23 @@ impl AnsibleOutput {
         self.frame(&out);
     }
 
-    /// The run is over.
+    /// Prints the closing `DRY RUN` banner if check mode markers apply.
     pub fn end(&self) {
         self.dry_run();
     }
 
+    /// Returns a banner for `text`, with `[CHECK MODE]` appended if `checks` is true and markers are on.
     fn mark(&self, text: &str, checks: bool) -> String {
         let mark = if checks && self.style.markers { " [CHECK MODE]" } else { "" };
         format!("\n{}", banner(&format!("{text}{mark}")))
     }
 
+    /// Prints the `TASK` or `RUNNING HANDLER` banner of a task, unless it was the last one printed.
     fn heading(&self, task: &TaskName) {
         if lock(&self.state).heading == Some(task.id) {
             return;
         }
-        self.flush_included();
+        self.print_pending_includes();
         lock(&self.state).heading = Some(task.id);
         let kind = if task.handler { "RUNNING HANDLER" } else { "TASK" };
         let arguments = if self.style.arguments { task.arguments() } else { String::new() };
@@ -233,7 +235,7 @@ impl AnsibleOutput {
         !self.style.ok || !self.style.skipped || lock(&self.state).free
     }
 
-    fn flush_included(&self) {
+    fn print_pending_includes(&self) {
         let files = lock(&self.state).included.take();
         for (file, text) in files {
             let say = || {
@@ -248,7 +250,7 @@ impl AnsibleOutput {
         }
     }
 
-    fn done(&self, task: &TaskName, host: &str, result: &TaskResult) {
+    fn print_task_result(&self, task: &TaskName, host: &str, result: &TaskResult) {
         if includes(task, result) {
             return self.heading(task);
         }
@@ -320,7 +322,7 @@ impl AnsibleOutput {
         self.tell(failed, &text);
     }
 
-    /// Says it where failures go, or others.
+    /// Prints `text` to stdout, or to stderr if it is a failure and `display_failed_stderr` is on.
     fn tell(&self, failed: bool, text: &str) {
         match failed && self.style.failures_apart {
             true => self.console.complain("ERROR", text),
@@ -328,7 +330,7 @@ impl AnsibleOutput {
         }
     }
 
-    /// Why a task failed, and where it stands, as Ansible tells it beside the result.
+    /// Prints Ansible's `[ERROR]` block for a failed task, with cause and source excerpt, once for hosts that fail alike.
     fn error(&self, task: &TaskName, result: &TaskResult) {
         if let Some(problem) = result.problem.as_ref().filter(|_| result.value.get("reason").is_some()) {
             return self
@@ -398,8 +400,8 @@ impl Observer for AnsibleOutput {
     fn observe(&self, event: &Event) {
         let event = &legible::event(event);
         match &self.events {
-            Some(events) => events.around(event, |task| self.heading_of(task, event), || self.show(event)),
-            None => self.show(event),
+            Some(events) => events.around(event, |task| self.heading_of(task, event), || self.print_event(event)),
+            None => self.print_event(event),
         }
         // Who reads events hears of included files, whoever prints.
         if let Event::TaskDone { task, host, result } = event
@@ -423,7 +425,7 @@ impl Observer for AnsibleOutput {
 }
 
 impl AnsibleOutput {
-    /// The heading of a task, where what follows of this event has one.
+    /// Prints the task's heading if this event calls for one: its result is shown, or headings are not deferred.
     fn heading_of(&self, task: &TaskName, event: &Event) {
         let is_due = match event {
             Event::ItemDone { result, .. } | Event::TaskDone { result, .. } => self.shows(result),
@@ -434,7 +436,7 @@ impl AnsibleOutput {
         }
     }
 
-    fn show(&self, event: &Event) {
+    fn print_event(&self, event: &Event) {
         if let Some(results) = &self.alone {
             match event {
                 Event::TaskDone { task, result, .. } if short_name(&task.module) != "meta" => {
@@ -449,7 +451,7 @@ impl AnsibleOutput {
         }
         match event {
             Event::PlayStarted { play, free, checks, .. } => {
-                self.flush_included();
+                self.print_pending_includes();
                 lock(&self.state).free = *free;
                 self.console.say(&self.mark(&format!("PLAY [{play}]"), *checks));
             }
@@ -479,7 +481,7 @@ impl AnsibleOutput {
                 let left = left - 1;
                 self.console.say(&self.paint.cyan(&format!("FAILED - RETRYING: [{host}]: {own} ({left} retries left).")));
             }
-            Event::TaskDone { task, host, result } => self.done(task, host, result),
+            Event::TaskDone { task, host, result } => self.print_task_result(task, host, result),
             Event::Warning { text, problem } => {
                 let place = problem
                     .as_ref()

@@ -8,7 +8,8 @@ use language::printable::{is_hidden, write_sign};
 pub use language::printable::{json, line, lines, original, value};
 use std::borrow::Cow;
 
-/// The last look at what goes to a terminal or a file for people: nothing but this program's own colours steers it.
+/// Replaces control and invisible characters with visible escapes, as the last step before a terminal or a file for people. With `colours`,
+/// this program's own colour codes pass.
 pub(super) fn screened(text: &str, colours: bool) -> Cow<'_, str> {
     if text.bytes().all(|b| matches!(b, b' '..=b'~' | b'\n' | b'\t')) {
         return Cow::Borrowed(text);

@@ -34,7 +34,7 @@ use std::time::Duration;
 /// How long a server may take for a message: the run waits for it.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// A text of an event.
+/// Returns the string field `name` of an event's data, or an empty string.
 fn text<'a>(data: &'a Map<String, Json>, name: &str) -> &'a str {
     data.get(name).and_then(Json::as_str).unwrap_or_default()
 }
@@ -47,15 +47,15 @@ fn task(data: &Map<String, Json>) -> String {
     }
 }
 
-/// Says that something could not be told. A run never fails for that.
+/// Prints a warning to stderr that a callback or notification failed. A run never fails for that.
 fn regret(what: &str, why: &str) {
     tell(&format!("[WARNING]: {what}: {}\n", super::legible::line(why)));
 }
 
-/// Sends JSON to an address.
+/// Posts JSON to a URL, with `agent` as the user agent.
 ///
 /// # Errors
-/// No answer, or a refusal: in words that do not hold the address, which may be a secret.
+/// The request fails or its status is not 2xx. The message omits the URL, which may be a secret.
 fn post(url: &str, body: &Json, agent: &str, validate_certs: bool) -> Result<(), String> {
     let request = Request {
         method: "POST".into(),
@@ -81,12 +81,12 @@ pub(crate) struct Hearing {
 }
 
 impl Hearing {
-    /// Passes on what happens.
+    /// Creates an observer that forwards the run's events to `events` without printing anything.
     pub(crate) fn new(events: super::ansible::JobEvents) -> Hearing {
         Hearing { events, begun: Mutex::default() }
     }
 
-    /// The run is over.
+    /// Emits the final `playbook_on_stats` event with the counts per host.
     pub(crate) fn end(&self, counts: &[(String, crate::event::Counts)]) {
         self.events.end(counts, &Json::Object(Map::new()), || {});
     }

@@ -77,6 +77,7 @@ impl Live {
         Live { paint, verbosity, quiet, started: Instant::now(), bars, state }
     }
 
+    /// Prints a line to stderr, above the progress bars if there are any.
     fn say(&self, text: &str) {
         match &self.bars {
             // The bars give way to the line and come back below it.
@@ -92,7 +93,7 @@ impl Live {
         lines.iter().for_each(|line| self.say(line));
     }
 
-    /// A play begins: what is left to tell of the last one is told.
+    /// Starts tracking a new play's hosts, and prints the lines still pending from the previous play.
     fn begin_play(&self, hosts: &[String]) {
         let mut state = lock(&self.state);
         let left = state.tally.begin(hosts);
@@ -101,11 +102,13 @@ impl Live {
         self.say_all(left);
     }
 
+    /// Shows in the progress display that a host has started a task.
     fn begin(&self, host: &str, task: &TaskName) {
         let State { progress, tally, .. } = &mut *lock(&self.state);
         progress.begin(host, &task.name, tally);
     }
 
+    /// Records a task's result on a host, and prints its warnings and any result lines that are complete.
     fn done(&self, task: &Arc<TaskName>, host: &str, result: &Arc<TaskResult>) {
         for warning in &result.warnings {
             self.warn(&format!("{host}: {warning}"));
@@ -125,6 +128,7 @@ impl Live {
         self.say_all(lines);
     }
 
+    /// Prints the line of one loop item, with `-v` or for `debug`. Skipped items are not printed.
     fn item(&self, task: &TaskName, host: &str, result: &TaskResult) {
         let speaks = is_debug(task, result) && !self.quiet;
         if self.verbosity == 0 && !speaks || result.status == Status::Skipped {
@@ -137,7 +141,7 @@ impl Live {
         self.say(&line);
     }
 
-    /// What is to be told of a task on a host.
+    /// Builds the result line of a task on a host, or `None` if the verbosity or quiet mode hides it.
     fn told(&self, task: &TaskName, result: &TaskResult) -> Option<Told> {
         let p = self.paint;
         let failed = matches!(result.status, Status::Failed | Status::Unreachable);
@@ -177,14 +181,15 @@ impl Live {
         // What failed half way has left something.
         let half = failed && result.changes.iter().any(Change::lasts);
         if self.verbosity > 0 || self.quiet || half || lock(&self.state).prunes {
-            self.details(&mut line, result);
+            self.append_details(&mut line, result);
         }
         // Colours have no width of their own.
         let mark = colour(p, &format!("{mark:>11}"));
         Some(Told { troubled: failed, mark, task: format!("{}{delegate}", task.name), text: line, elapsed: result.elapsed })
     }
 
-    fn details(&self, line: &mut String, result: &TaskResult) {
+    /// Appends the result's changes to `line`, and from `-vv` on its return value as JSON.
+    fn append_details(&self, line: &mut String, result: &TaskResult) {
         for change in &result.changes {
             let sign = match change.action {
                 Action::Create => "+",
@@ -218,7 +223,7 @@ impl Live {
         lock(&self.state).told_before.extend(told.iter().cloned());
     }
 
-    /// Tells what still waits for other hosts.
+    /// Prints the result lines that still wait for other hosts, and clears the shared progress line.
     pub(crate) fn tell_rest(&self) {
         let mut state = lock(&self.state);
         let left = state.tally.end();
@@ -227,7 +232,8 @@ impl Live {
         self.say_all(left);
     }
 
-    /// Every failure with what it is about and the host's last lines; hosts that failed alike together.
+    /// Prints pending result lines, then returns the report of all failures with their causes and last output. Hosts that failed alike are
+    /// grouped.
     pub fn failures(&self) -> String {
         self.tell_rest();
         let failures = lock(&self.state).failures.clone();
@@ -240,6 +246,7 @@ impl Live {
     }
 }
 
+/// Returns true if this is a successful result of the `debug` module.
 fn is_debug(task: &TaskName, result: &TaskResult) -> bool {
     crate::playbook::short_name(&task.module) == "debug" && result.status == Status::Ok
 }

@@ -20,12 +20,13 @@ pub struct Minimal {
 }
 
 impl Minimal {
-    /// `one_line` is `-o`.
+    /// Creates the output of ad hoc commands. `one_line` is `-o`, and `diff` is `--diff`.
     pub fn new(one_line: bool, diff: bool) -> Minimal {
         Minimal { paint: Paint::stdout(), one_line, diff }
     }
 
-    fn done(&self, task: &TaskName, host: &str, result: &TaskResult) {
+    /// Prints a host's result in the ad hoc format, after its diff if `--diff` is on.
+    fn print_result(&self, task: &TaskName, host: &str, result: &TaskResult) {
         let p = self.paint;
         if self.diff && !result.hidden {
             diff::of_result(result, p).iter().for_each(|d| say(d));
@@ -60,6 +61,7 @@ impl Minimal {
         });
     }
 
+    /// Formats a command's result as `host | STATUS | rc=N` followed by its output.
     fn command(&self, host: &str, word: &str, rc: &Value, map: &Map) -> String {
         let text = |name: &str| map.get(name).map(|value| lines(&value.to_string()).into_owned()).unwrap_or_default();
         if self.one_line {
@@ -70,6 +72,7 @@ impl Minimal {
         format!("{host} | {word} | rc={rc} >>\n{}{}{}", text("stdout"), text("stderr"), text("msg"))
     }
 
+    /// Formats a result as `host | STATUS => ` followed by its return value as JSON.
     fn whole(&self, host: &str, word: &str, module: &str, mut map: Map) -> String {
         let debug: &[&str] = if module == "debug" { &["changed", "ansible_facts"] } else { &[] };
         for name in ["failed", "exception", "skipped"].iter().chain(debug) {
@@ -88,6 +91,7 @@ impl Minimal {
     }
 }
 
+/// Prints a line to stdout.
 fn say(text: &str) {
     print(&format!("{text}\n"));
 }
@@ -108,7 +112,7 @@ fn oneline(json: &serde_json::Value) -> String {
 impl Observer for Minimal {
     fn observe(&self, event: &Event) {
         match &legible::event(event) {
-            Event::TaskDone { task, host, result } if short_name(&task.module) != "meta" => self.done(task, host, result),
+            Event::TaskDone { task, host, result } if short_name(&task.module) != "meta" => self.print_result(task, host, result),
             Event::Warning { text, .. } => tell(&format!("{}\n", self.paint.yellow(&format!("[WARNING]: {text}")))),
             Event::Message { text, .. } => say(text),
             _ => {}

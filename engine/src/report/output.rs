@@ -43,7 +43,7 @@ pub(crate) fn print_yaml(text: &str) {
     if std::io::stdout().is_terminal() { print(text) } else { print_bytes(text.as_bytes()) }
 }
 
-/// The same where colours may be wanted although no terminal is there.
+/// Prints text to stdout with control characters escaped. With `colours`, this program's colour codes pass, even without a terminal.
 pub(crate) fn print_painted(text: &str, colours: bool) {
     print_bytes(screened(text, colours).as_bytes());
 }
@@ -63,12 +63,12 @@ pub(crate) fn print_bytes(bytes: &[u8]) {
     }
 }
 
-/// Tells something on standard error, beside the result.
+/// Prints text to stderr with control characters escaped, ignoring write errors.
 pub(crate) fn tell(text: &str) {
     tell_painted(text, Paint::stderr().colour);
 }
 
-/// The same where colours may be wanted although no terminal is there.
+/// Prints text to stderr with control characters escaped. With `colours`, this program's colour codes pass, even without a terminal.
 pub(crate) fn tell_painted(text: &str, colours: bool) {
     let text = screened(text, colours);
     let mut err = std::io::stderr().lock();
@@ -76,7 +76,7 @@ pub(crate) fn tell_painted(text: &str, colours: bool) {
     let _ = err.write_all(text.as_bytes()).and_then(|()| err.flush());
 }
 
-/// Why a part of the result was not printed.
+/// Returns the first error in writing to stdout, if there was one. A broken pipe does not count.
 pub(crate) fn lost() -> Option<&'static str> {
     LOST.get().map(String::as_str)
 }

@@ -11,44 +11,44 @@ pub struct Paint {
 }
 
 impl Paint {
-    /// For standard output.
+    /// Returns a painter that uses colours if stdout and the environment allow them.
     pub fn stdout() -> Paint {
-        Paint { colour: wanted(std::io::stdout().is_terminal(), |name| std::env::var(name).ok()) }
+        Paint { colour: use_colour(std::io::stdout().is_terminal(), |name| std::env::var(name).ok()) }
     }
-    /// For standard error.
+    /// Returns a painter that uses colours if stderr and the environment allow them.
     pub fn stderr() -> Paint {
-        Paint { colour: wanted(std::io::stderr().is_terminal(), |name| std::env::var(name).ok()) }
+        Paint { colour: use_colour(std::io::stderr().is_terminal(), |name| std::env::var(name).ok()) }
     }
     fn with(self, style: Style, text: &str) -> String {
         if self.colour { format!("{style}{text}{style:#}") } else { text.to_string() }
     }
-    /// What comes into being.
+    /// Colours text green, as for what is created.
     pub fn green(self, text: &str) -> String {
         self.with(AnsiColor::Green.on_default(), text)
     }
-    /// What changes.
+    /// Colours text yellow, as for what changes.
     pub fn yellow(self, text: &str) -> String {
         self.with(AnsiColor::Yellow.on_default(), text)
     }
-    /// What goes away or failed.
+    /// Colours text red, as for what is removed or has failed.
     pub fn red(self, text: &str) -> String {
         self.with(AnsiColor::Red.on_default(), text)
     }
-    /// What runs, and places in diffs.
+    /// Colours text cyan, as for commands that run and hunk headers of diffs.
     pub fn cyan(self, text: &str) -> String {
         self.with(AnsiColor::Cyan.on_default(), text)
     }
-    /// What is less important.
+    /// Dims text that is less important.
     pub fn dim(self, text: &str) -> String {
         self.with(Style::new().dimmed(), text)
     }
-    /// Headings.
+    /// Makes text bold, as for headings.
     pub fn bold(self, text: &str) -> String {
         self.with(Style::new().bold(), text)
     }
 }
 
-/// How long the sequence of this program's is that a text begins with; 0 for any other text.
+/// Returns the length in bytes of the ANSI code that `text` begins with, if it is one that this program emits, else 0.
 pub(super) fn own(text: &str) -> usize {
     let colours = "[0m [1m [2m [31m [32m [33m [34m [36m".split(' ');
     let sequence = text.strip_prefix('\u{1b}').and_then(|rest| colours.into_iter().find(|colour| rest.starts_with(colour)));
@@ -61,7 +61,9 @@ pub fn columns() -> Option<usize> {
     (size.ws_col > 0).then_some(size.ws_col.into())
 }
 
-fn wanted(terminal: bool, variable: impl Fn(&str) -> Option<String>) -> bool {
+/// Returns true if colours are to be used: never with `NO_COLOR`, else with `FORCE_COLOR` or `CLICOLOR_FORCE`, or on a terminal that is not
+/// `dumb`.
+fn use_colour(terminal: bool, variable: impl Fn(&str) -> Option<String>) -> bool {
     let is_set = |name| variable(name).is_some_and(|value| !value.is_empty());
     let is_on = |name| variable(name).is_some_and(|value| !["", "0", "false"].contains(&value.as_str()));
     if is_set("NO_COLOR") {
@@ -88,7 +90,7 @@ mod tests {
             (false, &[("FORCE_COLOR", "1"), ("NO_COLOR", "1")], false),
         ] {
             let variable = |name: &str| variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned());
-            assert_eq!(wanted(terminal, variable), expected, "{terminal} {variables:?}");
+            assert_eq!(use_colour(terminal, variable), expected, "{terminal} {variables:?}");
         }
     }
 }

@@ -60,7 +60,7 @@ impl Span {
         self.module.rsplit('.').next().unwrap_or_default()
     }
 
-    /// What it was, and where it stands.
+    /// Formats the span's name, followed by its dimmed `file:line` if it has one.
     fn named(&self, paint: Paint) -> String {
         match &self.place {
             Some(place) => format!("{}  {}", line(&self.what), paint.dim(&line(place))),
@@ -109,6 +109,7 @@ impl Profiler {
         }
     }
 
+    /// Records the time span of a task that has finished on a host.
     fn done(&self, task: &Arc<TaskName>, host: &str, elapsed: Duration) {
         let ended = self.started.elapsed();
         let mut state = lock(&self.state);
@@ -146,7 +147,7 @@ struct Shares {
 }
 
 impl Profile {
-    /// By host: in tasks, on the way to it, and between tasks.
+    /// Returns, for each host, the time spent connecting, executing and waiting between tasks.
     fn shares(&self) -> IndexMap<&str, Shares> {
         let mut all: IndexMap<&str, (Shares, Duration, Duration)> = IndexMap::new();
         let connections = by_host(&self.connections);
@@ -170,14 +171,14 @@ impl Profile {
         all.into_iter().map(whole).collect()
     }
 
-    /// Connections that were made before a task began, and not within one.
+    /// Returns the connection spans that overlap no task of their host.
     fn ways(&self) -> impl Iterator<Item = &Span> {
         let tasks = by_host(&self.tasks);
         let within = move |c: &Span| tasks.get(&*c.host).into_iter().flatten().any(|task| !task.overlap(c).is_zero());
         self.connections.iter().filter(move |connection| !within(connection))
     }
 
-    /// By task: the longest and the mean time over its hosts, longest first.
+    /// Returns for each task its longest span, the total time of its spans and their number, sorted by the longest span, descending.
     fn slowest(&self) -> Vec<(&Span, Duration, usize)> {
         let mut all: IndexMap<(&str, Option<&str>), (&Span, Duration, usize)> = IndexMap::new();
         for span in &self.tasks {
@@ -192,7 +193,7 @@ impl Profile {
         all
     }
 
-    /// For people.
+    /// Renders the profile as text: times by host and task, the critical path, and advice.
     pub fn text(&self, paint: Paint) -> String {
         let mut out =
             format!("\n{} {} in all, {} until the first play\n", paint.bold("profile:"), seconds(self.whole), seconds(self.reading));
@@ -207,7 +208,7 @@ impl Profile {
         let mut shares: Vec<_> = self.shares().into_iter().collect();
         shares.sort_by_key(|(_, s)| std::cmp::Reverse(s.connecting + s.executing));
         let width = shares.iter().take(MOST).map(|(host, _)| host.len()).max().unwrap_or(0).max(16);
-        let heading = format!("  {:width$}  connecting  executing  waiting", counted("hosts", shares.len()));
+        let heading = format!("  {:width$}  connecting  executing  waiting", list_heading("hosts", shares.len()));
         let _ = writeln!(out, "{}", paint.dim(&heading));
         for (host, s) in shares.iter().take(MOST) {
             let _ = writeln!(
@@ -223,7 +224,7 @@ impl Profile {
 
     fn tasks_text(&self, out: &mut String, paint: Paint) {
         let slowest = self.slowest();
-        let _ = writeln!(out, "{}", paint.dim(&format!("  longest     mean  {}", counted("tasks", slowest.len()))));
+        let _ = writeln!(out, "{}", paint.dim(&format!("  longest     mean  {}", list_heading("tasks", slowest.len()))));
         for (span, sum, count) in slowest.iter().take(MOST) {
             let mean = *sum / u32::try_from(*count).unwrap_or(u32::MAX).max(1);
             let _ = writeln!(out, "  {:>7}  {:>7}  {}", seconds(span.length()), seconds(mean), span.named(paint));
@@ -251,7 +252,8 @@ fn by_host(spans: &[Span]) -> HashMap<&str, Vec<&Span>> {
     all
 }
 
-fn counted(what: &str, count: usize) -> String {
+/// Returns the heading `what`, with a remark if only the longest `MOST` of `count` rows are shown.
+fn list_heading(what: &str, count: usize) -> String {
     if count > MOST { format!("{what} (the longest {MOST} of {count})") } else { what.to_owned() }
 }
 

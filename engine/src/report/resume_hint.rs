@@ -6,11 +6,11 @@ use crate::event::UnfinishedHost;
 use indexmap::IndexMap;
 use std::fmt::Write;
 
-/// A line for hosts that have the same to do; nothing where all is done.
+/// Renders the `Not done:` section, with one line for hosts that have the same tasks and handlers left. Is empty if nothing is left.
 pub fn render(undone: &[UnfinishedHost], paint: Paint) -> String {
     let mut groups: IndexMap<String, Vec<&str>> = IndexMap::new();
     for left in undone {
-        groups.entry(told(left)).or_default().push(&left.host);
+        groups.entry(remaining_work(left)).or_default().push(&left.host);
     }
     let mut out = String::new();
     if !groups.is_empty() {
@@ -23,7 +23,8 @@ pub fn render(undone: &[UnfinishedHost], paint: Paint) -> String {
     out
 }
 
-fn told(undone: &UnfinishedHost) -> String {
+/// Describes what a host has left to run: its first remaining task and its pending handlers.
+fn remaining_work(undone: &UnfinishedHost) -> String {
     let UnfinishedHost { tasks, first, handlers, .. } = undone;
     let tasks = match (tasks, first) {
         (_, None) => String::new(),

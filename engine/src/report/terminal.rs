@@ -13,7 +13,8 @@ use std::sync::Mutex;
 pub(crate) struct Terminal(File);
 
 impl Terminal {
-    /// None for scripts, of which neither input nor outputs are a terminal, even if one was started by hand.
+    /// Opens the user's terminal for reading and writing. Returns `None` if none of stdin, stdout and stderr is a terminal, as in scripts,
+    /// even those started by hand.
     pub(crate) fn open() -> Option<Terminal> {
         let streams = [std::io::stdin().is_terminal(), std::io::stdout().is_terminal(), std::io::stderr().is_terminal()];
         // A session may have a terminal that is not its own: then only the streams lead there.
@@ -22,12 +23,12 @@ impl Terminal {
         own.into_iter().chain(others).find_map(|path| File::options().read(true).write(true).open(path).ok()).map(Terminal)
     }
 
-    /// Says something there.
+    /// Writes text to the terminal, with control characters escaped.
     pub(crate) fn say(&self, text: &str) -> Result<()> {
         (&self.0).write_all(screened(text, true).as_bytes())
     }
 
-    /// The line that is answered to a question.
+    /// Prints a question and returns the line typed in answer, without its line end. Returns an empty string at the end of input.
     pub(crate) fn ask(&self, question: &str) -> Result<String> {
         self.say(question)?;
         let mut line = String::new();
@@ -44,14 +45,15 @@ impl Terminal {
 pub(crate) struct Screen(Mutex<String>);
 
 impl Screen {
+    /// Appends formatted text to the buffer that `flush` writes to stderr.
     fn put(&self, text: std::fmt::Arguments<'_>) -> Result<()> {
         // Writing into a String cannot fail.
         let _ = lock(&self.0).write_fmt(text);
         Ok(())
     }
 
-    /// Moves by so many lines or columns, in the direction of ECMA-48's letter.
-    fn go(&self, by: usize, letter: char) -> Result<()> {
+    /// Buffers a cursor movement by `by` lines or columns, in the direction of ECMA-48's `letter`.
+    fn move_cursor(&self, by: usize, letter: char) -> Result<()> {
         if by > 0 { self.put(format_args!("\u{1b}[{by}{letter}")) } else { Ok(()) }
     }
 }
@@ -66,19 +68,19 @@ impl TermLike for Screen {
     }
 
     fn move_cursor_up(&self, by: usize) -> Result<()> {
-        self.go(by, 'A')
+        self.move_cursor(by, 'A')
     }
 
     fn move_cursor_down(&self, by: usize) -> Result<()> {
-        self.go(by, 'B')
+        self.move_cursor(by, 'B')
     }
 
     fn move_cursor_right(&self, by: usize) -> Result<()> {
-        self.go(by, 'C')
+        self.move_cursor(by, 'C')
     }
 
     fn move_cursor_left(&self, by: usize) -> Result<()> {
-        self.go(by, 'D')
+        self.move_cursor(by, 'D')
     }
 
     fn write_line(&self, text: &str) -> Result<()> {

@@ -16,7 +16,7 @@ pub struct Tree {
 }
 
 impl Tree {
-    /// Makes the folder if it is missing.
+    /// Creates the writer of results for `folder`, and the folder if it is missing.
     ///
     /// # Errors
     /// The folder cannot be made.
@@ -29,6 +29,8 @@ impl Tree {
         Ok(Tree { folder: folder.to_owned() })
     }
 
+    /// Writes a result as JSON to the file named after the host, and only warns if that fails. Skips names that hold `/` or start with a
+    /// dot.
     fn write(&self, host: &str, result: &Json) {
         // A name that leads elsewhere is none of a file here.
         if host.contains('/') || host.starts_with('.') {
@@ -41,8 +43,8 @@ impl Tree {
     }
 }
 
-/// A result as Ansible keeps it: without what the status tells already.
-fn kept(value: &Value) -> Value {
+/// Returns a result without its `failed` and `exception` keys, as Ansible stores it.
+fn without_failure_keys(value: &Value) -> Value {
     let entries = value.as_map().into_iter().flatten().filter(|(name, _)| !matches!(name.as_str(), Some("failed" | "exception")));
     Value::from(entries.map(|(name, value)| (name.clone(), value.clone())).collect::<Map>())
 }
@@ -57,7 +59,7 @@ impl Observer for Tree {
         if short_name(&task.module) == "meta" {
             return;
         }
-        self.write(host, &kept(&result.value).to_json());
+        self.write(host, &without_failure_keys(&result.value).to_json());
     }
 }
 

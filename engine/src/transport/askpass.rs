@@ -20,7 +20,7 @@ pub(crate) struct Desk {
 }
 
 impl Desk {
-    /// Listens in a private folder.
+    /// Listens on `socket`, in a private folder, and sends the password to each process of the same user that connects.
     pub(crate) fn open(socket: PathBuf, password: String) -> io::Result<Desk> {
         let _ = std::fs::remove_file(&socket);
         let listener = UnixListener::bind(&socket)?;
@@ -35,7 +35,7 @@ impl Desk {
         Ok(Desk { socket, serving })
     }
 
-    /// Environment for ssh.
+    /// Returns the environment variables that make ssh run `program` as its askpass helper and tell it this socket.
     pub(crate) fn environment(&self, program: &Path) -> Vec<(&'static str, PathBuf)> {
         let display = std::env::var_os("DISPLAY").unwrap_or_else(|| ":".into());
         vec![
@@ -54,7 +54,8 @@ impl Drop for Desk {
     }
 }
 
-/// If ssh started this process as its helper: answers, and says how to exit. To be called first of all.
+/// Acts as ssh's askpass helper if this process was started as one: prints the password and returns the exit code. Returns `None`
+/// otherwise. Must be called first of all.
 pub fn answer() -> Option<ExitCode> {
     let socket = std::env::var_os(VARIABLE)?;
     let prompt = std::env::args().nth(1).unwrap_or_default();

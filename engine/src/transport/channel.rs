@@ -17,7 +17,7 @@ const FILES: (u64, u64) = (8, 512);
 /// How many files this process might have open when it began, which is for the programs that it starts.
 static USUAL: OnceLock<Rlimit> = OnceLock::new();
 
-/// Lets this process have open what connections to so many hosts need, as far as the system allows.
+/// Raises this process's limit of open files to what connections to `hosts` hosts need, as far as the hard limit allows.
 pub(crate) fn make_room(hosts: usize) {
     let (usual, needed) = (getrlimit(Resource::Nofile), hosts as u64 * FILES.0 + FILES.1);
     if usual.current.is_some_and(|current| current < needed) {
@@ -36,7 +36,7 @@ fn limit_files(process: u32, limit: Rlimit) {
     let _ = pid.map(|pid| rustix::process::prlimit(Some(pid), Resource::Nofile, limit));
 }
 
-/// No process can set that for another one: programs keep what this one may open.
+/// Does nothing: outside Linux, a process cannot set another's limit of open files, so children inherit this one's.
 #[cfg(not(target_os = "linux"))]
 fn limit_files(_process: u32, _limit: Rlimit) {}
 
@@ -117,7 +117,8 @@ impl Tail {
         last_lines(&self.text())
     }
 
-    /// Waits until `needle` has been said `times` times; for ever if the stream ends or gets long before: prompts come early.
+    /// Waits until `needle` has appeared `times` times in the stream. Never returns if the stream ends or outgrows `TAIL` first: prompts
+    /// come early.
     pub(crate) async fn said(&self, needle: &str, times: usize) {
         let mut grown = self.grown.clone();
         loop {
@@ -144,7 +145,7 @@ impl Tail {
     }
 }
 
-/// The last lines with something on them.
+/// Returns the last five non-empty lines of a text.
 pub(crate) fn last_lines(text: &str) -> Vec<String> {
     let lines: Vec<&str> = text.lines().map(str::trim_end).filter(|line| !line.is_empty()).collect();
     lines[lines.len().saturating_sub(5)..].iter().map(|line| (*line).to_owned()).collect()

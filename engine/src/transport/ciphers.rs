@@ -11,7 +11,8 @@ const ORDER: [&str; 6] =
 /// What every distribution's configuration includes.
 const SYSTEM: &str = "/etc/ssh/ssh_config.d";
 
-/// The ciphers in the order in which ssh is to offer them, unless it decides better itself. `args` are the user's own.
+/// Returns the value for ssh's `Ciphers` option with AES first. Returns `None` if the processor or ssh lacks AES, or if the user's `args`
+/// or configuration may choose ciphers.
 pub(super) async fn preferred(args: &[String]) -> Option<&'static str> {
     static PREFERRED: OnceCell<Option<String>> = OnceCell::const_new();
     // Another configuration may say something of ciphers too.
@@ -22,6 +23,7 @@ pub(super) async fn preferred(args: &[String]) -> Option<&'static str> {
     PREFERRED.get_or_init(find).await.as_deref()
 }
 
+/// Returns true if the processor has AES instructions.
 fn has_instructions() -> bool {
     #[cfg(target_arch = "x86_64")]
     return std::arch::is_x86_feature_detected!("aes");
@@ -37,7 +39,7 @@ async fn known() -> String {
     asked.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
 }
 
-/// Those of the order that are known, if AES is to come first.
+/// Returns the ciphers of `ORDER` that ssh lists in `known`, joined by commas, or `None` if it lacks the first one.
 fn order(known: &str) -> Option<String> {
     let usable: Vec<&str> = ORDER.into_iter().filter(|cipher| known.lines().any(|line| line == *cipher)).collect();
     (usable.first() == Some(&ORDER[0])).then(|| usable.join(","))
@@ -50,7 +52,7 @@ fn files() -> Vec<PathBuf> {
     own.into_iter().chain([PathBuf::from("/etc/ssh/ssh_config")]).chain(beside).collect()
 }
 
-/// Returns true if one of them says something of ciphers, or may do so by way of further ones.
+/// Returns true if one of these ssh configuration files sets `Ciphers`, or includes further files that may.
 fn is_configured(files: &[PathBuf]) -> bool {
     let says = |line: &str| {
         let line = line.trim_start().to_ascii_lowercase();

@@ -48,7 +48,7 @@ const OF_KUBECTL: [(&str, &[&str], &[&str]); 14] = [
     ("password", &[], &["PASSWORD"]),
 ];
 
-/// The names of an option: variables of the inventory, then those of the environment.
+/// Returns the inventory variables and the environment variables that set the option `ending` of a connection `kind`.
 pub fn names(kind: &str, ending: &str) -> (Vec<String>, Vec<String>) {
     let more = OF_KUBECTL.iter().find(|(known, ..)| kind == "kubectl" && *known == ending);
     let (others, variables) = more.map_or((&[][..], &[][..]), |(_, others, variables)| (*others, *variables));
@@ -98,10 +98,11 @@ pub const OPTIONS: [&str; 27] = [
 ];
 
 impl ContainerConnection {
-    /// The way into what a connection of this kind reaches.
+    /// Builds the command prefix (`docker exec -i NAME` and the like) that runs commands in a container, pod or chroot of this kind.
     ///
     /// # Errors
-    /// Names that its program would take for options.
+    /// A name looks like an option, a `kubectl` login would show on the command line, a chroot's path is relative, or an option cannot be
+    /// read.
     pub fn new(kind: &str, told: ContainerVariables<'_>) -> Result<ContainerConnection> {
         let ContainerVariables { name, user, option } = told;
         refuse_option_like(name)?;

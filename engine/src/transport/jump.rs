@@ -33,15 +33,17 @@ struct Jump {
 }
 
 impl Jump {
+    /// Finds the jump host in ssh's arguments (`-J`, `ProxyJump`, `ProxyCommand`). Returns `None` if there is none, or if it is no plain
+    /// `ssh -W` whose connection can be shared.
     fn find(args: &[String], client: &str) -> Option<Jump> {
         let configuration = options(args).find(|(option, ..)| *option == 'F').map(|(_, file, _)| file);
         let (line, place) = options(args).find_map(|(option, value, place)| match option {
-            'J' => Some((through(value, client, configuration), place)),
+            'J' => Some((proxy_command(value, client, configuration), place)),
             'o' => {
                 let (name, value) = value.trim_start().split_once(['=', ' '])?;
                 let value = value.trim_start_matches(['=', ' ']);
                 match name.to_ascii_lowercase().as_str() {
-                    "proxyjump" => Some((through(value, client, configuration), place)),
+                    "proxyjump" => Some((proxy_command(value, client, configuration), place)),
                     "proxycommand" => Some((value.to_owned(), place)),
                     _ => None,
                 }
@@ -58,13 +60,13 @@ impl Jump {
         (is_ssh && !own).then(|| Jump { place, program: program.to_owned(), rest, alone })
     }
 
-    /// The line that opens the shared connection.
+    /// Returns the shell command that starts a control master to the jump host at `socket`.
     fn opening(&self, socket: &Path) -> String {
         let socket = quote(&socket.to_string_lossy());
         format!("exec {} -M -N -f -S {socket} -o ControlPersist=60s -o BatchMode=yes{}", self.program, self.alone)
     }
 
-    /// The arguments with the way through it.
+    /// Returns `args` with the jump option replaced by a `ProxyCommand` that uses the control master at `socket`.
     fn shared(&self, args: &[String], socket: &Path) -> Vec<String> {
         let socket = quote(&socket.to_string_lossy()).replace('%', "%%");
         let command = format!("ProxyCommand={} -S {socket} -o ControlMaster=no{}", self.program, self.rest);
@@ -96,8 +98,9 @@ fn options(args: &[String]) -> impl Iterator<Item = (char, &str, Range<usize>)> 
     .filter(|(_, _, place)| place.start != usize::MAX)
 }
 
-/// The line that `ProxyJump` means (ssh_config(5)): the last host named is the one that leads to the target.
-fn through(hosts: &str, client: &str, configuration: Option<&str>) -> String {
+/// Converts a `ProxyJump` value to the equivalent `ProxyCommand` (ssh_config(5)): the last host named leads to the target. Returns `none`
+/// for `none` and for values with `%` or blanks.
+fn proxy_command(hosts: &str, client: &str, configuration: Option<&str>) -> String {
     let (before, last) = hosts.rsplit_once(',').map_or((None, hosts), |(before, last)| (Some(before), last));
     if last.eq_ignore_ascii_case("none") || hosts.contains(['%', ' ']) {
         return "none".to_owned();
@@ -116,7 +119,8 @@ fn through(hosts: &str, client: &str, configuration: Option<&str>) -> String {
     format!("{} {}-W '[%h]:%p' -- {}", quote(client), options.collect::<String>(), quote(address))
 }
 
-/// What ssh's own configuration says of the way to a host, as an argument; none where the user's does not speak of any.
+/// Returns the `proxyjump` or `proxycommand` line that `ssh -G` reports for a host, as a value for `-o`. Returns `None` if the user's
+/// configuration sets none.
 async fn configured(ssh: &Ssh, client: &str) -> Option<String> {
     static SPEAKS: LazyLock<bool> = LazyLock::new(|| {
         let home = std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
@@ -169,6 +173,7 @@ pub(super) async fn share(ssh: &Ssh, client: &str, folder: &Path, patience: Dura
     Some(jump.shared(&args, &socket))
 }
 
+/// Returns true if an ssh control master responds at `socket` within five seconds.
 async fn answers(socket: &Path) -> bool {
     let session = openssh::Session::resume_mux(socket.into(), None);
     socket.exists() && matches!(tokio::time::timeout(Duration::from_secs(5), session.check()).await, Ok(Ok(())))

@@ -36,13 +36,13 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// The same way, but over a connection that no other shares.
+    /// Returns a copy that gets an ssh master of its own instead of the usual shared one. Other kinds of connection are unchanged.
     #[must_use]
     pub fn anew(&self) -> Connection {
         self.further(1)
     }
 
-    /// The same way over another connection, told from others by its number.
+    /// Returns a copy that uses a separate ssh master, identified by `number`. Other kinds of connection are unchanged.
     pub(crate) fn further(&self, number: usize) -> Connection {
         let mut further = self.clone();
         if let Some(ssh) = further.kind.ssh_mut() {
@@ -79,7 +79,7 @@ impl ConnectionKind {
         }
     }
 
-    /// The same, to change them.
+    /// Returns the SSH options for changing, or `None` if the connection is not over SSH.
     pub fn ssh_mut(&mut self) -> Option<&mut Ssh> {
         match self {
             ConnectionKind::Ssh(ssh) | ConnectionKind::SshClient(_, ssh) => Some(ssh),
@@ -246,7 +246,8 @@ impl Transport {
         }
     }
 
-    /// Waits until the host says nothing for as long as connecting to it may take.
+    /// Waits until the host stops responding for as long as the connection timeout. Never returns for local, container and socket
+    /// transports.
     pub(crate) async fn silence(&self) {
         match self {
             Transport::Local | Transport::Inside(_) | Transport::Socket(_) => std::future::pending().await,

@@ -119,7 +119,7 @@ impl Master {
         })?;
         let ended = tokio::time::timeout(self.ssh.timeout + LOGIN, child.wait()).await;
         let success = matches!(&ended, Ok(Ok(status)) if status.success());
-        let mut text = words_of(&mut said);
+        let mut text = read_stderr(&mut said);
         if success && text.trim().is_empty() {
             text = format!("ssh has logged in, and does not answer at {}", self.socket.display());
         }
@@ -184,7 +184,8 @@ impl Master {
         })
     }
 
-    /// How a remote command ends. ssh tells of signals only that there was one: while the connection stands, it was a kill.
+    /// Returns a future of the remote command's exit code. ssh does not name signals, so a missing code becomes 137 (killed) while the
+    /// master is alive, else 255.
     fn ending(self, child: openssh::Child<Arc<openssh::Session>>) -> Ending {
         Box::pin(async move {
             let code = match child.wait().await {
@@ -230,17 +231,18 @@ impl Master {
         }
     }
 
-    /// Leaves the master to those who are on it, who may know better: the next one to come gets a new one.
+    /// Makes the master take no new sessions (`ssh -O stop`) while the running ones go on. The next user gets a new master.
     async fn retire(&self) {
-        self.tell("stop").await;
+        self.send_control("stop").await;
     }
 
     /// Ends the master.
     pub(crate) async fn shut(&self) {
-        self.tell("exit").await;
+        self.send_control("exit").await;
     }
 
-    async fn tell(&self, what: &str) {
+    /// Sends the master a control command (`ssh -O <what>`) and removes its socket.
+    async fn send_control(&self, what: &str) {
         let mut command = tokio::process::Command::new(&*self.client);
         command.arg("-S").arg(&self.socket).args(["-O", what, "--", &self.ssh.address]);
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true);
@@ -266,13 +268,13 @@ fn configurations() -> impl Iterator<Item = String> {
 /// What a host says that opens no further channel over a connection (`MaxSessions`).
 pub(crate) const NO_CHANNEL: &str = "opens no further channel";
 
-/// The connection died.
+/// Returns the error that the connection to `host` was lost.
 pub(crate) fn lost(host: &str) -> Diagnostic {
     Diagnostic::new(Kind::Unreachable, format!("connection to {host} lost"))
 }
 
-/// What ssh wrote.
-fn words_of(file: &mut File) -> String {
+/// Reads up to 64 KiB from the start of the file that holds ssh's stderr.
+fn read_stderr(file: &mut File) -> String {
     let mut bytes = Vec::new();
     let _ = file.rewind().and_then(|()| file.take(64 << 10).read_to_end(&mut bytes));
     String::from_utf8_lossy(&bytes).into_owned()
@@ -314,7 +316,8 @@ fn arguments(ssh: &Ssh, socket: &Path, ciphers: Option<&str>) -> Vec<OsString> {
     args
 }
 
-/// The line by which another program, such as rsync, reaches a host: over the master that stands, if it may be shared.
+/// Returns the ssh command, without the address, by which another program such as rsync reaches a host. With `shared` it uses the host's
+/// control master.
 pub(crate) fn remote_shell(host: &str, ssh: &Ssh, client: &str, shared: bool) -> Result<String> {
     refuse_option_like(&ssh.address)?;
     let mut words = vec![client.to_owned()];
@@ -329,7 +332,7 @@ pub(crate) fn remote_shell(host: &str, ssh: &Ssh, client: &str, shared: bool) ->
     Ok(words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" "))
 }
 
-/// A word as rsync takes the line of its shell apart: at spaces, outside quotes.
+/// Quotes a word for rsync's remote shell option, which rsync splits at spaces outside quotes.
 fn quoted(word: &str) -> String {
     match (word.contains([' ', '"', '\'']), word.contains('"')) {
         (false, _) => word.to_string(),
@@ -378,7 +381,8 @@ fn private(folder: &Path, own: u32) -> Result<(), String> {
     Ok(())
 }
 
-/// Keeps other processes from starting the same master: a second `ssh -M` on one socket would stay behind without it.
+/// Takes an exclusive lock on `path`, held until the file is dropped. It keeps other processes from starting the same master: a second `ssh
+/// -M` on one socket would stay behind without it.
 pub(super) async fn lock(path: PathBuf) -> Result<File> {
     let locked = tokio::task::spawn_blocking(move || {
         let file = File::options().create(true).append(true).open(&path)?;

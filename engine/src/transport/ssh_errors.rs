@@ -67,7 +67,7 @@ const CAUSES: &[(&str, &str, &[&str])] = &[
     ("Connection reset by", "HOST closed the connection", &["look at the log of its sshd"]),
 ];
 
-/// The error for what ssh wrote before it gave up.
+/// Builds the error for a failed connection from ssh's stderr, with the recognised cause as its summary and hints on what to do.
 pub(crate) fn unreachable(host: &str, ssh: &Ssh, said: &str) -> Diagnostic {
     let address = match ssh.port {
         Some(port) => format!("{} port {port}", ssh.address),
@@ -134,7 +134,8 @@ fn known_hosts(ssh: &Ssh) -> String {
     named.map_or_else(usual_known_hosts, |file| if file.starts_with("~/") { file } else { quote(&file) })
 }
 
-/// The usual one. ssh looks for it in the home folder of the user's account, wherever `HOME` leads.
+/// Returns the path of the default `known_hosts` for a shell. ssh looks for it in the home folder of the user's account, wherever `HOME`
+/// leads.
 fn usual_known_hosts() -> String {
     let own = rustix::process::getuid().as_raw();
     let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
@@ -171,8 +172,8 @@ fn key_trouble(said: &str) -> Option<(String, String)> {
     })
 }
 
-/// The same for a key that ssh keeps silent about: where its public half lies beside it, ssh may never come to read it, and it may ask
-/// nobody for a passphrase.
+/// Inspects the private key for problems that ssh does not report (loose permissions, a passphrase without an agent), and returns the cause
+/// and a hint. With the public half beside it ssh may never read the key, and it cannot ask for a passphrase.
 fn silent_trouble(ssh: &Ssh) -> Option<(String, String)> {
     let file = ssh.key_file.as_ref()?;
     let path = match file.strip_prefix("~/") {

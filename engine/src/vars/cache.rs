@@ -47,7 +47,7 @@ impl FactCache {
             return;
         }
         let payload = Value::from(visible).to_json().to_string();
-        let _ = replace(&self.folder, &path, json!({"__payload__": payload}).to_string().as_bytes());
+        let _ = write_atomically(&self.folder, &path, json!({"__payload__": payload}).to_string().as_bytes());
     }
 
     /// Removes the facts of these hosts.
@@ -58,7 +58,8 @@ impl FactCache {
     }
 }
 
-fn replace(folder: &Path, path: &Path, bytes: &[u8]) -> std::io::Result<()> {
+/// Replaces the file at `path` atomically through a temporary file in `folder`, which is created if missing.
+fn write_atomically(folder: &Path, path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     use std::io::Write;
     std::fs::create_dir_all(folder)?;
     let mut file = tempfile::NamedTempFile::new_in(folder)?;

@@ -58,7 +58,7 @@ pub(super) fn counts(name: &str) -> bool {
     !reaches(name) && !magic::NAMES.contains(&name) && !OF_TASKS.contains(&name) && !FUNCTIONS.contains(&name)
 }
 
-/// The warning for a fact that does not.
+/// Returns the warning that a host's fact has a restricted name and does not become a variable.
 pub(super) fn left_out(name: &str, host: &str) -> Diagnostic {
     let why = if reaches(name) { "only you say how hosts are reached" } else { "the name is the program's own" };
     let warning = Diagnostic::input(format!("the fact `{name}` of host `{host}` does not count as a variable: {why}"));

@@ -54,8 +54,8 @@ pub(crate) const NAMES: &[&str] = &[
 /// Variables that show the state of other hosts.
 pub(crate) const OF_OTHERS: [&str; 4] = ["hostvars", "ansible_play_hosts", "play_hosts", "ansible_play_batch"];
 
-/// An absolute path. The empty path is the current folder.
-fn whole(path: &Path) -> String {
+/// Returns a path as absolute text without a trailing slash. The empty path is the current folder.
+fn absolute_path(path: &Path) -> String {
     let shown = match std::env::current_dir() {
         Ok(here) if path.as_os_str().is_empty() => here,
         _ => std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf()),
@@ -63,7 +63,8 @@ fn whole(path: &Path) -> String {
     shown.display().to_string().trim_end_matches('/').to_string()
 }
 
-fn texts(items: impl IntoIterator<Item = impl AsRef<str>>) -> Option<Binding> {
+/// Wraps strings as the binding of a list, always `Some`.
+fn list_binding(items: impl IntoIterator<Item = impl AsRef<str>>) -> Option<Binding> {
     Some(Binding::Value(Value::list(items.into_iter().map(Value::str))))
 }
 
@@ -90,23 +91,24 @@ pub(super) fn lookup(scope: &Levels, name: &str) -> Option<Binding> {
         "ansible_verbosity" => return value(i64::from(fleet.options.verbosity)),
         "ansible_run_tags" => {
             let tags = &fleet.options.tags;
-            return if tags.is_empty() { texts(["all"]) } else { texts(tags) };
+            return if tags.is_empty() { list_binding(["all"]) } else { list_binding(tags) };
         }
-        "ansible_skip_tags" => return texts(&fleet.options.skip_tags),
+        "ansible_skip_tags" => return list_binding(&fleet.options.skip_tags),
         "ansible_limit" => return fleet.options.limit.as_ref().and_then(|l| value(l.as_str())),
         // Inventories set `ansible_python_interpreter` to it.
         "ansible_playbook_python" => return value(crate::inventory::python().unwrap_or_else(|| "/usr/bin/python3".into())),
         "ansible_config_file" => return Some(Binding::Value(Value::Null)),
         "ansible_version" => return Some(Binding::Value(version())),
         "ansible_inventory_sources" => {
-            return texts(read(&fleet.inventory).sources.iter().map(|p| p.display().to_string()));
+            return list_binding(read(&fleet.inventory).sources.iter().map(|p| p.display().to_string()));
         }
         _ => {}
     }
-    of_host(scope, name).or_else(|| of_play(scope, name)).or_else(|| of_role(scope, name))
+    host_variable(scope, name).or_else(|| play_variable(scope, name)).or_else(|| role_variable(scope, name))
 }
 
-fn of_host(scope: &Levels, name: &str) -> Option<Binding> {
+/// Looks up a magic variable of the host, such as `inventory_hostname`, `group_names` or `ansible_facts`.
+fn host_variable(scope: &Levels, name: &str) -> Option<Binding> {
     let host = scope.host.as_ref()?;
     match name {
         "inventory_hostname" => Some(Binding::Value(Value::Str(host.name.clone()))),
@@ -114,7 +116,7 @@ fn of_host(scope: &Levels, name: &str) -> Option<Binding> {
         "group_names" => {
             let names = read(&scope.fleet.inventory).groups_of(&host.name);
             let implicit = !read(&scope.fleet.inventory).hosts.contains_key(&*host.name);
-            texts(if names.is_empty() && !implicit { vec!["ungrouped".to_string()] } else { names })
+            list_binding(if names.is_empty() && !implicit { vec!["ungrouped".to_string()] } else { names })
         }
         "ansible_facts" => {
             let to_come = || scope.pending.as_ref().and_then(|pending| pending.all_facts());
@@ -183,14 +185,16 @@ const SAME: [&[&str]; 8] = [
     &["ansible_become_password", "ansible_become_pass"],
 ];
 
-/// A setting of the connection that the user gave under another of its names. Tasks see it, but `hostvars` does not.
+/// Looks up a connection variable by its aliases, such as `ansible_ssh_host` for `ansible_host`. Tasks see the result, but `hostvars` does
+/// not.
 pub(super) fn otherwise_named(scope: &Levels, name: &str) -> Option<Binding> {
     scope.play.as_ref()?;
     let names = SAME.iter().find(|names| names.contains(&name))?;
     names.iter().filter(|other| **other != name).find_map(|other| scope.leveled(other))
 }
 
-/// A default of the connection that neither the inventory nor the playbook sets. Tasks see it, but `hostvars` does not.
+/// Returns the default of a connection variable (`ansible_host`, `ansible_user`, `ansible_connection` …) that no variable sets, from
+/// keywords and options. Tasks see it, but `hostvars` does not.
 pub(super) fn way(scope: &Levels, name: &str) -> Option<Binding> {
     let host = scope.host_name().filter(|_| scope.play.is_some())?;
     let implicit = || host == "localhost" && !read(&scope.fleet.inventory).hosts.contains_key(host);
@@ -220,18 +224,19 @@ pub(super) fn way(scope: &Levels, name: &str) -> Option<Binding> {
     }
 }
 
-fn of_play(scope: &Levels, name: &str) -> Option<Binding> {
+/// Looks up a magic variable of the play, such as `playbook_dir` or `ansible_play_hosts`.
+fn play_variable(scope: &Levels, name: &str) -> Option<Binding> {
     let play = scope.play.as_ref()?;
     match name {
-        "playbook_dir" => value(whole(&play.dir)),
+        "playbook_dir" => value(absolute_path(&play.dir)),
         "ansible_play_hosts_all" => Some(Binding::Value(play.shown().all)),
         "ansible_play_batch" => Some(Binding::Value(play.shown().batch)),
         "ansible_play_hosts" | "play_hosts" => Some(Binding::Value(play.shown().active)),
         "ansible_play_name" => value(play.name.as_str()),
-        "role_names" | "ansible_play_role_names" => texts(roles(play, |r| !r.dependency)),
-        "ansible_dependent_role_names" => texts(roles(play, |r| r.dependency).into_iter().collect::<IndexSet<String>>()),
-        "ansible_role_names" => texts(roles(play, |_| true).into_iter().collect::<BTreeSet<String>>()),
-        "ansible_search_path" => texts(scope.search_path("").iter().map(|p| whole(p)).collect::<IndexSet<String>>()),
+        "role_names" | "ansible_play_role_names" => list_binding(roles(play, |r| !r.dependency)),
+        "ansible_dependent_role_names" => list_binding(roles(play, |r| r.dependency).into_iter().collect::<IndexSet<String>>()),
+        "ansible_role_names" => list_binding(roles(play, |_| true).into_iter().collect::<BTreeSet<String>>()),
+        "ansible_search_path" => list_binding(scope.search_path("").iter().map(|p| absolute_path(p)).collect::<IndexSet<String>>()),
         _ => None,
     }
 }
@@ -241,7 +246,8 @@ fn roles(play: &PlayInstance, wanted: impl Fn(&RoleInstance) -> bool) -> Vec<Str
     read(&play.used).iter().filter(|used| wanted(&used.instance)).map(|used| used.instance.full_name()).collect()
 }
 
-fn of_role(scope: &Levels, name: &str) -> Option<Binding> {
+/// Looks up a magic variable of the task's role, such as `role_name` or `role_path`.
+fn role_variable(scope: &Levels, name: &str) -> Option<Binding> {
     let role = scope.context.as_ref()?.role.as_ref()?;
     // Only imports and includes count as parents, and not dependencies.
     let parent = |r: &Arc<RoleInstance>| r.parent.clone().filter(|_| !r.dependency);
@@ -253,14 +259,14 @@ fn of_role(scope: &Levels, name: &str) -> Option<Binding> {
         "role_name" => value(role.short_name()),
         "ansible_role_name" => value(role.full_name()),
         "ansible_collection_name" => Some(Binding::Value(role.collection().map_or(Value::Null, Value::from))),
-        "role_path" => value(whole(&role.role.path)),
-        "ansible_parent_role_names" => texts(parents().iter().map(|r| r.full_name())),
-        "ansible_parent_role_paths" => texts(parents().iter().map(|r| r.role.path.display().to_string())),
+        "role_path" => value(absolute_path(&role.role.path)),
+        "ansible_parent_role_names" => list_binding(parents().iter().map(|r| r.full_name())),
+        "ansible_parent_role_paths" => list_binding(parents().iter().map(|r| r.role.path.display().to_string())),
         _ => None,
     }
 }
 
-/// This version as playbooks check it.
+/// Returns the value of `ansible_version`: the ansible-core version that this program stands in for.
 fn version() -> Value {
     let mut map = Map::default();
     map.insert(Value::str("full"), ANSIBLE_CORE_VERSION.into());

@@ -53,14 +53,14 @@ pub struct PendingView {
 }
 
 impl PendingView {
-    /// A view from behind steps with these effects.
+    /// Creates the view for a task that is evaluated while earlier steps with these expected effects are still running.
     pub fn new(effects: Vec<Arc<ExpectedEffects>>, other_hosts_pending: bool) -> PendingView {
         let setting_variables = effects.iter().filter(|effects| !effects.variables.is_empty()).cloned().collect();
         let facts = effects.iter().map(|effects| effects.facts).max().unwrap_or_default();
         PendingView { effects, setting_variables, facts, other_hosts_pending, ..PendingView::default() }
     }
 
-    /// A fresh view from behind one more step.
+    /// Creates a fresh view with the pending steps of `view`, if any, plus one more step with these effects.
     #[must_use]
     pub fn behind_one_more(view: Option<&PendingView>, effects: Arc<ExpectedEffects>) -> PendingView {
         let all = view.iter().flat_map(|view| view.effects().iter().cloned()).chain([effects]).collect();
@@ -112,7 +112,7 @@ impl PendingView {
         is_settled
     }
 
-    /// Notes that a file of the controller was looked for.
+    /// Notes that the evaluation looked for a file on the controller, which invalidates it if a pending step may write such files.
     pub(super) fn read_controller_files(&self) {
         self.is_void.fetch_or(self.effects().iter().any(|effects| effects.writes_controller_files), Ordering::Relaxed);
     }
@@ -131,7 +131,7 @@ impl PendingView {
         Some(Binding::Value(value.clone().unwrap_or_else(|| self.not_known_yet(name))))
     }
 
-    /// What stands for a fact that an earlier step may report.
+    /// Returns an unknown value, and invalidates the evaluation, if a pending step may report this fact. Otherwise returns `None`.
     pub(super) fn fact(&self, name: &str) -> Option<Binding> {
         let is_expected = match self.facts {
             ExpectedFacts::None => false,
@@ -141,11 +141,13 @@ impl PendingView {
         (is_expected && !self.is_settled() && facts::counts(name)).then(|| Binding::Value(self.not_known_yet(name)))
     }
 
-    /// What stands for `ansible_facts` while an earlier step may report some.
+    /// Returns an unknown value for `ansible_facts`, and invalidates the evaluation, if a pending step may report facts. Otherwise returns
+    /// `None`.
     pub(super) fn all_facts(&self) -> Option<Binding> {
         (self.facts != ExpectedFacts::None && !self.is_settled()).then(|| Binding::Value(self.not_known_yet("ansible_facts")))
     }
 
+    /// Invalidates the evaluation and returns an unknown value for `name`.
     fn not_known_yet(&self, name: &str) -> Value {
         self.is_void.store(true, Ordering::Relaxed);
         Value::unknown(name)

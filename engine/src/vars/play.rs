@@ -74,7 +74,8 @@ pub struct RoleRun {
 }
 
 impl RoleRun {
-    /// Returns true if another use with these keywords asks for the same.
+    /// Returns true if `other` with these keywords duplicates this use: same role, parameters, variables, conditions, tags and other
+    /// keywords. Is false if this use is an import or include.
     pub fn is_repeated_by(&self, other: &RoleInstance, keywords: &playbook::Keywords) -> bool {
         let raw = |nodes: &[Node]| nodes.iter().map(Node::raw).collect::<Vec<Value>>();
         let Some(own) = &self.keywords else { return false };
@@ -86,12 +87,13 @@ impl RoleRun {
             && raw(&own.tags) == raw(&keywords.tags)
     }
 
-    /// The first use that asks for the same.
+    /// Returns the play's first use of this role with the same parameters, which may be this one.
     pub fn root(&self) -> Arc<RoleInstance> {
         self.instance.first.clone().unwrap_or_else(|| self.instance.clone())
     }
 }
 
+/// Returns true if two variable lists have the same names and unrendered values, in the same order.
 fn same(a: &playbook::Vars, b: &playbook::Vars) -> bool {
     a.len() == b.len() && a.iter().zip(b).all(|(x, y)| x.0 == y.0 && x.1.raw() == y.1.raw())
 }
@@ -138,7 +140,8 @@ pub struct VisibleHosts {
 }
 
 impl PlayInstance {
-    /// The magic variables for the current hosts.
+    /// Returns the host lists behind `ansible_play_hosts_all`, `ansible_play_hosts` and `ansible_play_batch`, cached until a host leaves
+    /// the play.
     pub fn shown(&self) -> VisibleHosts {
         let gone = read(&self.gone);
         let mut shown = lock(&self.shown);

@@ -92,7 +92,7 @@ impl HostScope {
         self.with(|levels| levels.context = Some(context))
     }
 
-    /// The scope of another host, outside of the task.
+    /// Returns this scope for another host, without the task's context (its role, `vars` and keywords).
     #[must_use]
     pub fn elsewhere(&self, host: &str) -> HostScope {
         let host = Some(self.fleet.memory(host));
@@ -159,7 +159,7 @@ impl Levels {
         std::iter::successors(self.context.as_ref().and_then(|c| c.role.as_ref()), |role| role.parent.as_ref())
     }
 
-    /// These roles and then those of the play, the last one first.
+    /// Calls `take` for the task's role and its parents, then for the play's roles, last first, until it breaks.
     fn each_role(&self, take: &mut dyn FnMut(&RoleInstance) -> ControlFlow<()>) -> ControlFlow<()> {
         self.roles().try_for_each(|role| take(role))?;
         self.play.iter().try_for_each(|play| read(&play.roles).iter().rev().try_for_each(|role| take(role)))
@@ -172,7 +172,7 @@ impl Levels {
         self.below_set(name, take)
     }
 
-    /// The levels below `register` and `set_fact`.
+    /// Passes to `take` the values of `name` in the precedence levels below `register` and `set_fact`, highest first.
     fn below_set(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         let below = |take: &mut Take<'_>| {
             self.included(name, take)?;
@@ -183,7 +183,8 @@ impl Levels {
         below(take)
     }
 
-    /// In a plan, a value of a lower level is unknown if a variable that may be set would override it.
+    /// In a plan, passes an unknown value to `take` if the levels `below` define `name` and a task that may run would override it. `whence`
+    /// looks up such a task.
     fn hidden_by(
         &self,
         name: &str,
@@ -207,7 +208,8 @@ impl Levels {
         })
     }
 
-    /// Levels 19 to 22: tasks, roles' parameters and extra variables.
+    /// Passes to `take` the values of `name` in precedence levels 22 to 19: extra variables, loop variables, include and role parameters,
+    /// `set_fact` and `register`.
     fn set_for_task(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         if let Some(found) = self.fleet.extra.get(name) {
             take(found.clone())?;
@@ -238,7 +240,7 @@ impl Levels {
         ControlFlow::Continue(())
     }
 
-    /// Levels 15 to 18: `include_vars`, blocks, tasks and roles.
+    /// Passes to `take` the values of `name` in precedence levels 18 to 15: `include_vars`, then the `vars` of tasks, blocks and roles.
     fn included(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         if let Some(host) = &self.host
             && let Some(node) = read(&host.included).get(name)
@@ -258,7 +260,7 @@ impl Levels {
         })
     }
 
-    /// Levels 12 to 14: the play.
+    /// Passes to `take` the values of `name` in precedence levels 14 to 12: the play's `vars_files`, `vars_prompt` and `vars`.
     fn set_by_play(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         let Some(play) = &self.play else { return ControlFlow::Continue(()) };
         let files = read(&play.files);
@@ -270,7 +272,8 @@ impl Levels {
         each([&play.vars], name, take)
     }
 
-    /// Levels 2 to 11: facts, inventory, role defaults.
+    /// Passes to `take` the values of `name` in precedence levels 11 to 2: facts, inventory, role defaults. With `as_told`, facts come
+    /// last.
     fn known_of_host(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         if !self.as_told {
             self.said_by_host(name, take)?;
@@ -284,7 +287,7 @@ impl Levels {
         if self.as_told { self.said_by_host(name, take) } else { ControlFlow::Continue(()) }
     }
 
-    /// Level 11: facts.
+    /// Passes to `take` the host's fact of this name (precedence level 11), after an unknown value if a pending step may report it.
     fn said_by_host(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         let Some(host) = &self.host else { return ControlFlow::Continue(()) };
         if let Some(to_come) = self.pending.as_ref().and_then(|pending| pending.fact(name)) {
@@ -326,11 +329,12 @@ fn first(search: impl FnOnce(&mut Take<'_>) -> ControlFlow<()>) -> Option<Bindin
     found
 }
 
-/// Passes on the value of a name in each of these.
+/// Passes to `take` the value of `name` in each of the variable lists that defines it.
 fn each<'a>(vars: impl IntoIterator<Item = &'a crate::playbook::Vars>, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
     vars.into_iter().try_for_each(|vars| found(last(vars, name), take))
 }
 
+/// Passes `node` to `take` if it is `Some`, else continues the search.
 fn found(node: Option<&Node>, take: &mut Take<'_>) -> ControlFlow<()> {
     node.map_or(ControlFlow::Continue(()), |node| take(Binding::Source(node.clone())))
 }

@@ -59,14 +59,14 @@ impl UncertainVariables {
         self.included.get(name)
     }
 
-    /// What may have set a name that is not surely defined.
+    /// Returns the clause (`which … may set`) that explains why an otherwise undefined variable may exist, or `None` if nothing may set it.
     pub(super) fn whence(&self, name: &str) -> Option<&String> {
         let fact = || self.facts.as_ref().filter(|_| name.starts_with("ansible_") && facts::counts(name));
         let named = self.set.get(name).or_else(|| self.included.get(name)).or_else(|| self.defaults.get(name));
         named.or_else(fact).or(self.any.as_ref())
     }
 
-    /// What may have reported facts.
+    /// Returns the clause that names what may have reported more facts, if anything may have.
     pub(super) fn facts(&self) -> Option<&String> {
         self.facts.as_ref()
     }

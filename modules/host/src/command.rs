@@ -53,7 +53,7 @@ impl Command {
     pub fn new<S: Into<String>>(argv: impl IntoIterator<Item = S>) -> Command {
         Command { argv: argv.into_iter().map(Into::into).collect(), ..Command::default() }
     }
-    /// The same, which nothing is to end but itself.
+    /// Marks the command as uninterruptible: neither a timeout nor the end of the connection or of this process kills it.
     #[must_use]
     pub fn whole(self) -> Command {
         Command { whole: true, ..self }
@@ -145,8 +145,8 @@ pub struct Children {
 }
 
 impl Children {
-    /// Kills what runs, unless it is to come to its end, and lets nothing begin any more; a file that is being written is waited for, a
-    /// short while. Whether something still runs.
+    /// Kills the running program unless it is uninterruptible, blocks new ones, and waits briefly for a file that is being written. Returns
+    /// true if an uninterruptible program still runs.
     pub fn end(&self) -> bool {
         self.ended.store(true, Ordering::SeqCst);
         let lasts = self.running().is_some_and(|running| running.whole);
@@ -160,7 +160,7 @@ impl Children {
         lasts
     }
 
-    /// Lets a file be written whole, unless all is to end.
+    /// Takes the lock that makes `end` wait while a file is written. Fails if `end` has been called.
     pub fn write(&self) -> Result<std::sync::MutexGuard<'_, ()>, ModuleError> {
         let writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         if self.are_ended() { Err(ModuleError::failed("the connection to this host has ended")) } else { Ok(writing) }
@@ -171,7 +171,7 @@ impl Children {
         self.ended.load(Ordering::SeqCst)
     }
 
-    /// Waits a moment to see whether all is to end. A system that shuts down signals one process after another, maybe this one last.
+    /// Waits briefly to see whether `end` is called: a system that shuts down signals one process after another, maybe this one last.
     fn await_end(&self) {
         let began = Instant::now();
         while !self.are_ended() && began.elapsed() < SIGNAL_SPREAD {
@@ -183,6 +183,7 @@ impl Children {
         self.running.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Sends a signal to the process group of the running program, if there is one.
     pub(crate) fn signal(&self, signal: rustix::process::Signal) {
         if let Some(running) = *self.running() {
             // It may be gone already, which is what was wanted.
@@ -198,7 +199,7 @@ pub(crate) struct Surroundings<'a> {
     pub(crate) children: &'a Children,
 }
 
-/// Runs it to its end.
+/// Runs a command and captures its output. Fails if it cannot start, times out or is killed with the connection, but not for its exit code.
 pub(crate) fn run(command: &Command, around: &Surroundings<'_>) -> Result<Output, ModuleError> {
     let (started, own) = (Instant::now(), command.timeout);
     let deadline = own.and_then(|timeout| started.checked_add(timeout)).into_iter().chain(around.deadline).min();
@@ -233,7 +234,7 @@ pub(crate) fn run(command: &Command, around: &Surroundings<'_>) -> Result<Output
     Ok(output)
 }
 
-/// Starts it with pipes, or on a terminal: the side of it that programs see.
+/// Starts a command with pipes, or on `terminal`, the slave side of a pseudo-terminal.
 pub(crate) fn spawn(command: &Command, around: &Surroundings<'_>, terminal: Option<&OwnedFd>) -> Result<Child, ModuleError> {
     start(command, around, terminal, None).map_err(ModuleError::before_anything)
 }
@@ -241,11 +242,13 @@ pub(crate) fn spawn(command: &Command, around: &Surroundings<'_>, terminal: Opti
 /// What a program reads and writes that may outlive this process.
 type Files = [Stdio; 3];
 
+/// Starts a command in its own session and registers it as running. Its streams are `terminal`, else `files`, else pipes; with `files` it
+/// may outlive this process.
 fn start(command: &Command, around: &Surroundings<'_>, terminal: Option<&OwnedFd>, files: Option<Files>) -> Result<Child, ModuleError> {
     let Some((program, arguments)) = command.argv.split_first() else {
         return Err(ModuleError::failed("there is no program to run: the command is empty"));
     };
-    let mut process = std::process::Command::new(place(command, around, program));
+    let mut process = std::process::Command::new(program_path(command, around, program));
     process.arg0(program);
     let copy = |fd: &OwnedFd| fd.try_clone().map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")));
     // Names of files that are no text are handed on as they are.
@@ -303,8 +306,8 @@ fn search_path(own: OsString) -> OsString {
     path
 }
 
-/// Gives a program a session of its own, so that none can ask on the user's terminal but on the one it is given, and unless it is to
-/// come to its end (`dies`), has it end with its parent.
+/// Makes the program start in a session of its own, so that it cannot prompt on the user's terminal, with `terminal` as its controlling
+/// one. If `dies`, it is killed when this process ends.
 fn stand_alone(process: &mut std::process::Command, terminal: Option<OwnedFd>, dies: bool) {
     let parent = rustix::process::getpid();
     let in_child = move || {
@@ -355,8 +358,9 @@ pub(crate) fn cannot_start(command: &Command, around: &Surroundings<'_>, program
     failure.with("rc", error.raw_os_error().unwrap_or(2)).into()
 }
 
-/// Where a program is: a task may set a PATH without the usual folders, which holds for what it runs.
-fn place(command: &Command, around: &Surroundings<'_>, program: &str) -> PathBuf {
+/// Returns the path to execute: `program` itself, or its location in the usual folders if PATH lacks it. A task's own program is looked for
+/// in PATH alone.
+fn program_path(command: &Command, around: &Surroundings<'_>, program: &str) -> PathBuf {
     let usual = || FOLDERS.iter().map(|folder| Path::new(folder).join(program)).find(|path| path.is_file());
     let missing = !command.of_task && !program.contains('/') && !is_in_path(command, around, program);
     missing.then(usual).flatten().unwrap_or_else(|| program.into())
@@ -368,6 +372,7 @@ fn is_in_path(command: &Command, around: &Surroundings<'_>, program: &str) -> bo
     std::env::split_paths(&path).any(|folder| folder.join(program).is_file())
 }
 
+/// Writes `bytes` to a program's stdin in a background thread and closes it, ignoring errors.
 fn feed(mut stdin: std::process::ChildStdin, bytes: Vec<u8>) {
     // A program may end without reading its input: then writing fails, and that is all right.
     std::thread::spawn(move || drop(stdin.write_all(&bytes)));

@@ -52,12 +52,12 @@ impl Machine {
         MACHINES.iter().find(|machine| OS == "linux" && machine.name == name).unwrap_or(&OTHER)
     }
 
-    /// What `uname -sm` tells of, if agents are built for it.
+    /// Returns the machine that the output of `uname -sm` names, or `None` if no agent is published for it.
     pub(crate) fn of(uname: &str) -> Option<&'static Machine> {
         MACHINES.iter().find(|machine| machine.names().any(|name| name == uname))
     }
 
-    /// All that `uname -sm` may say there.
+    /// Returns every output of `uname -sm` that stands for this machine.
     pub(crate) fn names(&self) -> impl Iterator<Item = String> {
         self.processors.iter().map(|processor| format!("{} {processor}", self.system))
     }

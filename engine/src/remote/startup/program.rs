@@ -38,8 +38,8 @@ impl Program {
         Program { path, file, agents: Mutex::new(agents.into_iter().map(Arc::new).collect()), folders, places: Mutex::default() }
     }
 
-    /// The agent for hosts like this machine where the program carries none: one that lies at hand, which is much smaller, else the program
-    /// itself. An older one may lack what the program asks for.
+    /// Returns the agent for hosts like this machine when the program embeds none: an agent file in `folders`, which is much smaller, else
+    /// the program itself. A file older than the program is ignored, since it may lack what the program asks for.
     fn uncarried(path: &Path, file: &Path, folders: &[PathBuf]) -> Executable {
         let own = Machine::own();
         let changed = |path: &Path| path.metadata().and_then(|data| data.modified()).ok();
@@ -49,7 +49,7 @@ impl Program {
         found.map_or_else(|| Executable::at(path, file, own), |agent| Executable::in_folder(&agent, own, is_current))
     }
 
-    /// Another executable, which is its own agent.
+    /// Describes the executable at `path`, rather than the running one. It serves as its own agent.
     pub(crate) fn at(path: &Path) -> Program {
         let agent = Executable::at(path, path, Machine::own());
         let folders = path.parent().map(Path::to_owned).into_iter().collect();
@@ -62,8 +62,8 @@ impl Program {
         }
     }
 
-    /// From now on, a host keeps the agent in this folder where its user's home cannot: what `ansible_remote_tmp` says. The folder becomes
-    /// part of a shell line, so one that the shell would read in another way is left alone.
+    /// Sets the folder (`ansible_remote_tmp`) in which a host keeps the agent if its user's home cannot. The folder becomes part of a shell
+    /// line, so it is ignored unless it starts with `/`, `~/` or `$HOME/` and has no other special characters.
     pub(crate) fn place(&self, host: &str, folder: &str) {
         let folder = folder.strip_prefix("~/").map_or_else(|| folder.to_owned(), |inner| format!("$HOME/{inner}"));
         let plain = |path: &str| path.chars().all(|sign| sign.is_alphanumeric() || "/._-+@%,: ".contains(sign));
@@ -72,7 +72,7 @@ impl Program {
         }
     }
 
-    /// The folder that was named for a host.
+    /// Returns the fallback folder for the agent that `place` set for a host, if any.
     pub(crate) fn place_on(&self, host: &str) -> Option<String> {
         self.places.lock().unwrap_or_else(PoisonError::into_inner).get(host).cloned()
     }
@@ -88,7 +88,8 @@ impl Program {
         Ok(known)
     }
 
-    /// Looks for an agent for a host that none at hand fits, by what `uname -sm` says there.
+    /// Finds the agent file for a host whose `uname -sm` fits no loaded agent, and adds it to the loaded ones. Fails as unreachable if
+    /// there is none.
     pub(crate) fn find(&self, host: &str, uname: &str) -> Result<()> {
         let Some(machine) = Machine::of(uname) else {
             let error = Diagnostic::new(Kind::Unreachable, format!("{host} is a `{uname}` machine, for which there is no agent"));
@@ -96,7 +97,7 @@ impl Program {
         };
         let name = format!("engine-agent-{}", machine.name);
         let found = self.folders.iter().map(|folder| folder.join(&name)).find(|path| path.is_file());
-        let Some(path) = found else { return Err(Box::new(self.missing(host, uname, machine, &name))) };
+        let Some(path) = found else { return Err(Box::new(self.missing_agent_error(host, uname, machine, &name))) };
         let mut agents = self.agents.lock().unwrap_or_else(PoisonError::into_inner);
         // Many hosts may have asked for it at the same time.
         if !agents.iter().any(|agent| agent.machine == machine) {
@@ -105,8 +106,8 @@ impl Program {
         Ok(())
     }
 
-    /// How to get an agent that is neither carried nor found.
-    fn missing(&self, host: &str, uname: &str, machine: &Machine, name: &str) -> Diagnostic {
+    /// Returns the error for an agent that is neither embedded nor found, with the command that builds it.
+    fn missing_agent_error(&self, host: &str, uname: &str, machine: &Machine, name: &str) -> Diagnostic {
         let Machine { target, compiler, .. } = machine;
         let folder = self.folders.first().map_or_else(|| ".".into(), |folder| folder.display().to_string());
         let linker = format!("CARGO_TARGET_{}_LINKER", target.to_uppercase().replace('-', "_"));
@@ -119,6 +120,7 @@ impl Program {
             ))
     }
 
+    /// Lists the folders that are searched for agents, for a message.
     fn places(&self) -> String {
         let places: Vec<String> = self.folders.iter().map(|folder| folder.display().to_string()).collect();
         places.join(" and ")

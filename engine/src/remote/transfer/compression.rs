@@ -22,6 +22,7 @@ pub(in crate::remote) struct Link {
 struct Pace(AtomicU64);
 
 impl Pace {
+    /// Adds a measurement to the moving average of the time per piece.
     fn note(&self, bytes: usize, took: Duration) {
         let piece = (took.as_nanos() as u64).saturating_mul(PIECE as u64) / bytes as u64;
         let before = self.0.load(Ordering::Relaxed);
@@ -30,6 +31,7 @@ impl Pace {
         self.0.store(smoothed.max(1), Ordering::Relaxed);
     }
 
+    /// Returns the average nanoseconds per piece, or `None` before the first measurement.
     fn of_piece(&self) -> Option<u64> {
         Some(self.0.load(Ordering::Relaxed)).filter(|nanoseconds| *nanoseconds > 0)
     }
@@ -40,7 +42,7 @@ impl Link {
         Link { here, sending: Pace::default(), compressing: Pace::default() }
     }
 
-    /// So many bytes were sent in this time.
+    /// Records that sending `bytes` took this long, to estimate the link's speed. Small writes are ignored.
     pub(in crate::remote) fn sent(&self, bytes: usize, took: Duration) {
         // Less is gone at once, into buffers.
         if bytes >= PIECE / 4 {
@@ -67,7 +69,7 @@ impl Compression {
         Compression { link, left_alone: 0 }
     }
 
-    /// The frame as it is to be sent.
+    /// Returns the frame to send: compressed if the link is slow and recent frames shrank, else unchanged.
     pub(in crate::remote) fn frame(&mut self, frame: Vec<u8>) -> Vec<u8> {
         if self.left_alone > 0 {
             self.left_alone -= 1;

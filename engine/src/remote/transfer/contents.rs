@@ -36,7 +36,8 @@ impl Contents {
         self.lock().entry(hash.clone()).or_insert_with(|| Kept::Memory(Arc::new(bytes)));
         hash
     }
-    /// The same of a text that others may have got already.
+    /// Stores a shared text and returns its hash, like `keep`. The hashes of the latest texts are cached, since many hosts get the same
+    /// one.
     pub fn keep_text(&self, text: &Arc<str>) -> String {
         let texts = || self.texts.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, hash)) = texts().iter().find(|(known, _)| Arc::ptr_eq(known, text)) {
@@ -84,7 +85,8 @@ impl Contents {
         }
         Ok(bytes)
     }
-    /// How many bytes are under a hash, and what reads them; a file's content may have changed, which the agent notices by the hash.
+    /// Returns the size of the content under a hash and a reader for it. A file's content may have changed, which the agent notices by the
+    /// hash.
     pub(crate) fn reader(&self, hash: &str) -> Result<(u64, Box<dyn io::Read + Send>), String> {
         let kept = self.lock().get(hash).cloned().ok_or_else(|| format!("no content is kept under {hash}"))?;
         match kept {
@@ -95,7 +97,8 @@ impl Contents {
             },
         }
     }
-    /// Small contents as a whole, but for those that cannot be had, or are larger than they were: they are asked for one by one then.
+    /// Reads the contents under these hashes whole, for one batch. Omits those that are unreadable or exceed `SMALL`: the agent then asks
+    /// for them one by one.
     pub(crate) fn small(&self, hashes: Vec<String>) -> Vec<SmallBlob> {
         let read = |hash: String| {
             let (_, reader) = self.reader(&hash).ok()?;

@@ -20,7 +20,7 @@ impl<T> Default for SharedOnce<T> {
 }
 
 impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
-    /// The value, made unless it is there and alive.
+    /// Returns the cached value if `alive` accepts it. Otherwise waits for the creation in progress, or starts one with `make`.
     pub(crate) async fn obtain<F>(&self, alive: impl Fn(&T) -> bool, make: impl FnOnce() -> F) -> Result<T>
     where
         F: Future<Output = Result<T>> + Send + 'static,
@@ -45,7 +45,7 @@ impl<T: Clone + Send + Sync + 'static> SharedOnce<T> {
         making.await
     }
 
-    /// The value if it is there, or is being made.
+    /// Returns the value, waiting for it if it is being made. Returns `None` if it was never started or has failed.
     pub(crate) async fn awaited(&self) -> Option<T> {
         let making = self.lock().clone();
         making?.await.ok()

@@ -15,40 +15,41 @@ pub struct Console {
 }
 
 impl Console {
-    /// With a log at this path, which is added to.
+    /// Creates a console that also appends its output to the log file at `path`.
     ///
     /// # Errors
-    /// When it cannot be written to.
+    /// The log cannot be opened for writing.
     pub fn logging(path: &Path) -> std::io::Result<Console> {
         let log = crate::source::written::log(path)?;
         let user = ["USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok()).unwrap_or_default();
         Ok(Console { log: Some(Mutex::new(log)), user })
     }
 
-    /// Says something on standard output.
+    /// Prints a line to stdout and adds it to the log.
     pub(super) fn say(&self, text: &str) {
         print_painted(&format!("{text}\n"), true);
         self.note("INFO", text);
     }
 
-    /// Says something on standard error.
+    /// Prints a line to stderr and adds it to the log at `level`.
     pub(super) fn complain(&self, level: &str, text: &str) {
         tell_painted(&format!("{text}\n"), true);
         self.note(level, text);
     }
 
+    /// Appends `text` to the log file, if there is one, in Ansible's log format and without colours.
     fn note(&self, level: &str, text: &str) {
         let text = text.trim_matches('\n');
         let Some(log) = self.log.as_ref().filter(|_| !text.is_empty()) else { return };
         let now = crate::template::local_time("%Y-%m-%d %H:%M:%S,%f");
         let to_milliseconds = &now[..now.len().saturating_sub(3)];
         // Output goes on where a full disk takes no log.
-        let _ = writeln!(lock(log), "{to_milliseconds} p={} u={} n=ansible {level}| {}", std::process::id(), self.user, plain(text));
+        let _ = writeln!(lock(log), "{to_milliseconds} p={} u={} n=ansible {level}| {}", std::process::id(), self.user, strip_colours(text));
     }
 }
 
-/// Without colours.
-fn plain(text: &str) -> String {
+/// Removes ANSI colour codes.
+fn strip_colours(text: &str) -> String {
     let mut parts = text.split("\x1b[");
     let first = parts.next().unwrap_or_default().to_owned();
     parts.fold(first, |out, part| out + part.split_once('m').map_or(part, |(_, rest)| rest))

@@ -32,7 +32,8 @@ impl ResultLayout {
     }
 }
 
-/// The result where it is shown: failures, `debug`, `assert`, and all with `-v`. Starts with ` => `.
+/// Formats the result as ` => …` for the end of a status line: for failures, `debug`, `assert`, and everything with `-v`. Otherwise returns
+/// an empty string.
 pub(super) fn details(style: &Style, layout: ResultLayout, task: &TaskName, result: &TaskResult) -> String {
     let module = short_name(&task.module);
     let failed = matches!(result.status, Status::Failed | Status::Unreachable);
@@ -89,6 +90,7 @@ impl Style {
     }
 }
 
+/// Returns a copy with the keys of all objects sorted, recursively.
 pub(super) fn sorted(json: &serde_json::Value) -> serde_json::Value {
     use serde_json::Value as J;
     match json {
@@ -132,7 +134,7 @@ pub(in crate::report) fn one_line(json: &serde_json::Value) -> String {
     }
 }
 
-/// JSON on one line, with a blank in front of what each level holds.
+/// Formats JSON on one line with sorted keys, as `set_stats` data is printed: indented by one blank a level, with the newlines removed.
 pub(super) fn narrow(json: &serde_json::Value) -> String {
     indented(&sorted(json), 1).replace('\n', "")
 }

@@ -15,6 +15,7 @@ pub(in crate::report) fn of_result(result: &TaskResult, paint: Paint) -> Vec<Str
     diff.as_list().unwrap_or_else(one).iter().filter_map(|entry| shown(entry, paint)).collect()
 }
 
+/// Renders one `diff` entry in colour: its `prepared` text, else a unified diff. Returns `None` if `before` equals `after`.
 fn shown(entry: &Value, paint: Paint) -> Option<String> {
     let painted = |text: &str| lines(text).split_terminator('\n').map(|line| paint_line(line, paint) + "\n").collect::<String>();
     if let Some(prepared) = entry.get("prepared").and_then(Value::as_str) {

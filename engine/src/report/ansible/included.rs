@@ -23,7 +23,7 @@ impl IncludedFiles {
         }
     }
 
-    /// Takes all out: each file, and what is said of it.
+    /// Drains the collected includes, returning each file with its `included: … for <hosts>` line.
     pub(super) fn take(&mut self) -> Vec<(String, String)> {
         let said = |((_, file, item), hosts): (Inclusion, Vec<String>)| {
             let text = format!("included: {file} for {}{item}", hosts.join(", "));

@@ -56,17 +56,18 @@ pub(super) fn now() -> String {
 }
 
 impl JobEvents {
-    /// For a run of this playbook, if ansible-runner started it.
+    /// Starts job events for this playbook if ansible-runner started the program, else returns `None`.
     pub fn wanted(playbook: &str) -> Option<JobEvents> {
         JobEvents::heard_by(playbook, JobEvents::runner().into_iter().collect())
     }
 
-    /// Who tells ansible-runner, if that started this program.
+    /// Returns the listener that writes events for ansible-runner, if that started this program.
     pub fn runner() -> Option<Box<dyn Listener>> {
         JobFiles::wanted().map(|files| Box::new(files) as Box<dyn Listener>)
     }
 
-    /// For a run of this playbook; nothing if nobody listens.
+    /// Starts job events for this playbook and emits `playbook_on_start`. Returns `None` without listeners, or if `/dev/urandom` is
+    /// unreadable.
     pub fn heard_by(playbook: &str, listeners: Vec<Box<dyn Listener>>) -> Option<JobEvents> {
         if listeners.is_empty() {
             return None;
@@ -80,7 +81,7 @@ impl JobEvents {
         Some(events)
     }
 
-    /// Which hosts plays are for, as they are written: every event says so.
+    /// Stores the host pattern of each play, keyed by play name, for the `play_pattern` field of events.
     pub(super) fn know_patterns(&self, patterns: HashMap<String, String>) {
         lock(&self.state).patterns = patterns;
     }
@@ -97,7 +98,8 @@ impl JobEvents {
         format!("{}-{}-{}-{}-{}", &hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..])
     }
 
-    /// Tells of an event; what `say` prints is its output.
+    /// Emits an event to all listeners, adding the playbook's and play's fields and a UUID. `say` prints the event's output and runs at
+    /// most once.
     fn tell(&self, event: &str, data: Json, say: impl FnOnce()) {
         let Json::Object(own) = data else { return };
         let uuid = own.get("uuid").and_then(Json::as_str).map_or_else(|| self.name(), str::to_owned);
@@ -117,8 +119,8 @@ impl JobEvents {
         around(&self.listeners, &JobEvent { name: event.to_owned(), data }, &mut once);
     }
 
-    /// What events say of a task.
-    fn task(&self, task: &TaskName) -> Map<String, Json> {
+    /// Returns the event fields that describe a task (name, UUID, action, arguments, path, role), assigning its UUID on first use.
+    fn task_fields(&self, task: &TaskName) -> Map<String, Json> {
         let known = lock(&self.state).tasks.get(&task.id).cloned();
         let uuid = known.unwrap_or_else(|| {
             let uuid = self.name();
@@ -142,9 +144,9 @@ impl JobEvents {
         data
     }
 
-    /// A task begins: its heading is printed by `say`.
+    /// Emits `playbook_on_task_start`; `say` prints the task's heading.
     pub(in crate::report) fn begin_task(&self, task: &TaskName, say: impl FnOnce()) {
-        let mut data = self.task(task);
+        let mut data = self.task_fields(task);
         // Where hosts do not wait for each other, a task begins more than once.
         let is_first = lock(&self.state).begun.insert(task.id);
         let uuid = if is_first { data["task_uuid"].clone() } else { json!(self.name()) };
@@ -154,12 +156,12 @@ impl JobEvents {
         self.tell("playbook_on_task_start", Json::Object(data), say);
     }
 
-    /// A file was included, as `say` prints it.
+    /// Emits `playbook_on_include` for a file; `say` prints its line.
     pub(super) fn include(&self, file: &str, say: impl FnOnce()) {
         self.tell("playbook_on_include", json!({"included_file": file}), say);
     }
 
-    /// A play begins, also one that nobody plays.
+    /// Resets the per-play state and emits `playbook_on_play_start`, also for a play that matches no hosts.
     fn begin_play(&self, play: &str, say: impl FnOnce()) {
         let uuid = self.name();
         // A play without a name is called by its pattern.
@@ -174,7 +176,8 @@ impl JobEvents {
         self.tell("playbook_on_play_start", json!({"uuid": uuid, "name": play, "pattern": pattern}), say);
     }
 
-    /// An event of the run, with what `say` prints of it. `head` prints the heading of its task, if that is still to come.
+    /// Translates an event of the run into job events and emits them around `say`, which prints its output. `head` prints the heading of
+    /// its task, if that is still to come.
     pub(in crate::report) fn around(&self, event: &Event, head: impl FnOnce(&TaskName), say: impl FnOnce()) {
         let _turn = lock(&self.turn);
         match event {
@@ -186,13 +189,13 @@ impl JobEvents {
             Event::TaskStarted { task, host } if short_name(&task.module) != "meta" => {
                 head(task);
                 lock(&self.state).began.insert(host.clone(), now());
-                self.of_host("runner_on_start", task, host, Map::new(), say);
+                self.emit_host_event("runner_on_start", task, host, Map::new(), say);
             }
             Event::ItemDone { task, host, result } => {
                 head(task);
-                self.of_host(&format!("runner_item_on_{}", ending(result)), task, host, outcome(result), say);
+                self.emit_host_event(&format!("runner_item_on_{}", ending(result)), task, host, result_fields(result), say);
             }
-            Event::Retry { task, host, .. } => self.of_host("runner_retry", task, host, Map::new(), say),
+            Event::Retry { task, host, .. } => self.emit_host_event("runner_retry", task, host, Map::new(), say),
             Event::TaskDone { task, host, result } if short_name(&task.module) != "meta" => {
                 head(task);
                 if result.status == Status::Failed
@@ -200,9 +203,9 @@ impl JobEvents {
                     && result.value.get("reason").is_some()
                 {
                     // The task has worked, as Ansible sees it; what fails after it is the file or role that it names.
-                    self.of_host("runner_on_ok", task, host, Map::from_iter([("res".to_owned(), json!({"changed": false}))]), || {});
+                    self.emit_host_event("runner_on_ok", task, host, Map::from_iter([("res".to_owned(), json!({"changed": false}))]), || {});
                 }
-                let mut data = outcome(result);
+                let mut data = result_fields(result);
                 data.insert("remote_addr".into(), json!(host));
                 data.insert("start".into(), json!(lock(&self.state).began.remove(host)));
                 data.insert("end".into(), json!(now()));
@@ -211,14 +214,14 @@ impl JobEvents {
                 if result.status == Status::Failed {
                     data.insert("ignore_errors".into(), json!(result.ignored));
                 }
-                self.of_host(&format!("runner_on_{}", ending(result)), task, host, data, say);
+                self.emit_host_event(&format!("runner_on_{}", ending(result)), task, host, data, say);
             }
             // What belongs to no event is output like any other.
             _ => say(),
         }
     }
 
-    /// What is no event of the run, with what `say` prints of it.
+    /// Emits the job event for a notice (handler notified, prompt, async poll, no hosts left); `say` prints its output.
     pub(in crate::report) fn notice(&self, notice: &Notice, say: impl FnOnce()) {
         let _turn = lock(&self.turn);
         match notice {
@@ -233,20 +236,21 @@ impl JobEvents {
                     Some(_) => ("ok", true),
                 };
                 let result = json!({"ansible_job_id": job, "started": true, "finished": finished});
-                self.of_host(&format!("runner_on_async_{ending}"), task, host, Map::from_iter([("res".to_owned(), result)]), say);
+                self.emit_host_event(&format!("runner_on_async_{ending}"), task, host, Map::from_iter([("res".to_owned(), result)]), say);
             }
             Notice::TooManyFailed => self.tell("playbook_on_no_hosts_remaining", json!({}), say),
         }
     }
 
-    fn of_host(&self, event: &str, task: &TaskName, host: &str, data: Map<String, Json>, say: impl FnOnce()) {
-        let mut all = self.task(task);
+    /// Emits an event with the fields of the task and the host added to `data`.
+    fn emit_host_event(&self, event: &str, task: &TaskName, host: &str, data: Map<String, Json>, say: impl FnOnce()) {
+        let mut all = self.task_fields(task);
         all.insert("host".into(), json!(host));
         all.extend(data);
         self.tell(event, Json::Object(all), say);
     }
 
-    /// The end of the run; `artifacts` is what `set_stats` gave it.
+    /// Emits `playbook_on_stats` with the counts per host; `artifacts` is the data of `set_stats`, and `say` prints the recap.
     pub(in crate::report) fn end(&self, counts: &[(String, Counts)], artifacts: &Json, say: impl FnOnce()) {
         let _turn = lock(&self.turn);
         let of = |count: fn(&Counts) -> usize| -> Json {
@@ -262,7 +266,7 @@ impl JobEvents {
     }
 }
 
-/// The end of an event's name.
+/// Returns the suffix of the event name for a result's status, such as `failed` in `runner_on_failed`.
 fn ending(result: &TaskResult) -> &'static str {
     match result.status {
         Status::Failed => "failed",
@@ -272,12 +276,12 @@ fn ending(result: &TaskResult) -> &'static str {
     }
 }
 
-/// A result, which holds no secrets.
-fn outcome(result: &TaskResult) -> Map<String, Json> {
+/// Returns event data with the task's return value, which holds no secrets, under `res`.
+fn result_fields(result: &TaskResult) -> Map<String, Json> {
     Map::from_iter([("res".to_owned(), result.value.to_json())])
 }
 
-/// Tells the first listener, within whose answer the others are told.
+/// Passes an event to all listeners, nested so that the first wraps the others and `say` runs innermost.
 fn around(listeners: &[Box<dyn Listener>], event: &JobEvent, say: &mut dyn FnMut()) {
     match listeners.split_first() {
         Some((first, others)) => first.hear(event, &mut || around(others, event, say)),

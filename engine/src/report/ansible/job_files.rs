@@ -20,12 +20,14 @@ pub(super) struct JobFiles {
     folder: PathBuf,
 }
 
+/// Returns an environment variable, or `None` if it is unset or empty.
 fn variable(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
 impl JobFiles {
-    /// Into the folder that ansible-runner names, if it started this program.
+    /// Creates the `job_events` folder that ansible-runner names and returns a writer for it. Returns `None` if ansible-runner did not
+    /// start this program, or the folder cannot be created.
     pub(super) fn wanted() -> Option<JobFiles> {
         let folder = PathBuf::from(variable("AWX_ISOLATED_DATA_DIR")?).join("job_events");
         if variable("ANSIBLE_STDOUT_CALLBACK").as_deref() != Some("awx_display") {
@@ -35,7 +37,8 @@ impl JobFiles {
         Some(JobFiles { folder })
     }
 
-    /// ansible-runner looks for the file as soon as it has read the mark.
+    /// Writes an event to `<uuid>-partial.json` atomically, since ansible-runner looks for the file as soon as it has read the mark.
+    /// Ignores errors.
     fn write(&self, uuid: &str, event: &Json) {
         let path = self.folder.join(format!("{uuid}-partial.json"));
         let staged = path.with_extension("json.tmp");
@@ -73,7 +76,7 @@ impl Listener for JobFiles {
     }
 }
 
-/// Data that a terminal does not show: the cursor goes back over it, and the line is cleared.
+/// Encodes `data` in base64 between ANSI codes that hide it on a terminal: ansible-runner's delimiter of an event's output.
 fn mark(data: &Json) -> String {
     let coded = STANDARD.encode(data.to_string());
     let mut out = String::from("\x1b[K");

@@ -4,7 +4,7 @@ use super::banner;
 use crate::event::{Notice, Status};
 use crate::report::legible::line;
 
-/// Says what is no event.
+/// Returns Ansible's output for a notice (`ASYNC …`, `NO MORE HOSTS LEFT`), or `None` if it prints nothing for it.
 pub(super) fn told(notice: &Notice) -> Option<String> {
     match notice {
         Notice::Background { host, job, status, .. } => {

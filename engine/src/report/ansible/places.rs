@@ -6,7 +6,7 @@ use crate::report::legible::{line, lines};
 use crate::source::Place;
 use std::fmt::Write;
 
-/// Where a task stands.
+/// Returns Ansible's `task path: <file>:<line>` line for a task.
 pub(super) fn path_line(task: &TaskName) -> String {
     match task.at.as_ref().and_then(|at| Some((std::path::absolute(at.source.path()).ok()?, at.line))) {
         Some((path, number)) => format!("task path: {}:{number}", line(&path.display().to_string())),
@@ -14,14 +14,15 @@ pub(super) fn path_line(task: &TaskName) -> String {
     }
 }
 
-/// Why a run ended before its tasks could say so.
+/// Formats an error as Ansible's `[ERROR]` block, with source excerpt, notes and hints.
 pub fn complaint(error: &Diagnostic) -> String {
     let place = error.place.as_ref().map(|place| excerpt(place, true)).unwrap_or_default();
     let more: String = error.notes.iter().chain(&error.hints).map(|more| format!("{}\n", lines(more))).collect();
     format!("[ERROR]: {}\n{place}{more}", lines(error.words()))
 }
 
-/// A place with its line and the two before it.
+/// Formats `Origin: <file>:<line>:<column>`, followed by that source line and the two before it if `quotes` is true and the source is not
+/// secret.
 pub(super) fn excerpt(place: &Place, quotes: bool) -> String {
     let path = std::path::absolute(place.source.path()).unwrap_or_else(|_| place.source.path().to_path_buf());
     let mut text = format!("Origin: {}:{}:{}\n\n", line(&path.display().to_string()), place.line, place.column);

@@ -18,11 +18,13 @@ fn now() -> String {
     crate::plan::saved::now()
 }
 
-fn begun(name: &str, id: &str, path: &str) -> Json {
+/// Returns the JSON entry of a play or task that starts at this moment.
+fn started_entry(name: &str, id: &str, path: &str) -> Json {
     json!({"name": name, "id": id, "path": path, "duration": {"start": now()}})
 }
 
 impl JsonOutput {
+    /// Records a host's result under its task in the current play, with each flag in `more` (such as `failed`) set to true.
     fn result(&self, data: &Map<String, Json>, more: &[&str]) {
         let mut plays = lock(&self.plays);
         let tasks = plays.last_mut().and_then(|play| play["tasks"].as_array_mut());
@@ -36,7 +38,7 @@ impl JsonOutput {
     }
 }
 
-/// What hosts have done, and what `set_stats` gave.
+/// Builds the final JSON document from the plays, the counts per host and the data of `set_stats`.
 fn summary(plays: Vec<Json>, data: &Map<String, Json>) -> Json {
     let hosts = data.get("processed").and_then(Json::as_object).into_iter().flatten().map(|(host, _)| host);
     let count = |name: &str, host: &str| data.get(name).and_then(|of| of.get(host)).cloned().unwrap_or_else(|| json!(0));
@@ -56,11 +58,11 @@ impl Listener for JsonOutput {
         let data = &event.data;
         match event.name.as_str() {
             "playbook_on_play_start" => {
-                let play = begun(text(data, "name"), text(data, "play_uuid"), text(data, "playbook"));
+                let play = started_entry(text(data, "name"), text(data, "play_uuid"), text(data, "playbook"));
                 lock(&self.plays).push(json!({"play": play, "tasks": []}));
             }
             "playbook_on_task_start" => {
-                let new = json!({"task": begun(&task(data), text(data, "task_uuid"), text(data, "task_path")), "hosts": {}});
+                let new = json!({"task": started_entry(&task(data), text(data, "task_uuid"), text(data, "task_path")), "hosts": {}});
                 if let Some(tasks) = lock(&self.plays).last_mut().and_then(|play| play["tasks"].as_array_mut())
                     && !tasks.iter().any(|known| known["task"]["id"] == new["task"]["id"])
                 {

@@ -57,7 +57,7 @@ impl Junit {
         Junit { options, cases: Mutex::default() }
     }
 
-    /// The class of a task that stands at `PATH:LINE`.
+    /// Returns the JUnit `classname` for a task at `PATH:LINE`, as `task_class` and `task_relative_path` shape it.
     fn class(&self, place: &str) -> String {
         let (path, number) = place.rsplit_once(':').unwrap_or((place, ""));
         let path = match &self.options.task_relative_path {
@@ -70,6 +70,7 @@ impl Junit {
         }
     }
 
+    /// Returns `path` relative to `base`. A file outside `base` goes under `replace_out_of_tree_path`, if that is set.
     fn relative(&self, path: &Path, base: &Path) -> PathBuf {
         let shared = path.components().zip(base.components()).take_while(|(one, other)| one == other).count();
         let up = base.components().count() - shared;
@@ -80,7 +81,8 @@ impl Junit {
         }
     }
 
-    fn note(&self, data: &Map<String, Json>, verdict: Verdict) {
+    /// Records a task's result as a test case, unless the options exclude it (setup tasks, `test_case_prefix`).
+    fn add_case(&self, data: &Map<String, Json>, verdict: Verdict) {
         let options = &self.options;
         let named = task(data);
         let is_setup = matches!(text(data, "task_action").rsplit('.').next(), Some("setup" | "gather_facts"));
@@ -105,6 +107,7 @@ impl Junit {
         });
     }
 
+    /// Writes the report to `<output_dir>/<playbook>-<timestamp>.xml`, and only warns if that fails.
     fn write(&self, playbook: &str) {
         let name = Path::new(playbook).file_stem().unwrap_or_default().to_string_lossy().into_owned();
         let folder = &self.options.output_dir;
@@ -147,12 +150,12 @@ impl Listener for Junit {
         let is = |name: &str| data.get(name).is_some_and(|value| *value == Json::Bool(true));
         match event.name.as_str() {
             "runner_on_ok" if self.options.fail_on_change && data["res"]["changed"] == Json::Bool(true) => {
-                self.note(data, Verdict::Failure)
+                self.add_case(data, Verdict::Failure)
             }
-            "runner_on_ok" => self.note(data, Verdict::Passed),
-            "runner_on_skipped" => self.note(data, Verdict::Skipped),
-            "runner_on_failed" if is("ignore_errors") && !self.options.fail_on_ignore => self.note(data, Verdict::Passed),
-            "runner_on_failed" | "runner_on_unreachable" => self.note(data, Verdict::Error),
+            "runner_on_ok" => self.add_case(data, Verdict::Passed),
+            "runner_on_skipped" => self.add_case(data, Verdict::Skipped),
+            "runner_on_failed" if is("ignore_errors") && !self.options.fail_on_ignore => self.add_case(data, Verdict::Passed),
+            "runner_on_failed" | "runner_on_unreachable" => self.add_case(data, Verdict::Error),
             "playbook_on_stats" => self.write(text(data, "playbook")),
             _ => {}
         }

@@ -14,7 +14,7 @@ pub(crate) struct LogPlays {
 }
 
 impl LogPlays {
-    /// Makes the folder if it is missing.
+    /// Creates the callback, and its folder if that is missing. Warns and returns `None` if the folder cannot be created.
     pub(crate) fn new(folder: PathBuf) -> Option<LogPlays> {
         match std::fs::create_dir_all(&folder) {
             Ok(()) => Some(LogPlays { folder }),

@@ -33,8 +33,8 @@ pub(super) fn address(written: &str) -> &str {
     written.rsplit_once('<').map_or(written, |(_, rest)| rest.trim_end().trim_end_matches('>')).trim()
 }
 
-/// Returns true if a text could mean more to a server or a program than an address.
-fn is_wrong(address: &str) -> bool {
+/// Returns true if an address is empty or could inject an SMTP command or a `sendmail` option.
+fn is_unsafe_address(address: &str) -> bool {
     address.is_empty()
         || address.starts_with('-')
         || address.contains(|letter: char| letter.is_whitespace() || letter.is_control() || letter == '>')
@@ -59,7 +59,7 @@ fn header(text: &str) -> String {
     words.iter().map(|word| format!("=?UTF-8?B?{}?=", STANDARD.encode(word))).collect::<Vec<_>>().join("\r\n ")
 }
 
-/// A time in UTC (`2026-12-22T13:41:57Z`) as letters have it.
+/// Converts a UTC timestamp (`2026-12-22T13:41:57Z`) to the format of a mail's `Date` header.
 fn date(time: &str) -> String {
     let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     let part = |from: usize, to: usize| time.get(from..to).unwrap_or_default();
@@ -67,7 +67,7 @@ fn date(time: &str) -> String {
     format!("{} {month} {} {} +0000", part(8, 10), part(0, 4), part(11, 19))
 }
 
-/// An address line's value: only the name before the address may be coded.
+/// Formats addresses for a `From`, `To` or `Cc` header, encoding display names (RFC 2047) apart from the addresses.
 fn addresses(all: &[String]) -> String {
     let one = |written: &String| match written.rsplit_once('<') {
         Some((name, _)) => format!("{} <{}>", header(name.trim()), header(address(written))),
@@ -77,7 +77,7 @@ fn addresses(all: &[String]) -> String {
 }
 
 impl Letter {
-    /// The whole letter (RFC 5322); its text is coded, so that no line of it means anything.
+    /// Builds the whole message (RFC 5322). The body is base64-encoded, so that no line of it has a special meaning.
     fn text(&self, subject: &str, body: &str) -> String {
         let mut head = format!("From: {}\r\nTo: {}\r\n", addresses(std::slice::from_ref(&self.from)), addresses(&self.to));
         if !self.cc.is_empty() {
@@ -94,13 +94,13 @@ impl Letter {
         )
     }
 
-    /// Sends it.
+    /// Sends the mail to all recipients, by SMTP or `sendmail`.
     ///
     /// # Errors
-    /// In the words of the server, or of the program.
+    /// An address is invalid, or delivery fails; the message is the server's or that of `sendmail`.
     pub(super) fn send(&self, subject: &str, body: &str) -> Result<(), String> {
         let all: Vec<&str> = self.to.iter().chain(&self.cc).chain(&self.bcc).map(|one| address(one)).collect();
-        if let Some(wrong) = all.iter().copied().chain([address(&self.from)]).find(|one| is_wrong(one)) {
+        if let Some(wrong) = all.iter().copied().chain([address(&self.from)]).find(|one| is_unsafe_address(one)) {
             return Err(format!("{wrong:?} is no address"));
         }
         let text = self.text(subject, body);

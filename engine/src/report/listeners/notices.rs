@@ -42,7 +42,7 @@ fn status(data: &Map<String, Json>) -> &'static str {
 }
 
 impl Notices {
-    /// The run for programs.
+    /// Builds the JSON summary of the run for the webhook: status, times, user, counts per host and the first failures.
     fn document(&self, data: &Map<String, Json>) -> Json {
         let hosts = data.get("processed").and_then(Json::as_object).into_iter().flatten().map(|(host, _)| {
             let count = |name: &str| data.get(name).and_then(|of| of.get(host)).cloned().unwrap_or_else(|| json!(0));
@@ -66,6 +66,7 @@ impl Notices {
         })
     }
 
+    /// Sends the run's summary to each configured target (webhook, Slack, mail), and only warns if one fails.
     fn send(&self, data: &Map<String, Json>) {
         let document = self.document(data);
         let agent = concat!("engine/", env!("CARGO_PKG_VERSION"));

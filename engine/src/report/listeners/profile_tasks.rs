@@ -30,7 +30,7 @@ struct Measured {
 }
 
 impl ProfileTasks {
-    /// With the plugin's own options.
+    /// Creates the callback. `most` limits the rows of the final table (`None`: all), and `order` is `descending`, `ascending` or `none`.
     pub(crate) fn new(most: Option<usize>, order: String, summary_only: bool) -> ProfileTasks {
         ProfileTasks { most, order, summary_only, began: Instant::now(), tasks: Mutex::default() }
     }
@@ -42,13 +42,14 @@ impl ProfileTasks {
         format!("{line} {}\n", "*".repeat(WIDTH.saturating_sub(line.chars().count() + 1).max(3)))
     }
 
-    /// Ends the task that runs.
+    /// Records and returns the duration of the last task, or zero if there is none.
     fn stop(tasks: &mut [Measured]) -> Duration {
         let Some(last) = tasks.last_mut() else { return Duration::ZERO };
         last.took = last.since.elapsed();
         last.took
     }
 
+    /// Formats the final table of task durations, sorted and limited as configured.
     fn table(&self, tasks: &[Measured]) -> String {
         let mut sorted: Vec<&Measured> = tasks.iter().collect();
         match self.order.as_str() {
@@ -66,7 +67,7 @@ impl ProfileTasks {
     }
 }
 
-/// `0:01:02.345`.
+/// Formats a duration as `0:01:02.345`.
 fn clock(time: Duration) -> String {
     let seconds = time.as_secs();
     format!("{}:{:02}:{:02}.{:03}", seconds / 3600, seconds / 60 % 60, seconds % 60, time.subsec_millis())

@@ -26,7 +26,8 @@ pub(crate) struct PythonCallbacks {
 }
 
 impl PythonCallbacks {
-    /// Starts them; nothing where there are none, or no Python.
+    /// Starts the Python process for these callback plugins; `speaks` means that the first is the stdout callback. Returns `None` if there
+    /// are no plugins, or, with a warning, if they cannot be started.
     pub(crate) fn start(callbacks: &[Callback], speaks: bool, about: &Json) -> Option<PythonCallbacks> {
         let near = &callbacks.first()?.path;
         let all: Vec<Json> = callbacks.iter().map(|one| json!({"name": one.name, "path": one.path, "options": one.options})).collect();
@@ -42,6 +43,7 @@ impl PythonCallbacks {
     }
 }
 
+/// Prints a plugin's output to stdout or stderr.
 fn said(said: Said<'_>) {
     match said {
         Said::Text(text) => print_painted(text, true),

@@ -13,12 +13,12 @@ pub(crate) struct Slack {
     pub(crate) validate_certs: bool,
 }
 
-/// Text that has no meaning of its own there (Slack's documentation, "Escaping text").
+/// Escapes `&`, `<` and `>` for a Slack message (Slack's documentation, "Escaping text").
 pub(super) fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
-/// What hosts have done, as a table.
+/// Formats the counts per host of a `playbook_on_stats` event as a plain-text table.
 pub(super) fn table(data: &Map<String, Json>) -> String {
     let hosts: Vec<&String> = data.get("processed").and_then(Json::as_object).into_iter().flatten().map(|(host, _)| host).collect();
     let width = hosts.iter().map(|host| host.chars().count()).max().unwrap_or_default().max(4);

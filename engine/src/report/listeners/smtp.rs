@@ -23,10 +23,10 @@ impl std::fmt::Debug for Login {
     }
 }
 
-/// Sends a text to all of these addresses.
+/// Sends a complete message by SMTP, over TLS on port 465 and with STARTTLS where offered.
 ///
 /// # Errors
-/// In the server's words.
+/// The connection fails, the server refuses, or a login is given but the server offers no TLS.
 pub(super) fn send(server: &str, port: u16, login: Option<&Login>, from: &str, to: &[&str], text: &str) -> Result<(), String> {
     let failed = |error: std::io::Error| format!("{server}:{port}: {error}");
     let mut addresses = (server, port).to_socket_addrs().map_err(failed)?;
@@ -57,7 +57,7 @@ pub(super) fn send(server: &str, port: u16, login: Option<&Login>, from: &str, t
 struct Conversation<S>(BufReader<S>);
 
 impl<S: Read + Write> Conversation<S> {
-    /// Reads an answer, which begins with this digit.
+    /// Reads one SMTP reply, possibly of several lines. Returns it as `Ok` if its code begins with the digit `kind`, else as `Err`.
     fn expect(&mut self, kind: char) -> Result<String, String> {
         let mut answer = String::new();
         loop {
@@ -75,13 +75,14 @@ impl<S: Read + Write> Conversation<S> {
         }
     }
 
+    /// Sends one SMTP command and returns the reply, whose code must begin with the digit `kind`.
     fn ask(&mut self, line: &str, kind: char) -> Result<String, String> {
         let sent = write!(self.0.get_mut(), "{line}\r\n").and_then(|()| self.0.get_mut().flush());
         sent.map_err(|error| error.to_string())?;
         self.expect(kind)
     }
 
-    /// Says who this is; the answer names what the server can do.
+    /// Sends `EHLO` and returns the reply, which lists the server's extensions, in upper case.
     fn greet(&mut self) -> Result<String, String> {
         let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
         let is_name = !name.is_empty() && name.chars().all(|letter| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-'));
@@ -89,6 +90,7 @@ impl<S: Read + Write> Conversation<S> {
         self.ask(&format!("EHLO {name}"), '2').map(|answer| answer.to_uppercase())
     }
 
+    /// Authenticates if a login is given, sends the envelope and the message, and quits.
     fn deliver(&mut self, login: Option<&Login>, from: &str, to: &[&str], text: &str) -> Result<(), String> {
         if let Some(Login { user, password }) = login {
             self.ask(&format!("AUTH PLAIN {}", STANDARD.encode(format!("\0{user}\0{password}"))), '2')?;

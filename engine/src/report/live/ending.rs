@@ -27,7 +27,7 @@ pub(super) type Failure = (String, Arc<TaskName>, Arc<TaskResult>);
 /// A host, what failed there, and how it is told.
 type Told<'a> = (&'a str, &'a Failure, String);
 
-/// Every failure with what it is about and the host's last lines; hosts that failed alike together.
+/// Formats all failures with their causes and last output, in task order. Hosts that failed alike are grouped.
 pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
     // In the order of the tasks, since hosts come to their ends in any order.
     failures.sort_by(|(a, one, _), (b, other, _)| (one.id, a.len(), a).cmp(&(other.id, b.len(), b)));
@@ -50,7 +50,8 @@ pub(super) fn failures(mut failures: Vec<Failure>, p: Paint) -> String {
     out
 }
 
-/// A text whose hint asks for the key of one host, asking for those of all: what people copy is to help at once.
+/// Rewrites the `ssh-keyscan` hint in `text` to name the addresses from all the messages, so that one copied command helps every host.
+/// Leaves `text` unchanged if a hint has a port option.
 fn with_all_addresses<'a>(text: &str, all: impl Iterator<Item = &'a str>) -> String {
     let asked = |text: &'a str| Some(text.split_once(KEYSCAN)?.1.split_once(" >> ")?.0);
     let addresses: IndexSet<&str> = all.filter_map(asked).collect();
@@ -71,7 +72,7 @@ fn failure_text(task: &TaskName, result: &TaskResult, p: Paint) -> String {
                 let _ = writeln!(out, "  --> {}", task.place);
             }
             out.push_str(&problem.render(p.colour));
-            items(&mut out, &result.value);
+            note_failed_items(&mut out, &result.value);
         }
         None => {
             let _ = writeln!(out, "  --> {}", task.place);
@@ -123,7 +124,7 @@ pub(super) fn totals(counts: &[(String, Counts)], elapsed: Duration, p: Paint) -
     out
 }
 
-/// What a host did, in numbers; what went wrong stands out.
+/// Formats one host's counts, such as `5 ok (2 changed), 1 failed`, with failures in red.
 fn done(c: &Counts, p: Paint) -> String {
     let numbers =
         [(c.failed, "failed", true), (c.unreachable, "unreachable", true), (c.rescued, "rescued", false), (c.ignored, "ignored", false)];
@@ -135,19 +136,21 @@ fn done(c: &Counts, p: Paint) -> String {
     [format!("{} ok{changed}", c.ok)].into_iter().chain(told).collect::<Vec<_>>().join(", ")
 }
 
-/// The failed items of a loop, or the result itself.
+/// Returns the failed items of a loop's result or, without a loop, the result itself if it failed.
 fn failed(value: &Value) -> Vec<Value> {
     let results = value.get("results").and_then(Value::as_list).map(<[Value]>::to_vec);
     let results = results.unwrap_or_else(|| vec![value.clone()]);
     results.into_iter().filter(|v| v.get("failed").is_some_and(Value::truthy)).collect()
 }
 
-fn items(out: &mut String, value: &Value) {
+/// Appends a `note: failed for the item …` line for each failed loop item.
+fn note_failed_items(out: &mut String, value: &Value) {
     for label in failed(value).iter().filter_map(|item| item.get("item")) {
         let _ = writeln!(out, "note: failed for the item {}", brief(label, 60));
     }
 }
 
+/// Appends, for each failed item or result, the last ten lines of stdout and of stderr that its message does not already hold.
 fn last_lines(out: &mut String, value: &Value) {
     for item in failed(value) {
         if let Some(label) = item.get("item") {

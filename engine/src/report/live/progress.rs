@@ -52,21 +52,22 @@ impl Progress {
         }
     }
 
-    /// The lines themselves: what is told stands above them.
+    /// Returns a handle to the progress bars, so that output can be printed above them.
     pub(super) fn bars(&self) -> MultiProgress {
         self.bars.clone()
     }
 
-    /// Something was told.
+    /// Resets the silence timer after output, which postpones the next `running` line in logs.
     pub(super) fn spoke(&mut self) {
         (self.told, self.patience) = (Instant::now(), SILENCE);
     }
 
-    /// As many hosts take part from now on.
+    /// Sets the number of hosts in the current play.
     pub(super) fn expect(&mut self, hosts: usize) {
         self.hosts = hosts;
     }
 
+    /// Marks a host as running a task, and updates its spinner or the shared progress line.
     pub(super) fn begin(&mut self, host: &str, task: &str, tally: &Tally) {
         let many = self.hosts > FEW;
         let bars = &self.bars;
@@ -90,6 +91,7 @@ impl Progress {
         }
     }
 
+    /// Marks a host as idle, and removes its spinner or updates the shared progress line.
     pub(super) fn end(&mut self, host: &str, tally: &Tally) {
         if let Some(bar) = self.active.remove(host).and_then(|active| active.bar) {
             bar.finish_and_clear();
@@ -110,7 +112,7 @@ impl Progress {
 
     /// Writes the line for all hosts: how many have passed the task that the last ones are at, and who these are.
     fn refresh(&mut self, tally: &Tally) {
-        let Some((task, passed, hosts, behind)) = tally.progress().or_else(|| self.first()) else { return };
+        let Some((task, passed, hosts, behind)) = tally.progress().or_else(|| self.initial_progress()) else { return };
         let left = hosts - passed;
         // The last hosts of a task are always named.
         if self.all.is_some() && left > behind.len() && self.refreshed.elapsed() < REFRESH {
@@ -124,13 +126,14 @@ impl Progress {
         self.refreshed = Instant::now();
     }
 
-    /// The first task of all, which no host has passed yet.
-    fn first(&self) -> Option<(&str, usize, usize, Vec<&str>)> {
+    /// Returns the progress before any host has finished a task, in the shape of `Tally::progress`. Returns `None` if no host is active.
+    fn initial_progress(&self) -> Option<(&str, usize, usize, Vec<&str>)> {
         let active = self.active.values().next()?;
         Some((&active.task, 0, self.hosts, Vec::new()))
     }
 
-    /// For logs: whom the run waits for, if nothing was told for long.
+    /// Returns a `running` line for logs that names the hosts and the task being waited for, after a long silence, else `None`. Each such
+    /// line doubles the silence needed for the next.
     pub(super) fn waits(&mut self, tally: &Tally, p: Paint) -> Option<String> {
         let silent = self.told.elapsed();
         if silent < self.patience || self.active.is_empty() {

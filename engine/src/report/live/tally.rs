@@ -24,7 +24,7 @@ pub(super) struct Told {
 }
 
 impl Told {
-    /// The same with the hosts that it is told of.
+    /// Formats the result line for `hosts`: status, hosts, task, duration and details.
     pub(super) fn line(&self, hosts: &str) -> String {
         let time = crate::report::paint::Paint::stderr().dim(&format!("{:.1}s", self.elapsed.as_secs_f64()));
         format!("{}  {hosts}  {}  {time}{}", self.mark, self.task, self.text)
@@ -56,28 +56,29 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    /// A play begins on these hosts. Whatever was left is told.
+    /// Resets the tally for a play on these hosts, and returns the lines still pending from the previous play.
     pub(super) fn begin(&mut self, hosts: &[String]) -> Vec<String> {
         let left = self.end();
         *self = Tally { hosts: hosts.iter().map(|host| (host.clone(), 0)).collect(), ..Tally::default() };
         left
     }
 
-    /// Everything that is left to tell.
+    /// Drains and returns all pending result lines, without waiting for the remaining hosts.
     pub(super) fn end(&mut self) -> Vec<String> {
         self.told += self.open.len();
         self.behind.clear();
-        self.open.drain(..).flat_map(|(_, lines)| written(lines)).collect()
+        self.open.drain(..).flat_map(|(_, lines)| render_lines(lines)).collect()
     }
 
-    /// A host has passed a task, and says this of it; `leaves` if it takes no further part. Returns the lines that are complete.
+    /// Records that a host has finished a task, with its result line if it has one; `leaves` means that it takes no further part. Returns
+    /// the lines of the tasks that all hosts have finished.
     pub(super) fn pass(&mut self, host: &str, task: u32, name: &str, told: Option<Told>, leaves: bool) -> Vec<String> {
         let next = self.told + self.open.len();
         let number = *self.numbers.entry(task).or_insert(next);
         if number == next {
             self.open.push_back((name.to_owned(), Lines::new()));
             if self.open.len() == 1 {
-                self.wait();
+                self.update_behind();
             }
         }
         let mut lines = Vec::new();
@@ -87,7 +88,7 @@ impl Tally {
             (Some(told), None) => {
                 let mut alone = Lines::new();
                 add(&mut alone, host, told);
-                lines = written(alone);
+                lines = render_lines(alone);
             }
             (None, _) => {}
         }
@@ -99,15 +100,15 @@ impl Tally {
             self.behind.remove(host);
         }
         while self.behind.is_empty() && !self.open.is_empty() {
-            lines.extend(self.open.pop_front().into_iter().flat_map(|(_, lines)| written(lines)));
+            lines.extend(self.open.pop_front().into_iter().flat_map(|(_, lines)| render_lines(lines)));
             self.told += 1;
-            self.wait();
+            self.update_behind();
         }
         lines
     }
 
-    /// The hosts that have yet to pass the first task that is not told.
-    fn wait(&mut self) {
+    /// Recomputes `behind`: the hosts that have not finished the oldest unprinted task.
+    fn update_behind(&mut self) {
         let told = self.told;
         self.behind = match self.open.is_empty() {
             true => HashSet::new(),
@@ -115,7 +116,8 @@ impl Tally {
         };
     }
 
-    /// The task that the last hosts are at, how many hosts have passed it, of how many, and some of the others.
+    /// Returns the oldest unprinted task's name, how many hosts have finished it, the number of hosts, and a few that have not finished it.
+    /// Returns `None` if no task is pending.
     pub(super) fn progress(&self) -> Option<(&str, usize, usize, Vec<&str>)> {
         let (name, _) = self.open.front()?;
         let mut behind: Vec<&str> = self.behind.iter().map(String::as_str).take(FEW).collect();
@@ -124,6 +126,8 @@ impl Tally {
     }
 }
 
+/// Adds a host's result to the line of hosts with the same status, task and message, or starts a new line. A line keeps the longest
+/// duration.
 fn add(lines: &mut Lines, host: &str, told: Told) {
     let key = (told.mark.clone(), told.task.clone(), common(&told.text, host));
     let line = lines.entry(key).or_insert_with(|| Line { hosts: Vec::new(), told: told.clone() });
@@ -141,7 +145,8 @@ fn by_name(a: &str, b: &str) -> std::cmp::Ordering {
     (a.len(), a).cmp(&(b.len(), b))
 }
 
-fn written(lines: Lines) -> Vec<String> {
+/// Formats a task's grouped results, one line per group, with failures last.
+fn render_lines(lines: Lines) -> Vec<String> {
     let line = |Line { mut hosts, told }: Line| {
         let count = hosts.len();
         hosts.sort_by(|a, b| by_name(a, b));

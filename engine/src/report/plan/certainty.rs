@@ -24,7 +24,8 @@ pub(crate) struct Certainty<'a> {
 }
 
 impl<'a> Certainty<'a> {
-    /// Places are told from `folder` on.
+    /// Counts a plan's known and unknown entries, and traces each unknown one to the task that causes it. Task locations are relative to
+    /// `folder`.
     pub(crate) fn of(plan: &'a Plan, folder: &str) -> Certainty<'a> {
         let mut counts: IndexMap<Source<'a>, usize> = IndexMap::new();
         let mut decided = HashMap::new();
@@ -47,12 +48,13 @@ impl<'a> Certainty<'a> {
         Certainty { known, open: totals.unknown, deciding, decided }
     }
 
-    /// The earlier task that decides what a task does on a host.
+    /// Returns the earlier task that makes this row unknown until apply, or `None` if the row is known or `task` itself is the cause.
     pub(crate) fn decides(&self, task: Source<'a>, row: &Row) -> Option<Source<'a>> {
         self.decided.get(&std::ptr::from_ref(row)).copied().filter(|source| *source != task)
     }
 
-    /// How much is certain, and a line for each task that decides much, as `source` writes tasks. Nothing where all is.
+    /// Returns a sentence on the share of certain entries, and a line for each task that causes the most unknowns, named by `source`.
+    /// Returns `None` if the whole plan is certain.
     pub(crate) fn told(&self, source: impl Fn(Source<'a>) -> String) -> Option<(String, Vec<String>)> {
         let Certainty { known, open, deciding, .. } = self;
         let all = known + open;
@@ -76,6 +78,7 @@ struct Earlier<'a> {
 }
 
 impl<'a> Earlier<'a> {
+    /// Records `source` as the origin of the task's registered variable, installed packages and commands.
     fn add(&mut self, task: &'a PlannedTask, row: &'a Row, source: Source<'a>) {
         if let Some(name) = &task.register {
             self.results.insert(name, source);
@@ -90,6 +93,7 @@ impl<'a> Earlier<'a> {
         }
     }
 
+    /// Returns the task behind the registered variable, package or command that the reason `why` mentions, if any.
     fn named(&self, why: &str) -> Option<Source<'a>> {
         let after = |word: &str| why.rsplit_once(word).map(|(_, rest)| rest);
         let result = after("depends on ")

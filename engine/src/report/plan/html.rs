@@ -34,7 +34,7 @@ pub struct Page<'a> {
 }
 
 impl Page<'_> {
-    /// The page.
+    /// Renders the self-contained HTML page.
     pub fn render(&self) -> String {
         let summary = match self.timeline {
             None => summary(self.plan),
@@ -69,7 +69,7 @@ impl Page<'_> {
     }
 }
 
-/// The waves of a play.
+/// Renders the waves of a play's rolling update as an HTML `<details>` block.
 fn rollout(rollout: &Rollout) -> String {
     let Rollout { waves, rule, .. } = rollout;
     let hosts: String = waves.iter().map(|hosts| format!("<li>{}</li>", html(hosts))).collect();
@@ -77,12 +77,13 @@ fn rollout(rollout: &Rollout) -> String {
     format!("<details class=\"waves\" open><summary>{title}</summary><ol>{hosts}</ol><p class=\"quiet\">{rule}</p></details>\n")
 }
 
-/// A summary of what was planned as one of what was done.
+/// Rewrites a plan's summary for a finished apply: `Plan:` becomes `Applied:`, `to create` becomes `created`, and so on.
 fn done(summary: &str) -> String {
     let words = [("Plan:", "Applied:"), ("to create", "created"), ("to change", "changed"), ("to remove", "removed"), ("to run", "run")];
     words.iter().fold(summary.to_string(), |text, (planned, done)| text.replace(planned, done))
 }
 
+/// Returns the SHA-256 of `text` in base64, for the page's Content Security Policy.
 fn digest(text: &str) -> String {
     base64::engine::general_purpose::STANDARD.encode(Sha256::digest(text))
 }

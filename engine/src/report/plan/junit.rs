@@ -32,6 +32,8 @@ pub fn render(plan: &Plan) -> String {
     out
 }
 
+/// Returns the XML inside a row's `<testcase>`: a failure, a skip, or its changes as `<system-out>`. Is empty if there is nothing to
+/// report.
 fn inside(row: &Row) -> String {
     let reason = xml(row.reason.as_deref().unwrap_or_default());
     if row.failed {
@@ -50,6 +52,7 @@ fn inside(row: &Row) -> String {
     if said.is_empty() { String::new() } else { format!("<system-out>{}</system-out>", said.join("\n")) }
 }
 
+/// Describes a change as XML-escaped text, such as `create file /etc/motd`.
 fn told(change: &PlannedChange) -> String {
     let verb = match change.action {
         Action::Create => "create",

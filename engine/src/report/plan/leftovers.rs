@@ -6,7 +6,8 @@ use indexmap::IndexSet;
 /// How many are named.
 const FEW: usize = 5;
 
-/// What is left, and the way to see it go; nothing where nothing is. The text is not yet fit for any output.
+/// Returns a message on resources that stay on hosts though undeclared, with a hint at `--prune`, or `None` if there are none. The text is
+/// not escaped.
 pub(crate) fn told(left: &[Left]) -> Option<String> {
     // Two tasks may have declared the same.
     let count: usize = left.iter().map(|left| left.resources.iter().collect::<IndexSet<_>>().len()).sum();

@@ -20,7 +20,7 @@ const WAVES: usize = 20;
 /// The plan in at most `most` bytes: every host is named, what does not fit of the details is counted.
 pub fn render(plan: &Plan, most: usize) -> String {
     let outline = Outline::of(plan);
-    let all = outline.sections(|told, task, row| of_task(&outline, told, task, row));
+    let all = outline.sections(|told, task, row| render_task(&outline, told, task, row));
     let mut head = format!("{MARKER}\n### {}\n", summary(plan));
     if let Some(left) = super::leftovers::told(&plan.left) {
         let _ = writeln!(head, "\n{}", words(&left));
@@ -46,7 +46,7 @@ pub fn render(plan: &Plan, most: usize) -> String {
         }
     }
     let body =
-        |section| outline::grouped(all.told_in(section)).iter().enumerate().map(|(at, (group, told))| under(at, *group, told)).collect();
+        |section| outline::grouped(all.told_in(section)).iter().enumerate().map(|(at, (group, told))| render_group(at, *group, told)).collect();
     let sections: Vec<Section> = all.sections.iter().map(|section| Section::new(&section.hosts, body(section))).collect();
     let own_names = sections.iter().any(|section| section.body.contains(OWN_NAME) || section.body.contains(&words(OWN_NAME)));
     let own_names = own_names.then(|| format!("\n{} stands for the name of each host\n", code(OWN_NAME)));
@@ -90,16 +90,18 @@ impl Section {
         Section { title: format!("<b>{}</b>{count}", within_html(&ranges(hosts))), body }
     }
 
+    /// Returns the bytes that the section takes even when all its details are left out.
     fn least(&self) -> usize {
         self.title.len() + AROUND + NOTE.min(self.body.len())
     }
 
-    /// Bytes of what fails or goes.
+    /// Returns the size in bytes of the section's failures and removals.
     fn alarming(&self) -> usize {
-        resources(&self.body).into_iter().filter(|resource| alarms(resource)).map(str::len).sum()
+        resources(&self.body).into_iter().filter(|resource| fails_or_removes(resource)).map(str::len).sum()
     }
 
-    /// The details, cut between resources where they do not fit.
+    /// Returns the section's body cut to `left` bytes of whole resources, plus a note on how many are left out. Failures and removals are
+    /// kept first.
     fn body_within(&self, left: usize) -> String {
         let room = left + NOTE.min(self.body.len());
         if self.body.len() <= room {
@@ -109,7 +111,7 @@ impl Section {
         let mut chosen = vec![false; resources.len()];
         let mut room = room.saturating_sub(NOTE);
         for first in [true, false] {
-            for (at, resource) in resources.iter().enumerate().filter(|(_, resource)| alarms(resource) == first) {
+            for (at, resource) in resources.iter().enumerate().filter(|(_, resource)| fails_or_removes(resource) == first) {
                 let Some(left) = room.checked_sub(resource.len()) else { break };
                 (room, chosen[at]) = (left, true);
             }
@@ -121,8 +123,8 @@ impl Section {
     }
 }
 
-/// Returns true if something fails or goes.
-fn alarms(resource: &str) -> bool {
+/// Returns true if a resource's Markdown reports a failure or a removal.
+fn fails_or_removes(resource: &str) -> bool {
     resource.lines().any(|line| line.starts_with("- **remove** ") || line.starts_with("- **failed"))
 }
 
@@ -145,8 +147,8 @@ fn resources(body: &str) -> Vec<&str> {
     parts
 }
 
-/// What stands under a role, or under a reason; `at`: which group of its section it is.
-fn under(at: usize, group: Group<'_>, told: &[&TaskSummary<'_>]) -> String {
+/// Renders a group of tasks (of a role, undeclared, or unknown for one reason) under its heading. `at` is the group's index in its section.
+fn render_group(at: usize, group: Group<'_>, told: &[&TaskSummary<'_>]) -> String {
     let mut heading = match group {
         Group::Play if at == 0 => String::new(),
         Group::Play => "**of no role**".to_owned(),
@@ -170,11 +172,13 @@ fn under(at: usize, group: Group<'_>, told: &[&TaskSummary<'_>]) -> String {
     out
 }
 
+/// Formats a task's name and `file:line` as Markdown.
 fn from(task: Source<'_>) -> String {
     format!("{} ({})", words(task.name), code(task.place))
 }
 
-fn of_task(outline: &Outline<'_>, told: &TaskSummary<'_>, task: &PlannedTask, row: &Row) -> String {
+/// Renders a task's failure and changes on one host as Markdown list items.
+fn render_task(outline: &Outline<'_>, told: &TaskSummary<'_>, task: &PlannedTask, row: &Row) -> String {
     let mut out = String::new();
     let reason = row.reason.as_deref().unwrap_or_default();
     if row.failed || row.is_forgiven() && !reason.is_empty() {
@@ -206,6 +210,7 @@ fn of_task(outline: &Outline<'_>, told: &TaskSummary<'_>, task: &PlannedTask, ro
     out
 }
 
+/// Returns the bold verb for an action, or an empty string if the row is known only after apply.
 fn verb(action: Action, row: &Row) -> &'static str {
     match action {
         _ if row.is_unknown() => "",
@@ -216,6 +221,7 @@ fn verb(action: Action, row: &Row) -> &'static str {
     }
 }
 
+/// Appends one change as a Markdown list item with its attributes and diffs. `from` is text for the end of its first line.
 fn resource(out: &mut String, outline: &Outline<'_>, change: &PlannedChange, row: &Row, from: &str) {
     let (mut short, mut long, mut texts) = (Vec::new(), String::new(), String::new());
     for field in change.telling() {
@@ -275,6 +281,7 @@ fn counted(name: &str) -> Option<(&str, &str, &str)> {
     Some((&name[..start], &name[start..end], &name[end..]))
 }
 
+/// Returns `Some` if `next` is the name `one` with its last number increased by one and the same zero padding.
 fn follows(one: &str, next: &str) -> Option<()> {
     let (a, b) = (counted(one)?, counted(next)?);
     let (x, y): (u64, u64) = (a.1.parse().ok()?, b.1.parse().ok()?);

@@ -45,7 +45,7 @@ pub(crate) struct Source<'a> {
 }
 
 impl<'a> Source<'a> {
-    /// Its place is told from `folder` on.
+    /// Returns a task's name without its role, and its location with the prefix `folder` removed.
     pub(crate) fn of(task: &'a PlannedTask, folder: &str) -> Source<'a> {
         Source { name: role(task).1, place: task.place.strip_prefix(folder).unwrap_or(&task.place) }
     }
@@ -79,6 +79,7 @@ pub(crate) struct Sections<'a, T> {
 }
 
 impl<'a, T: Hash + Eq> Sections<'a, T> {
+    /// Groups the entries of hosts into sections, one for each set of hosts that shares entries. Hosts without entries go to `silent`.
     pub(crate) fn of(hosts: impl IntoIterator<Item = (&'a str, Vec<T>)>) -> Sections<'a, T> {
         let (mut told, mut silent) = (IndexSet::new(), Vec::new());
         let mut shared: IndexMap<(usize, usize), Vec<&str>> = IndexMap::new();
@@ -100,7 +101,7 @@ impl<'a, T: Hash + Eq> Sections<'a, T> {
         Sections { told, sections: sections.into_iter().map(|(hosts, told)| Section { hosts, told }).collect(), silent }
     }
 
-    /// What is told in a section, in order.
+    /// Returns the entries of a section, in order.
     pub(crate) fn told_in(&self, section: &Section<'_>) -> Vec<&T> {
         section.told.iter().filter_map(|number| self.told.get_index(*number)).collect()
     }
@@ -117,11 +118,12 @@ pub(crate) struct Outline<'a> {
 }
 
 impl<'a> Outline<'a> {
+    /// Prepares a plan for rendering, with task locations relative to the project's folder.
     pub(crate) fn of(plan: &'a Plan) -> Outline<'a> {
         Outline::from(plan, folder(plan))
     }
 
-    /// With places as they are: what hosts tell may come of several projects.
+    /// Prepares a plan for rendering with task locations unshortened, since its entries may come from several projects.
     pub(crate) fn of_several(plan: &'a Plan) -> Outline<'a> {
         Outline::from(plan, "")
     }
@@ -132,25 +134,26 @@ impl<'a> Outline<'a> {
         Outline { plan, folder, certainty: Certainty::of(plan, folder), bringing }
     }
 
-    /// The number of the note on what may bring a resource before its task does.
+    /// Returns the footnote mark, such as `[1]`, of a change that something else may make before its task does.
     pub(crate) fn note(&self, change: &PlannedChange) -> Option<String> {
         let number = self.bringing.get_index_of(change.brought_by.as_deref()?)?;
         Some(format!("[{}]", number + 1))
     }
 
-    /// The notes themselves.
+    /// Returns the footnotes that the marks of `note` refer to.
     pub(crate) fn notes(&self) -> impl Iterator<Item = String> {
         let note =
             |(number, by): (usize, &&str)| format!("[{}] {by} may do this already; apply then changes only what differs", number + 1);
         self.bringing.iter().enumerate().map(note)
     }
 
-    /// A task as people find it.
+    /// Returns a task's name and short `file:line`, for display.
     pub(crate) fn source(&self, task: &'a PlannedTask) -> Source<'a> {
         Source::of(task, self.folder)
     }
 
-    /// Every host with what the plan says of its tasks; `say` writes the changes of one.
+    /// Summarises each task that has something to report on each host, and groups the hosts that share summaries. `say` renders the changes
+    /// of one task on one host.
     pub(crate) fn sections(&self, say: impl Fn(&TaskSummary<'a>, &'a PlannedTask, &'a Row) -> String) -> Sections<'a, TaskSummary<'a>> {
         let Outline { plan, folder, certainty, .. } = self;
         let of_row = |undeclared: bool, task: &'a PlannedTask, row: &'a Row| {
@@ -201,7 +204,7 @@ fn share_names<'a>(all: impl Iterator<Item = (&'a str, Vec<TaskSummary<'a>>)>) -
     })
 }
 
-/// What a section tells, by what it stands under: what is known in its order, then what is not by its reasons.
+/// Groups task summaries under their headings: known ones in their order, then those known only after apply, by reason.
 pub(crate) fn grouped<'t, 'a>(told: Vec<&'t TaskSummary<'a>>) -> Vec<(Group<'a>, Vec<&'t TaskSummary<'a>>)> {
     let (open, known): (Vec<_>, Vec<_>) = told.into_iter().partition(|told| matches!(told.group, Group::Open(..)));
     let mut groups: Vec<(Group<'a>, Vec<&TaskSummary<'a>>)> = Vec::new();
@@ -244,7 +247,8 @@ fn folder(plan: &Plan) -> &str {
     common.filter(|folder| folder.len() > 1).unwrap_or_default()
 }
 
-/// What a reason is about, and what holds for everything that has the same reason.
+/// Splits the reason why a result is unknown into its subject (such as a path; possibly empty) and the general cause that other rows may
+/// share.
 pub(crate) fn split(reason: &str) -> (&str, &str) {
     if let Some(at) = reason.find(" may be made by ") {
         return (&reason[..at], &reason[at + 1..]);
@@ -263,7 +267,8 @@ pub(crate) enum Entry<'a> {
     More(String),
 }
 
-/// What a task does on a host, in order; `all`: nothing is counted that can be told.
+/// Arranges a task's changes on a host for display, with packages merged into one entry per action. Unless `all` is set, dependencies and
+/// very long lists of new resources are only counted.
 pub(crate) fn entries(changes: &[PlannedChange], all: bool) -> Vec<Entry<'_>> {
     let mut entries: Vec<Entry<'_>> = Vec::new();
     // What goes or changes, and every text, is always told. A digest is none.
@@ -303,7 +308,7 @@ fn is_version(change: &PlannedChange) -> bool {
     change.kind == "package" && matches!(change.action, Action::Create | Action::Update) && version()
 }
 
-/// What runs, if that is a text of several lines: no other name is written so.
+/// Returns the script of a `Run` change if it has several lines, else `None`: no other name is written so.
 pub(crate) fn script(change: &PlannedChange) -> Option<&str> {
     Some(change.name.as_str()).filter(|name| change.action == Action::Run && name.trim_end().contains('\n'))
 }
@@ -317,12 +322,13 @@ pub(crate) fn package(change: &PlannedChange) -> String {
     }
 }
 
-/// How many more packages come since those of an entry need them.
+/// Returns `with N it needs` (or `they need`) for the dependencies of a package entry, or `None` if there are none.
 pub(crate) fn needed(packages: usize, needed: usize) -> Option<String> {
     (needed > 0).then(|| format!("with {needed} {}", if packages > 1 { "they need" } else { "it needs" }))
 }
 
-/// What an attribute was, where that is known and something else, and what it is or becomes.
+/// Formats a field as (before, after). The first is `Some` only for an update with a known old value; for a deletion, the second is the old
+/// value.
 pub(crate) fn values(action: Action, field: &PlannedField) -> (Option<String>, String) {
     let told = |value: &Value| match value {
         Value::Null => "(none)".to_owned(),
@@ -359,7 +365,8 @@ pub(crate) fn diff(field: &PlannedField) -> Option<Cow<'_, str>> {
     Some(unified(&yaml(before)?, &yaml(&field.after)?)).filter(|diff| !diff.is_empty()).map(Cow::Owned)
 }
 
-/// An attribute's text as lines that come and go. Where all of them come, or all go, they have no numbers.
+/// Returns a field's diff, or a file's `content`, as `+` and `-` lines; a text added or removed whole has no hunk header. Returns `None` if
+/// the field is to be shown as plain values.
 pub(crate) fn text(field: &PlannedField) -> Option<String> {
     if let Some(diff) = diff(field) {
         let (head, lines) = diff.split_once('\n').unwrap_or(("", &diff));

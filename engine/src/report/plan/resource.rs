@@ -30,6 +30,7 @@ pub(super) struct Attributes {
 }
 
 impl Attributes {
+    /// Formats a change's fields as short attributes, long attributes and diff lines. `all` keeps the context lines of diffs.
     fn of(change: &PlannedChange, all: bool) -> Attributes {
         let mut attributes = Attributes::default();
         for field in change.telling() {
@@ -68,7 +69,7 @@ impl Attributes {
     }
 }
 
-/// Adds a change to lines, or to the last one of them.
+/// Appends a change to `lines`. It is merged into the last line if it concerns the same resource, or differs from it only by name.
 pub(super) fn add<'a>(lines: &mut Vec<ResourceLine<'a>>, change: &'a PlannedChange, notes: Vec<String>, all: bool) {
     let attributes = Attributes::of(change, all);
     let script = outline::script(change);
@@ -89,8 +90,8 @@ pub(super) fn add<'a>(lines: &mut Vec<ResourceLine<'a>>, change: &'a PlannedChan
     lines.push(ResourceLine { action: change.action, kind: &change.kind, names, script, notes, attributes });
 }
 
-/// The lines of a text that come and go, without those around them; what has room beside the resource's name comes first. `None` for what
-/// is no text of a file.
+/// Shortens the diff of a file's `content` to a note for the resource's line (such as `adds line 3 "x"`) and the changed lines without
+/// context. Returns `None` for other fields.
 fn brief(field: &PlannedField, action: Action, text: &str) -> Option<(Option<String>, String)> {
     if field.name != "content" {
         return None;

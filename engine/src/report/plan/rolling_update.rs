@@ -21,7 +21,7 @@ pub(crate) struct Rollout {
 }
 
 impl Rollout {
-    /// What it is, in a line.
+    /// Returns the heading `<play> goes in N waves`.
     pub(crate) fn title(&self) -> String {
         let count = self.waves.len();
         format!("{} goes in {count} wave{}", self.play, if count == 1 { "" } else { "s" })
@@ -44,6 +44,7 @@ pub(crate) fn of(plan: &Plan) -> Vec<Rollout> {
     found
 }
 
+/// Describes the waves of one play, given one `PlannedPlay` per wave: their hosts, the canary, the stop rule and the health checks.
 fn rollout(plays: &[PlannedPlay]) -> Rollout {
     let hosts = |play: &PlannedPlay| {
         let names: Vec<&str> = play.hosts.iter().map(String::as_str).collect();

@@ -9,7 +9,8 @@ use modules::fast::HashMap;
 /// How many tasks are named.
 const NAMED: usize = 5;
 
-/// Names the tasks whose marked changes something had made when their turn came, such as a package that starts its service.
+/// Returns a line naming the tasks whose tentatively planned changes proved unnecessary in the apply, as when a package starts its own
+/// service. Returns `None` if there are none.
 pub(crate) fn told(planned: &Plan, done: &Plan) -> Option<String> {
     fn tasks(plan: &Plan) -> impl Iterator<Item = &PlannedTask> {
         plan.plays.iter().flat_map(|play| &play.tasks)

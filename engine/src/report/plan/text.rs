@@ -47,11 +47,11 @@ pub fn render(plan: &Plan, paint: Paint) -> String {
     styled(plan, Style::of(paint))
 }
 
-/// The same in another style.
+/// Renders a plan as text in the given style: changes, waves, summary, leftovers and certainty.
 pub fn styled(plan: &Plan, style: Style) -> String {
     let paint = style.paint;
     let outline = Outline::of(plan);
-    let mut out = written(&outline, style);
+    let mut out = render_changes(&outline, style);
     for rollout in rolling_update::of(plan) {
         let _ = writeln!(out, "{}", paint.bold(&legible::line(&rollout.title())));
         let Rollout { waves, rule, .. } = rollout;
@@ -77,16 +77,18 @@ pub fn styled(plan: &Plan, style: Style) -> String {
 
 /// What changes, host by host, without the summary.
 pub fn changes(plan: &Plan, paint: Paint) -> String {
-    written(&Outline::of(plan), Style::of(paint))
+    render_changes(&Outline::of(plan), Style::of(paint))
 }
 
-/// The same of what hosts tell, which may come of several projects.
+/// Renders changes host by host like `changes`, but with unshortened task locations, since what hosts report may come from several
+/// projects.
 pub(crate) fn found(plan: &Plan, paint: Paint) -> String {
-    written(&Outline::of_several(plan), Style::of(paint))
+    render_changes(&Outline::of_several(plan), Style::of(paint))
 }
 
-fn written(outline: &Outline<'_>, style: Style) -> String {
-    let all = outline.sections(|told, task, row| of_task(outline, told, task, row, style));
+/// Renders the changes in sections of hosts that share them, followed by footnotes and the hosts without changes.
+fn render_changes(outline: &Outline<'_>, style: Style) -> String {
+    let all = outline.sections(|told, task, row| render_task(outline, told, task, row, style));
     let mut out = String::new();
     for section in &all.sections {
         let _ = writeln!(out, "{}", style.paint.bold(&names(&section.hosts)));
@@ -94,7 +96,7 @@ fn written(outline: &Outline<'_>, style: Style) -> String {
             if at > 0 {
                 out.push('\n');
             }
-            under(&mut out, group, &told, style);
+            write_group(&mut out, group, &told, style);
         }
         out.push('\n');
     }
@@ -111,8 +113,8 @@ fn written(outline: &Outline<'_>, style: Style) -> String {
     out
 }
 
-/// What stands under a role, or under a reason.
-fn under(out: &mut String, group: Group<'_>, told: &[&TaskSummary<'_>], style: Style) {
+/// Appends a group of tasks (of a role, undeclared, or unknown for one reason) under its heading.
+fn write_group(out: &mut String, group: Group<'_>, told: &[&TaskSummary<'_>], style: Style) {
     let paint = style.paint;
     let heading = match group {
         Group::Play => "",
@@ -126,7 +128,7 @@ fn under(out: &mut String, group: Group<'_>, told: &[&TaskSummary<'_>], style: S
             line.tell(" ", &format!("({})", legible::line(why)), |text| paint.bold(text));
         }
         if let Some(task) = by {
-            line.tell("  ", &behind(task), |text| paint.dim(text));
+            line.tell("  ", &task_comment(task), |text| paint.dim(text));
         }
     }
     if !heading.is_empty() {
@@ -137,8 +139,8 @@ fn under(out: &mut String, group: Group<'_>, told: &[&TaskSummary<'_>], style: S
     }
 }
 
-/// A task where it stands behind something.
-fn behind(task: Source<'_>) -> String {
+/// Formats the trailing comment `# <task> (<file:line>)`.
+fn task_comment(task: Source<'_>) -> String {
     format!("# {} ({})", legible::line(task.name), legible::line(task.place))
 }
 
@@ -189,8 +191,9 @@ struct Writer<'a> {
     from: Option<String>,
 }
 
-fn of_task<'a>(outline: &'a Outline<'a>, told: &TaskSummary<'_>, task: &PlannedTask, row: &'a Row, style: Style) -> String {
-    let from = Some(behind(told.task));
+/// Renders a task's failure and changes on one host as indented lines.
+fn render_task<'a>(outline: &'a Outline<'a>, told: &TaskSummary<'_>, task: &PlannedTask, row: &'a Row, style: Style) -> String {
+    let from = Some(task_comment(told.task));
     let mut writer = Writer { outline, out: String::new(), row, margin: margin(told.group), style, from };
     // What it did before it failed stands below, if that is forgiven.
     if row.failed || row.is_forgiven() && row.reason.is_some() {
@@ -225,6 +228,7 @@ fn of_task<'a>(outline: &'a Outline<'a>, told: &TaskSummary<'_>, task: &PlannedT
 }
 
 impl Writer<'_> {
+    /// Writes the `x <module>` line and the failure's reason: red, or yellow if the playbook goes on.
     fn failure(&mut self, module: &str) {
         let (colour, paint) = (if self.row.failed { Paint::red } else { Paint::yellow }, self.style.paint);
         let mut line = WrappedLine::new(self.margin, "x", |sign| colour(paint, sign), self.margin + BELOW, self.style.width);
@@ -236,6 +240,7 @@ impl Writer<'_> {
         }
     }
 
+    /// Starts a line with the action's coloured sign (`+`, `~`, `-`, `!`, or `?` if unknown) and `what`.
     fn begin(&self, action: Action, what: &str) -> WrappedLine {
         let paint = self.style.paint;
         let (sign, colour): (_, fn(Paint, &str) -> String) = match action {
@@ -250,6 +255,7 @@ impl Writer<'_> {
         line
     }
 
+    /// Writes a finished line, with the task's comment appended if it is the task's first.
     fn end(&mut self, mut line: WrappedLine) {
         if let Some(from) = self.from.take() {
             line.tell("  ", &from, |text| self.style.paint.dim(text));
@@ -269,13 +275,14 @@ impl Writer<'_> {
         self.end(line);
     }
 
-    /// What is said of a change itself.
+    /// Returns the remarks that follow a change's name: `(will run)`, a doubt, and a footnote mark.
     fn notes(&self, change: &PlannedChange) -> Vec<String> {
         let runs = change.action == Action::Run && change.kind == "command" && !self.row.is_unknown();
         let doubt = change.doubt().map(|doubt| format!("({doubt})"));
         runs.then(|| "(will run)".to_owned()).into_iter().chain(doubt).chain(self.outline.note(change)).collect()
     }
 
+    /// Writes a resource's line with names, notes and short attributes, and below it its script, long attributes and diff.
     fn resource(&mut self, told: ResourceLine<'_>) {
         let (first, others) = told.names.split_first().unwrap_or((&"", &[]));
         let mut line = self.begin(told.action, &format!("{} {first}", told.kind));
@@ -295,15 +302,16 @@ impl Writer<'_> {
         {
             let _ = writeln!(self.out, "{:below$}{text}", "");
         }
-        self.out.push_str(&painted(&told.attributes.texts, self.style.paint, below));
+        self.out.push_str(&painted_diff(&told.attributes.texts, self.style.paint, below));
     }
 }
 
-/// Lines that come and go, below what they belong to.
-fn painted(text: &str, paint: Paint, margin: usize) -> String {
+/// Escapes and colours the lines of a diff, and indents them by `margin`.
+fn painted_diff(text: &str, paint: Paint, margin: usize) -> String {
     legible::lines(text).split_terminator('\n').map(|line| format!("{:margin$}{}\n", "", paint_line(line, paint))).collect()
 }
 
+/// Colours a diff line by its first character: `+` green, `-` red, `@` cyan.
 pub(crate) fn paint_line(line: &str, paint: Paint) -> String {
     match line.chars().next() {
         Some('+') => paint.green(line),

@@ -10,23 +10,24 @@ pub(crate) struct WrappedLine {
 }
 
 impl WrappedLine {
-    /// Begins with words, as `paint` colours them.
+    /// Starts a line with `words`, coloured by `paint` and indented by `margin`. It wraps at `width`, and continuation lines are indented
+    /// by `inside`.
     pub(crate) fn new(margin: usize, words: &str, paint: impl Fn(&str) -> String, inside: usize, width: usize) -> WrappedLine {
         WrappedLine { text: format!("{:margin$}{}", "", paint(words)), column: margin + words.chars().count(), inside, width }
     }
 
-    /// Adds words that stay together; `between` is not needed where a new line begins, but for its comma.
+    /// Appends the separator `between` and `words`, which are never split. If they do not fit, the line wraps after the separator.
     pub(crate) fn add(&mut self, between: &str, words: &str) {
         self.add_painted(between, words, str::to_owned);
     }
 
-    /// The same in a colour.
+    /// Appends a separator and unbreakable words like `add`, with the words coloured by `paint`.
     pub(crate) fn add_painted(&mut self, between: &str, words: &str, paint: impl Fn(&str) -> String) {
         let length = words.chars().count();
         // A comma may follow.
         if self.column + between.len() + length >= self.width && self.column > self.inside {
             self.text.push_str(between.trim_end());
-            self.go_on();
+            self.wrap();
         } else {
             self.text.push_str(between);
             self.column += between.len();
@@ -35,7 +36,8 @@ impl WrappedLine {
         self.column += length;
     }
 
-    fn go_on(&mut self) {
+    /// Starts an indented continuation line.
+    fn wrap(&mut self) {
         self.text.push('\n');
         self.text.extend(std::iter::repeat_n(' ', self.inside));
         self.column = self.inside;
@@ -48,7 +50,7 @@ impl WrappedLine {
         }
         let mut between = between;
         if self.column > self.inside {
-            self.go_on();
+            self.wrap();
             between = "";
         }
         for word in sentence.split(' ') {
@@ -57,7 +59,7 @@ impl WrappedLine {
         }
     }
 
-    /// The line with its end.
+    /// Returns the finished text with a final newline.
     pub(crate) fn end(self) -> String {
         self.text + "\n"
     }

@@ -81,13 +81,13 @@ impl Profile {
     }
 }
 
-/// What all others take beside the longest one, which may have done their work along with its own.
+/// Returns the total time of the spans minus the longest, which may have done the others' work along with its own.
 fn all_but_longest(spans: &[&Span]) -> Duration {
     let lengths = || spans.iter().map(|span| span.length());
     lengths().sum::<Duration>().saturating_sub(lengths().max().unwrap_or_default())
 }
 
-/// What calls take beside one of them.
+/// Returns the total time of the spans minus one average call: the saving if `calls` calls became one.
 fn all_but_one(spans: &[&Span], calls: usize) -> Duration {
     let whole: Duration = spans.iter().map(|span| span.length()).sum();
     whole.mul_f64((calls.saturating_sub(1)) as f64 / calls.max(1) as f64)

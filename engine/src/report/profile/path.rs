@@ -24,7 +24,8 @@ impl Profile {
     }
 }
 
-/// Adds a task, the end of it first.
+/// Appends a span to the critical path, which is built backwards. A task that overlaps connections is split into the part after them and
+/// those connections.
 fn push<'a>(path: &mut Vec<Cow<'a, Span>>, span: &'a Span, connections: &[&'a Span]) {
     let mut own: Vec<&Span> = connections.iter().copied().filter(|connection| !connection.overlap(span).is_zero()).collect();
     own.sort_by_key(|connection| connection.ended);

@@ -16,7 +16,7 @@ pub struct BusAddress {
 }
 
 impl BusAddress {
-    /// Connects under a name that the servers show.
+    /// Connects to NATS with `name` as the client name, using the folder's credentials and certificate and any login in the address.
     pub(super) async fn connect(&self, name: &str) -> Result<Client> {
         let refuse = |summary: String, why: String| Box::new(Diagnostic::new(Kind::System, summary).note(why));
         let shown = self.shown();
@@ -69,7 +69,7 @@ impl BusAddress {
     }
 }
 
-/// What NATS has to allow each side, as its configuration has it, and nothing else.
+/// Returns a sample `authorization` block for nats-server with the least permissions that controllers and workers need.
 pub fn permissions() -> &'static str {
     "\
 # For the configuration of nats-server. Replace the passwords, or use NKeys or accounts.

@@ -30,8 +30,8 @@ impl Directory {
         Directory { trusted, folder, present: tokio::sync::Mutex::default(), served: Mutex::default() }
     }
 
-    /// The worker for a host of a site: one that serves no more hosts than the others, and mostly the same one each time, since it may still be
-    /// connected. `but` names those that were tried.
+    /// Picks a trusted worker of the site for a host and returns its key, leaving out the workers in `but`. The load is balanced, and a
+    /// host mostly gets the same worker each time, since that may still be connected.
     pub(super) async fn worker(&self, client: &Client, host: &str, site: Option<&str>, but: &[String]) -> Result<KeyLine> {
         let fits = |worker: &&Announcement| !worker.is_host && worker.site.as_deref() == site && !but.contains(&worker.name);
         let present = self.present(client, |all| all.iter().any(|worker| fits(&worker))).await?;
@@ -39,7 +39,7 @@ impl Directory {
         let chosen = choose(host, &able, &mut self.served());
         chosen.and_then(|name| self.key(&name)).ok_or_else(|| {
             let whose = site.map_or_else(|| "hosts without `engine_site`".to_owned(), |site| format!("site `{site}`"));
-            self.nobody(host, &format!("no worker for {whose} answers on the bus"), &present)
+            self.no_worker_error(host, &format!("no worker for {whose} answers on the bus"), &present)
         })
     }
 
@@ -48,31 +48,33 @@ impl Directory {
         self.served().contains_key(name)
     }
 
-    /// The host that has connected to the bus under a name.
+    /// Returns the trusted key of the host that has itself connected to the bus as `name`. Fails as unreachable if it does not answer.
     pub(super) async fn host(&self, client: &Client, name: &str, host: &str) -> Result<KeyLine> {
         let is_it = |worker: &Announcement| worker.is_host && worker.name == name;
         let present = self.present(client, |all| all.iter().any(is_it)).await?;
         let there = present.iter().any(is_it);
-        there.then(|| self.key(name)).flatten().ok_or_else(|| self.nobody(host, &format!("`{name}` is not on the bus"), &present))
+        there.then(|| self.key(name)).flatten().ok_or_else(|| self.no_worker_error(host, &format!("`{name}` is not on the bus"), &present))
     }
 
     fn key(&self, name: &str) -> Option<KeyLine> {
         self.trusted.iter().find(|line| line.name == name).cloned()
     }
 
-    /// Who is there and trusted. They are asked again where nobody known will do.
+    /// Returns the trusted workers that answer on the bus. Uses the cached list if it satisfies `enough`, else asks again, at most twice.
     async fn present(&self, client: &Client, enough: impl Fn(&[Announcement]) -> bool) -> Result<Vec<Announcement>> {
         let mut present = self.present.lock().await;
         for patience in ANSWERS {
             if enough(&present) {
                 break;
             }
-            *present = self.ask(client, patience, &enough).await?;
+            *present = self.discover(client, patience, &enough).await?;
         }
         Ok(present.clone())
     }
 
-    async fn ask(&self, client: &Client, patience: Duration, enough: impl Fn(&[Announcement]) -> bool) -> Result<Vec<Announcement>> {
+    /// Broadcasts a query for workers and collects the announcements of trusted ones for at most `patience`, or until shortly after
+    /// `enough` holds.
+    async fn discover(&self, client: &Client, patience: Duration, enough: impl Fn(&[Announcement]) -> bool) -> Result<Vec<Announcement>> {
         let system = |why: String| Box::new(Diagnostic::new(Kind::System, "the bus cannot be asked for workers").note(why));
         let reply = client.new_inbox();
         let mut answers = client.subscribe(reply.clone()).await.map_err(|e| system(e.to_string()))?;
@@ -92,7 +94,8 @@ impl Directory {
         Ok(present)
     }
 
-    fn nobody(&self, host: &str, why: &str, present: &[Announcement]) -> Box<Diagnostic> {
+    /// Returns the error that no worker reaches `host`, listing those that did answer.
+    fn no_worker_error(&self, host: &str, why: &str, present: &[Announcement]) -> Box<Diagnostic> {
         let error = Diagnostic::new(Kind::Unreachable, format!("{host} cannot be reached: {why}"));
         let others: Vec<String> = present
             .iter()
@@ -111,7 +114,8 @@ impl Directory {
     }
 }
 
-/// Of those that serve fewest hosts, the one that a host always prefers.
+/// Picks one of the `able` workers that has less than its fair share of hosts, by rendezvous hashing of the host's name, and counts the
+/// host in `served`.
 fn choose(host: &str, able: &[&str], served: &mut HashMap<String, usize>) -> Option<String> {
     let load = |name: &str| served.get(name).copied().unwrap_or_default();
     let all: usize = able.iter().map(|name| load(name)).sum();

@@ -28,7 +28,7 @@ pub struct KeyLine {
 }
 
 impl KeyLine {
-    /// The key as text.
+    /// Returns the public key in base64.
     pub fn key_text(&self) -> String {
         BASE64.encode(&self.key)
     }
@@ -71,8 +71,8 @@ impl BusFolder {
     }
 
     fn make_key(&self, path: &Path) -> Result<()> {
-        let params = NOISE.parse().map_err(|e| broken(path, format!("{e}")))?;
-        let pair = snow::Builder::new(params).generate_keypair().map_err(|e| broken(path, e.to_string()))?;
+        let params = NOISE.parse().map_err(|e| invalid_key_error(path, format!("{e}")))?;
+        let pair = snow::Builder::new(params).generate_keypair().map_err(|e| invalid_key_error(path, e.to_string()))?;
         let mut text = "# Who has this file is this machine, for everybody on the bus who trusts it.\n".to_owned();
         for (name, key) in [("private", &pair.private), ("public", &pair.public)] {
             // Writing to a text cannot fail.
@@ -87,7 +87,7 @@ impl BusFolder {
         })
     }
 
-    /// This machine's key.
+    /// Reads this machine's key pair. Fails if the file is missing, damaged or accessible to other users.
     pub(super) fn key(&self) -> Result<KeyPair> {
         let path = self.file("key");
         if !path.exists() {
@@ -103,7 +103,7 @@ impl BusFolder {
         let lines = lines(&source, "a word and a key")?;
         let find = |name: &str| {
             let found = lines.iter().find(|line| line.name == name).map(|line| line.key.clone());
-            found.ok_or_else(|| broken(&path, format!("it has no line `{name}`")))
+            found.ok_or_else(|| invalid_key_error(&path, format!("it has no line `{name}`")))
         };
         Ok(KeyPair { private: find("private")?, public: find("public")? })
     }
@@ -124,6 +124,7 @@ impl BusFolder {
         if path.exists() { lines(&Source::read(&path)?, "a name and a key") } else { Ok(Vec::new()) }
     }
 
+    /// Reads the trusted keys from the file `name` in the folder. Fails with `hint` if there are none.
     fn trusted(&self, name: &str, hint: &str) -> Result<Vec<KeyLine>> {
         let path = self.file(name);
         let known = if path.exists() { lines(&Source::read(&path)?, "a name and a key")? } else { Vec::new() };
@@ -135,7 +136,8 @@ impl BusFolder {
     }
 }
 
-fn broken(path: &Path, why: String) -> Box<Diagnostic> {
+/// Returns the error that the file at `path` is no valid key for the bus.
+fn invalid_key_error(path: &Path, why: String) -> Box<Diagnostic> {
     Box::new(Diagnostic::input(format!("{} is no key for the bus", path.display())).note(why))
 }
 
@@ -162,7 +164,8 @@ fn lines(source: &Source, form: &str) -> Result<Vec<KeyLine>> {
     Ok(all)
 }
 
-/// A name that can be a part of a subject: NATS separates parts by dots, and gives `*` and `>` a meaning.
+/// Returns `name` if it is valid on the bus, else an error. It becomes part of a NATS subject, where dots separate parts and `*` and `>`
+/// are wildcards.
 pub(crate) fn checked_name(name: &str) -> Result<&str> {
     let fits = |c: char| c.is_ascii_alphanumeric() || "-_.:@".contains(c);
     if name.is_empty() || name.len() > 255 || !name.chars().all(fits) {
@@ -172,7 +175,7 @@ pub(crate) fn checked_name(name: &str) -> Result<&str> {
     Ok(name)
 }
 
-/// The part of a subject that stands for a name.
+/// Encodes a name as one token of a NATS subject, with its dots percent-encoded.
 pub(super) fn subject_part(name: &str) -> String {
     // A dot would begin another part, for which permissions are given apart.
     name.replace('.', "%2E")

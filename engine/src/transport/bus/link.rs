@@ -58,7 +58,7 @@ impl std::fmt::Debug for Route {
 }
 
 impl Link {
-    /// Greets a worker, and makes sure that it is the one whose key is trusted.
+    /// Opens a tunnel to a worker by a Noise handshake, which proves that the worker holds the trusted key.
     pub(super) async fn begin(client: &Client, own: &KeyPair, worker: &KeyLine) -> Result<Arc<Link>> {
         let name = &worker.name;
         let unreachable = |why: String| Box::new(Diagnostic::new(Kind::Unreachable, format!("worker `{name}` cannot be used")).note(why));
@@ -120,14 +120,18 @@ impl Link {
         self.tunnel.close();
     }
 
+    /// Allocates the next number for a route or channel.
     fn number(&self) -> u32 {
         self.numbers.fetch_add(1, Ordering::Relaxed)
     }
 
+    /// Sends a message to the worker. Returns false if the tunnel is closed.
     async fn tell(&self, message: &ToWorker) -> bool {
         self.tunnel.send(&encode(message)).await
     }
 
+    /// Sends a request to the worker and waits for the answer with this `number`. Fails if the worker reports an error, is gone or times
+    /// out.
     async fn ask(&self, host: &str, number: u32, message: ToWorker) -> Result<()> {
         let gone = || Box::new(lost(host).note(format!("worker `{}` is gone", self.worker)));
         let (reply, answer) = oneshot::channel();
@@ -160,6 +164,7 @@ impl Link {
         }
     }
 
+    /// Routes a worker's message to the waiting request or the running program that it is for.
     fn hear(&self, message: FromWorker) {
         let mut channels = lock(&self.channels);
         match message {
@@ -193,7 +198,7 @@ impl Link {
         }
     }
 
-    /// Writes to a program what comes out of its input here.
+    /// Forwards a program's stdin to the worker, as flow control allows, and then signals its end.
     async fn feed(self: Arc<Self>, channel: u32, mut input: futures::channel::mpsc::Receiver<Vec<u8>>, room: Arc<Semaphore>) {
         while let Some(data) = input.next().await {
             let room = tokio::select! {
@@ -211,7 +216,7 @@ impl Link {
         self.tell(&ToWorker::InputEnd { channel }).await;
     }
 
-    /// Hands a stream to who reads it, and tells the worker how far that is.
+    /// Copies a program's stdout or stderr from the worker into `to`, and grants the worker flow-control credit for what was consumed.
     async fn hand_on(self: Arc<Self>, channel: u32, stream: Stream, mut pieces: mpsc::UnboundedReceiver<Vec<u8>>, mut to: DuplexStream) {
         let mut taken = 0;
         while let Some(piece) = pieces.recv().await {
@@ -275,7 +280,7 @@ impl Route {
         self.link.alive()
     }
 
-    /// Waits until the worker is gone. Whether the host still answers is looked at there.
+    /// Waits until the tunnel to the worker ends. The worker itself watches whether the host still answers.
     pub(crate) async fn silence(&self) {
         self.link.tunnel.ended().await;
     }

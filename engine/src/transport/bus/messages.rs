@@ -138,7 +138,7 @@ impl Trouble {
         Trouble { kind, summary: error.summary.clone(), notes: error.notes.clone(), hints: error.hints.clone() }
     }
 
-    /// The same error here, with the worker that met it.
+    /// Converts the error back into a diagnostic, with a note that names the worker that reported it.
     pub(super) fn told_by(self, worker: &str) -> Diagnostic {
         let kind = KINDS.get(usize::from(self.kind)).copied().unwrap_or(Kind::Unreachable);
         let error = self.notes.into_iter().fold(Diagnostic::new(kind, self.summary), Diagnostic::note);

@@ -65,7 +65,7 @@ impl Bus {
         Bus { address, joined: tokio::sync::Mutex::default(), sites: Mutex::default(), gone: Mutex::default() }
     }
 
-    /// Says that only workers of a site reach a host.
+    /// Assigns a host to a site, so that only that site's workers connect to it.
     pub(crate) fn place(&self, host: &str, site: String) {
         self.sites.lock().unwrap_or_else(PoisonError::into_inner).insert(host.to_owned(), site);
     }

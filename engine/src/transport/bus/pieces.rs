@@ -18,7 +18,7 @@ pub(super) struct Sent {
 }
 
 impl Sent {
-    /// The form in which a piece is sent.
+    /// Deduplicates data for sending: returns a back-reference if the worker still has the same bytes cached, else the bytes themselves.
     pub(super) fn piece(&mut self, data: Vec<u8>) -> Piece {
         if data.len() < WORTH {
             return Piece::New(data);
@@ -49,7 +49,8 @@ pub(super) struct Received {
 }
 
 impl Received {
-    /// The bytes of a piece; `None` for one that was never sent.
+    /// Returns the bytes of a piece, caching large new ones and resolving back-references. Returns `None` for a reference that is not in
+    /// the cache.
     pub(super) fn bytes(&mut self, piece: Piece) -> Option<Vec<u8>> {
         match piece {
             Piece::Again(number) => self.kept.get(usize::try_from(number.checked_sub(self.first)?).ok()?).cloned(),

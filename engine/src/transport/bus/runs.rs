@@ -88,7 +88,8 @@ pub(crate) struct LeftRun {
     revision: u64,
 }
 
-fn failed(why: &dyn std::fmt::Display) -> Box<Diagnostic> {
+/// Returns the error that run records cannot be kept in JetStream, with `why` as its cause.
+fn jetstream_error(why: &dyn std::fmt::Display) -> Box<Diagnostic> {
     let error = Diagnostic::new(Kind::System, "the bus does not keep what other controllers need to take up runs").note(why.to_string());
     Box::new(error.hint("JetStream has to be on: `nats-server --jetstream`; `engine bus permissions` prints what it has to allow"))
 }
@@ -100,10 +101,11 @@ impl Bus {
         self.address.folder.peers().map_or(true, |peers| !peers.is_empty())
     }
 
-    /// Keeps a run on the bus for those who may take it up; none where nobody may.
+    /// Stores a run's record in JetStream and renews it as a heartbeat, so that a peer can take the run over if this controller dies.
+    /// Returns `None` if there are no peers.
     ///
     /// # Errors
-    /// The bus keeps nothing.
+    /// The file `peers` is invalid, or the record cannot be stored on the bus.
     pub(crate) async fn keep(&self, record: RunRecord) -> Result<Option<KeptRun>> {
         let peers = self.address.folder.peers()?;
         if peers.is_empty() {
@@ -124,7 +126,7 @@ impl Bus {
         Ok(Some(KeptRun { entry, beats: beats.abort_handle() }))
     }
 
-    /// The runs of peers whose controllers are gone. It takes a while to be sure, unless there are no runs at all.
+    /// Returns the runs of peers whose heartbeat has stopped. Waits for `SILENCE` to be sure, unless there are no runs at all.
     ///
     /// # Errors
     /// The bus cannot be asked.
@@ -168,33 +170,35 @@ async fn bucket(client: &Client) -> Result<kv::Store> {
         }
         tokio::time::sleep(AGAIN).await;
     }
-    context.create_key_value(config(1)).await.map_err(|e| failed(&e))
+    context.create_key_value(config(1)).await.map_err(|e| jetstream_error(&e))
 }
 
+/// Returns the bucket's current entries, without deleted ones.
 async fn entries(bucket: &kv::Store) -> Result<Vec<kv::Entry>> {
-    let all = bucket.stream.info_with_subjects(format!("{}>", bucket.prefix)).await.map_err(|e| failed(&e))?;
-    let subjects: Vec<(String, usize)> = all.try_collect().await.map_err(|e| failed(&e))?;
+    let all = bucket.stream.info_with_subjects(format!("{}>", bucket.prefix)).await.map_err(|e| jetstream_error(&e))?;
+    let subjects: Vec<(String, usize)> = all.try_collect().await.map_err(|e| jetstream_error(&e))?;
     let mut entries = Vec::new();
     for (subject, _) in subjects {
         let key = subject.strip_prefix(&bucket.prefix).unwrap_or(&subject);
-        let found = bucket.entry(key).await.map_err(|e| failed(&e))?;
+        let found = bucket.entry(key).await.map_err(|e| jetstream_error(&e))?;
         entries.extend(found.filter(|entry| entry.operation == kv::Operation::Put));
     }
     Ok(entries)
 }
 
 impl Entry {
-    /// Writes that the run goes on. Whoever ends it waits for this, so that nothing is written after that.
+    /// Writes the encrypted run record as a heartbeat, unless the run is over. Holds the record's lock, so that nothing is written after
+    /// `forget`.
     async fn write(&self) -> Result<()> {
         let record = self.record.lock().await;
         let Some(record) = record.as_ref() else { return Ok(()) };
         let value = seal(record, &self.key, &self.peers)?;
-        self.bucket.put(&record.run, value.into()).await.map(drop).map_err(|e| failed(&e))
+        self.bucket.put(&record.run, value.into()).await.map(drop).map_err(|e| jetstream_error(&e))
     }
 }
 
 impl KeptRun {
-    /// The run is over, or somebody has ended it: nobody is to take it up.
+    /// Stops the heartbeat and purges the run's record, retrying for a while, so that no peer takes over a run that has ended.
     pub(crate) async fn forget(&self) {
         self.beats.abort();
         let Some(record) = self.entry.record.lock().await.take() else { return };
@@ -213,13 +217,13 @@ impl Drop for KeptRun {
 }
 
 impl LeftRun {
-    /// Makes it this machine's to take up; false if another one was faster.
+    /// Claims the abandoned run for this controller by compare-and-swap. Returns false if that fails, as when another was faster.
     pub(crate) async fn claim(&mut self) -> bool {
         let claimed = self.bucket.update(&self.record.run, self.value.clone(), self.revision).await;
         claimed.map(|revision| self.revision = revision).is_ok()
     }
 
-    /// Nothing is left to take up, unless the run has said since that it goes on.
+    /// Purges the abandoned run's record, unless it was rewritten since it was read or claimed. Ignores errors.
     pub(crate) async fn forget(&self) {
         // What stays there is looked at once more.
         let _ = self.bucket.purge_expect_revision(&self.record.run, Some(self.revision)).await;
@@ -230,16 +234,17 @@ fn now() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
 }
 
+/// Returns a Noise builder with this machine's private key, bound to the run's ID.
 fn builder<'a>(run: &'a str, own: &'a KeyPair) -> std::result::Result<snow::Builder<'a>, snow::Error> {
     // Bound to its entry, so that the bus cannot put it into another one.
     snow::Builder::new(NOISE.parse()?).local_private_key(&own.private)?.prologue(run.as_bytes())
 }
 
-/// The value of an entry.
+/// Encrypts a run record once for each peer, and returns the encoded value of its bucket entry.
 fn seal(record: &RunRecord, own: &KeyPair, peers: &[KeyLine]) -> Result<Vec<u8>> {
     let letter = encode(&Letter { protocol: PROTOCOL, written: now(), record: record.clone() });
     if letter.len() > MOST {
-        return Err(failed(&format!("the command has {} bytes, and {MOST} are the most", letter.len())));
+        return Err(jetstream_error(&format!("the command has {} bytes, and {MOST} are the most", letter.len())));
     }
     let one = |peer: &KeyLine| {
         let mut noise = builder(&record.run, own)?.remote_public_key(&peer.key)?.build_initiator()?;
@@ -248,11 +253,12 @@ fn seal(record: &RunRecord, own: &KeyPair, peers: &[KeyLine]) -> Result<Vec<u8>>
         sealed.truncate(length);
         Ok(Sealed(sealed))
     };
-    let letters = peers.iter().map(one).collect::<std::result::Result<Vec<Sealed>, snow::Error>>().map_err(|e| failed(&e))?;
+    let letters = peers.iter().map(one).collect::<std::result::Result<Vec<Sealed>, snow::Error>>().map_err(|e| jetstream_error(&e))?;
     Ok(encode(&Letters(letters)))
 }
 
-/// What an entry says to this machine, if a peer wrote it lately.
+/// Decrypts this machine's copy of a run record from a bucket entry. Returns `None` unless a peer wrote it, for this run and protocol
+/// version, within `KEPT`.
 fn open(value: &[u8], run: &str, own: &KeyPair, peers: &[KeyLine]) -> Option<RunRecord> {
     let Letters(letters) = decode(value)?;
     let letter = letters.iter().find_map(|Sealed(sealed)| {

@@ -62,7 +62,8 @@ struct State {
 }
 
 impl Tunnel {
-    /// Begins at the end of a handshake. Messages come out of the receiver, which ends with the tunnel.
+    /// Starts a tunnel from a finished Noise handshake, publishing to the subject `to` and listening at `own`. Also returns the receiver of
+    /// incoming messages, which ends with the tunnel.
     pub(super) fn begin(
         client: Client,
         handshake: HandshakeState,
@@ -130,7 +131,7 @@ impl Tunnel {
         *self.over.borrow()
     }
 
-    /// Ends it here; the other side notices by the silence.
+    /// Closes this end of the tunnel; the other side notices by timeout.
     pub(super) fn close(&self) {
         self.over.send_replace(true);
     }
@@ -139,6 +140,7 @@ impl Tunnel {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Encrypts a message into a packet that begins with its sequence number, which is also the nonce.
     fn seal(&self, number: u64, message: &[u8]) -> Option<Bytes> {
         let mut packet = vec![0; 8 + message.len() + 16];
         packet[..8].copy_from_slice(&number.to_le_bytes());
@@ -147,6 +149,7 @@ impl Tunnel {
         Some(packet.into())
     }
 
+    /// Decrypts a packet into its sequence number and message. Returns `None` if it fails authentication.
     fn open(&self, packet: &[u8]) -> Option<(u64, Vec<u8>)> {
         let (number, sealed) = packet.split_first_chunk::<8>()?;
         let number = u64::from_le_bytes(*number);
@@ -156,7 +159,7 @@ impl Tunnel {
         Some((number, message))
     }
 
-    /// Tells the other side that everything before this number has come.
+    /// Sends an acknowledgement of all packets numbered below `expected`.
     async fn confirm(&self, expected: u64) {
         let number = {
             let mut state = self.state();
@@ -169,7 +172,7 @@ impl Tunnel {
         }
     }
 
-    /// Takes off what the other side has.
+    /// Handles an acknowledgement: drops the packets below `expected` from the resend queue and frees their room in the send window.
     fn confirmed(&self, expected: u64) {
         let mut state = self.state();
         let (mut free, mut first) = (0, state.next - state.waiting.len() as u64);
@@ -187,7 +190,7 @@ impl Tunnel {
     }
 }
 
-/// Opens what comes, in order.
+/// Decrypts incoming packets, delivers their messages in order and acknowledges them, until the tunnel closes.
 async fn receive(tunnel: Arc<Tunnel>, mut inbox: Subscriber, deliver: mpsc::UnboundedSender<Vec<u8>>) {
     let (mut expected, mut owed) = (0, 0);
     loop {
@@ -232,7 +235,7 @@ async fn receive(tunnel: Arc<Tunnel>, mut inbox: Subscriber, deliver: mpsc::Unbo
     tunnel.close();
 }
 
-/// Sends again what got lost, and notices when nobody is there any more.
+/// Resends unacknowledged packets, sends keepalives, and closes the tunnel when the other side is silent or absent for too long.
 async fn tend(tunnel: Arc<Tunnel>) {
     while !tunnel.is_over() {
         tokio::select! {

@@ -87,6 +87,7 @@ pub async fn serve(options: WorkerOptions, ready: impl FnOnce()) -> Result<()> {
 }
 
 impl Worker {
+    /// Replies to a controller's discovery query with this worker's name, public key and site.
     async fn announce(&self, question: Message) {
         let Some(reply) = question.reply else { return };
         let (site, is_host) = match &self.reach {
@@ -121,7 +122,8 @@ impl Worker {
         }
     }
 
-    /// Opens a greeting. What it does not say in words of Noise decides nothing.
+    /// Checks a controller's greeting; only the key that the Noise handshake authenticates decides on trust. Returns the tunnel's ID, the
+    /// handshake reply and the handshake state, or the reason for refusing.
     fn accept(&self, payload: &[u8]) -> Result<(String, Vec<u8>, HandshakeState), String> {
         let hello: Hello = decode(payload).ok_or("it does not understand this controller")?;
         if hello.protocol != PROTOCOL {
@@ -231,15 +233,18 @@ impl Service {
         lock(&self.channels).clear();
     }
 
+    /// Sends a message to the controller. Returns false if the tunnel is closed.
     async fn tell(&self, message: &FromWorker) -> bool {
         self.tunnel.send(&encode(message)).await
     }
 
+    /// Sends the controller the outcome of the `Connect` or `Start` request with this number.
     async fn answer(&self, number: u32, result: Result<()>) {
         let trouble = result.err().map(|error| Trouble::of(&error));
         self.tell(&FromWorker::Answer { number, trouble }).await;
     }
 
+    /// Connects to a host, stores the connection under `route`, and reports the outcome to the controller.
     async fn connect(self: Arc<Self>, route: u32, connection: Connection) {
         let opened = self.worker.connect(&connection).await.map(|transport| {
             lock(&self.routes).insert(route, Arc::new(Way { connection, transport: tokio::sync::Mutex::new(transport) }));
@@ -247,6 +252,8 @@ impl Service {
         self.answer(route, opened).await;
     }
 
+    /// Runs a script on the host of `route`, relays its streams to and from the controller, and reports its exit code (255 if the
+    /// connection is lost).
     async fn start(
         self: Arc<Self>,
         route: u32,
@@ -307,6 +314,7 @@ impl Service {
         Ok((transport.clone(), transport.start(host, script).await?))
     }
 
+    /// Writes the controller's input to a program's stdin, granting flow-control credit for each piece, and closes it at the end.
     async fn write(self: Arc<Self>, channel: u32, mut pieces: mpsc::UnboundedReceiver<Vec<u8>>, mut stdin: impl AsyncWrite + Unpin) {
         while let Some(piece) = pieces.recv().await {
             // A program that reads no more has its reasons: its end tells.
@@ -319,6 +327,7 @@ impl Service {
         let _ = stdin.shutdown().await;
     }
 
+    /// Forwards a program's stdout or stderr to the controller, as flow control allows, and notifies `heard` of any output.
     async fn read(
         self: Arc<Self>,
         channel: u32,

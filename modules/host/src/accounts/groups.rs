@@ -94,6 +94,7 @@ impl Accounts<'_> {
         self.group_settled(name, desired.gid)
     }
 
+    /// Returns the group after a change: re-read and verified in an apply, or recorded in the overlay in a plan.
     fn group_settled(&mut self, name: &str, gid: Option<u32>) -> Result<Group, ModuleError> {
         if !self.host.is_live() {
             self.host.overlay().set_state(GROUP, name, Value::map([("gid", gid.into())]));

@@ -7,7 +7,7 @@ use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
 
 impl Accounts<'_> {
-    /// The home folder that comes with a new user, for later tasks of the same plan.
+    /// Adds a new user's home folder to the plan's overlay, unless it exists, so that later tasks see it.
     pub(super) fn predict_home(&mut self, user: &User, desired: &DesiredUser) -> Result<(), ModuleError> {
         let home = PathBuf::from(&user.entry.home);
         if self.host.files().stat(&home).is_ok_and(|s| s.is_some()) {
@@ -53,6 +53,7 @@ impl Accounts<'_> {
         self.fill_home(&skeleton, &home, &owned)
     }
 
+    /// Copies the skeleton folder `from` into `to` recursively. `owned` gives each entry its owner and mode.
     fn fill_home(&mut self, from: &Path, to: &Path, owned: &dyn Fn(Entry, Option<u32>) -> Desired) -> Result<(), ModuleError> {
         if self.host.files().stat_followed(from)?.is_none_or(|s| s.kind != FileKind::Directory) {
             return Ok(());

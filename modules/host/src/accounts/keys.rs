@@ -58,12 +58,13 @@ impl Accounts<'_> {
         Ok(KeyFound { file, public: text, fingerprint })
     }
 
+    /// Generates the key pair at `file` with `ssh-keygen`, creating its folder if needed, and makes the user their owner.
     fn generate(&mut self, user: &User, key: &KeyPair, file: &Path) -> Result<(), ModuleError> {
         let failed = |what: &Path, e: std::io::Error| ModuleError::failed(format!("cannot make {}: {e}", what.display()));
         if let Some(folder) = file.parent().filter(|f| !f.exists()) {
             use std::os::unix::fs::DirBuilderExt;
             std::fs::DirBuilder::new().mode(0o700).create(folder).map_err(|e| failed(folder, e))?;
-            give(folder, user)?;
+            chown_to_user(folder, user)?;
         }
         let path = file.to_string_lossy().into_owned();
         let public = PathBuf::from(format!("{path}.pub"));
@@ -83,12 +84,13 @@ impl Accounts<'_> {
             argv.extend(["-N".into(), String::new()]);
         }
         self.act(argv, stdin, &format!("cannot generate the key {path}"))?;
-        give(file, user)?;
-        give(&public, user)
+        chown_to_user(file, user)?;
+        chown_to_user(&public, user)
     }
 }
 
-fn give(path: &Path, user: &User) -> Result<(), ModuleError> {
+/// Sets a path's owner and group to the user's, without following a symlink.
+fn chown_to_user(path: &Path, user: &User) -> Result<(), ModuleError> {
     std::os::unix::fs::lchown(path, Some(user.entry.uid), Some(user.entry.gid))
         .map_err(|e| ModuleError::failed(format!("cannot give {} to {}: {e}", path.display(), user.entry.name)))
 }

@@ -39,7 +39,7 @@ impl Kind {
     fn database(self) -> &'static str {
         if self == Kind::User { "passwd" } else { "group" }
     }
-    /// The kind under which a plan remembers accounts that something else is to bring.
+    /// Returns the overlay's kind for accounts that do not exist yet, but that an earlier task of the plan may create.
     fn awaited(self) -> &'static str {
         if self == Kind::User { "awaited user" } else { "awaited group" }
     }
@@ -114,7 +114,8 @@ impl<'a> Names<'a> {
         self.group_id(group)?.map_or_else(|| self.awaited(Kind::Group, group), Ok)
     }
 
-    /// An account that the host does not have: in a plan, something before may bring it.
+    /// Handles an account that the host lacks. In a plan where its name is unknown or an earlier task may create it, returns a placeholder
+    /// ID or `ModuleError::Unknown`; otherwise fails.
     fn awaited(&mut self, kind: Kind, name: &str) -> Result<u32, ModuleError> {
         // In a plan, which one it is may be known only after apply.
         if !self.host.live && name.contains(GAP) {
@@ -133,6 +134,7 @@ impl<'a> Names<'a> {
         }
     }
 
+    /// Returns the error that a user or group (`word`) does not exist, with Ansible's `chown failed` or `chgrp failed` as `msg`.
     fn missing(word: &str, name: &str) -> ModuleError {
         let tool = if word == "user" { "chown" } else { "chgrp" };
         Failure::new(format!("there is no {word} `{name}` on this host"))
@@ -141,10 +143,13 @@ impl<'a> Names<'a> {
             .into()
     }
 
+    /// Returns the account's state in the plan's overlay, or `None` if it has none or this is an apply.
     fn planned(&self, kind: Kind, name: &str) -> Option<&Value> {
         if self.host.live { None } else { self.host.overlay.state(kind.word(), name) }
     }
 
+    /// Resolves an account's name or number to its ID, looking at the plan's overlay first. An account that the plan creates without an ID
+    /// gets a placeholder.
     fn id(&mut self, kind: Kind, name: &str) -> Result<Option<u32>, ModuleError> {
         let state = self.planned(kind, name).cloned();
         if state.as_ref().is_some_and(is_absent) {
@@ -161,6 +166,7 @@ impl<'a> Names<'a> {
         Ok(state.map(|_| stand_in(name)).or_else(|| name.parse().ok()))
     }
 
+    /// Returns the cached name for an ID, looking it up on first use. An ID without an account is returned as text.
     fn name(&mut self, kind: Kind, id: u32) -> Result<String, ModuleError> {
         if let Some(known) = self.host.known_name(kind.database(), id) {
             return Ok(known);
@@ -170,6 +176,7 @@ impl<'a> Names<'a> {
         Ok(name)
     }
 
+    /// Resolves an ID to a name through the plan's overlay, the local files and `getent`, in that order. Falls back to the ID as text.
     fn look_up(&mut self, kind: Kind, id: u32) -> Result<String, ModuleError> {
         let text = id.to_string();
         let key = if kind == Kind::User { "uid" } else { "gid" };
@@ -189,11 +196,13 @@ impl<'a> Names<'a> {
         Ok(found.map_or(text, |account| account.name))
     }
 
+    /// Finds an account by name in the local files and then, unless the name is a number, through `getent`.
     fn find(&mut self, kind: Kind, name: &str) -> Result<Option<Account>, ModuleError> {
         let found = self.local(kind, |account| account.name == name)?;
         if found.is_some() || name.parse::<u32>().is_ok() { Ok(found) } else { self.remote(kind, name) }
     }
 
+    /// Returns the first account in `/etc/passwd` or `/etc/group` that `is` accepts.
     fn local(&mut self, kind: Kind, is: impl Fn(&Account) -> bool) -> Result<Option<Account>, ModuleError> {
         let path = Path::new("/etc").join(kind.database());
         let text = self.host.files().read_now(&path)?.unwrap_or_default();

@@ -59,12 +59,13 @@ pub(crate) fn parse_shadow(text: &str, user: &str) -> Option<ShadowEntry> {
 }
 
 impl Accounts<'_> {
+    /// Reads a file of the host as text; a missing file is empty.
     fn text(&mut self, file: &str) -> Result<String, ModuleError> {
         let bytes = self.host.files().read(Path::new(file))?.unwrap_or_default();
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    /// A group as the name service knows it beyond the files (LDAP, SSSD), asked of `getent`.
+    /// Returns the output of `getent <database> <key>` if the name service has sources beyond the files (LDAP, SSSD) and knows the key.
     fn elsewhere(&mut self, database: &str, key: &str) -> Option<String> {
         let configured = std::fs::read_to_string("/etc/nsswitch.conf").unwrap_or_default();
         let line = configured.lines().find_map(|l| l.strip_prefix(database)?.strip_prefix(':').map(str::to_string))?;
@@ -76,7 +77,7 @@ impl Accounts<'_> {
         output.success().then(|| output.text())
     }
 
-    /// Runs one of the system's account programs.
+    /// Runs an account program such as `useradd`, except in a plan. Fails with the message `doing` if its exit code is not 0.
     fn act(&mut self, argv: Vec<String>, stdin: Option<Vec<u8>>, doing: &str) -> Result<(), ModuleError> {
         match self.host.perform(&Command { stdin, ..Command::new(argv).whole() })? {
             Some(output) => output.require(doing).map(|_| ()),
@@ -85,7 +86,8 @@ impl Accounts<'_> {
     }
 }
 
-/// Whether the host has the program of shadow-utils; BusyBox has `adduser` and `addgroup` instead.
+/// Returns true if `program` is in one of the standard `bin` or `sbin` folders. This tells shadow-utils from BusyBox, which has `adduser`
+/// and `addgroup` instead.
 fn has(program: &str) -> bool {
     ["/usr/sbin", "/sbin", "/usr/bin", "/bin"].iter().any(|folder| Path::new(folder).join(program).exists())
 }

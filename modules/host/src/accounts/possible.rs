@@ -46,7 +46,7 @@ impl Accounts<'_> {
         Ok(())
     }
 
-    /// A number of each account of a kind, as this run sees them.
+    /// Returns the name and the `uid` or `gid` (`field`) of every local user or group (`kind`), with the plan's changes applied.
     fn numbers(&mut self, kind: &str, field: &str) -> Result<Vec<(String, u32)>, ModuleError> {
         let there: Vec<(String, u32)> = match kind {
             USER => {

@@ -131,12 +131,14 @@ impl Accounts<'_> {
         Ok(user)
     }
 
+    /// Re-reads the user after a change, and fails if it is missing or still differs from `desired`.
     fn settled(&mut self, name: &str, desired: &DesiredUser) -> Result<User, ModuleError> {
         let user = self.user(name)?.ok_or_else(|| did_not_converge("user", name, &["state".into()]))?;
         let left: Vec<String> = self.differences(&user, desired)?.iter().map(|d| d.name.to_string()).collect();
         if left.is_empty() { Ok(user) } else { Err(did_not_converge("user", name, &left)) }
     }
 
+    /// Applies the differences to an existing user with `usermod`, `chage` and `chpasswd`, or their libuser variants.
     fn modify(&mut self, user: &User, desired: &DesiredUser, differences: &[Difference]) -> Result<(), ModuleError> {
         let name = user.entry.name.as_str();
         if !has("usermod") {
@@ -185,7 +187,8 @@ impl Accounts<'_> {
         self.act(vec!["chpasswd".into(), "-e".into()], Some(line), &format!("cannot set the password of {name}"))
     }
 
-    /// The number of a group by name or number, as text for the programs.
+    /// Resolves a group's name or number to its name and, if known, its GID. In a plan, a group that an earlier task may create is assumed
+    /// or makes the result unknown; any other missing group is an error.
     fn group_argument(&mut self, group: &str) -> Result<(String, Option<u32>), ModuleError> {
         match self.group(group)? {
             Some(found) => Ok((found.name, found.gid)),
@@ -256,7 +259,8 @@ impl Accounts<'_> {
         self.user(name)?.ok_or_else(|| did_not_converge("user", name, &["state".into()]))
     }
 
-    /// What the program that makes users cannot be told.
+    /// Sets what the creating program could not on a new user: password ageing, days until disabling, and groups. Does nothing in a plan or
+    /// without `usermod`.
     fn complete_new(&mut self, name: &str, desired: &DesiredUser) -> Result<(), ModuleError> {
         if !self.host.is_live() || !has("usermod") {
             return Ok(());
@@ -270,6 +274,7 @@ impl Accounts<'_> {
         self.modify(&user, desired, &differences)
     }
 
+    /// Builds the command line that creates the user: `useradd`, `luseradd` or BusyBox's `adduser`.
     fn useradd(&self, name: &str, desired: &DesiredUser, group: Option<String>, groups: &[String]) -> Vec<String> {
         let busybox = !has("useradd");
         let local = desired.local && has("luseradd");
@@ -317,7 +322,7 @@ impl Accounts<'_> {
         argv
     }
 
-    /// What a plan expects the user to be, remembered.
+    /// Applies `desired` to `user` as the plan expects it, records the result in the overlay, and returns it.
     fn predict(&mut self, name: &str, mut user: User, desired: &DesiredUser) -> User {
         let group = desired.group.as_deref().or(user.planned_group.then_some(name));
         if let Some(group) = group.and_then(|g| self.group(g).ok().flatten()) {
@@ -432,6 +437,7 @@ fn to_value(user: &User) -> Value {
     ])
 }
 
+/// Rebuilds a user from its state in the overlay. Returns `None` if the state says that it was removed.
 fn from_value(name: &str, state: &Value) -> Option<User> {
     let map = state.as_map()?;
     let text = |key: &str| map.get(key).and_then(Value::as_str).unwrap_or_default().to_string();

@@ -14,7 +14,7 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::os::unix::net::SocketAddr;
 use std::path::Path;
 
-/// What can be read from once a process has ended; `None` before Linux 5.3, where the end shows only when it is looked for.
+/// Opens a pidfd, which becomes readable when the process ends. Returns `None` if that fails, as before Linux 5.3, where callers must poll.
 pub(crate) fn ending(process: u32) -> Option<OwnedFd> {
     let process = i32::try_from(process).ok().and_then(Pid::from_raw)?;
     rustix::process::pidfd_open(process, PidfdFlags::empty()).ok()
@@ -31,17 +31,17 @@ pub(crate) fn memory_file() -> io::Result<File> {
     memory.map(File::from).or_else(|_| tempfile::tempfile())
 }
 
-/// Gives back the room of a part of a file, which reads as zeros then; whether that was possible.
+/// Punches a hole in a file: frees the range, which then reads as zeros. Returns true on success.
 pub(crate) fn give_back(file: &File, from: u64, length: u64) -> bool {
     rustix::fs::fallocate(file, FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE, from, length).is_ok()
 }
 
-/// Lets nobody write more into a file in memory.
+/// Seals a memfd so that it cannot grow. Ignores errors.
 pub(crate) fn refuse_growth(file: &File) {
     let _ = rustix::fs::fcntl_add_seals(file, SealFlags::GROW);
 }
 
-/// The flag that leaves the access time of a file alone.
+/// Returns the `open` flag `O_NOATIME`, which leaves a file's access time unchanged.
 pub(crate) fn without_trace() -> i32 {
     OFlags::NOATIME.bits().cast_signed()
 }
@@ -52,17 +52,17 @@ pub(crate) fn nameless(directory: &Path) -> Option<File> {
     OpenOptions::new().write(true).read(true).mode(0o600).custom_flags(without_name).open(directory).ok()
 }
 
-/// Has a part of a file on its way to the disk: Linux writes what is said not to be needed.
+/// Starts writeback of a range of a file without waiting, by `POSIX_FADV_DONTNEED`.
 pub(crate) fn begin_writing(file: &File, from: u64, length: NonZeroU64) {
     let _ = rustix::fs::fadvise(file, from, Some(length), rustix::fs::Advice::DontNeed);
 }
 
-/// Has all that was written to the disk of an open file reach it.
+/// Flushes the whole file system that holds `file` to disk (`syncfs`).
 pub(crate) fn sync_disk(file: &File) -> io::Result<()> {
     Ok(rustix::fs::syncfs(file)?)
 }
 
-/// Sets the mode of what is there: nothing else, should a link take its place meanwhile.
+/// Sets the mode of `path` without following a symlink, even one that takes its place meanwhile.
 pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
     let there = rustix::fs::open(path, OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
     match fs::set_permissions(format!("/proc/self/fd/{}", there.as_raw_fd()), fs::Permissions::from_mode(mode)) {
@@ -72,7 +72,8 @@ pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
     }
 }
 
-/// The same without /proc, for files and directories that can be read. Opening anything else may have effects of its own.
+/// Sets the mode without /proc, by opening the path. Accepts only readable files and directories, since opening anything else may have side
+/// effects.
 fn set_mode_opened(path: &Path, mode: u32) -> io::Result<()> {
     let kind = fs::symlink_metadata(path)?.file_type();
     if !kind.is_file() && !kind.is_dir() {
@@ -82,12 +83,13 @@ fn set_mode_opened(path: &Path, mode: u32) -> io::Result<()> {
     Ok(rustix::fs::fchmod(rustix::fs::open(path, flags, Mode::empty())?, Mode::from_raw_mode(mode))?)
 }
 
+/// Returns the `statx` attributes of a path without following a symlink, or none on an error.
 fn attributes(path: &Path) -> StatxAttributes {
     let found = rustix::fs::statx(CWD, path, AtFlags::SYMLINK_NOFOLLOW, StatxFlags::empty());
     found.map_or(StatxAttributes::empty(), |found| found.stx_attributes)
 }
 
-/// Whether the system lets nobody remove it, or take something out of it.
+/// Returns true if the path is immutable or append-only (`chattr +i`, `+a`), so that nobody can remove it or its entries.
 pub(crate) fn is_fixed(path: &Path) -> bool {
     attributes(path).intersects(StatxAttributes::IMMUTABLE | StatxAttributes::APPEND)
 }
@@ -116,22 +118,22 @@ pub(crate) fn flags(file: &File) -> io::Result<u32> {
     Ok(rustix::fs::ioctl_getflags(file)?.bits())
 }
 
-/// Sets them.
+/// Sets the `chattr` attributes of an open file.
 pub(crate) fn set_flags(file: &File, flags: u32) -> io::Result<()> {
     Ok(rustix::fs::ioctl_setflags(file, IFlags::from_bits_retain(flags))?)
 }
 
-/// The name of a socket that has no place in the file system and goes with its process.
+/// Returns the address of an abstract Unix socket, which has no file and vanishes with its process.
 pub(crate) fn placeless(name: String) -> io::Result<SocketAddr> {
     SocketAddr::from_abstract_name(name)
 }
 
-/// Whether programs can run from a folder.
+/// Returns true if the folder is on a file system that is not mounted `noexec`.
 pub(crate) fn runs_programs(folder: &Path) -> bool {
     rustix::fs::statvfs(folder).is_ok_and(|system| !system.f_flag.contains(rustix::fs::StatVfsMountFlags::NOEXEC))
 }
 
-/// Our side of a new terminal, which programs do not inherit.
+/// Opens the master side of a new pseudo-terminal, with close-on-exec.
 pub(crate) fn new_terminal() -> rustix::io::Result<OwnedFd> {
     use rustix::pty::OpenptFlags;
     rustix::pty::openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC)
@@ -152,7 +154,7 @@ pub(crate) fn device_of(file: &rustix::fs::Stat) -> u64 {
     file.st_dev
 }
 
-/// Asks the kernel of its network (rtnetlink(7)), and hands on its answers until there are enough.
+/// Sends an rtnetlink(7) request and passes each reply to `hear` until that returns true.
 pub(crate) fn ask_network(request: &[u8], mut hear: impl FnMut(&[u8]) -> bool) -> io::Result<()> {
     // The protocol 0, which is the default, is NETLINK_ROUTE.
     let socket = socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, None)?;
@@ -166,16 +168,17 @@ pub(crate) fn ask_network(request: &[u8], mut hear: impl FnMut(&[u8]) -> bool) -
     }
 }
 
-/// Asks the kernel's firewall something that one message answers. Only root may ask.
+/// Sends a netfilter netlink request, which needs root, and returns the start of the first reply, or `None` on an error or timeout.
 pub(crate) fn ask_firewall(question: &[u8]) -> Option<Vec<u8>> {
     ask(netlink::NETFILTER, question)
 }
 
-/// Asks the kernel for sockets; the first message of its answer.
+/// Sends a `sock_diag` netlink request and returns the start of the first reply, or `None` on an error or timeout.
 pub(crate) fn ask_for_sockets(question: &[u8]) -> Option<Vec<u8>> {
     ask(netlink::SOCK_DIAG, question)
 }
 
+/// Sends one netlink request and returns up to 256 bytes of the first reply. Returns `None` on an error or after one second.
 fn ask(whom: rustix::net::Protocol, question: &[u8]) -> Option<Vec<u8>> {
     use rustix::net::sockopt::{Timeout, set_socket_timeout};
     let socket = socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, Some(whom)).ok()?;

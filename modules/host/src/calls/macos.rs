@@ -10,16 +10,17 @@ use std::os::fd::{BorrowedFd, OwnedFd};
 use std::os::unix::net::SocketAddr;
 use std::path::Path;
 
+/// Returns the error for an operation that only Linux supports.
 fn of_linux() -> io::Error {
     io::Error::new(io::ErrorKind::Unsupported, "only Linux can do that")
 }
 
-/// Nothing tells of the end of a process without asking: callers look for it.
+/// Returns `None`: macOS has no pidfd, so callers poll for the end of a process.
 pub(crate) fn ending(_process: u32) -> Option<OwnedFd> {
     None
 }
 
-/// There is no such signal: programs of a killed agent come to their end.
+/// Does nothing: macOS has no parent-death signal, so the programs of a killed agent run to their end.
 pub(crate) fn end_with_parent() -> io::Result<()> {
     Ok(())
 }
@@ -29,34 +30,34 @@ pub(crate) fn memory_file() -> io::Result<File> {
     tempfile::tempfile()
 }
 
-/// Its room goes with the file.
+/// Returns false without punching a hole: the space is freed only with the file.
 pub(crate) fn give_back(_file: &File, _from: u64, _length: u64) -> bool {
     false
 }
 
-/// A daemon that was left behind may go on writing.
+/// Does nothing: macOS cannot seal files, so a daemon that was left behind may go on writing.
 pub(crate) fn refuse_growth(_file: &File) {}
 
-/// Access times are those that reading leaves.
+/// Returns no `open` flag: macOS has no `O_NOATIME`.
 pub(crate) fn without_trace() -> i32 {
     0
 }
 
-/// Every file has a name.
+/// Returns `None`: macOS has no `O_TMPFILE`.
 pub(crate) fn nameless(_directory: &Path) -> Option<File> {
     None
 }
 
-/// The system writes when it likes.
+/// Does nothing: writeback is left to the system.
 pub(crate) fn begin_writing(_file: &File, _from: u64, _length: NonZeroU64) {}
 
-/// Has all that was written to any disk reach it.
+/// Flushes all file systems to disk (`sync`).
 pub(crate) fn sync_disk(_file: &File) -> io::Result<()> {
     rustix::fs::sync();
     Ok(())
 }
 
-/// Sets the mode of what is there; a link that took its place meanwhile gets it itself.
+/// Sets the mode of `path` without following a symlink; a symlink there gets the mode itself.
 pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
     let mode = Mode::from_raw_mode(mode.try_into().map_err(|_| io::Error::from(io::ErrorKind::InvalidInput))?);
     Ok(rustix::fs::chmodat(CWD, path, mode, AtFlags::SYMLINK_NOFOLLOW)?)
@@ -67,7 +68,7 @@ pub(crate) fn is_fixed(path: &Path) -> bool {
     std::fs::symlink_metadata(path).is_ok_and(|meta| std::os::macos::fs::MetadataExt::st_flags(&meta) & 0x0006_0006 != 0)
 }
 
-/// Only folders are mounted upon, and their devices tell.
+/// Returns false: macOS mounts only on folders, which their device numbers reveal.
 pub(crate) fn is_mounted(_path: &Path) -> bool {
     false
 }
@@ -80,17 +81,17 @@ pub(crate) fn open_within(above: BorrowedFd<'_>, name: &CStr) -> rustix::io::Res
     if same { Ok(folder) } else { Err(Errno::XDEV) }
 }
 
-/// Attributes of `chattr` are of Linux.
+/// Fails as unsupported: only Linux has `chattr` attributes.
 pub(crate) fn flags(_file: &File) -> io::Result<u32> {
     Err(of_linux())
 }
 
-/// The same.
+/// Fails as unsupported: only Linux has `chattr` attributes.
 pub(crate) fn set_flags(_file: &File, _flags: u32) -> io::Result<()> {
     Err(of_linux())
 }
 
-/// Every socket has a place in the file system.
+/// Fails as unsupported: macOS has no abstract Unix sockets.
 pub(crate) fn placeless(_name: String) -> io::Result<SocketAddr> {
     Err(of_linux())
 }
@@ -100,7 +101,7 @@ pub(crate) fn runs_programs(folder: &Path) -> bool {
     rustix::fs::statfs(folder).is_ok_and(|system| system.f_flags & 0x4 == 0)
 }
 
-/// Our side of a new terminal, which programs do not inherit.
+/// Opens the master side of a new pseudo-terminal, with close-on-exec.
 pub(crate) fn new_terminal() -> rustix::io::Result<OwnedFd> {
     use rustix::pty::OpenptFlags;
     let ours = rustix::pty::openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY)?;
@@ -124,21 +125,22 @@ pub(crate) fn device_of(file: &rustix::fs::Stat) -> u64 {
     widened(file.st_dev)
 }
 
-/// As the standard library widens them.
+/// Converts a 32-bit device number to `u64` with sign extension, as the standard library does.
 fn widened(number: i32) -> u64 {
     number as u64
 }
 
-/// The network is asked by programs there.
+/// Fails as unsupported: macOS has no rtnetlink, so callers run programs instead.
 pub(crate) fn ask_network(_request: &[u8], _hear: impl FnMut(&[u8]) -> bool) -> io::Result<()> {
     Err(of_linux())
 }
 
-/// There is no firewall of Linux.
+/// Returns `None`: macOS has no netfilter.
 pub(crate) fn ask_firewall(_question: &[u8]) -> Option<Vec<u8>> {
     None
 }
 
+/// Returns `None`: macOS has no `sock_diag` netlink.
 pub(crate) fn ask_for_sockets(_question: &[u8]) -> Option<Vec<u8>> {
     None
 }

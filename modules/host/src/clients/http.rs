@@ -158,8 +158,8 @@ impl Response {
 }
 
 impl Host {
-    /// Asks. Under the overlay, a method that may change something is not sent. As in Ansible a request is no change of
-    /// this host, so none is recorded.
+    /// Sends an HTTP request, or reads a `file://` URL. In a plan, only `GET`, `HEAD` and `OPTIONS` are sent. As in Ansible, a request is
+    /// no change of this host, so none is recorded.
     ///
     /// # Errors
     /// `ModuleError::Unknown` in a plan when it was not sent or nobody answered, since earlier tasks may start the server;
@@ -177,7 +177,7 @@ impl Host {
         (self.http)(&request).map_err(|trouble| self.premature(Failure::new(trouble.to_string()).with("status", -1)))
     }
 
-    /// Asks a service what changes nothing, whatever its method: in plans too. One that has too much to do is asked again.
+    /// Sends a request that the caller knows to be read-only, whatever its method, in plans too. Retries while the service is overloaded.
     ///
     /// # Errors
     /// As [`Host::fetch`].
@@ -197,7 +197,7 @@ impl Host {
         Err(ModuleError::failed("the service has too much to do"))
     }
 
-    /// Tells a service to do something, as part of a change that is recorded; `None` in a plan.
+    /// Sends a modifying request with retries, as part of a recorded change. In a plan, sends nothing and returns `None`.
     ///
     /// # Errors
     /// As [`Host::fetch`].
@@ -208,7 +208,7 @@ impl Host {
         self.question(request).map(Some)
     }
 
-    /// What is at an address.
+    /// Downloads the content at a URL, validating certificates.
     ///
     /// # Errors
     /// As [`Host::fetch`], and when the server does not have it.
@@ -216,7 +216,7 @@ impl Host {
         self.download_from(url, true)
     }
 
-    /// What is at an address, whose server's certificate is checked or not.
+    /// Downloads the content at a URL, with a timeout of five minutes and any login from `.netrc`.
     ///
     /// # Errors
     /// As [`Host::download`].
@@ -231,13 +231,13 @@ impl Host {
         }
     }
 
-    /// What a failure means that earlier tasks may prevent by what they do to other machines and services: in a plan, it is
-    /// not known yet.
+    /// Converts a failure that earlier tasks may prevent, by what they do to other machines and services, into an error:
+    /// `ModuleError::Unknown` in a plan where they may, else the failure itself.
     pub fn premature(&self, failure: Failure) -> ModuleError {
         if self.may_be_helped() { ModuleError::Unknown(format!("now: {}", failure.message)) } else { failure.into() }
     }
 
-    /// The same, for what a task that only looks, beside others that are done for real, fails for as they would.
+    /// Converts a failure like `premature`, except that it stays a failure for a check-mode task within a real run.
     pub fn premature_in_plan(&self, failure: Failure) -> ModuleError {
         if self.looks_only { failure.into() } else { self.premature(failure) }
     }
@@ -263,6 +263,7 @@ fn server_of(url: &str) -> String {
     url[..end].to_owned()
 }
 
+/// Percent-decodes a part of a URL, replacing invalid UTF-8.
 fn decoded(path: &str) -> String {
     let mut out = Vec::with_capacity(path.len());
     let bytes = path.as_bytes();
@@ -300,6 +301,7 @@ impl From<String> for Trouble {
     }
 }
 
+/// Turns an error of the HTTP client into a message for users.
 fn words(error: ureq::Error) -> String {
     let said = match error {
         // What libraries say of it is meant for those who write the server.
@@ -323,10 +325,10 @@ fn certificate_problem(said: &str) -> Option<String> {
     })
 }
 
-/// Asks from this machine, whatever the method; once more, where the server wants to know who asks.
+/// Sends an HTTP request from this machine, whatever the method, following redirects and answering a 401 challenge once if it has a login.
 ///
 /// # Errors
-/// An address that is none, nobody who answers, or an answer that cannot be read.
+/// The URL is invalid, the server cannot be reached, or its response cannot be read.
 pub fn ask(request: &Request) -> Result<Response, Trouble> {
     let login = request.login.clone().or_else(|| login_in(&request.url));
     let Some((user, password)) = login else {
@@ -353,7 +355,7 @@ pub fn ask(request: &Request) -> Result<Response, Trouble> {
     }
 }
 
-/// Asks, and asks again where an answer leads on to another address.
+/// Sends a request with an optional `Authorization` value, and follows redirects within the request's timeout.
 fn send(request: &Request, authorization: Option<String>) -> Result<Response, Trouble> {
     let mut request = Request { url: without_password(&request.url), ..request.clone() };
     request.headers.splice(0..0, authorization.map(|value| ("Authorization".to_owned(), value)));
@@ -368,7 +370,7 @@ fn send(request: &Request, authorization: Option<String>) -> Result<Response, Tr
     Err(format!("more than {} redirections", redirects::LIMIT).into())
 }
 
-/// One request and its answer.
+/// Sends one request, through a proxy if one applies, and reads the whole response. Does not follow redirects.
 fn exchange(request: &Request) -> Result<Response, Trouble> {
     let uri: Uri = request.url.parse().map_err(|e| format!("{:?} is not an address: {e}", request.url))?;
     let proxy = environment::proxy(request, &uri)?;
@@ -403,7 +405,7 @@ fn exchange(request: &Request) -> Result<Response, Trouble> {
     let body = LargeContent::read(answer.body_mut().with_config().limit(request.limit).reader()).map_err(|e| broken(words(e.into())))?;
     let packed =
         request.decompress && !body.is_empty() && response.header("content-encoding").is_some_and(|e| e.eq_ignore_ascii_case("gzip"));
-    response.body = if packed { unpacked(&body, request.limit).map_err(|e| broken(e.to_string()))? } else { body };
+    response.body = if packed { gunzip(&body, request.limit).map_err(|e| broken(e.to_string()))? } else { body };
     drop(answer);
     if let Some((kept, purpose)) = kept {
         kept.keep(purpose, line);
@@ -411,7 +413,8 @@ fn exchange(request: &Request) -> Result<Response, Trouble> {
     Ok(response)
 }
 
-fn unpacked(body: &[u8], limit: u64) -> std::io::Result<LargeContent> {
+/// Decompresses a gzip body, and fails if it exceeds `limit` bytes.
+fn gunzip(body: &[u8], limit: u64) -> std::io::Result<LargeContent> {
     let out = LargeContent::read(flate2::read::MultiGzDecoder::new(body).take(limit + 1))?;
     if out.len() as u64 > limit {
         return Err(std::io::Error::other(format!("the answer is larger than {limit} bytes")));

@@ -40,7 +40,7 @@ pub struct Session {
 
 /// What a session speaks over.
 pub trait Stream: Read + Write {
-    /// An exchange begins, which may take so long.
+    /// Sets the deadline of the next exchange to `patience` from this moment.
     fn begin(&mut self, patience: Duration);
 }
 
@@ -51,6 +51,7 @@ struct Connection {
 }
 
 impl Connection {
+    /// Returns the time until the deadline as a socket timeout, or `TimedOut` if it has passed.
     fn left(&self) -> std::io::Result<Option<Duration>> {
         let left = self.end.saturating_duration_since(Instant::now());
         if left.is_zero() { Err(std::io::ErrorKind::TimedOut.into()) } else { Ok(Some(left)) }
@@ -198,7 +199,7 @@ impl Session {
         }
     }
 
-    /// Makes one node; whether there is one above it.
+    /// Creates one node; one that already exists counts as success. Returns false if its parent is missing.
     fn create_one(&mut self, path: &str, data: &[u8]) -> Result<bool, ModuleError> {
         let done = self.ask(1, path, |record| {
             record.buffer(data).int(1).int(31).text("world").text("anyone").int(0);
@@ -221,7 +222,8 @@ impl Session {
         self.remove_at(path, recursive.then_some(DEEPEST), &mut MOST.clone())
     }
 
-    /// Removes a node, and those beneath it if that many levels may follow.
+    /// Removes a node and, if `levels` is `Some`, its descendants to at most that depth. `left` is the remaining budget of nodes; exceeding
+    /// either limit fails.
     fn remove_at(&mut self, path: &str, levels: Option<usize>, left: &mut usize) -> Result<(), ModuleError> {
         if let Some(levels) = levels {
             let names = self.children(path)?.unwrap_or_default();
@@ -238,7 +240,8 @@ impl Session {
         self.ask(2, path, |record| _ = record.int(-1)).map(|_| ()).map_err(|trouble| failed("remove", path, &trouble))
     }
 
-    /// Sends a request about a path; `None` when there is no such node.
+    /// Sends the request with opcode `kind` for a path, with further fields written by `more`, and returns the reply's payload, or `None`
+    /// if there is no such node.
     fn ask(&mut self, kind: i32, path: &str, more: impl FnOnce(&mut Record)) -> Result<Option<Vec<u8>>, Trouble> {
         self.xid += 1;
         let mut record = Record::default();
@@ -274,7 +277,8 @@ impl Session {
         if read < length as usize { Err(std::io::Error::from(std::io::ErrorKind::UnexpectedEof).into()) } else { Ok(bytes) }
     }
 
-    /// The answer to a request, or why it was refused; what the server says of its own is passed over.
+    /// Reads the reply with this `xid`, skipping unsolicited messages. The inner result is its payload, or the meaning of the server's
+    /// error code.
     fn answer(&mut self, xid: i32) -> Result<Result<Vec<u8>, &'static str>, Trouble> {
         let mut passed_over = 0;
         for _ in 0..=UNASKED {
@@ -366,7 +370,7 @@ impl Fields<'_> {
     fn long(&mut self) -> Option<i64> {
         self.take().map(i64::from_be_bytes)
     }
-    /// Bytes with their length; none is -1.
+    /// Reads length-prefixed bytes; the length -1 (null) gives empty ones.
     fn buffer(&mut self) -> Option<Vec<u8>> {
         let length = usize::try_from(self.int()?).unwrap_or(0);
         let (bytes, rest) = self.0.split_at_checked(length)?;

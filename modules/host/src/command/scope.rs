@@ -15,7 +15,7 @@ static IS_AGENT: AtomicBool = AtomicBool::new(false);
 /// How long systemd has to make the scope.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// This process is an agent.
+/// Marks this process as an agent, which lets `enter` move it into a systemd scope of its own.
 pub fn allow() {
     IS_AGENT.store(true, Ordering::Relaxed);
 }
@@ -29,11 +29,13 @@ pub(crate) fn enter() {
     }
 }
 
+/// Returns true if this process's cgroup path contains `scope`.
 fn is_in(scope: &str) -> bool {
     std::fs::read_to_string("/proc/self/cgroup").is_ok_and(|groups| groups.contains(scope))
 }
 
-/// Asks systemd for it, see org.freedesktop.systemd1(5).
+/// Asks systemd to move this process into a new transient scope (org.freedesktop.systemd1(5)) and waits until it has, unless it is in an
+/// agent's scope already.
 fn ask() {
     if is_in("/engine-") {
         // It began in that of another agent.

@@ -26,7 +26,7 @@ pub(super) struct Stream {
 }
 
 impl Stream {
-    /// Reads from a pipe, and never waits for it.
+    /// Wraps a pipe and makes it non-blocking.
     fn of(pipe: Option<impl Into<OwnedFd>>) -> io::Result<Stream> {
         let from = pipe.map(|pipe| File::from(pipe.into()));
         if let Some(from) = &from {
@@ -35,7 +35,7 @@ impl Stream {
         Ok(Stream { from, ..Stream::default() })
     }
 
-    /// Takes what is there.
+    /// Reads what is available without blocking, keeping at most `KEPT` bytes in all.
     fn read(&mut self, buffer: &mut [u8]) {
         for _ in 0..PIECES {
             let Some(from) = &mut self.from else { return };
@@ -52,7 +52,7 @@ impl Stream {
         }
     }
 
-    /// Nobody looks any more: what a daemon still writes is read, so that it does not stall, and dropped.
+    /// Hands the pipe to a background thread that discards further output, so that a daemon holding it does not stall.
     fn leave(&mut self) {
         if let Some(mut from) = self.from.take() {
             std::thread::spawn(move || {
@@ -71,13 +71,13 @@ pub(super) struct Streams {
 }
 
 impl Streams {
-    /// Those of a program that was started with pipes.
+    /// Takes the stdout and stderr pipes of a child process.
     pub(super) fn of(child: &mut Child) -> io::Result<Streams> {
         Ok(Streams { out: Stream::of(child.stdout.take())?, err: Stream::of(child.stderr.take())?, buffer: vec![0; 64 << 10] })
     }
 
-    /// Waits for the end of the program, then for its streams unless a daemon it left behind keeps them open. How it ended, and
-    /// whether that was because its time was over.
+    /// Collects output until the program ends, killing it after `deadline`, then until its streams close, unless a daemon keeps them open.
+    /// Returns the exit status and whether it timed out.
     pub(super) fn watch(&mut self, child: &mut Child, deadline: Option<Instant>, children: &Children) -> io::Result<(ExitStatus, bool)> {
         let end = ending(child.id());
         let mut pause = if end.is_some() { Duration::from_secs(60) } else { Duration::from_micros(500) };

@@ -31,6 +31,7 @@ struct Page {
     cut: bool,
 }
 
+/// Returns the command's stdin: an in-memory file with its input, or `/dev/null` if it has none.
 fn input(command: &Command) -> io::Result<Stdio> {
     let Some(bytes) = &command.stdin else { return Ok(Stdio::null()) };
     let mut file = memory_file()?;
@@ -47,11 +48,12 @@ impl Page {
         Ok(Page { file, read: 0, given_back: false, kept: Vec::new(), cut: false })
     }
 
+    /// Returns a handle to the in-memory file, for use as the program's stdout or stderr.
     fn side(&self) -> io::Result<Stdio> {
         self.file.try_clone().map(Stdio::from)
     }
 
-    /// Takes what is new, and gives its memory back.
+    /// Collects new output from the file, keeping at most `KEPT` bytes in all, and frees the memory of what was read.
     fn take(&mut self, buffer: &mut [u8]) {
         // Somebody has emptied it and begun anew, as `>/dev/stderr` does: where text was given back, there is some again.
         let mut first = [0];
@@ -72,13 +74,13 @@ impl Page {
         }
     }
 
-    /// Nobody reads any more what a daemon that was left behind may write: it is told so.
+    /// Seals the file against growth, so that further writes by a daemon that was left behind fail.
     fn close(&self) {
         refuse_growth(&self.file);
     }
 }
 
-/// Runs it to its end. Where that does not come in time, the program is left alone.
+/// Runs an uninterruptible command and captures its output. If `deadline` passes, fails but leaves the program running.
 pub(super) fn run(command: &Command, around: &Surroundings<'_>, deadline: Option<Instant>) -> Result<Output, ModuleError> {
     let began = Instant::now();
     let unready = |e: io::Error| ModuleError::failed(format!("cannot run `{}`: {}", command.line(), words_of(&e))).before_anything();
@@ -108,7 +110,7 @@ pub(super) fn run(command: &Command, around: &Surroundings<'_>, deadline: Option
     Err(failure.with("stdout", output.text()).with("stderr", output.errors()).into())
 }
 
-/// How it ended; `None` when its time was over before.
+/// Collects output until the program ends and returns its exit status, or `None` if `deadline` passes first.
 fn wait(child: &mut Child, deadline: Option<Instant>, pages: &mut [Page]) -> io::Result<Option<ExitStatus>> {
     let mut buffer = vec![0; 64 << 10];
     let end = ending(child.id());
@@ -135,7 +137,7 @@ fn wait(child: &mut Child, deadline: Option<Instant>, pages: &mut [Page]) -> io:
 }
 
 impl Children {
-    /// Nothing runs any more that this process has to see to.
+    /// Unregisters the running program without ending it.
     fn leave(&self) {
         *self.running() = None;
     }

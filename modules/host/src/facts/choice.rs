@@ -10,7 +10,7 @@ const NEEDS: [(&str, &[&str]); 4] = [
     ("service_mgr", &["distribution", "platform"]),
 ];
 
-/// The parts of the least group without which a name cannot be found.
+/// Returns the parts of the `min` subset that the subset `name` depends on.
 pub(super) fn needs(name: &str) -> &'static [&'static str] {
     NEEDS.iter().find(|(needy, _)| *needy == name).map_or(&[], |(_, needs)| needs)
 }
@@ -27,7 +27,7 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// Reads the names.
+    /// Parses the entries of `gather_subset`.
     ///
     /// # Errors
     /// The first name that is not known.

@@ -32,7 +32,7 @@ fn linked(folder: &Path) -> BTreeMap<String, Vec<String>> {
     found
 }
 
-/// The devices that are made of a device: RAID, device mapper.
+/// Maps each block device to the RAID or device mapper devices that are built on it.
 fn masters() -> BTreeMap<String, Vec<String>> {
     let mut found: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for master in names_in(Path::new("/sys/block")) {
@@ -50,6 +50,7 @@ fn names_in(folder: &Path) -> Vec<String> {
     names
 }
 
+/// Returns a device's `links` fact: its IDs, labels, masters and UUIDs.
 fn links_of(links: &Links, device: &str) -> Value {
     let names = |kind: &str| links.get(kind).and_then(|l| l.get(device)).cloned().unwrap_or_default();
     Value::map(["ids", "labels", "masters", "uuids"].map(|kind| (kind, Value::from(names(kind)))))
@@ -70,6 +71,7 @@ fn devices(links: &Links) -> Map {
     found
 }
 
+/// Builds the entry of the `devices` fact for one block device from its sysfs folder.
 fn described(path: &Path, name: &str, links: &Links) -> Map {
     let text = |file: &str| line(path.join(file));
     let sectors = text("size").and_then(|s| s.parse::<u64>().ok()).unwrap_or(0);

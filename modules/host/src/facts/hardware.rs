@@ -13,11 +13,12 @@ pub(super) fn gather(facts: &mut Facts) {
     memory(facts, &read("/proc/meminfo"));
     put(facts, "mounts", mounted::gather());
     disks::gather(facts);
-    machine(facts);
+    dmi_facts(facts);
     let uptime = read("/proc/uptime");
     put(facts, "uptime_seconds", uptime.split('.').next().and_then(|s| s.parse::<i64>().ok()).unwrap_or_default());
 }
 
+/// Parses `/proc/cpuinfo` into the processor facts. `allowed` is how many processors this process may use.
 fn processors(cpuinfo: &str, allowed: usize) -> Vec<(&'static str, Value)> {
     let mut described = Vec::new();
     let mut sockets = HashSet::new();
@@ -86,7 +87,8 @@ fn memory(facts: &mut Facts, meminfo: &str) {
     );
 }
 
-fn machine(facts: &mut Facts) {
+/// Adds the DMI facts (BIOS, board, chassis, product), with `NA` for those that cannot be read.
+fn dmi_facts(facts: &mut Facts) {
     for (name, file) in [
         ("bios_date", "bios_date"),
         ("bios_vendor", "bios_vendor"),

@@ -52,7 +52,7 @@ fn in_python(error: &std::io::Error, file: &Path) -> String {
 struct Ini(Vec<(String, Vec<(String, String)>)>);
 
 impl Ini {
-    /// None where a line is neither a section, an entry nor the continuation of one.
+    /// Parses INI text. Returns `None` if a line is neither a section, an entry within one, nor the continuation of an entry.
     fn read(text: &str) -> Option<Ini> {
         let mut sections: Vec<(String, Vec<(String, String)>)> = vec![("DEFAULT".into(), Vec::new())];
         let mut current = None;
@@ -94,6 +94,7 @@ impl Ini {
     }
 }
 
+/// Expands `%(name)s` and `%%` in an INI value as Python's `configparser` does, at most ten levels deep.
 fn interpolated(value: &str, all: &indexmap::IndexMap<String, String>, depth: usize) -> Result<String, String> {
     let (mut out, mut rest) = (String::new(), value);
     while let Some((head, tail)) = rest.split_once('%') {

@@ -21,11 +21,12 @@ impl Host {
         let Some(groups) = found else { return put(facts, "lvm", "N/A") };
         let volumes = table(self, "lvs", "lv_name,vg_name,lv_size").unwrap_or_default();
         let disks = table(self, "pvs", "pv_name,vg_name,pv_size,pv_free").unwrap_or_default();
-        put(facts, "lvm", described(&groups, &volumes, &disks));
+        put(facts, "lvm", lvm_fact(&groups, &volumes, &disks));
     }
 }
 
-fn described(groups: &[Vec<String>], volumes: &[Vec<String>], disks: &[Vec<String>]) -> Value {
+/// Builds the `lvm` fact from the rows that `vgs`, `lvs` and `pvs` print.
+fn lvm_fact(groups: &[Vec<String>], volumes: &[Vec<String>], disks: &[Vec<String>]) -> Value {
     let table = |rows: &[Vec<String>], names: &[(&str, usize)]| -> Value {
         let row = |row: &Vec<String>| {
             let key = row.first()?;
@@ -48,7 +49,7 @@ mod tests {
     #[test]
     fn tables() {
         let rows = |text: &str| text.lines().map(|l| l.split(',').map(str::to_owned).collect()).collect::<Vec<Vec<String>>>();
-        let lvm = described(&rows("g,1,2,9.00,1.00"), &rows("root,g,4.00"), &rows("/dev/sda1,g,9.00,1.00"));
+        let lvm = lvm_fact(&rows("g,1,2,9.00,1.00"), &rows("root,g,4.00"), &rows("/dev/sda1,g,9.00,1.00"));
         assert_eq!(
             lvm.to_string(),
             "{'lvs': {'root': {'vg': 'g', 'size_g': '4.00'}}, 'pvs': {'/dev/sda1': {'vg': 'g', 'size_g': '9.00', 'free_g': '1.00'}}, \

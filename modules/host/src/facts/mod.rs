@@ -70,7 +70,8 @@ impl Subset {
         Ok(ALL.into_iter().filter(|s| wanted.contains(s) && (explicit.contains(s) || !refused.contains(s))).collect())
     }
 
-    /// Which facts of the least group are asked for, where `!min` refuses that and names single parts of it; `None` for all.
+    /// Returns the parts of the `min` subset that `gather_subset` names singly beside `!min`, or `None` if it does not restrict `min` that
+    /// way.
     pub fn parts(names: &[String]) -> Option<Vec<&str>> {
         let refused = names.iter().any(|name| name == "!min");
         let single = |name: &&str| *name != "min" && Subset::named(name) == Some(Subset::Min);
@@ -78,12 +79,12 @@ impl Subset {
         (refused && !parts.is_empty() && !names.iter().any(|name| name == "min")).then_some(parts)
     }
 
-    /// Whether a fact of the least group belongs to a part of it: those of others stay out.
+    /// Returns true if a fact of the `min` subset belongs to `part`, or to a part that it depends on.
     pub fn is_part(fact: &str, part: &str) -> bool {
         choice::needs(part).iter().chain([&part]).any(|part| Subset::is_own(fact, part))
     }
 
-    /// Whether a part stands for a fact, apart from what is needed to find it.
+    /// Returns true if a fact belongs to the `gather_subset` name `part` itself, leaving aside its dependencies.
     fn is_own(fact: &str, part: &str) -> bool {
         let begins: &[&str] = match part {
             "caps" => &["system_capabilities"],
@@ -105,6 +106,7 @@ impl Subset {
         begins.iter().any(|start| fact.starts_with(start)) && !is_platform
     }
 
+    /// Returns the subset that a `gather_subset` name belongs to, or `None` for an unknown name.
     fn named(name: &str) -> Option<Subset> {
         Some(match name {
             "hardware" | "devices" | "dmi" | "memory" | "mounts" | "processor" | "processor_cores" | "processor_count" => Subset::Hardware,
@@ -175,10 +177,12 @@ fn put(facts: &mut Facts, name: &str, value: impl Into<Value>) {
     facts.insert(Value::str(name), value.into());
 }
 
+/// Reads a file as text; one that cannot be read is empty.
 fn read(path: impl AsRef<Path>) -> String {
     std::fs::read(path).map(|b| String::from_utf8_lossy(&b).into_owned()).unwrap_or_default()
 }
 
+/// Returns a file's trimmed text, or `None` if it is unreadable or empty.
 fn line(path: impl AsRef<Path>) -> Option<String> {
     std::fs::read(path).ok().map(|b| String::from_utf8_lossy(&b).trim().to_string()).filter(|t| !t.is_empty())
 }

@@ -12,10 +12,11 @@ pub(super) fn gather() -> Vec<Value> {
     let uuids = uuids();
     let real = |m: &&Mounted| (m.source.starts_with('/') || m.source.contains(":/")) && m.fstype != "none";
     let mut seen = HashSet::new();
-    table.iter().filter(real).filter(|m| seen.insert(m.path.clone())).map(|m| described(m, &uuids)).collect()
+    table.iter().filter(real).filter(|m| seen.insert(m.path.clone())).map(|m| mount_fact(m, &uuids)).collect()
 }
 
-fn described(mount: &Mounted, uuids: &HashMap<String, String>) -> Value {
+/// Builds one entry of the `mounts` fact. Sizes are left out for network file systems.
+fn mount_fact(mount: &Mounted, uuids: &HashMap<String, String>) -> Value {
     let mut map = Map::default();
     put(&mut map, "mount", mount.path.as_str());
     put(&mut map, "device", mount.source.as_str());
@@ -48,7 +49,7 @@ fn sizes(path: &str) -> Map {
     map
 }
 
-/// The same for one that may never answer; `None` when it did not in time.
+/// Returns the size and inode facts of the file system at `path`, which may hang, or `None` if the timeout `time` passes first.
 pub fn sizes_within(path: &str, time: Option<Duration>) -> Option<Map> {
     let Some(time) = time else { return Some(sizes(path)) };
     let (answer, answered) = mpsc::channel();

@@ -171,6 +171,7 @@ fn ipv6(address: &Address) -> Map {
     map
 }
 
+/// Builds the `default_ipv4` or `default_ipv6` fact from a default route and its interface's address.
 fn default_fact(route: &Route, addresses: &[Address]) -> Map {
     let folder = Path::new("/sys/class/net").join(&route.interface);
     let index = index_of(&route.interface);
@@ -190,7 +191,7 @@ fn default_fact(route: &Route, addresses: &[Address]) -> Map {
     map
 }
 
-/// Reads /proc/net/route: destination and mask 0, little-endian hexadecimal.
+/// Returns the IPv4 default route with the lowest metric from the text of /proc/net/route (destination and mask 0, little-endian hex).
 fn default_v4(text: &str) -> Option<Route> {
     let route = |l: &str| {
         let f: Vec<&str> = l.split_whitespace().collect();
@@ -203,7 +204,7 @@ fn default_v4(text: &str) -> Option<Route> {
     text.lines().skip(1).filter_map(route).min_by_key(|r| r.metric)
 }
 
-/// Reads /proc/net/ipv6_route: destination, its length, …, next hop, metric, …, interface.
+/// Returns the IPv6 default route with the lowest metric from the text of /proc/net/ipv6_route.
 fn default_v6(text: &str) -> Option<Route> {
     let route = |l: &str| {
         let f: Vec<&str> = l.split_whitespace().collect();
@@ -234,17 +235,19 @@ fn addresses() -> std::io::Result<Vec<Address>> {
     Ok(found)
 }
 
+/// Reads a native-endian `u32` at a byte offset.
 fn number(bytes: &[u8], at: usize) -> Option<u32> {
     Some(u32::from_ne_bytes(bytes.get(at..at + 4)?.try_into().ok()?))
 }
 
-fn short(bytes: &[u8], at: usize) -> Option<u16> {
+/// Reads a native-endian `u16` at a byte offset.
+fn u16_at(bytes: &[u8], at: usize) -> Option<u16> {
     Some(u16::from_ne_bytes(bytes.get(at..at + 2)?.try_into().ok()?))
 }
 
 /// Reads the messages of one datagram; true when the kernel has no more, or what it says makes no sense.
 fn parse_messages(mut bytes: &[u8], found: &mut Vec<Address>) -> bool {
-    while let (Some(length), Some(kind)) = (number(bytes, 0), short(bytes, 4)) {
+    while let (Some(length), Some(kind)) = (number(bytes, 0), u16_at(bytes, 4)) {
         let length = length as usize;
         if kind <= NLMSG_DONE || length < 16 || length > bytes.len() {
             return true;
@@ -262,7 +265,7 @@ fn parse_address(message: &[u8]) -> Option<Address> {
     let (prefix, scope, index) = (*message.get(1)?, *message.get(3)?, number(message, 4)?);
     let (mut address, mut local, mut label, mut broadcast) = (None, None, None, None);
     let mut attributes = message.get(8..)?;
-    while let (Some(length), Some(kind)) = (short(attributes, 0), short(attributes, 2)) {
+    while let (Some(length), Some(kind)) = (u16_at(attributes, 0), u16_at(attributes, 2)) {
         let data = attributes.get(4..usize::from(length))?;
         match kind {
             1 => address = ip(data),

@@ -31,7 +31,7 @@ pub(super) fn gather(facts: &mut Facts) {
     }
     lsb(facts, &release);
     services(facts);
-    keys(facts);
+    host_key_facts(facts);
     dns(facts);
     let cmdline = read("/proc/cmdline");
     put(facts, "cmdline", command_line(&cmdline, false));
@@ -156,7 +156,7 @@ fn kernel(facts: &mut Facts) {
         put(facts, "userspace_architecture", userspace);
     }
     put(facts, "hostname", nodename.split('.').next().unwrap_or_default());
-    named(facts, &full_name(&nodename, &read("/etc/hosts")));
+    put_fqdn(facts, &full_name(&nodename, &read("/etc/hosts")));
     put(facts, "nodename", nodename);
     let id = line("/var/lib/dbus/machine-id").or_else(|| line("/etc/machine-id"));
     put(facts, "machine_id", id);
@@ -184,8 +184,8 @@ fn architecture<'a>(machine: &'a str, bits: &str) -> (&'a str, Option<&'static s
     }
 }
 
-/// Sets the full name and the domain.
-fn named(facts: &mut Facts, full_name: &str) {
+/// Sets the `fqdn` and `domain` facts from the host's full name.
+fn put_fqdn(facts: &mut Facts, full_name: &str) {
     put(facts, "domain", full_name.split_once('.').map_or("", |(_, domain)| domain));
     put(facts, "fqdn", full_name);
 }
@@ -306,14 +306,14 @@ fn lsb(facts: &mut Facts, release: &HashMap<String, String>) {
 }
 
 impl Host {
-    /// The full name that only the host's resolver knows, from DNS for instance.
+    /// Sets the `fqdn` and `domain` facts from the host's resolver (`getent hosts`, so also DNS) if the `fqdn` found so far has no dot.
     pub(super) fn resolved_name(&mut self, facts: &mut Facts) {
         let Some(name) = facts.get("fqdn").and_then(Value::as_str).filter(|name| !name.is_empty() && !name.contains('.')) else { return };
         let output = self.query(&Command { timeout: Some(RESOLVER), ..Command::new(["getent", "hosts", name]) });
         let text = output.ok().filter(crate::Output::success).map(|output| output.text()).unwrap_or_default();
         let mut names = text.split_whitespace().skip(1);
         if let Some(full) = names.find(|name| name.contains('.') && !name.starts_with("localhost")) {
-            named(facts, full);
+            put_fqdn(facts, full);
         }
     }
 
@@ -337,6 +337,7 @@ impl Host {
     }
 }
 
+/// Adds the `service_mgr`, `pkg_mgr` and `is_chroot` facts.
 fn services(facts: &mut Facts) {
     let first = line("/proc/1/comm").unwrap_or_default();
     let manager = match first.as_str() {
@@ -358,7 +359,8 @@ fn services(facts: &mut Facts) {
     put(facts, "is_chroot", other);
 }
 
-fn keys(facts: &mut Facts) {
+/// Adds the facts of the host's public SSH keys, from the first folder that has any.
+fn host_key_facts(facts: &mut Facts) {
     for folder in ["/etc/ssh", "/etc/openssh", "/etc"] {
         let mut found = false;
         for kind in ["dsa", "rsa", "ecdsa", "ed25519"] {
@@ -414,6 +416,7 @@ fn command_line(text: &str, all: bool) -> Map {
     map
 }
 
+/// Builds the `date_time` fact for `now`, the time since 1970, in the zone named `zone`, which is `east` minutes ahead of UTC.
 pub(super) fn date_time(now: Duration, east: i64, zone: &str) -> Map {
     const DAYS: [&str; 7] = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
     let local = Moment::at(now, east);

@@ -40,7 +40,8 @@ impl Host {
     }
 }
 
-/// A file in the folder that holds the agent, which is its user's alone; none where this program was not sent to the host.
+/// Returns the path of the cache file for Python facts in the agent's folder, which is private to its user. Returns `None` if this program
+/// is no uploaded agent.
 fn beside_the_agent() -> Option<PathBuf> {
     let program = std::env::current_exe().ok()?;
     program.file_name()?.to_str()?.starts_with("agent-").then(|| program.with_file_name("python"))
@@ -54,6 +55,7 @@ struct Known {
 }
 
 impl Known {
+    /// Returns the cached output of the Python probe, unless the interpreter has changed or its `_ssl` module is missing.
     fn read(&self) -> Option<String> {
         let text = std::fs::read_to_string(self.file.as_ref()?).ok()?;
         let line = text.strip_prefix(&self.python)?.strip_prefix('\n')?.to_string();
@@ -62,7 +64,7 @@ impl Known {
         (Path::new(ssl).exists() || ssl == "built-in").then_some(line)
     }
 
-    /// What cannot be kept is asked for again.
+    /// Writes the probe's output to the cache file atomically. Errors are ignored: Python is then asked again.
     fn keep(&self, line: &str) {
         if let Some(file) = &self.file {
             let new = file.with_extension(std::process::id().to_string());
@@ -71,6 +73,7 @@ impl Known {
     }
 }
 
+/// Parses the probe's tab-separated line into the `python_version` and `python` facts.
 fn described(line: &str) -> Option<(String, Value)> {
     let words: Vec<&str> = line.split('\t').collect();
     let [executable, kind, ssl, major, minor, micro, level, serial] = words[..] else { return None };

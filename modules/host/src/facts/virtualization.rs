@@ -24,6 +24,7 @@ pub(super) fn gather(facts: &mut Facts) {
     put(facts, "virtualization_tech_host", host);
 }
 
+/// Returns the virtualisation type and role, such as `("docker", "guest")`, looking for containers first.
 fn detect() -> (&'static str, &'static str) {
     let environment = read("/proc/1/environ");
     let told =
@@ -45,6 +46,7 @@ fn detect() -> (&'static str, &'static str) {
     by_hardware(&dmi("sys_vendor"), &dmi("product_name"), &dmi("bios_vendor"), &read("/proc/cpuinfo"))
 }
 
+/// Returns the virtualisation type and role by DMI strings and `/proc/cpuinfo`, or `NA` for both if there is no sign of any.
 fn by_hardware(vendor: &str, product: &str, bios: &str, cpuinfo: &str) -> (&'static str, &'static str) {
     let guests = [
         (product.contains("VirtualBox"), "virtualbox"),

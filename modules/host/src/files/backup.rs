@@ -15,12 +15,12 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 impl Host {
-    /// The path of a copy as a result tells it. It is unknown in a plan: apply names its copy by another time and process.
+    /// Returns a backup's path as a return value. It is unknown in a plan, since the apply names its backup by another time and process.
     pub fn copy_name(&self, copy: &Path) -> Value {
         if self.is_live() { copy.display().to_string().into() } else { Value::unknown("the name of the copy") }
     }
 
-    /// Tells in `backup_file` where the copy is, if one was made.
+    /// Adds the return value `backup_file` if a backup was made.
     pub fn with_copy(&self, outcome: Outcome, copy: Option<PathBuf>) -> Outcome {
         copy.into_iter().fold(outcome, |outcome, copy| outcome.with("backup_file", self.copy_name(&copy)))
     }

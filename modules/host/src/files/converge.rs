@@ -137,7 +137,7 @@ impl Files<'_> {
             let (shown, lines) = match (part, old) {
                 (Some((before, lines)), _) => (before, lines),
                 (None, Some(_)) if is_named => (Value::str("(changed)"), None),
-                (None, Some(stat)) => (self.shown_at(&at, stat, secret, desired.brief.is_some())?, None),
+                (None, Some(stat)) => (self.shown_content(&at, stat, secret, desired.brief.is_some())?, None),
                 (None, None) => (Value::Null, None),
             };
             let after = match &written {
@@ -160,7 +160,7 @@ impl Files<'_> {
         Ok(if change.fields.is_empty() { Vec::new() } else { vec![Step { at, change, act, attributes }] })
     }
 
-    /// What a change tells of a secret text, with the parts of it that are none.
+    /// Attaches the redacted texts of `show_covered` to a secret file's values before and after, if they match what is written.
     fn with_covers(
         &mut self,
         at: &Path,
@@ -182,8 +182,8 @@ impl Files<'_> {
         })
     }
 
-    /// Only root leaves what it writes anew to the owner and group it had; to others it is theirs afterwards, and their own group may do no
-    /// more with it than anybody.
+    /// Adjusts `attributes` for a file that a user other than root rewrites. Unless desired otherwise, it becomes that user's, and a group
+    /// that they cannot assign gives way to their own, with no more rights than others have.
     pub(super) fn as_made_by_user(&self, at: &Path, attributes: &mut Attributes, desired: &Desired) {
         let (user, group) = (rustix::process::geteuid(), rustix::process::getegid().as_raw());
         if user.is_root() {
@@ -288,7 +288,7 @@ impl Files<'_> {
         };
         let before = self.look_or_unknown(&at)?;
         self.require_replaceable(path, &at, before.as_ref())?;
-        if before.as_ref().is_some_and(|stat| self.are_one(&at, stat, &from, &origin)) {
+        if before.as_ref().is_some_and(|stat| self.is_same_file(&at, stat, &from, &origin)) {
             return if has_attributes(desired) { self.attribute_steps(path, desired) } else { Ok(Vec::new()) };
         }
         let attributes = self.attributes(&from, desired, Some(&origin), FileKind::File)?;
@@ -319,6 +319,7 @@ impl Files<'_> {
         Ok(vec![Step { at, change, act: Act::Remove, attributes }])
     }
 
+    /// Fails unless the parent of `at` is a directory; `path` is the name for messages.
     fn require_directory(&mut self, path: &Path, at: &Path) -> Result<(), ModuleError> {
         let Some(directory) = at.parent() else { return Ok(()) };
         match self.look_or_unknown(directory)? {
@@ -332,6 +333,7 @@ impl Files<'_> {
         }
     }
 
+    /// Fails unless a link can be put at `at`: in place of a file, a link or an empty directory, or new in an existing directory.
     fn require_replaceable(&mut self, path: &Path, at: &Path, before: Option<&Stat>) -> Result<(), ModuleError> {
         match before.map(|stat| stat.kind) {
             None => self.require_directory(path, at),
@@ -357,7 +359,7 @@ impl Files<'_> {
         }
     }
 
-    fn are_one(&mut self, at: &Path, stat: &Stat, from: &Path, origin: &Stat) -> bool {
+    fn is_same_file(&mut self, at: &Path, stat: &Stat, from: &Path, origin: &Stat) -> bool {
         let same_inode = (stat.inode, stat.device) == (origin.inode, origin.device) && stat.inode != 0;
         // What only the plan has made has no inode: there a hard link is a copy.
         let planned = stat.inode == 0 && stat.kind == FileKind::File && self.read(at).ok() == self.read(from).ok();
@@ -370,7 +372,7 @@ impl Files<'_> {
         Ok(known.and_then(|known| self.shown_part(at, &known, after)))
     }
 
-    fn shown_at(&mut self, at: &Path, stat: &Stat, secret: bool, briefly: bool) -> Result<Value, ModuleError> {
+    fn shown_content(&mut self, at: &Path, stat: &Stat, secret: bool, briefly: bool) -> Result<Value, ModuleError> {
         if stat.size <= SHOWN && !briefly {
             return Ok(self.read(at)?.map_or(Value::Null, |bytes| shown_bytes(&bytes, secret)));
         }

@@ -67,7 +67,8 @@ fn converted(text: &[u8], from: &str, to: &str, host: &mut Host) -> Result<Vec<u
     }
 }
 
-/// Text in an encoding as part of a file that is read by [`lossless`].
+/// Encodes `text` in the encoding `name`, and returns it in the form of `lossless`, so that it can be compared with or inserted into a file
+/// read that way.
 ///
 /// # Errors
 /// As [`encode`].
@@ -75,7 +76,7 @@ pub fn among(text: &str, name: &str, host: &mut Host) -> Result<String, Trouble>
     encode(text, name, host).map(|bytes| lossless(&bytes))
 }
 
-/// The failure that a file cannot be read or written so.
+/// Returns the module failure for an encoding error in reading or writing `path`.
 pub fn misread(path: &std::path::Path, name: &str, why: Trouble) -> protocol::outcome::ModuleError {
     protocol::outcome::ModuleError::failed(match why {
         Trouble::Unknown => format!("unknown encoding: {name}"),

@@ -172,7 +172,7 @@ pub enum Mode {
 }
 
 impl Mode {
-    /// As a task would write it.
+    /// Formats the mode as a task would write it: `0644`, or the symbolic text.
     pub fn shown(&self) -> String {
         match self {
             Mode::Bits(bits) => format!("{bits:04o}"),

@@ -50,16 +50,16 @@ enum New {
 }
 
 impl Files<'_> {
-    /// Ends one difference: on the host, or in a plan.
+    /// Carries out one step on the host or, in a plan, stores its effect in the overlay.
     pub(super) fn perform(&mut self, step: &Step) -> Result<(), ModuleError> {
         let Step { at, act, attributes, .. } = step;
         if !self.host.live {
-            return self.remember(step);
+            return self.apply_to_overlay(step);
         }
         // Before others have to wait for it.
         let new = match act {
             Act::Write(Written::Here(bytes)) => New::Bytes(bytes.clone()),
-            Act::Write(Written::Sent { hash, .. }) => self.sent(at, hash, attributes)?,
+            Act::Write(Written::Sent { hash, .. }) => self.fetch_content(at, hash, attributes)?,
             _ => New::Bytes(LargeContent::default()),
         };
         self.host.watch(&step.change);
@@ -80,8 +80,9 @@ impl Files<'_> {
         result.map_err(|e| failed(act.doing(), at, &e))
     }
 
-    /// Much content goes straight to the disk that is to have it, and is not copied there from another.
-    fn sent(&mut self, at: &Path, hash: &str, attributes: &Attributes) -> Result<New, ModuleError> {
+    /// Fetches large content from the controller straight into an unnamed file on the target's disk, which saves a copy. Falls back to
+    /// ordinary content if the file system has no such files or the write is in place.
+    fn fetch_content(&mut self, at: &Path, hash: &str, attributes: &Attributes) -> Result<New, ModuleError> {
         // What is written where it stands is read once more.
         let Some(mut file) = Nameless::new(at).filter(|_| !attributes.in_place) else {
             return self.host.content(hash).map(New::Bytes);
@@ -90,7 +91,8 @@ impl Files<'_> {
         Ok(New::Nameless(file))
     }
 
-    fn remember(&mut self, step: &Step) -> Result<(), ModuleError> {
+    /// Stores a step's effect in the plan's overlay, after checking that the apply could carry it out.
+    fn apply_to_overlay(&mut self, step: &Step) -> Result<(), ModuleError> {
         let Step { at, act, attributes, .. } = step;
         let before = self.look(at)?;
         self.require_possible(step, before.as_ref())?;

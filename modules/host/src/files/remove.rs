@@ -41,20 +41,20 @@ pub fn remove(path: &Path) -> io::Result<()> {
         // Half a tree helps nobody.
         Ok(meta) if meta.is_dir() => match fixed_in(path) {
             Some(fixed) => Err(refusal(&fixed)),
-            None => gone(tree(path)),
+            None => gone(remove_tree(path)),
         },
         Ok(_) => gone(fs::remove_file(path)),
         Err(e) => gone(Err(e)),
     }
 }
 
-/// Why a tree cannot go that holds this file or folder.
+/// Returns the error that a tree cannot be removed because `fixed` in it is immutable or append-only.
 pub(super) fn refusal(fixed: &Path) -> io::Error {
     let why = format!("{} is immutable or may only grow (see `lsattr`), so that nothing was removed", fixed.display());
     io::Error::new(io::ErrorKind::PermissionDenied, why)
 }
 
-/// The first below a directory, itself included, that the system lets nobody remove or take something out of.
+/// Returns the first immutable or append-only path in a directory tree, the directory itself included.
 pub(super) fn fixed_in(directory: &Path) -> Option<PathBuf> {
     let mut folders = vec![directory.to_path_buf()];
     if is_fixed(directory) {
@@ -74,7 +74,8 @@ pub(super) fn fixed_in(directory: &Path) -> Option<PathBuf> {
     None
 }
 
-fn tree(path: &Path) -> io::Result<()> {
+/// Removes a directory recursively, without following symlinks or entering mounts. Refuses `/`.
+fn remove_tree(path: &Path) -> io::Result<()> {
     let (Some(above), Some(name)) = (path.parent(), path.file_name()) else {
         return Err(io::Error::other("it is the whole system"));
     };
@@ -123,6 +124,7 @@ fn open_below(above: BorrowedFd<'_>, name: &CString) -> io::Result<OwnedFd> {
     }
 }
 
+/// Returns the error that the directory `name` is a mount point, and is not removed.
 fn busy(name: &CString) -> io::Error {
     let name = Path::new(OsStr::from_bytes(name.as_bytes()));
     io::Error::new(io::ErrorKind::ResourceBusy, format!("{} is mounted there, and stays", name.display()))

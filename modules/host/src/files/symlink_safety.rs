@@ -43,7 +43,8 @@ impl Files<'_> {
         Ok(self.look(&at)?.is_some_and(|stat| stat.target.is_some() && self.require_trusted(&at, stat.uid).is_err()))
     }
 
-    /// The first link on the way to `path` with which another user than root leads this one to what is not theirs.
+    /// Finds a possible symlink attack: the first symlink on the way to `path` that belongs to neither root nor this user, and whose owner
+    /// owns neither its target nor the target's folder.
     ///
     /// # Errors
     /// Failures of the system.
@@ -61,14 +62,16 @@ impl Files<'_> {
         Ok(None)
     }
 
-    /// Refuses a path in a user's home with which that user leads to what is not theirs: what it holds would become theirs, or theirs come into it.
+    /// Fails if `path`, as in a user's home, leads through that user's symlink to something that is not theirs (see `lure`): they could
+    /// take it over or write into it.
     ///
     /// # Errors
-    /// Names the link; failures of the system.
+    /// There is such a symlink, or the system fails.
     pub fn refuse_lure(&mut self, path: &Path) -> Result<(), ModuleError> {
         self.refuse_lure_by(path, true)
     }
 
+    /// Fails like `refuse_lure`; `follow` says whether a symlink in the last component counts.
     fn refuse_lure_by(&mut self, path: &Path, follow: bool) -> Result<(), ModuleError> {
         let led = self.host.led.get(path).cloned();
         let Some(ForeignLink { link, target, uid }) = self.lure(led.as_deref().unwrap_or(path), follow || led.is_some())? else {
@@ -83,7 +86,8 @@ impl Files<'_> {
         Err(Failure::new(message).hint("remove the link, or give its owner what it leads to").into())
     }
 
-    /// Refuses to give away what such a link leads to, and to make anything there; tells who decides where only a text changes.
+    /// Guards against another user's symlink on the way to `path` (see `lure`): fails if the steps create something or change owner, group
+    /// or mode, and otherwise warns.
     pub(super) fn mind_lure(&mut self, path: &Path, follow: bool, steps: &[Step]) -> Result<(), ModuleError> {
         let gives = |step: &Step| {
             let given = |field: &Field| matches!(field.name.as_str(), "owner" | "group" | "mode");
@@ -95,7 +99,7 @@ impl Files<'_> {
         }
     }
 
-    /// Tells who decides what is changed where a link of another user leads to what is not theirs.
+    /// Warns if `path` leads through another user's symlink to something that is not theirs.
     fn warn_of_lure(&mut self, path: &Path, follow: bool) -> Result<(), ModuleError> {
         let led = self.host.led.get(path).cloned();
         let Some(ForeignLink { link, target, uid }) = self.lure(led.as_deref().unwrap_or(path), follow || led.is_some())? else {

@@ -22,7 +22,8 @@ struct NewFiles {
 
 static NEW: Mutex<NewFiles> = Mutex::new(NewFiles { made: 0, disks: BTreeMap::new() });
 
-/// Returns true if a file need not be on its disk before it gets its place: it takes nobody's, and is one of many.
+/// Returns true if the fsync of a written file may be deferred to `sync_new_files`, and registers its disk for that: it replaces nothing,
+/// and this module run has made more than `SYNCED_ALONE` new files.
 pub(super) fn may_wait(path: &Path, written: &fs::Metadata) -> bool {
     let is_new = fs::symlink_metadata(path).is_err_and(|e| e.kind() == io::ErrorKind::NotFound);
     let mut new = NEW.lock().unwrap_or_else(PoisonError::into_inner);

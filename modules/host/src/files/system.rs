@@ -137,15 +137,15 @@ impl Temporary {
     /// Makes one in a directory, named after `name`.
     pub(super) fn beside(directory: &Path, name: &str) -> io::Result<Temporary> {
         let make = |path: &Path| OpenOptions::new().write(true).read(true).create_new(true).mode(0o600).open(path);
-        let (path, file, moment) = free(directory, name, make)?;
+        let (path, file, moment) = create_unique(directory, name, make)?;
         Ok(Temporary { path, file, kept: false, _moment: moment })
     }
 
-    /// Gives a name like that to a file that has none yet.
+    /// Links an unnamed file into `directory` under a hidden temporary name made from `name`. Copies it if it cannot be linked.
     fn named(mut file: File, directory: &Path, name: &str) -> io::Result<Temporary> {
         use rustix::fs::{AtFlags, CWD, linkat};
         let by_handle = format!("/proc/self/fd/{}", std::os::fd::AsRawFd::as_raw_fd(&file));
-        match free(directory, name, |path| Ok(linkat(CWD, &by_handle, CWD, path, AtFlags::SYMLINK_FOLLOW)?)) {
+        match create_unique(directory, name, |path| Ok(linkat(CWD, &by_handle, CWD, path, AtFlags::SYMLINK_FOLLOW)?)) {
             Ok((path, (), moment)) => Ok(Temporary { path, file, kept: false, _moment: moment }),
             // As in a changed root without /proc.
             Err(_) => {
@@ -174,8 +174,9 @@ impl Drop for Temporary {
     }
 }
 
-/// Makes something in a directory, under a hidden name like `name` that nothing has.
-fn free<T>(directory: &Path, name: &str, make: impl Fn(&Path) -> io::Result<T>) -> io::Result<(PathBuf, T, Moment)> {
+/// Calls `make` with a hidden random path in `directory`, named after `name`, and retries if that exists. Returns the path, the result of
+/// `make`, and the record by which it is cleaned up after a crash.
+fn create_unique<T>(directory: &Path, name: &str, make: impl Fn(&Path) -> io::Result<T>) -> io::Result<(PathBuf, T, Moment)> {
     // Room for the ornaments within the 255 bytes a name may have.
     let name: String = name.chars().take(50).collect();
     let mut tries = 0;
@@ -244,7 +245,7 @@ pub(super) struct Nameless {
 }
 
 impl Nameless {
-    /// Makes one for `path`; `None` where the file system has no such files.
+    /// Creates an unnamed file in the directory of `path`, or returns `None` if the file system has no such files.
     pub(super) fn new(path: &Path) -> Option<Nameless> {
         calls::nameless(place(path).0).map(|file| Nameless { file, length: 0, leaving: 0 })
     }
@@ -280,7 +281,8 @@ fn place(path: &Path) -> (&Path, String) {
     (path.parent().unwrap_or(Path::new("/")), path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default())
 }
 
-/// Gives a written file all it is to have besides, then its place.
+/// Gives a written temporary file its owner, mode, times and the ACL of `like`, syncs it unless that may wait, renames it to `path`, and
+/// sets its `chattr` attributes.
 fn settle(temporary: Temporary, path: &Path, like: &Path, attributes: &Attributes) -> io::Result<()> {
     let made = temporary.file.metadata()?;
     if (made.uid(), made.gid()) != (attributes.uid, attributes.gid) {
@@ -362,6 +364,7 @@ fn set_times(file: &File, (accessed, modified): (Option<f64>, Option<f64>)) -> i
     file.set_times(times)
 }
 
+/// Converts seconds since 1970, possibly negative, to a `SystemTime`; the epoch if they are out of range.
 fn moment(seconds: f64) -> SystemTime {
     let distance = Duration::try_from_secs_f64(seconds.abs()).unwrap_or_default();
     let at = if seconds < 0.0 { SystemTime::UNIX_EPOCH.checked_sub(distance) } else { SystemTime::UNIX_EPOCH.checked_add(distance) };
@@ -382,15 +385,16 @@ pub(super) fn make_directory(path: &Path, attributes: &Attributes) -> io::Result
 
 /// Puts a symbolic link at a path, in place of a link or file that may be there.
 pub(super) fn make_link(path: &Path, target: &Path) -> io::Result<()> {
-    put(path, |beside| std::os::unix::fs::symlink(target, beside))
+    put_link(path, |beside| std::os::unix::fs::symlink(target, beside))
 }
 
 /// Puts a hard link at a path, in place of a file that may be there.
 pub(super) fn make_hard_link(path: &Path, source: &Path) -> io::Result<()> {
-    put(path, |beside| fs::hard_link(source, beside))
+    put_link(path, |beside| fs::hard_link(source, beside))
 }
 
-fn put(path: &Path, make: impl Fn(&Path) -> io::Result<()>) -> io::Result<()> {
+/// Creates a link at `path` with `make`, replacing an existing file or link atomically, or an empty directory. Refuses to replace a device.
+fn put_link(path: &Path, make: impl Fn(&Path) -> io::Result<()>) -> io::Result<()> {
     refuse_device(path)?;
     match make(path) {
         Err(e) if e.kind() == io::ErrorKind::AlreadyExists => {}
@@ -402,7 +406,7 @@ fn put(path: &Path, make: impl Fn(&Path) -> io::Result<()>) -> io::Result<()> {
         return make(path);
     }
     let (directory, name) = place(path);
-    let (beside, (), _moment) = free(directory, &name, make)?;
+    let (beside, (), _moment) = create_unique(directory, &name, make)?;
     fs::rename(&beside, path).inspect_err(|_| {
         let _ = fs::remove_file(&beside);
     })?;
@@ -410,6 +414,7 @@ fn put(path: &Path, make: impl Fn(&Path) -> io::Result<()>) -> io::Result<()> {
     Ok(())
 }
 
+/// Returns true if `time`, in seconds since 1970, is within two seconds of the present.
 fn is_now(time: Option<f64>) -> bool {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs_f64();
     time.is_some_and(|time| (time - now).abs() < 2.0)

@@ -47,7 +47,7 @@ impl Files<'_> {
         Ok(self.bulk(path)?.map(LargeContent::into_vec))
     }
 
-    /// The same of a file that may be large.
+    /// Reads a possibly large file, following symlinks, like `read`. Returns `None` if nothing is there.
     pub fn bulk(&mut self, path: &Path) -> Result<Option<LargeContent>, ModuleError> {
         match self.stat_followed(path)? {
             Some(stat) => self.content_of(path, &stat).map(Some),
@@ -56,7 +56,7 @@ impl Files<'_> {
         }
     }
 
-    /// At most so many bytes of the file that `path` leads to, from one of them on.
+    /// Reads at most `most` bytes, from the offset `from`, of the file that `path` leads to.
     pub fn part(&mut self, path: &Path, from: u64, most: u64) -> Result<Vec<u8>, ModuleError> {
         let at = self.resolve(path, true)?;
         if let Some(known) = self.known_part(&at)? {
@@ -77,7 +77,7 @@ impl Files<'_> {
         Ok(bytes)
     }
 
-    /// As `read`, where what is missing counts as missing whatever ran before.
+    /// Reads a file like `read`, but returns `None` for a missing one even in a plan where an earlier task may create it.
     pub(crate) fn read_now(&mut self, path: &Path) -> Result<Option<Vec<u8>>, ModuleError> {
         let at = self.resolve(path, true)?;
         match self.look(&at)? {
@@ -120,7 +120,7 @@ impl Files<'_> {
         Ok(self.digests(path, &[algorithm])?.and_then(|mut digests| digests.pop()))
     }
 
-    /// The same by several algorithms, for which the file is read once.
+    /// Returns the hex digests of the file that `path` leads to by several algorithms, reading it once, or `None` if nothing is there.
     pub fn digests(&mut self, path: &Path, algorithms: &[&str]) -> Result<Option<Vec<String>>, ModuleError> {
         let Some(stat) = self.stat_followed(path)? else { return Ok(None) };
         require_file(path, &stat)?;
@@ -189,7 +189,7 @@ impl Files<'_> {
         }
     }
 
-    /// What is at a path that has no link on the way to it.
+    /// Returns the stat of `at`, a path already resolved by `resolve`, with the plan's overlay applied, or `None` if nothing is there.
     pub(crate) fn look(&self, at: &Path) -> Result<Option<Stat>, ModuleError> {
         let real = || system::stat(at).map_err(|e| failed("look at", at, &e));
         if self.host.live {
@@ -280,7 +280,7 @@ fn require_file(path: &Path, stat: &Stat) -> Result<(), ModuleError> {
     }
 }
 
-/// A plan does not have this content.
+/// Returns the `Unknown` error for content that is too large to be sent to the host in a plan.
 fn not_sent(path: &Path, size: u64) -> ModuleError {
     ModuleError::Unknown(format!("what {} holds: {} MiB that only apply sends", path.display(), size >> 20))
 }

@@ -5,7 +5,7 @@ use crate::Command;
 use protocol::outcome::ModuleError;
 use std::collections::BTreeSet;
 
-/// Whether its daemon runs.
+/// Returns true if `firewall-cmd` is installed and the firewalld daemon runs.
 pub(super) fn runs() -> bool {
     if !super::has("firewall-cmd") {
         return false;
@@ -86,7 +86,7 @@ fn rich_rule(opening: &Opening) -> String {
     format!(r#"rule family="{family}" source address="{source}" port port="{}" protocol="{}" accept"#, opening.ports('-'), opening.protocol)
 }
 
-/// The parts of a rule, whose order says nothing (firewalld.richlanguage(5)).
+/// Returns the sorted words of a rich rule, for comparison: their order has no meaning (firewalld.richlanguage(5)).
 fn words(rule: &str) -> Vec<String> {
     let mut words: Vec<String> = rule.split_whitespace().map(str::to_owned).collect();
     words.sort();

@@ -12,6 +12,7 @@ const FAMILIES: [(bool, &str, [&str; 2]); 2] = [
 ];
 
 impl Firewall<'_> {
+    /// Returns true if iptables is installed and its INPUT chain drops or rejects anything.
     pub(super) fn iptables_filters(&mut self) -> Result<bool, ModuleError> {
         Ok(has("iptables") && filters(&self.chain("iptables")?))
     }
@@ -82,10 +83,12 @@ fn filters(chain: &str) -> bool {
 
 /// Reads the rules of INPUT that let ports in and ask for nothing else.
 fn parse(text: &str) -> Vec<Rule> {
-    text.lines().filter_map(|line| line.strip_prefix("-A INPUT ")).flat_map(|line| rule(line).unwrap_or_default()).collect()
+    text.lines().filter_map(|line| line.strip_prefix("-A INPUT ")).flat_map(|line| parse_rule(line).unwrap_or_default()).collect()
 }
 
-fn rule(line: &str) -> Option<Vec<Rule>> {
+/// Parses the options of one INPUT rule into the port ranges that it accepts. Returns `None` if it does not accept, or has conditions
+/// besides protocol, ports, source and new state.
+fn parse_rule(line: &str) -> Option<Vec<Rule>> {
     let mut words = line.split_whitespace();
     let (mut protocol, mut source, mut ports, mut accepts) = (None, None, None, false);
     while let Some(word) = words.next() {

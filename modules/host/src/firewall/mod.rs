@@ -86,7 +86,7 @@ impl Opening {
         self.source.as_ref().map(|s| s.contains(':'))
     }
 
-    /// Whether rules for these sources and ports let all of it in.
+    /// Returns true if the rules together accept every port of this opening, for its protocol and source.
     fn covered(&self, rules: &[Rule]) -> bool {
         let fits = |r: &&Rule| (r.protocol == self.protocol || r.protocol == "any") && (r.source.is_none() || r.source == self.source);
         let rules: Vec<&Rule> = rules.iter().filter(fits).collect();
@@ -101,7 +101,7 @@ impl fmt::Display for Opening {
     }
 }
 
-/// An address or network in one spelling.
+/// Normalises an IP address or CIDR network, dropping a `/32` or `/128`. Fails if it is neither.
 fn network(text: &str) -> Result<String, String> {
     let wrong = || format!("`{text}` is no address or network");
     let (address, length) = text.split_once('/').map_or((text, None), |(a, l)| (a, Some(l)));
@@ -238,6 +238,7 @@ impl Firewall<'_> {
         }
     }
 
+    /// Returns for each opening whether it is open at present and after a reboot, with the plan's earlier changes applied.
     fn observe(&mut self, backend: Backend, openings: &[Opening], zone: Option<&str>) -> Result<Vec<State>, ModuleError> {
         let observed = match backend {
             Backend::Firewalld => self.observe_firewalld(openings, zone)?,
@@ -253,17 +254,19 @@ impl Firewall<'_> {
         Ok(openings.iter().zip(observed).map(planned).collect())
     }
 
+    /// Runs a modifying command, except in a plan. Fails with the message `doing` if its exit code is not 0.
     fn act<S: Into<String>>(&mut self, argv: impl IntoIterator<Item = S>, doing: &str) -> Result<(), ModuleError> {
         self.host.perform(&Command::new(argv))?.map(|o| o.require(doing)).transpose().map(|_| ())
     }
 
+    /// Reads a file as text. One that is missing, or unknown in a plan, is empty.
     fn text(&mut self, path: &str) -> Result<String, ModuleError> {
         let bytes = self.host.files().read(Path::new(path)).or_else(unknown_is_none)?;
         Ok(String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned())
     }
 }
 
-/// A file that may still be made by something is not there for the firewall that runs now.
+/// Turns a plan's `Unknown` error for a file into `None`, since the running firewall does not have that file yet. Passes other errors on.
 fn unknown_is_none(halt: ModuleError) -> Result<Option<Vec<u8>>, ModuleError> {
     match halt {
         ModuleError::Unknown(_) => Ok(None),
@@ -271,10 +274,12 @@ fn unknown_is_none(halt: ModuleError) -> Result<Option<Vec<u8>>, ModuleError> {
     }
 }
 
+/// Returns the key under which the overlay stores an opening's planned state.
 fn key(backend: Backend, opening: &Opening, zone: Option<&str>) -> String {
     format!("{} {} {opening}", backend.name(), zone.unwrap_or_default())
 }
 
+/// Returns true if `program` is in one of the standard `bin` or `sbin` folders.
 fn has(program: &str) -> bool {
     ["/usr/sbin", "/sbin", "/usr/bin", "/bin"].iter().any(|folder| Path::new(folder).join(program).exists())
 }

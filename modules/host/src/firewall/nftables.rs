@@ -22,6 +22,7 @@ struct Chain {
 }
 
 impl Chain {
+    /// Returns true if the chain's address family applies to the opening's source, or the opening has none.
     fn concerns(&self, opening: &Opening) -> bool {
         match opening.ipv6() {
             None => true,
@@ -44,8 +45,9 @@ impl Chain {
     }
 }
 
-/// What nft says. On busy hosts it was seen to end well without a word; also of an empty ruleset it has some, so it is asked again.
-fn insist(mut ask: impl FnMut() -> Result<Output, ModuleError>) -> Result<Output, ModuleError> {
+/// Runs an nft query, and repeats it up to four times if it succeeds without output. That was seen on busy hosts, while even an empty
+/// ruleset prints something.
+fn retry_if_empty(mut ask: impl FnMut() -> Result<Output, ModuleError>) -> Result<Output, ModuleError> {
     let mut output = ask()?;
     for _ in 0..4 {
         if !output.success() || !output.stdout.is_empty() {
@@ -57,15 +59,17 @@ fn insist(mut ask: impl FnMut() -> Result<Output, ModuleError>) -> Result<Output
 }
 
 impl Firewall<'_> {
+    /// Returns true if nftables has an input chain of the user's own that drops or rejects anything.
     pub(super) fn nftables_filters(&mut self) -> Result<bool, ModuleError> {
         Ok(!self.chains()?.is_empty())
     }
 
+    /// Returns the user's own input chains that drop or reject anything, or none if nft is missing or fails.
     fn chains(&mut self) -> Result<Vec<Chain>, ModuleError> {
         if !has("nft") {
             return Ok(Vec::new());
         }
-        let output = insist(|| self.host.query(&Command::new(["nft", "-j", "list", "ruleset"])))?;
+        let output = retry_if_empty(|| self.host.query(&Command::new(["nft", "-j", "list", "ruleset"])))?;
         if !output.success() {
             return Ok(Vec::new());
         }
@@ -91,7 +95,7 @@ impl Firewall<'_> {
         let chains = self.chains()?;
         // What is kept comes first: an opening that is there already counts as the user's own, and would never be kept.
         if permanent {
-            self.keep(&chains, todo, open)?;
+            self.persist(&chains, todo, open)?;
         }
         for (opening, _) in todo {
             for chain in chains.iter().filter(|c| c.concerns(opening) && c.opens(opening) != open) {
@@ -106,6 +110,8 @@ impl Firewall<'_> {
         Ok(())
     }
 
+    /// Deletes the chain's rule that accepts exactly this opening. Fails if there is none, as when a rule opens it together with other
+    /// ports.
     fn close(&mut self, chain: &Chain, opening: &Opening) -> Result<(), ModuleError> {
         let same = |r: &&(Rule, u64)| {
             (r.0.first, r.0.last, r.0.protocol.as_str(), &r.0.source)
@@ -123,8 +129,9 @@ impl Firewall<'_> {
         self.act(argv, &format!("nft cannot close {opening}"))
     }
 
-    /// Writes the openings where the host's ruleset includes them.
-    fn keep(&mut self, chains: &[Chain], todo: &[(Opening, State)], open: bool) -> Result<(), ModuleError> {
+    /// Adds the openings to the file `KEPT`, or removes them from it, and makes the host's ruleset include that file, so that they outlast
+    /// a reboot.
+    fn persist(&mut self, chains: &[Chain], todo: &[(Opening, State)], open: bool) -> Result<(), ModuleError> {
         let before = self.text(KEPT)?;
         let Some(ruleset) = RULESETS.iter().find(|f| Path::new(f).exists()).filter(|_| open || !before.is_empty()) else { return Ok(()) };
         let mut lines: Vec<String> = before.lines().map(str::to_string).collect();
@@ -222,6 +229,7 @@ fn openings(expressions: &[&Json]) -> Option<Vec<Rule>> {
     Some(ports.into_iter().map(|(first, last)| Rule { first, last, protocol: protocol.to_string(), source: source.clone() }).collect())
 }
 
+/// Parses the right side of an nft port match (a port, a range or a set) into ranges of first and last port.
 fn ranges(right: &Json) -> Option<Vec<(u16, u16)>> {
     let port = |v: &Json| v.as_u64().and_then(|p| u16::try_from(p).ok());
     let one = |v: &Json| match v["range"].as_array().map(Vec::as_slice) {
@@ -249,8 +257,8 @@ mod tests {
     fn silence_is_no_answer() {
         let output = |code, text: &str| Output { code, stdout: text.into(), stderr: Vec::new(), cut: false };
         let mut answers = vec![output(0, "{}"), output(0, ""), output(0, "")];
-        assert_eq!(insist(|| Ok(answers.pop().unwrap())).unwrap().text(), "{}");
-        assert_eq!(insist(|| Ok(output(1, ""))).unwrap().code, 1);
+        assert_eq!(retry_if_empty(|| Ok(answers.pop().unwrap())).unwrap().text(), "{}");
+        assert_eq!(retry_if_empty(|| Ok(output(1, ""))).unwrap().code, 1);
     }
 
     #[test]

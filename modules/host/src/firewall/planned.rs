@@ -39,8 +39,8 @@ impl Firewall<'_> {
     }
 }
 
-/// The word after one of these.
-fn after<'a>(words: &[&'a str], names: &[&str]) -> Option<&'a str> {
+/// Returns the word that follows the first of `names` in `words`.
+fn option_value<'a>(words: &[&'a str], names: &[&str]) -> Option<&'a str> {
     words.iter().position(|word| names.contains(word)).and_then(|at| words.get(at + 1)).copied()
 }
 
@@ -66,18 +66,18 @@ fn ufw_lets_in(rule: &str, port: u16) -> bool {
     let words: Vec<&str> = rule.split_whitespace().collect();
     let to = words.iter().position(|word| *word == "to").map_or(&[][..], |at| &words[at..]);
     matches!(words.first(), Some(&("allow" | "limit")))
-        && after(&words, &["proto"]) != Some("udp")
-        && after(to, &["port"]).is_none_or(|list| has_port(list, port))
+        && option_value(&words, &["proto"]) != Some("udp")
+        && option_value(to, &["port"]).is_none_or(|list| has_port(list, port))
 }
 
 fn iptables_lets_in(rule: &str, port: u16) -> bool {
     let words: Vec<&str> = rule.split_whitespace().collect();
-    let is_new = after(&words, &["--ctstate", "--state"]).is_none_or(|states| states.contains("NEW"));
-    let is_for_it = after(&words, &["--dport", "--dports", "--destination-port"]).is_none_or(|list| has_port(list, port));
+    let is_new = option_value(&words, &["--ctstate", "--state"]).is_none_or(|states| states.contains("NEW"));
+    let is_for_it = option_value(&words, &["--dport", "--dports", "--destination-port"]).is_none_or(|list| has_port(list, port));
     let is_other =
-        after(&words, &["-i"]) == Some("lo") || after(&words, &["-p"]).is_some_and(|protocol| !matches!(protocol, "tcp" | "all"));
+        option_value(&words, &["-i"]) == Some("lo") || option_value(&words, &["-p"]).is_some_and(|protocol| !matches!(protocol, "tcp" | "all"));
     // A chain of its own may let it in.
-    let accepts = after(&words, &["-j"]).is_some_and(|target| !matches!(target, "DROP" | "REJECT" | "LOG"));
+    let accepts = option_value(&words, &["-j"]).is_some_and(|target| !matches!(target, "DROP" | "REJECT" | "LOG"));
     words.first() == Some(&"INPUT") && accepts && is_new && is_for_it && !is_other
 }
 

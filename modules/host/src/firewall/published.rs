@@ -28,7 +28,7 @@ impl Host {
         Ok(openings.iter().find(is_published).map(ToString::to_string))
     }
 
-    /// Whether somebody refuses packets to containers: then it is not known which.
+    /// Returns true if the chain DOCKER-USER drops or rejects anything, in which case it is unknown which published ports are reachable.
     pub fn refuses_for_containers(&mut self) -> Result<bool, ModuleError> {
         let said = self.query(&Command::new(["iptables", "-w", "-S", "DOCKER-USER"]))?;
         Ok(said.success() && said.text().lines().any(|line| line.contains("-j DROP") || line.contains("-j REJECT")))

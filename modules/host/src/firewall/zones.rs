@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 pub const INVALID_ZONE: i32 = 112;
 
 impl Host {
-    /// Has firewalld know a zone that it did not: one that is in its files since it last read them.
+    /// Activates a zone that exists only in the permanent configuration, by reloading firewalld and restoring its runtime-only settings. A
+    /// plan only checks that the zone will exist.
     ///
     /// # Errors
     /// When there is no such zone, and no earlier task of this plan makes it.
@@ -41,13 +42,13 @@ impl Host {
         Ok(())
     }
 
-    /// Lines that set again what firewalld forgets when it reads its files.
+    /// Returns the `firewall-cmd` shell commands that restore the runtime-only settings after a reload of firewalld.
     pub(crate) fn until_next_start(&mut self) -> Result<Vec<String>, ModuleError> {
         let mut zones = |kept: &[&str]| -> Result<BTreeSet<Entry>, ModuleError> {
             let argv = [&["firewall-cmd"], kept, &["--list-all-zones"]].concat();
             Ok(entries(&self.query(&Command::new(argv))?.require("cannot ask firewalld for its zones")?.text()))
         };
-        Ok(forgotten(&zones(&[])?, &zones(&["--permanent"])?))
+        Ok(restore_commands(&zones(&[])?, &zones(&["--permanent"])?))
     }
 }
 
@@ -80,8 +81,8 @@ fn entries(text: &str) -> BTreeSet<Entry> {
     found
 }
 
-/// What firewalld forgets when it reads its files again: lines that make it so once more.
-fn forgotten(now: &BTreeSet<Entry>, kept: &BTreeSet<Entry>) -> Vec<String> {
+/// Returns the `firewall-cmd` commands that turn the permanent configuration `kept` into the runtime one `now`.
+fn restore_commands(now: &BTreeSet<Entry>, kept: &BTreeSet<Entry>) -> Vec<String> {
     let line = |verb: &str, (zone, kind, value): &Entry| format!("firewall-cmd --zone={zone} --{verb}-{kind}={}", quoted(value));
     let added = now.difference(kept).map(|entry| line("add", entry));
     added.chain(kept.difference(now).map(|entry| line("remove", entry))).collect()
@@ -96,7 +97,7 @@ mod tests {
         let now = "dmz\n  target: default\n  services: ssh\n  ports: \n\npublic (active)\n  interfaces: eth0\n  services: dhcpv6-client ssh\n  \
                    ports: 2222/tcp 80/tcp\n  masquerade: no\n  rich rules: \n\trule family=\"ipv4\" source address=\"10.0.0.0/8\" accept\n";
         let kept = "dmz\n  services: ssh\n  ports: \n\npublic\n  services: dhcpv6-client ssh http\n  ports: 80/tcp\n  rich rules: \n";
-        let lines = forgotten(&entries(now), &entries(kept));
+        let lines = restore_commands(&entries(now), &entries(kept));
         assert_eq!(
             lines,
             [

@@ -12,7 +12,7 @@ const PIECE: u64 = 1 << 20;
 /// where processors have no instructions for that one.
 pub const CONTENT: &str = "blake3";
 
-/// What content is called, in hex.
+/// Returns the BLAKE3 hash of `bytes` in hex, by which content is identified.
 pub fn content(bytes: &[u8]) -> String {
     blake3::hash(bytes).to_hex().to_string()
 }
@@ -22,7 +22,7 @@ pub fn content(bytes: &[u8]) -> String {
 pub struct Naming(blake3::Hasher);
 
 impl Naming {
-    /// Its name, in hex, when all of it was written.
+    /// Returns the BLAKE3 hash, in hex, of everything written so far.
     pub fn name(&self) -> String {
         self.0.finalize().to_hex().to_string()
     }
@@ -49,7 +49,7 @@ pub fn hex(algorithm: &str, bytes: &[u8]) -> Option<String> {
 /// # Errors
 /// When it cannot be read, or an algorithm is not known.
 pub fn of(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>> {
-    let mut sums = algorithms.iter().map(|name| summing(name)).collect::<io::Result<Vec<_>>>()?;
+    let mut sums = algorithms.iter().map(|name| hasher(name)).collect::<io::Result<Vec<_>>>()?;
     let mut buffer = vec![0; 64 << 10];
     loop {
         match source.read(&mut buffer) {
@@ -62,7 +62,8 @@ pub fn of(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>>
     Ok(sums.into_iter().map(Summing::sum).collect())
 }
 
-/// The same where there may be much: each algorithm takes longer than to read it, so they work at a time.
+/// Returns the hex digests of a reader by several algorithms, like `of`, but with a thread for each if the input is large: hashing takes
+/// longer than reading.
 ///
 /// # Errors
 /// As of [`of`].
@@ -72,7 +73,7 @@ pub fn side_by_side(mut source: impl Read, algorithms: &[&str]) -> io::Result<Ve
     if algorithms.len() < 2 || (begin.len() as u64) < PIECE {
         return of(begin.as_slice().chain(source), algorithms);
     }
-    let sums = algorithms.iter().map(|name| summing(name)).collect::<io::Result<Vec<_>>>()?;
+    let sums = algorithms.iter().map(|name| hasher(name)).collect::<io::Result<Vec<_>>>()?;
     std::thread::scope(|scope| {
         let working = sums.into_iter().map(|mut sum| {
             let (give, pieces) = sync_channel::<Arc<Vec<u8>>>(4);
@@ -98,6 +99,7 @@ pub fn side_by_side(mut source: impl Read, algorithms: &[&str]) -> io::Result<Ve
 
 /// A digest on its way.
 trait Summing: io::Write + Send {
+    /// Finishes the digest and returns it in hex.
     fn sum(self: Box<Self>) -> String;
 }
 
@@ -113,7 +115,8 @@ impl Summing for Naming {
     }
 }
 
-fn summing(algorithm: &str) -> io::Result<Box<dyn Summing>> {
+/// Returns a hasher for the algorithm's name, or an error if it is unknown.
+fn hasher(algorithm: &str) -> io::Result<Box<dyn Summing>> {
     Ok(match algorithm {
         "md5" => Box::new(md5::Md5::new()),
         "sha1" => Box::new(sha1::Sha1::new()),

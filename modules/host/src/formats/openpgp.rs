@@ -16,7 +16,7 @@ pub struct Key {
 }
 
 impl Key {
-    /// Whether an id names it: the end of a fingerprint, with or without `0x`, of itself or of a subkey.
+    /// Returns true if `id`, with or without `0x`, matches at least the last eight hex digits of the key's or a subkey's fingerprint.
     pub fn is(&self, id: &str) -> bool {
         let id = plain_id(id);
         id.len() >= 8 && (self.fingerprint.ends_with(&id) || self.subkeys.iter().any(|s| s.ends_with(&id)))

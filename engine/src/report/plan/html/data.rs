@@ -101,11 +101,12 @@ struct Attribute<'a> {
     d: Option<usize>,
 }
 
-/// A text fit to be shown; the page has no signs of its own for what hides or reorders others.
+/// Serialises a one-line text with control and invisible characters escaped, which the page does not do itself.
 fn one<S: Serializer>(text: &str, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(&legible::line(text))
 }
 
+/// Serialises a list of texts with control and invisible characters escaped, keeping line breaks.
 fn many<S: Serializer, T: AsRef<str>>(texts: &[T], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(texts.iter().map(|text| legible::lines(text.as_ref())))
 }
@@ -124,6 +125,7 @@ pub(crate) fn block(plan: &Plan, outline: &Outline<'_>, timeline: Option<&Timed>
     out
 }
 
+/// Builds the data for the page's script, with equal rows and diffs stored once and hosts grouped by the rows that they share.
 fn data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) -> Data<'a> {
     let hosts: IndexSet<&str> = plan.hosts().into_iter().collect();
     let (mut plays, mut tasks) = (Vec::new(), Vec::new());
@@ -164,6 +166,8 @@ fn data<'a>(plan: &'a Plan, outline: &Outline<'a>, timeline: Option<&'a Timed>) 
     }
 }
 
+/// Converts the planned result of task `number` on one host into rows of the page: one per change, and one for a failure or for an unknown
+/// result without changes. Adds diffs to `texts`.
 fn lines<'a>(
     number: usize,
     task: &'a PlannedTask,
@@ -209,6 +213,7 @@ fn lines<'a>(
     forgiven.into_iter().chain(row.changes.iter().map(&mut of)).collect()
 }
 
+/// Converts a changed field for the page: its values before and after, or the index of its diff, which is added to `texts`.
 fn attribute<'a>(field: &'a PlannedField, texts: &mut IndexSet<Cow<'a, str>>) -> Attribute<'a> {
     let value = |value: &'a Value| (!matches!(value, Value::Null)).then(|| legible::value(value));
     match outline::diff(field) {

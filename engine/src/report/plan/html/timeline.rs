@@ -37,7 +37,7 @@ impl Timeline {
         Timeline { started: Instant::now(), lanes: Mutex::default() }
     }
 
-    /// What was heard.
+    /// Returns a snapshot of the task timings per host, with the total time so far.
     pub fn timed(&self) -> Timed {
         let lanes = lock(&self.lanes).iter().map(|(host, spans)| Lane { host: line(host).into_owned(), spans: spans.clone() }).collect();
         Timed { whole: self.started.elapsed().as_secs_f64(), lanes }

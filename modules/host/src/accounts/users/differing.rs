@@ -64,7 +64,7 @@ impl Accounts<'_> {
             differ("shell", user.entry.shell.as_str().into(), shell.as_str().into(), &["-s", shell]);
         }
         if let Some(groups) = found.iter_mut().find(|d| d.name == "groups" && desired.local && has("lgroupmod")) {
-            separate(groups, &user.groups);
+            use_lgroupmod(groups, &user.groups);
         }
         self.expiry_differences(user, desired, &mut found);
         self.password_differences(user, desired, &mut found);
@@ -131,15 +131,15 @@ impl Accounts<'_> {
     }
 }
 
-/// Takes the groups out of what `lusermod` is told, as it knows none.
-fn separate(groups: &mut Difference, now: &[String]) {
+/// Turns a difference in groups into `+GROUP` and `-GROUP` steps for `lgroupmod`, since `lusermod` cannot set groups.
+fn use_lgroupmod(groups: &mut Difference, now: &[String]) {
     let wanted: Vec<String> = groups.after.as_list().into_iter().flatten().map(Value::to_string).collect();
     groups.means = Means::Groups;
     groups.options = wanted.iter().filter(|g| !now.contains(g)).map(|g| format!("+{g}")).collect();
     groups.options.extend(now.iter().filter(|g| !wanted.contains(g)).map(|g| format!("-{g}")));
 }
 
-/// The day since 1970 on which an account expires whose task says so many seconds; `None` for never.
+/// Converts the `expires` timestamp from seconds to days since 1970. Returns `None` for a negative one, which means never.
 pub(super) fn expiry(seconds: f64) -> Option<i64> {
     (seconds >= 0.0).then_some((seconds / 86400.0).floor() as i64)
 }

@@ -26,17 +26,18 @@ impl Host {
             .map_err(|e| Failure::new(format!("cannot pack {}: {e}", folder.display())).into())
     }
 
-    /// Does `work` where this run changes things; whether it did.
+    /// Runs `work` in an apply and returns true. In a plan, skips it and returns false.
     pub fn attempt(&mut self, work: impl FnOnce(&mut Host) -> Result<(), ModuleError>) -> Result<bool, ModuleError> {
         if self.is_live() { work(self).map(|()| true) } else { Ok(false) }
     }
 
-    /// Whether nothing but the system says what a resource is.
+    /// Returns true if the run remembers no planned state for this resource, so that the real system's state holds.
     pub fn is_settled(&mut self, kind: &str, name: &str) -> bool {
         self.remembered(kind, name).is_none()
     }
 }
 
+/// Adds the folder `below` under `root` to the archive recursively, without what the `.dockerignore` rules exclude.
 fn pack(root: &Path, below: &str, rules: &[(Regex, bool)], dockerfile: &str, archive: &mut tar::Builder<Vec<u8>>) -> std::io::Result<()> {
     let mut names: Vec<String> =
         fs::read_dir(root.join(below))?.map(|e| e.map(|e| e.file_name().to_string_lossy().into_owned())).collect::<Result<_, _>>()?;
@@ -74,7 +75,7 @@ fn ignored(path: &str, rules: &[(Regex, bool)]) -> bool {
     out
 }
 
-/// The rules of a `.dockerignore`, whether each leaves out.
+/// Parses a `.dockerignore` into regular expressions, each with true if it excludes and false if it re-includes (`!`).
 fn rules(text: &str) -> Vec<(Regex, bool)> {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
     lines

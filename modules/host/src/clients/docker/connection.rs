@@ -43,7 +43,7 @@ struct Tunnel {
 }
 
 impl Tunnel {
-    /// To `[user@]host[:port]`.
+    /// Starts `docker system dial-stdio` over ssh on `place`, which is `[user@]host[:port]`.
     fn open(place: &str) -> Done<Tunnel> {
         let place = format!("ssh://{}", place.trim_end_matches('/'));
         let (stream, theirs) = UnixStream::pair()?;
@@ -90,7 +90,7 @@ impl Drop for Tunnel {
     }
 }
 
-/// Reaches an engine, whose answers may keep silent for so long.
+/// Connects to a Docker Engine by Unix socket, SSH, TCP or TLS, with `patience` as the timeout; `None` or zero means no timeout.
 pub(super) fn open(engine: &Engine, patience: Option<Duration>) -> Result<Box<dyn Connection>, String> {
     let patience = patience.filter(|time| !time.is_zero());
     let words = |error: std::io::Error| error.to_string();
@@ -112,7 +112,7 @@ pub(super) fn open(engine: &Engine, patience: Option<Duration>) -> Result<Box<dy
     };
     let place = rest.trim_end_matches('/');
     let (name, _) = place.rsplit_once(':').ok_or("the address has no port")?;
-    let stream = reach(place, patience)?;
+    let stream = connect_tcp(place, patience)?;
     stream.set_read_timeout(patience).and_then(|()| stream.set_write_timeout(patience)).map_err(words)?;
     if !secure {
         return Ok(Box::new(stream));
@@ -126,8 +126,8 @@ pub(super) fn open(engine: &Engine, patience: Option<Duration>) -> Result<Box<dy
     Ok(Box::new(secured(&request, engine.tls_hostname.as_deref().unwrap_or(name), stream)?))
 }
 
-/// The first of a name's addresses that answers.
-fn reach(place: &str, patience: Option<Duration>) -> Result<TcpStream, String> {
+/// Connects to the first address of `host:port` that answers, with `patience` as the timeout for each.
+fn connect_tcp(place: &str, patience: Option<Duration>) -> Result<TcpStream, String> {
     let mut trouble = "the host name is not known".to_string();
     for address in place.to_socket_addrs().map_err(|e| e.to_string())? {
         let reached = patience.map_or_else(|| TcpStream::connect(address), |patience| TcpStream::connect_timeout(&address, patience));

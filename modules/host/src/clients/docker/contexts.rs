@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 use std::path::{Path, PathBuf};
 
 impl Host {
-    /// The engine of the context that `DOCKER_CONTEXT` names, where `usual` is that without one.
+    /// Returns the engine of the Docker context that `DOCKER_CONTEXT` names, or `usual` if that is unset or `default`.
     ///
     /// # Errors
     /// A context that is not there: another engine would be the wrong one.

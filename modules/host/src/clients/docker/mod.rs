@@ -103,10 +103,11 @@ impl Answer {
 }
 
 impl Host {
-    /// What an engine says at a path; `None` when it has no such thing.
+    /// Sends a `GET` to the Docker Engine, in plans too, and returns the JSON answer, or `None` for 404.
     ///
     /// # Errors
-    /// When nobody answers: in a plan that is not known yet, since earlier tasks may start the engine.
+    /// The engine refuses the request or cannot be reached. In a plan, an unreachable engine or a 503 may be unknown instead, since earlier
+    /// tasks may start it.
     pub fn ask_engine(&mut self, engine: &Engine, path: &str) -> Result<Option<Json>, ModuleError> {
         let answer = self.call(engine, &Call::new("GET", path))?;
         if answer.status == 404 {
@@ -119,12 +120,13 @@ impl Host {
         Ok(Some(answer.require(&format!("the Docker Engine refuses {}", path.split('?').next().unwrap_or(path)))?.json()))
     }
 
-    /// What an engine answers to a question that it may refuse.
+    /// Sends a read-only request to the Docker Engine, in plans too, and returns the answer whatever its status.
     pub fn question_engine(&mut self, engine: &Engine, call: &Call) -> Result<Answer, ModuleError> {
         self.call(engine, call)
     }
 
-    /// Tells an engine to do something, as part of a change that is recorded; `None` in a plan.
+    /// Sends a modifying request to the Docker Engine, as part of a recorded change, and returns the answer whatever its status. In a plan,
+    /// sends nothing and returns `None`.
     pub fn tell_engine(&mut self, engine: &Engine, call: &Call) -> Result<Option<Answer>, ModuleError> {
         if !self.is_live() {
             return Ok(None);
@@ -132,7 +134,7 @@ impl Host {
         self.call(engine, call).map(Some)
     }
 
-    /// Carries a change out by `work`; a plan remembers what the resource would be instead.
+    /// Records a change and carries it out with `work`. A plan stores `becomes` in the overlay as the resource's state instead.
     pub fn make_so(
         &mut self,
         change: Change,
@@ -148,7 +150,7 @@ impl Host {
         Ok(())
     }
 
-    /// In a plan: remembers what a resource would be.
+    /// Stores `becomes` in the overlay as the planned state of a resource. Does nothing in an apply.
     pub fn foresee(&mut self, kind: &str, name: &str, becomes: Value) {
         if !self.is_live() {
             self.overlay().set_state(kind, name, becomes);
@@ -163,7 +165,7 @@ impl Host {
         self.overlay().states_of(kind).map(|(name, state)| (name.to_string(), state.clone())).collect()
     }
 
-    /// Records what cannot be predicted; in a plan, what is missing afterwards may have been made by it.
+    /// Records a change whose effects cannot be predicted. A plan then allows that it may have created anything that is missing later.
     pub fn unpredicted(&mut self, change: Change) {
         if !self.is_live() {
             self.overlay().add_maker(format!("`{}`", change.name), PossibleEffects::Anything);
@@ -171,6 +173,8 @@ impl Host {
         self.record(change);
     }
 
+    /// Sends a request to the engine. If that is unreachable, a plan simulates an engine that earlier tasks install, or may report the
+    /// result as unknown.
     fn call(&mut self, engine: &Engine, call: &Call) -> Result<Answer, ModuleError> {
         engine.answer(call, self.time_left()).or_else(|why| self.engine_to_come(engine, call).ok_or(why)).map_err(|why| {
             let failure =
@@ -181,7 +185,8 @@ impl Host {
 }
 
 impl Engine {
-    /// What it answers; otherwise where it was looked for and why there is no answer.
+    /// Sends a request, with the timeout capped by `time_left`, and returns the response. The error names the engine's address and the
+    /// cause.
     fn answer(&self, call: &Call, time_left: Option<Duration>) -> Result<Answer, String> {
         let path = match &self.version {
             Some(version) => format!("/v{version}{}", call.path),
@@ -230,6 +235,7 @@ fn exchange(mut stream: Box<dyn Connection>, path: &str, call: &Call) -> Result<
     parse(&raw).ok_or_else(|| "its answer is not HTTP".into())
 }
 
+/// Reads into `raw` until the end of the HTTP headers or of the stream.
 fn await_head(stream: &mut dyn Connection, raw: &mut Vec<u8>) -> std::io::Result<()> {
     let mut part = [0; 4096];
     while !raw.windows(4).any(|w| w == b"\r\n\r\n") {
@@ -241,7 +247,7 @@ fn await_head(stream: &mut dyn Connection, raw: &mut Vec<u8>) -> std::io::Result
     Ok(())
 }
 
-/// Reads an answer as it came.
+/// Parses a raw HTTP response, skipping interim 1xx responses other than 101 and decoding a chunked body. Returns `None` if it is not HTTP.
 fn parse(raw: &[u8]) -> Option<Answer> {
     let end = raw.windows(4).position(|w| w == b"\r\n\r\n")?;
     let head = String::from_utf8_lossy(&raw[..end]).into_owned();
@@ -258,6 +264,7 @@ fn parse(raw: &[u8]) -> Option<Answer> {
     Some(Answer { status, headers, body: if chunked { unchunked(rest) } else { rest.to_vec() } })
 }
 
+/// Decodes a body in chunked transfer encoding, keeping what there is of a truncated one.
 fn unchunked(mut rest: &[u8]) -> Vec<u8> {
     let mut out = Vec::new();
     while let Some(end) = rest.windows(2).position(|w| w == b"\r\n") {
@@ -274,7 +281,7 @@ fn unchunked(mut rest: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Text as a part of a path or query may hold it.
+/// Percent-encodes text for a URL's path segment or query value.
 pub fn escaped(text: &str) -> String {
     let plain = |b: u8| b.is_ascii_alphanumeric() || b"-_.~".contains(&b);
     text.bytes().map(|b| if plain(b) { char::from(b).to_string() } else { format!("%{b:02X}") }).collect()

@@ -10,7 +10,8 @@ use std::path::Path;
 const DATA: &str = "/var/lib/docker";
 
 impl Host {
-    /// What a question will come to, where the engine is still to be installed by what comes before.
+    /// Simulates, in a plan, the answer of an empty local engine to a `GET`, if an earlier task may install Docker on a host that has never
+    /// had it. Otherwise returns `None`.
     pub(super) fn engine_to_come(&mut self, engine: &Engine, call: &Call) -> Option<Answer> {
         let is_own = engine.address.strip_prefix("unix://").is_some_and(|socket| socket.ends_with("/run/docker.sock"));
         let is_new = !self.has_program("dockerd") && !Path::new(DATA).exists();
@@ -22,7 +23,7 @@ impl Host {
     }
 }
 
-/// By the reference of Docker's Engine API.
+/// Returns what a freshly installed engine answers to a `GET` of `path`, by the reference of Docker's Engine API.
 fn answer(path: &str) -> Answer {
     let usual = |name: &str, driver: &str| json!({"Name": name, "Driver": driver, "Scope": "local", "Containers": {}});
     let networks = [usual("bridge", "bridge"), usual("host", "host"), usual("none", "null")];

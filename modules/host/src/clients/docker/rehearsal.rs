@@ -26,8 +26,8 @@ pub struct Wish {
 }
 
 impl Host {
-    /// Runs a program of Docker's that is given an engine's address; nothing that it wants changed is. An engine that the plan
-    /// puts into a swarm answers as a manager of an empty one.
+    /// Dry-runs a Docker CLI command, which `program` builds from the address of a proxy that blocks changes, and returns its output and
+    /// the modifying requests that it made. An engine that the plan puts into a swarm answers as a manager of an empty one.
     ///
     /// # Errors
     /// When it cannot be run.
@@ -42,7 +42,7 @@ impl Host {
         let to_be = self.remembered("swarm", "swarm").is_some_and(|state| state.as_str() == Some("active"));
         let over = AtomicBool::new(false);
         std::thread::scope(|scope| {
-            let stage = scope.spawn(|| attend(&listener, &engine, to_be, &over));
+            let stage = scope.spawn(|| serve_proxy(&listener, &engine, to_be, &over));
             let output = self.query(&command);
             over.store(true, Ordering::SeqCst);
             // Wakes who waits for another connection.
@@ -53,20 +53,22 @@ impl Host {
     }
 }
 
-fn attend(listener: &UnixListener, engine: &Engine, to_be: bool, over: &AtomicBool) -> Vec<Wish> {
+/// Serves the proxy's connections until `over` is set, and returns the intercepted modifying requests. `to_be` means that the plan puts the
+/// engine into a swarm.
+fn serve_proxy(listener: &UnixListener, engine: &Engine, to_be: bool, over: &AtomicBool) -> Vec<Wish> {
     let mut wishes = Vec::new();
     for stream in listener.incoming() {
         if over.load(Ordering::SeqCst) {
             break;
         }
         // A connection that breaks off is the program's concern, which says so.
-        let _ = stream.and_then(|stream| converse(stream, engine, to_be, &mut wishes));
+        let _ = stream.and_then(|stream| handle_request(stream, engine, to_be, &mut wishes));
     }
     wishes
 }
 
-/// Answers one request.
-fn converse(mut stream: UnixStream, engine: &Engine, to_be: bool, wishes: &mut Vec<Wish>) -> std::io::Result<()> {
+/// Answers one HTTP request: forwards `GET` and `HEAD` to the engine, and adds any other to `wishes` and fakes its success.
+fn handle_request(mut stream: UnixStream, engine: &Engine, to_be: bool, wishes: &mut Vec<Wish>) -> std::io::Result<()> {
     stream.set_read_timeout(Some(PATIENCE))?;
     let mut reader = BufReader::new(stream.try_clone()?);
     let mut line = String::new();
@@ -86,11 +88,11 @@ fn converse(mut stream: UnixStream, engine: &Engine, to_be: bool, wishes: &mut V
     let mut body = Vec::new();
     reader.take(length).read_to_end(&mut body)?;
     let answer = match method {
-        "GET" => asked(engine, to_be, "GET", path, wishes),
-        "HEAD" => asked(engine, to_be, "HEAD", path, wishes),
+        "GET" => forward_query(engine, to_be, "GET", path, wishes),
+        "HEAD" => forward_query(engine, to_be, "HEAD", path, wishes),
         _ => {
             let wish = Wish { method: method.into(), path: plain(path).into(), body: serde_json::from_slice(&body).unwrap_or_default() };
-            let answer = granted(&wish);
+            let answer = fake_success(&wish);
             wishes.push(wish);
             answer
         }
@@ -111,8 +113,9 @@ fn plain(path: &str) -> &str {
     rest.filter(|(version, _)| version.starts_with(|c: char| c.is_ascii_digit())).map_or(path, |(_, rest)| rest)
 }
 
-/// What the engine answers to a question, with what the program believes to have made.
-fn asked(engine: &Engine, to_be: bool, method: &'static str, path: &str, wishes: &[Wish]) -> Answer {
+/// Forwards a read-only request to the engine, and adds to its lists what `wishes` would have created. With `to_be`, answers as the manager
+/// of an empty swarm.
+fn forward_query(engine: &Engine, to_be: bool, method: &'static str, path: &str, wishes: &[Wish]) -> Answer {
     let mut answer = match engine.answer(&Call::new(method, path), None) {
         Ok(answer) => answer,
         Err(why) => return Answer { status: 502, body: json!({"message": why}).to_string().into_bytes(), ..Answer::default() },
@@ -141,15 +144,15 @@ fn asked(engine: &Engine, to_be: bool, method: &'static str, path: &str, wishes:
     answer
 }
 
-/// What the engine would answer if it had done it.
-fn granted(wish: &Wish) -> Answer {
+/// Returns the response that the engine would give if it had carried out the intercepted request.
+fn fake_success(wish: &Wish) -> Answer {
     let made = wish.path.ends_with("/create");
     let body = if made { json!({"ID": id(wish), "Id": id(wish)}) } else { json!({}) };
     let headers = vec![("content-type".to_string(), "application/json".to_string())];
     Answer { status: if made { 201 } else { 200 }, headers, body: body.to_string().into_bytes() }
 }
 
-/// The identity of something that is only believed to be there.
+/// Returns the placeholder ID `new-<name>` for an object whose creation was intercepted.
 fn id(wish: &Wish) -> String {
     format!("new-{}", wish.body["Name"].as_str().unwrap_or_default())
 }

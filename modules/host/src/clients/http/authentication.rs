@@ -20,7 +20,7 @@ pub(super) fn answer(challenges: &[&str], login: (&str, &str), method: &str, tar
     proof.or_else(|| of("Basic").next().map(|_| basic(login.0, login.1)))
 }
 
-/// `name=value` and `name="value"`, separated by commas.
+/// Parses a challenge's comma-separated `name=value` and `name="value"` parameters, with names in lower case.
 fn parsed(text: &str) -> Vec<(String, String)> {
     let mut found = Vec::new();
     let mut rest = text;
@@ -35,6 +35,8 @@ fn parsed(text: &str) -> Vec<(String, String)> {
     found
 }
 
+/// Computes the Digest `Authorization` value for a challenge. Returns `None` if that lacks a nonce, or wants an unsupported algorithm or
+/// `qop`.
 fn proof(challenge: &[(String, String)], (user, password): (&str, &str), method: &str, target: &str, cnonce: &str) -> Option<String> {
     let given = |name: &str| challenge.iter().find(|(n, _)| n == name).map(|(_, value)| value.as_str());
     let (realm, nonce) = (given("realm").unwrap_or_default(), given("nonce")?);
@@ -77,7 +79,7 @@ fn proof(challenge: &[(String, String)], (user, password): (&str, &str), method:
     Some(line)
 }
 
-/// A number that nobody foresees, as hexadecimal text.
+/// Returns 16 random bytes in hex, as the client nonce.
 fn nonce() -> String {
     let mut bytes = [0; 16];
     // Without it the proof only lacks protection against chosen challenges.

@@ -57,14 +57,14 @@ impl Purpose {
 }
 
 impl Connections {
-    /// One that was used for the same before, for the caller alone.
+    /// Removes and returns an idle connection with the same server and settings from the pool, if there is one.
     pub(super) fn take(&self, purpose: &Purpose) -> Option<Line> {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         let place = idle.iter().rposition(|(known, _)| known == purpose)?;
         Some(idle.swap_remove(place).1)
     }
 
-    /// Keeps one for the next request.
+    /// Returns a connection to the pool for reuse, unless the pool is full.
     pub(super) fn keep(&self, purpose: Purpose, line: Line) {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         if idle.len() < MOST {
@@ -81,7 +81,8 @@ pub(super) struct Line {
 }
 
 impl Line {
-    /// As the request wants it, with what a plain request through a proxy has before its path.
+    /// Creates an HTTP client with the request's TLS settings and the proxy. `whole` is the URL prefix for the request line of plain HTTP
+    /// through a proxy.
     pub(super) fn new(request: &Request, proxy: Option<ureq::Proxy>, whole: Whole) -> Line {
         let config = ureq::Agent::config_builder()
             .http_status_as_error(false)
@@ -96,6 +97,7 @@ impl Line {
         Line { agent: ureq::Agent::with_parts(config, connector, DefaultResolver::default()), phrase }
     }
 
+    /// Sends `built` with the body and timeouts of `request`.
     fn ask(&self, request: &Request, built: HttpRequest<()>) -> Result<Response<Body>, ureq::Error> {
         self.phrase.forget();
         let (all, connect) = (Some(request.timeout), Some(request.patience.min(request.timeout)));
@@ -109,7 +111,8 @@ impl Line {
     }
 }
 
-/// The answer to a request, over a connection that has served for the same before, if there is one.
+/// Sends a request over a pooled connection if there is one, and over a `new` one if there is none or it fails other than by timeout.
+/// Returns the connection with the response.
 pub(super) fn answer(
     request: &Request,
     built: &HttpRequest<()>,

@@ -4,6 +4,7 @@ use super::Request;
 use std::path::{Path, PathBuf};
 use ureq::http::Uri;
 
+/// Returns an environment variable from the request, else from this process. An empty value gives `None`.
 fn variable(request: &Request, name: &str) -> Option<String> {
     let given = request.environment.iter().rev().find(|(n, _)| n == name).map(|(_, value)| value.clone());
     given.or_else(|| std::env::var(name).ok()).filter(|value| !value.is_empty())

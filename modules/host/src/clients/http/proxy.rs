@@ -18,7 +18,8 @@ pub(super) struct Proxied {
 }
 
 impl Proxied {
-    /// For a plain address and a proxy that speaks HTTP; others are asked for a tunnel.
+    /// Rewrites a request for an `http://` URL so that it goes to an HTTP(S) proxy without a tunnel. Returns `None` for other URLs and
+    /// proxies.
     pub(super) fn of(uri: &Uri, proxy: &ureq::Proxy) -> Option<Proxied> {
         let scheme = match proxy.protocol() {
             ureq::ProxyProtocol::Http => "http",
@@ -62,7 +63,7 @@ impl<In: Transport> Transport for Addressed<In> {
 
     fn transmit_output(&mut self, amount: usize, timeout: NextTimeout) -> Result<(), Error> {
         let Some(start) = self.start.take() else { return self.inner.transmit_output(amount, timeout) };
-        let all = completed(&self.inner.buffers().output()[..amount], &start);
+        let all = with_absolute_target(&self.inner.buffers().output()[..amount], &start);
         let most = self.inner.buffers().output().len();
         for piece in all.chunks(most) {
             self.inner.buffers().output()[..piece.len()].copy_from_slice(piece);
@@ -84,8 +85,8 @@ impl<In: Transport> Transport for Addressed<In> {
     }
 }
 
-/// `GET /x …` as `GET http://host/x …`.
-fn completed(request: &[u8], start: &str) -> Vec<u8> {
+/// Inserts `start` before the path in the request line, turning `GET /x …` into `GET http://host/x …`.
+fn with_absolute_target(request: &[u8], start: &str) -> Vec<u8> {
     let method = request.iter().position(|byte| *byte == b' ').map_or(0, |blank| blank + 1);
     [&request[..method], start.as_bytes(), &request[method..]].concat()
 }

@@ -14,17 +14,17 @@ pub(super) struct Phrase {
 }
 
 impl Phrase {
-    /// Gives up where the server says nothing for so long.
+    /// Creates a recorder of the response's reason phrase that also limits each read to `patience`.
     pub(super) fn within(patience: Duration) -> Phrase {
         Phrase { line: Arc::default(), patience }
     }
 
-    /// What was said, if anything was heard.
+    /// Returns the reason phrase of the response's status line, if one was seen.
     pub(super) fn heard(&self) -> Option<String> {
         self.line.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Listens for the next answer.
+    /// Clears the recorded reason phrase before the next request.
     pub(super) fn forget(&self) {
         self.line.lock().unwrap_or_else(PoisonError::into_inner).take();
     }
@@ -73,7 +73,8 @@ impl<In: Transport> Transport for Overheard<In> {
     }
 }
 
-/// `HTTP/1.1 404 Nothing here`; what only says that the server goes on listening is no answer.
+/// Extracts the reason phrase from a status line such as `HTTP/1.1 404 Nothing here`. Returns `None` for an incomplete line or a 1xx
+/// status.
 fn of_status_line(input: &[u8]) -> Option<String> {
     let end = input.iter().position(|byte| *byte == b'\n')?;
     let line = String::from_utf8_lossy(&input[..end]);

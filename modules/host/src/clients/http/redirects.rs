@@ -5,7 +5,8 @@ use super::{Redirects, Request};
 /// How many redirections are followed.
 pub(super) const LIMIT: u32 = 10;
 
-/// The next request, where an answer of this status and `Location` leads on; `None` where it is the last.
+/// Builds the request that follows a redirect with this status and `Location`, dropping headers that must not go along. Returns `None` if
+/// the response is not to be followed.
 pub(super) fn next(asked: &Request, status: u16, location: Option<&str>) -> Option<Request> {
     let (location, asks) = (location?, matches!(asked.method.as_str(), "GET" | "HEAD"));
     let becomes_get = match (asked.redirects, status) {
@@ -25,14 +26,14 @@ pub(super) fn next(asked: &Request, status: u16, location: Option<&str>) -> Opti
     }
     drop_headers(&mut next, |name| asked.unredirected.iter().any(|listed| listed.eq_ignore_ascii_case(name)));
     if !same_place(&asked.url, &next.url) {
-        drop_headers(&mut next, |name| !tells_nothing(name));
+        drop_headers(&mut next, |name| !is_safe_to_forward(name));
     }
     Some(next)
 }
 
-/// Whether a header says what is wanted, and nothing about who asks. Services have names of their own for their tokens, so that all
-/// others are for the machine alone that they were given for.
-fn tells_nothing(name: &str) -> bool {
+/// Returns true if a header only describes what is wanted, and so may follow a redirect to another host. Any other may hold a token, since
+/// services name theirs freely.
+fn is_safe_to_forward(name: &str) -> bool {
     let starts = ["accept", "content-", "if-"];
     starts.iter().any(|start| name.starts_with(start)) || matches!(name, "user-agent" | "range" | "cache-control" | "pragma")
 }
@@ -41,7 +42,7 @@ fn drop_headers(request: &mut Request, unwanted: impl Fn(&str) -> bool) {
     request.headers.retain(|(name, _)| !unwanted(&name.to_ascii_lowercase()));
 }
 
-/// Whether what the server of the first address may know, that of the second may know too.
+/// Returns true if credentials for the first URL may go to the second: the same host and port, with the same scheme or HTTPS.
 pub fn same_place(first: &str, second: &str) -> bool {
     let parts = |url: &str| {
         let (scheme, rest) = url.split_once("://").unwrap_or_default();
@@ -51,7 +52,7 @@ pub fn same_place(first: &str, second: &str) -> bool {
     host == to_host && (scheme == to_scheme || to_scheme == "https")
 }
 
-/// Where a reference leads from an address (RFC 3986, 5.2).
+/// Resolves a possibly relative reference against a base URL (RFC 3986, 5.2).
 pub fn joined(base: &str, reference: &str) -> String {
     let (scheme, rest) = base.split_once("://").unwrap_or(("http", base));
     let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));

@@ -12,7 +12,8 @@ const MOST_AFTER_ERROR: u32 = 2;
 /// The longest pause that is made; who wants a longer one has refused.
 const LONGEST: Duration = Duration::from_secs(60);
 
-/// How long to wait before the same is asked again; `None` where the answer counts.
+/// Returns how long to wait before retrying after this response, by `Retry-After` or exponential backoff, or `None` if it is final. `tries`
+/// counts the retries so far.
 pub fn pause(method: &str, answer: &Response, tries: u32) -> Option<Duration> {
     let wanted = answer.header("retry-after").and_then(|seconds| seconds.trim().parse().ok()).map(Duration::from_secs);
     // What makes something new may have made it, unless the service says that it did not begin.

@@ -52,7 +52,7 @@ pub(super) struct Secure {
 }
 
 impl Secure {
-    /// As the request wants it.
+    /// Takes the TLS options from a request, with `SSL_CERT_FILE` as the default CA file.
     pub(super) fn of(request: &Request) -> Secure {
         let ca_path = request.ca_path.clone().or_else(|| std::env::var_os("SSL_CERT_FILE").map(PathBuf::from));
         Secure {
@@ -75,12 +75,12 @@ impl Secure {
         let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(trust));
         let settings = match (&self.pem.client, &self.client) {
             (Some((certificate, key)), _) => {
-                let private = PrivateKeyDer::from_pem_slice(key).map_err(|e| broken(Path::new("the client's key"), &e))?;
+                let private = PrivateKeyDer::from_pem_slice(key).map_err(|e| file_error(Path::new("the client's key"), &e))?;
                 builder.with_client_auth_cert(certificates(certificate), private).map_err(unsecured)?
             }
             (None, Some((certificate, key))) => {
                 let key = key.as_ref().unwrap_or(certificate);
-                let private = PrivateKeyDer::from_pem_slice(&read(key)?).map_err(|e| broken(key, &e))?;
+                let private = PrivateKeyDer::from_pem_slice(&read(key)?).map_err(|e| file_error(key, &e))?;
                 builder.with_client_auth_cert(certificates(&read(certificate)?), private).map_err(unsecured)?
             }
             (None, None) => builder.with_no_client_auth(),
@@ -98,24 +98,26 @@ impl Secure {
     }
 }
 
-/// Secures a connection as a request wants it, to a server whose certificate has this name.
+/// Performs a TLS handshake over `sock` with the request's TLS options, expecting a certificate for the name `server`.
 ///
 /// # Errors
-/// Files that cannot be read, a name that is none, and a server that is not trusted: in words.
+/// A certificate or key cannot be read, the name is invalid, or the server is not trusted.
 pub fn secured<S: Read + Write>(request: &Request, server: &str, sock: S) -> Result<StreamOwned<ClientConnection, S>, String> {
     Secure::of(request).handshake(server, sock).map_err(super::words)
 }
 
+/// Wraps a rustls error as an error of the HTTP client.
 fn unsecured(why: rustls::Error) -> Error {
     Error::Other(Trouble::Tls(why).into())
 }
 
-fn broken(path: &Path, why: &dyn std::fmt::Display) -> Error {
+/// Returns the error that a certificate or key file is unusable.
+fn file_error(path: &Path, why: &dyn std::fmt::Display) -> Error {
     Error::Other(Trouble::File(path.to_path_buf(), why.to_string()).into())
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, Error> {
-    fs::read(path).map_err(|e| broken(path, &e))
+    fs::read(path).map_err(|e| file_error(path, &e))
 }
 
 fn certificates(pem: &[u8]) -> Vec<CertificateDer<'static>> {
@@ -206,13 +208,14 @@ impl Trust {
             // Mozilla's list as it was when the program was built.
             store.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
         }
-        let unusable = |e| broken(ca_path.unwrap_or(Path::new(BUNDLES[0])), &e);
+        let unusable = |e| file_error(ca_path.unwrap_or(Path::new(BUNDLES[0])), &e);
         let chains = WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider.clone()).build().map_err(unusable)?;
         Ok(Trust { provider, chains: Some(chains), roots })
     }
 }
 
-/// Whether a certificate was refused for being an authority's alone. Its time is looked at before that.
+/// Returns true if a certificate was rejected only for being a CA certificate used as a server's. Its validity period is checked before
+/// that.
 fn is_authority(error: &rustls::Error) -> bool {
     let rustls::Error::InvalidCertificate(CertificateError::Other(other)) = error else { return false };
     other.0.downcast_ref::<webpki::Error>() == Some(&webpki::Error::CaUsedAsEndEntity)

@@ -46,7 +46,8 @@ impl Host {
         Ok(outcome)
     }
 
-    /// In a plan: what is told of a path that something else may have brought is not known, unless a task has declared it.
+    /// In a plan, replaces with unknown values those return values in `told` (mode, owner, size, checksum …) that are uncertain because
+    /// something else may have created the path and no task has declared them.
     pub fn veil_uncertain(&mut self, path: &Path, told: &mut Map) {
         let (supposed, is_open) = self.files().uncertain(path);
         let of_mode = ["mode", "wusr", "rusr", "xusr", "wgrp", "rgrp", "xgrp", "woth", "roth", "xoth", "isuid", "isgid"];

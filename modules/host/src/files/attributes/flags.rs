@@ -70,7 +70,7 @@ impl FromValue for Flags {
 }
 
 impl Flags {
-    /// What comes of it where `now` is set.
+    /// Returns the attribute bits that result from applying these flags to the current bits `now`.
     pub fn apply(self, now: u32) -> u32 {
         match self.sign {
             '+' => now | self.bits,
@@ -82,7 +82,7 @@ impl Flags {
         }
     }
 
-    /// Sets them at a path that is no link.
+    /// Applies these flags to a file or directory, as `chattr` does. Fails for anything else, symlinks included.
     pub fn set(self, path: &Path) -> io::Result<()> {
         let file = open(path)?;
         let now = calls::flags(&file)?;

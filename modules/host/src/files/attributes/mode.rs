@@ -35,7 +35,7 @@ impl FromValue for Mode {
 }
 
 impl Mode {
-    /// The bits that come of it where `current` stands.
+    /// Returns the permission bits that result from applying this mode to `current`, as `chmod` would.
     pub fn apply(&self, current: u32, is_directory: bool, umask: u32) -> u32 {
         match self {
             Mode::Bits(bits) => *bits,
@@ -54,7 +54,7 @@ struct Clause<'a> {
     what: &'a str,
 }
 
-/// The clauses of a symbolic mode; `None` when it is none.
+/// Parses a symbolic mode such as `u=rw,go-w` into its clauses. Returns `None` if it is invalid.
 fn clauses(text: &str) -> Option<Vec<Clause<'_>>> {
     let mut all = Vec::new();
     for part in text.split(',') {
@@ -97,6 +97,8 @@ impl Clause<'_> {
         })
     }
 
+    /// Returns the bits that the clause names for the class (user, group or others) at `shift`, whose setuid, setgid or sticky bit is
+    /// `special`.
     fn bits(&self, mode: u32, shift: u32, special: u32, is_directory: bool) -> u32 {
         let executable = is_directory || mode & 0o111 != 0;
         self.what.chars().fold(0, |bits, c| {

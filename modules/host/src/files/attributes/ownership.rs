@@ -7,7 +7,8 @@ use protocol::outcome::ModuleError;
 type Looked = Result<u32, ModuleError>;
 
 impl Files<'_> {
-    /// The numbers of the owner and group desired. A task that only looks warns of those that are not there.
+    /// Looks up the desired owner's UID and group's GID; each is `None` if not desired. A check-mode task warns of accounts that do not
+    /// exist.
     pub fn accounts(&mut self, desired: &Desired) -> (Option<Looked>, Option<Looked>) {
         let owner = desired.owner.as_ref().map(|owner| self.host.names().owner(owner));
         let group = desired.group.as_ref().map(|group| self.host.names().owning_group(group));
@@ -29,10 +30,10 @@ impl Files<'_> {
         (owner, group)
     }
 
-    /// Looks owner and group up without setting them, for a file that is not there.
+    /// Looks owner and group up without setting them, for a file that does not exist, so that check mode warns of missing accounts.
     ///
     /// # Errors
-    /// Failures of the system.
+    /// Only `ModuleError::Unknown`, if a plan cannot know an account yet.
     pub fn look_up_accounts(&mut self, desired: &Desired) -> Result<(), ModuleError> {
         match self.accounts(desired) {
             (Some(Err(unknown @ ModuleError::Unknown(_))), _) | (_, Some(Err(unknown @ ModuleError::Unknown(_)))) => Err(unknown),

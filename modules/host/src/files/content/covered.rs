@@ -10,15 +10,15 @@ use std::collections::HashMap;
 pub(in crate::files) struct CoveredText(String);
 
 impl Host {
-    /// Sets what may be shown of the text that this module run writes.
+    /// Sets the redacted version of the text that this module run writes, to be shown in its diff.
     pub fn show_covered(&mut self, text: String) {
         self.current.set(CoveredText(text));
     }
 }
 
 impl CoveredText {
-    /// What may be shown of the text that a file has, and of the one that it gets. Of the lines that go, nobody knows which held a secret: they
-    /// are covered as a whole. `None` if this is not the text that is written.
+    /// Returns redacted versions of a file's old and new text for a diff. Removed lines are redacted whole, since any may have held a
+    /// secret. Returns `None` if a text is too large or binary, or `after` does not match this redacted text.
     pub(in crate::files) fn shown(&self, before: &[u8], after: &[u8]) -> Option<(String, String)> {
         if before.len() as u64 > SHOWN || after.len() as u64 > SHOWN {
             return None;
@@ -41,7 +41,7 @@ impl CoveredText {
     }
 }
 
-/// Returns true if a line is this one with something in the places of the covers.
+/// Returns true if `line` matches `covered`, in which each redaction marker stands for any text.
 fn fits(line: &str, covered: &str) -> bool {
     let mut parts = covered.split(COVER);
     let Some(mut rest) = parts.next().and_then(|first| line.strip_prefix(first)) else { return false };

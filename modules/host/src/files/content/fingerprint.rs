@@ -21,7 +21,8 @@ pub struct Stamp {
 }
 
 impl Stamp {
-    /// That of an open file; none where its next change might not show. Others may have changed it over the network: opening asks them.
+    /// Returns the stamp of an open file (opening revalidates it on network file systems). Returns `None` if a further change might not
+    /// show: it changed within `GRAIN` seconds, takes no blocks, or is no regular file.
     ///
     /// # Errors
     /// As of [`File::metadata`].
@@ -34,7 +35,8 @@ impl Stamp {
         Ok(rests.then(|| Stamp { place: (file.dev(), file.ino()), size: file.size(), changed }))
     }
 
-    /// The same of a path; none of what is no file that can be read. A pipe is not opened, which its writer would see.
+    /// Returns the stamp of the file at `path` like `of`, and `None` also if it is no readable regular file. A pipe is not opened, which
+    /// its writer would notice.
     pub fn of_path(path: &Path) -> Option<Stamp> {
         let is_file = std::fs::metadata(path).is_ok_and(|file| file.is_file());
         is_file.then(|| Stamp::of(&File::open(path).ok()?).ok()?).flatten()

@@ -28,7 +28,7 @@ struct Known {
 }
 
 impl Seen {
-    /// The content of a file.
+    /// Reads a whole file, from the cache if it has not changed.
     pub(crate) fn read(&mut self, path: &Path) -> io::Result<Vec<u8>> {
         let mut file = open(path)?;
         let stamp = Stamp::of(&file)?;
@@ -43,7 +43,7 @@ impl Seen {
         Ok(content)
     }
 
-    /// The first bytes of a file, at most so many; a short one is read whole, and known to who asks for more.
+    /// Returns at most the first `most` bytes of a file. A file that is no longer than that is read whole and cached.
     pub(super) fn beginning(&mut self, path: &Path, most: u64) -> io::Result<Vec<u8>> {
         let file = open(path)?;
         let stamp = Stamp::of(&file)?;
@@ -58,7 +58,7 @@ impl Seen {
         Ok(content)
     }
 
-    /// Its digests in hex by these algorithms, all of them found in one reading.
+    /// Returns a file's hex digests by these algorithms, computed in one pass and cached while it does not change.
     pub(crate) fn digests(&mut self, path: &Path, algorithms: &[&str]) -> io::Result<Vec<String>> {
         let file = open(path)?;
         let Some(stamp) = Stamp::of(&file)? else { return digest::side_by_side(file, algorithms) };
@@ -83,6 +83,7 @@ impl Seen {
         self.files.get_mut(&stamp.place).filter(|known| known.stamp == stamp)
     }
 
+    /// Returns the cache entry for a file, replacing a stale one. Clears the cache if it is full.
     fn entry(&mut self, stamp: Stamp) -> &mut Known {
         if self.known(stamp).is_none() {
             if self.files.len() >= MOST {
@@ -94,6 +95,7 @@ impl Seen {
         self.files.entry(stamp.place).or_insert_with(|| Known { stamp, content: None, digests: Vec::new() })
     }
 
+    /// Caches a small file's content, dropping all other cached contents if they would exceed `ROOM`.
     fn keep(&mut self, stamp: Stamp, content: &[u8]) {
         // What was read may be longer than the file was when it was looked at.
         if content.len() as u64 > SMALL {

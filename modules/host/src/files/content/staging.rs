@@ -15,13 +15,13 @@ pub struct StagedFiles {
 }
 
 impl StagedFiles {
-    /// Where a program finds the file.
+    /// Returns the path at which a program can read `file`: its staged copy, or the file itself if its folder is not staged.
     pub fn place(&self, file: &Path) -> PathBuf {
         let found = self.stands.iter().find_map(|(real, stand)| Some(stand.join(file.strip_prefix(real).ok()?)));
         found.unwrap_or_else(|| file.to_path_buf())
     }
 
-    /// What a program said, with the real names of the folders.
+    /// Replaces the staging folders' paths in a program's output with the real ones.
     pub fn unmasked(&self, said: &str) -> String {
         let name = |path: &Path| path.display().to_string();
         self.stands.iter().fold(said.to_string(), |said, (real, stand)| said.replace(&name(stand), &name(real)))
@@ -29,7 +29,8 @@ impl StagedFiles {
 }
 
 impl Files<'_> {
-    /// Lets programs read files and what is beside them: where a plan changes nothing there, they are read where they are.
+    /// Recreates the folders of these files, as the plan would leave them, in a temporary folder where external programs can read them.
+    /// Folders that the plan does not change are not staged.
     pub fn stage(&mut self, files: &[PathBuf]) -> Result<StagedFiles, ModuleError> {
         let mut folders: Vec<PathBuf> = Vec::new();
         for file in files {
@@ -45,12 +46,12 @@ impl Files<'_> {
         let stands = folders.into_iter().enumerate().map(|(index, real)| (real, private.path().join(index.to_string())));
         let stands: Vec<(PathBuf, PathBuf)> = stands.collect();
         for (real, stand) in &stands {
-            self.set_up(real, stand)?;
+            self.stage_folder(real, stand)?;
         }
         Ok(StagedFiles { _folder: Some(private), stands })
     }
 
-    /// Whether the plan has something at or below a path.
+    /// Returns true if the plan's overlay has an entry at, below or above the path. Is false in an apply.
     fn is_planned(&mut self, path: &Path) -> Result<bool, ModuleError> {
         if self.host.live {
             return Ok(false);
@@ -60,7 +61,8 @@ impl Files<'_> {
         Ok(nodes.range(at.clone()..).next().is_some_and(|(node, _)| node.starts_with(&at)) || at.ancestors().any(|a| nodes.contains_key(a)))
     }
 
-    fn set_up(&mut self, real: &Path, stand: &Path) -> Result<(), ModuleError> {
+    /// Recreates the folder `real` at `stand`: planned files and folders are written out, and all else is symlinked.
+    fn stage_folder(&mut self, real: &Path, stand: &Path) -> Result<(), ModuleError> {
         std::fs::create_dir(stand).map_err(|e| failed("make", stand, &e))?;
         for name in self.names(real)?.unwrap_or_default() {
             let (from, to) = (real.join(&name), stand.join(&name));
@@ -68,7 +70,7 @@ impl Files<'_> {
             let made = match kind {
                 Some(kind) if !self.is_planned(&from)? || !matches!(kind, FileKind::File | FileKind::Directory) => symlink(&from, &to),
                 Some(FileKind::Directory) => {
-                    self.set_up(&from, &to)?;
+                    self.stage_folder(&from, &to)?;
                     Ok(())
                 }
                 Some(_) => std::fs::write(&to, self.read(&from)?.unwrap_or_default()),

@@ -48,12 +48,12 @@ pub fn shown_bytes(bytes: &[u8], secret: bool) -> Value {
     text.map_or_else(|| told_by_digest(bytes, secret), Value::str)
 }
 
-/// Content by its digest.
+/// Hashes content and returns `<algorithm>:<hash> (<size> bytes)`, to show in a change in its place.
 pub fn told_by_digest(bytes: &[u8], secret: bool) -> Value {
     shown_digest(&digest::content(bytes), bytes.len() as u64, secret)
 }
 
-/// Content that is known only by its digest.
+/// Returns `<algorithm>:<hash> (<size> bytes)` as a change shows it, marked as secret if `secret`.
 pub fn shown_digest(hash: &str, size: u64, secret: bool) -> Value {
     let shown = Value::from(format!("{}:{hash} ({size} bytes)", digest::CONTENT));
     if secret { shown.into_secret() } else { shown }

@@ -57,13 +57,14 @@ impl Host {
         }
     }
 
-    /// Makes a crontab hold this text, of which [`encoding::restored`] makes bytes; a file without any entry goes. The path of the copy, if one is kept.
+    /// Makes a crontab hold this text, converted to bytes by `encoding::restored`; a cron file with blank text is removed. Returns the
+    /// backup's path, if one was made.
     pub fn converge_crontab(&mut self, of: &Crontab, text: &str, backup: bool) -> Result<Option<PathBuf>, ModuleError> {
         let before = self.crontab(of)?;
         if before == text {
             return Ok(None);
         }
-        let kept = if backup { self.keep_crontab(&before)? } else { None };
+        let kept = if backup { self.back_up_crontab(&before)? } else { None };
         match of {
             Crontab::File(path) => {
                 let entry = match text.trim().is_empty() {
@@ -102,8 +103,9 @@ impl Host {
         Ok(())
     }
 
-    /// A copy of the old text, outside of the folders that cron reads. As with other copies, it is no change of its own.
-    fn keep_crontab(&mut self, text: &str) -> Result<Option<PathBuf>, ModuleError> {
+    /// Writes the old text to a temporary file, outside the folders that cron reads, and returns its path, or `None` in a plan. Like other
+    /// backups, it is not recorded as a change.
+    fn back_up_crontab(&mut self, text: &str) -> Result<Option<PathBuf>, ModuleError> {
         if !self.is_live() {
             return Ok(None);
         }

@@ -17,18 +17,19 @@ pub struct Lines {
 }
 
 impl Lines {
-    /// Those of a file's bytes.
+    /// Splits a file's bytes into lines, losslessly.
     pub fn of(bytes: &[u8]) -> Lines {
         Lines::read(&encoding::lossless(bytes))
     }
 
-    /// Those of a text that [`encoding::lossless`] gave.
+    /// Splits text from `encoding::lossless` into lines. New lines get the line ending that most of them have.
     pub fn read(text: &str) -> Lines {
         let all: Vec<String> = text.split_inclusive('\n').map(str::to_string).collect();
         Lines { end: end_of(text), all, strict: false }
     }
 
-    /// Those of a file whose reader takes a carriage return for a part of the line: what is written works, whatever the others do.
+    /// Splits text into lines like `read`, but every line that is written ends in a plain `\n`: for files whose reader takes a carriage
+    /// return as part of the line.
     pub fn read_strictly(text: &str) -> Lines {
         Lines { end: "\n", strict: true, ..Lines::read(text) }
     }
@@ -38,12 +39,12 @@ impl Lines {
         self.all.iter().map(|line| bare(line))
     }
 
-    /// How many there are.
+    /// Returns the number of lines.
     pub fn len(&self) -> usize {
         self.all.len()
     }
 
-    /// Whether there is none.
+    /// Returns true if there are no lines.
     pub fn is_empty(&self) -> bool {
         self.all.is_empty()
     }
@@ -101,12 +102,12 @@ impl Lines {
         self.all.retain(|line| keeps(bare(line)));
     }
 
-    /// The text, to be edited on.
+    /// Joins the lines, with their endings, into one text in the form of `encoding::lossless`.
     pub fn whole(&self) -> String {
         self.all.concat()
     }
 
-    /// What the file is to hold.
+    /// Returns the lines as the bytes to write to the file.
     pub fn bytes(&self) -> Vec<u8> {
         encoding::restored(&self.whole())
     }
@@ -144,10 +145,10 @@ pub fn bare(line: &str) -> &str {
     line.strip_suffix('\n').map_or(line, |text| text.strip_suffix('\r').unwrap_or(text))
 }
 
-/// A value that is to be one line, or a part of one, of a file or of what a program reads: without the line break at its very end.
+/// Checks that a value is a single line, for a file or a program's input, and returns it without its final line break.
 ///
 /// # Errors
-/// If there are more lines in it: each would mean something by itself.
+/// It holds another line break or a NUL, which would inject a line.
 pub fn one(text: &str) -> Result<&str, ModuleError> {
     let line = bare(text);
     match line.contains(['\n', '\r', '\0']) {
@@ -156,7 +157,7 @@ pub fn one(text: &str) -> Result<&str, ModuleError> {
     }
 }
 
-/// A value that is to be one field among others on its line.
+/// Checks that a value is a single line without any character that `separates` accepts, and returns it without its final line break.
 ///
 /// # Errors
 /// If it holds what separates the fields, or more than one line.
@@ -168,7 +169,7 @@ pub fn field(text: &str, separates: impl Fn(char) -> bool) -> Result<&str, Modul
     }
 }
 
-/// A value that is to be one word among others on its line, which holds no comment.
+/// Checks that a value is a single word that does not start with `#`, and returns it without its final line break.
 ///
 /// # Errors
 /// If it is empty, more than one word, or begins a comment.
@@ -180,12 +181,12 @@ pub fn word(text: &str) -> Result<&str, ModuleError> {
     }
 }
 
-/// The failure that a value cannot be written; [`blamed`] puts the argument in the place of `a value`.
+/// Returns the failure `a value <why>` for text that cannot be written. `blamed` later puts the argument's name in the place of `a value`.
 pub fn refused(text: &str, why: &str) -> ModuleError {
     Failure { refused: Some(Box::new(Refused(text.to_string()))), ..Failure::new(format!("a value {why}")) }.into()
 }
 
-/// A failure that names the argument whose value could not be written.
+/// Rewrites a failure from `refused` to name the module's argument that held the value. Returns other errors unchanged.
 pub fn blamed(halt: ModuleError, module: &str, given: &Map) -> ModuleError {
     let ModuleError::Failed(mut failure) = halt else { return halt };
     if let Some(Refused(text)) = failure.refused.take().map(|refused| *refused)
@@ -206,7 +207,7 @@ fn origin(text: &str, given: &Map) -> Option<String> {
         .or_else(|| named(&|part| part.len() > 1 && text.contains(bare(part))))
 }
 
-/// Whether a text in a value is so.
+/// Returns true if any string in a value, at any depth and keys included, satisfies `is`.
 fn any(value: &Value, is: &dyn Fn(&str) -> bool) -> bool {
     match value.reveal() {
         Value::Str(text) => is(text),
@@ -216,7 +217,8 @@ fn any(value: &Value, is: &dyn Fn(&str) -> bool) -> bool {
     }
 }
 
-/// The arguments of a module whose values are lines, or parts of one: without the line break that YAML's `>` and `|` leave at the end.
+/// Returns a module's arguments with one final line break removed from every string, as YAML's `>` and `|` leave it. Is for modules whose
+/// values are lines or parts of one.
 pub fn unended(given: &Map) -> Map {
     given.iter().map(|(name, value)| (name.clone(), without_end(value))).collect()
 }

@@ -61,7 +61,7 @@ mv -- "$new" "$0" || exit; [ -z "$old" ] || rm -rf -- "$old""#
     )
 }
 
-/// Writes a file of our own, e.g. for a program that reads only files.
+/// Writes a scratch file directly, bypassing the overlay and the record of changes, as for a program that reads only files.
 pub fn write(path: &Path, content: &[u8]) -> Result<(), ModuleError> {
     std::fs::write(path, content).map_err(|e| ModuleError::failed(format!("cannot write {}: {e}", path.display())))
 }

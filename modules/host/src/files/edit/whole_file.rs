@@ -35,14 +35,15 @@ impl Host {
         validate: Option<&str>,
     ) -> Result<Option<PathBuf>, ModuleError> {
         let kept = match (backup || validate.is_some()) && self.differs(path, &content)? {
-            true => self.prepare(path, &content, backup, validate)?,
+            true => self.validate_and_back_up(path, &content, backup, validate)?,
             false => None,
         };
         self.files().converge(path, &Desired { entry: Some(Entry::File(content)), ..desired })?;
         Ok(kept)
     }
 
-    /// Makes a file hold what `make` gives, by a program, which a plan cannot know. Neither shows what that is.
+    /// Writes a file with the content that `make` generates by the program `by`, and hides that content in the recorded change. A plan does
+    /// not call `make`, and uses a placeholder. Returns the backup's path, if one was made.
     pub fn edit_made(
         &mut self,
         path: &Path,
@@ -66,7 +67,8 @@ impl Host {
         Ok(kept)
     }
 
-    /// Gives a file back what it held, or takes it away where there was none: for what turned out to be wrong after it was written.
+    /// Rolls a file back to the content `before`, or removes it if that is `None`, after what was written proved wrong. Does nothing in a
+    /// plan.
     pub fn put_back(&mut self, path: &Path, before: Option<LargeContent>) -> Result<(), ModuleError> {
         let entry = before.map_or(Entry::Absent, |content| Entry::File(Content::of(content)));
         if self.is_live() {
@@ -80,7 +82,8 @@ impl Host {
         self.remembered("made file", &path.display().to_string()).is_some() && !matches!(self.files().stat(path), Ok(None))
     }
 
-    /// What an edit says of itself, which ends with Ansible's words for attributes where those of a file change.
+    /// Appends Ansible's `ownership, perms or SE linux context changed` to an edit's message if a recorded update changes mode, owner,
+    /// group or attributes.
     pub fn with_attributes(&self, message: String) -> String {
         let attribute = |field: &Field| matches!(field.name.as_str(), "mode" | "owner" | "group" | "attributes");
         let changed = self.changes().iter().any(|change| change.action == Action::Update && change.fields.iter().any(attribute));
@@ -101,7 +104,8 @@ impl Host {
         })
     }
 
-    fn prepare(&mut self, path: &Path, content: &Content, backup: bool, validate: Option<&str>) -> Result<Option<PathBuf>, ModuleError> {
+    /// Validates the new content and backs up the existing file, as far as requested. Returns the backup's path, if one was made.
+    fn validate_and_back_up(&mut self, path: &Path, content: &Content, backup: bool, validate: Option<&str>) -> Result<Option<PathBuf>, ModuleError> {
         if let Some(validate) = validate {
             let bytes = match content {
                 Content::Bytes(bytes) => bytes.clone(),

@@ -24,10 +24,11 @@ pub(in crate::files) struct Origin {
 }
 
 impl Files<'_> {
-    /// In a plan: what is to be taken for being at a path where the host has nothing and `by` may bring something.
+    /// In a plan, returns the assumed stat of a missing path that the earlier task `by` may create: a directory if it leads to other paths,
+    /// else an empty file or `None`, as this run's `Assumption` says.
     ///
     /// # Errors
-    /// `ModuleError::Unknown` where the module run does not guess.
+    /// `ModuleError::Unknown` if the module does not run under `Host::guess`.
     pub(in crate::files) fn guess(&mut self, at: &Path, by: &str) -> Result<Option<Stat>, ModuleError> {
         let Some(guesses) = &mut self.host.guesses else {
             return Err(ModuleError::Unknown(format!("{} may be made by {by}", at.display())));
@@ -52,10 +53,11 @@ impl Files<'_> {
         Ok(Some(Stat { kind, mode, uid: 0, gid: 0, size: 0, inode, device, device_type, blocks, links, times, target: None }))
     }
 
-    /// In a plan: what is known of a file's content where that is not all; `None` where it can be read.
+    /// In a plan, returns the known part of a file whose full content depends on an earlier task, or `None` if the file can be read
+    /// normally.
     ///
     /// # Errors
-    /// `ModuleError::Unknown` where the module run does not guess.
+    /// `ModuleError::Unknown` if the content is uncertain and the module does not run under `Host::guess`.
     pub(in crate::files) fn known_part(&mut self, at: &Path) -> Result<Option<LargeContent>, ModuleError> {
         if self.host.live {
             return Ok(None);
@@ -83,8 +85,8 @@ impl Files<'_> {
         }))
     }
 
-    /// What a change of content shows where only a part of what there is is known: for a file that is changed in part, the lines that
-    /// are new to it.
+    /// Returns what a change shows of a partly known file: an unknown old value and, if the file is assumed to exist, the lines that are
+    /// new to it. Returns `None` if its content is fully known.
     pub(in crate::files) fn shown_part(&self, at: &Path, known: &[u8], after: &[u8]) -> Option<Part> {
         let guesses = self.host.guesses.as_ref()?;
         let by = guesses.parts.get(at)?;
@@ -98,7 +100,8 @@ impl Files<'_> {
         Some((before, (guesses.how == Assumption::There).then(shown)))
     }
 
-    /// Which attributes of what is at a path are only supposed.
+    /// In a plan, returns which of a path's mode, owner and group are only assumed, and what may have set them. Returns `None` if all are
+    /// known.
     pub(in crate::files) fn supposed(&self, at: &Path) -> Option<Supposed> {
         if self.host.live {
             return None;
@@ -110,8 +113,8 @@ impl Files<'_> {
         Some(Supposed { by, mode: true, owner: true, group: true })
     }
 
-    /// What may have brought what a step of a plan changes or makes, or the rest of its content; to be asked before the plan remembers
-    /// the step.
+    /// In a plan, returns the earlier task that may have created the step's path, or the rest of its content, if any. Must be called before
+    /// the step is stored in the overlay.
     pub(in crate::files) fn brought_by(&self, step: &Step) -> Option<Origin> {
         if self.host.live {
             return None;
@@ -136,7 +139,8 @@ impl Files<'_> {
         guessed.or_else(presumed).map(|by| Origin { by: by.to_owned(), is_rest: false })
     }
 
-    /// Marks the change of a step that the plan has just remembered, and remembers what of it is not certain.
+    /// Returns the step's change with its old values marked unknown if `by` may have created the path, and records in the overlay what
+    /// stays uncertain. Must be called after the step is stored there.
     pub(in crate::files) fn marked(&mut self, step: &Step, Origin { by, is_rest }: Origin) -> Change {
         let mut change = step.change.clone();
         let is_part = self.host.guesses.as_ref().is_some_and(|guesses| guesses.how == Assumption::There);
@@ -160,7 +164,7 @@ impl Files<'_> {
         change
     }
 
-    /// What a task declares is not only supposed any more, once the plan has remembered it.
+    /// Marks as certain, in the overlay, the assumed mode, owner and group of a path that `desired` sets.
     pub(in crate::files) fn declare_attributes(&mut self, at: &Path, desired: &Desired) {
         if let Some(Some(node)) = self.host.overlay.nodes.get_mut(at)
             && let Some(supposed) = &mut node.supposed
@@ -174,13 +178,14 @@ impl Files<'_> {
         }
     }
 
-    /// What of a path is not known though the plan has it there: attributes, and whether the content is.
+    /// Returns which attributes of a planned path are only assumed, and true if its content is unknown until apply.
     pub(crate) fn uncertain(&mut self, path: &Path) -> (Supposed, bool) {
         let at = self.resolve(path, false).unwrap_or_else(|_| path.to_path_buf());
         (self.supposed(&at).unwrap_or_default(), !self.host.live && self.host.overlay.open.contains_key(&at))
     }
 
-    /// A file of which only a part is known, and that a task leaves as the plan knows it: whether it changes shows only then.
+    /// Returns a possible change of content for a partly known file that the task leaves unchanged as far as the plan knows it: only the
+    /// apply can tell. Returns `None` if there is no such doubt.
     pub(in crate::files) fn left_open(&mut self, path: &Path, desired: &Desired) -> Result<Option<Change>, ModuleError> {
         let at = self.resolve(path, desired.follow)?;
         let Some(guesses) = self.host.guesses.as_ref().filter(|guesses| guesses.how == Assumption::There) else { return Ok(None) };
@@ -201,7 +206,8 @@ impl Files<'_> {
 }
 
 impl Host {
-    /// In a plan: what changed was made of texts with gaps, which depend on `what`.
+    /// In a plan, marks the fields of `changes` that hold placeholders for unknown values, which depend on `what`, as partial, and the
+    /// content of such files as unknown to later tasks.
     pub fn leave_gaps(&mut self, changes: &mut [Change], what: &str) {
         for change in changes {
             let (kind, name) = (change.kind.clone(), change.name.clone());

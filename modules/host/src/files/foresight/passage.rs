@@ -20,8 +20,8 @@ pub(crate) struct Passage {
 }
 
 impl Host {
-    /// Goes through many files, between which nothing else of this host changes. A run that changes it asks each time: others may place links
-    /// meanwhile.
+    /// Runs `work`, which visits many files, with caches of the last resolved folder and of account names. Only plans cache: in an apply,
+    /// others may place symlinks meanwhile.
     pub fn pass_through<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         if !self.live {
             self.current.set(Passage::default());
@@ -31,7 +31,7 @@ impl Host {
         done
     }
 
-    /// Forgets what a change may have made untrue.
+    /// Clears the caches of `pass_through` after a change, unless it concerns a regular file other than the account databases.
     pub(crate) fn mind_passage(&mut self, change: &Change) {
         let is_plain = |change: &Change| {
             let name = Path::new(&change.name).file_name().unwrap_or_default();
@@ -42,12 +42,12 @@ impl Host {
         }
     }
 
-    /// What an account is called, if that was asked before.
+    /// Returns the name that `pass_through` has cached for a user or group ID, if any.
     pub(crate) fn known_name(&self, database: &'static str, id: u32) -> Option<String> {
         self.current.get::<Passage>()?.names.get(&(database, id)).cloned()
     }
 
-    /// Remembers what an account is called.
+    /// Caches the name of a user or group ID while `pass_through` runs.
     pub(crate) fn know_name(&mut self, database: &'static str, id: u32, name: &str) {
         if let Some(passage) = self.current.get_mut::<Passage>() {
             passage.names.insert((database, id), name.to_owned());
@@ -56,14 +56,14 @@ impl Host {
 }
 
 impl Files<'_> {
-    /// Where the folder of a path is, if the last one was in it, and the name in it.
+    /// Returns the resolved parent folder and the file name of `path`, if that parent is the one that `pass_through` has cached.
     pub(in crate::files) fn known_folder<'p>(&self, path: &'p Path) -> Option<(PathBuf, &'p std::ffi::OsStr)> {
         let known = self.host.current.get::<Passage>()?.folder.borrow();
         let (folder, at) = known.as_ref()?;
         (path.parent()? == folder).then(|| Some((at.clone(), path.file_name()?)))?
     }
 
-    /// Remembers where the folder of a path is that has no links on the way.
+    /// Caches the parent of `at` as the resolved parent of the absolute `path` while `pass_through` runs.
     pub(in crate::files) fn know_folder(&self, path: &Path, at: &Path) {
         let Some(passage) = self.host.current.get::<Passage>().filter(|_| path.is_absolute()) else { return };
         if let (Some(folder), Some(at), Some(_)) = (path.parent(), at.parent(), path.file_name()) {

@@ -16,7 +16,8 @@ use std::path::{Path, PathBuf};
 const FIXED: u32 = 0x10 | 0x20;
 
 impl Files<'_> {
-    /// In a plan: fails with the message that the apply would have.
+    /// Fails in a plan with the error that the apply would get for this step (permissions, read-only mount, immutable file), unless an
+    /// earlier task may have made it possible.
     pub(in crate::files) fn require_possible(&mut self, step: &Step, before: Option<&Stat>) -> Result<(), ModuleError> {
         // What came before may have made it possible.
         if self.host.overlay.maker_of(HostObject::Path(&step.at)).is_some() {
@@ -28,13 +29,15 @@ impl Files<'_> {
         if let Some(fixed) = Some(&step.at).filter(|_| is_tree).and_then(|at| remove::fixed_in(at)).filter(as_found) {
             return Err(failed(step.act.doing(), &step.at, &remove::refusal(&fixed)));
         }
-        match self.hindrance(step, before) {
+        match self.predicted_errno(step, before) {
             Some(why) => Err(failed(step.act.doing(), &step.at, &io::Error::from_raw_os_error(why.raw_os_error()))),
             None => Ok(()),
         }
     }
 
-    fn hindrance(&self, step: &Step, before: Option<&Stat>) -> Option<Errno> {
+    /// Returns the error number with which the system would refuse the step (`EROFS`, `EPERM`, `EBUSY`, `EACCES`), or `None` if nothing is
+    /// seen to prevent it.
+    fn predicted_errno(&self, step: &Step, before: Option<&Stat>) -> Option<Errno> {
         let Step { at, change, act, attributes } = step;
         let dresses = matches!(act, Act::SetAttributes { .. });
         let above = at.parent().filter(|above| !dresses && above.is_dir() && self.was_there(above));

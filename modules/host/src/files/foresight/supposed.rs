@@ -10,8 +10,8 @@ use protocol::value::{GAP, Value};
 use std::path::Path;
 
 impl Host {
-    /// In a plan: what a path will hold, or anything that is missing, depends on `what`, a noun. Where the path ends with `/`, so does
-    /// whatever is missing below it.
+    /// Marks the content of `path` in a plan as unknown until apply, since it depends on `what`, a noun. With a trailing `/`, `what` may
+    /// also create anything below it; without a path, anything at all.
     pub fn leave_open(&mut self, path: Option<&str>, what: &str) {
         let Some(written) = path else { return self.overlay.add_maker(what, PossibleEffects::Anything) };
         let path = self.expand_home(written);
@@ -39,7 +39,8 @@ impl Host {
         Ok(())
     }
 
-    /// In a plan: tells what all that a directory holds gets where only apply will know what that is.
+    /// In a plan, records that the still unknown contents of a directory get `what`, if an earlier task may fill it and the module runs
+    /// under `guess`.
     ///
     /// # Errors
     /// Failures of the system.
@@ -53,8 +54,8 @@ impl Host {
         Ok(())
     }
 
-    /// In a plan: another directory takes the place of the one at a path, by something mounted there or taken away. What the host shows
-    /// below it now is gone from sight; `filled_by`, a noun, is where what will show there comes from, unless that is nothing.
+    /// Replaces the directory at `path` with an empty one in the plan's overlay, as mounting or unmounting there does. `filled_by`, a noun,
+    /// names the source of unknown contents that will appear in it.
     pub fn replace_directory(&mut self, path: &Path, filled_by: Option<&str>) -> Result<(), ModuleError> {
         let at = self.files().followed(path)?;
         let (mode, uid, gid, times) = match self.files().look(&at)? {
@@ -70,8 +71,8 @@ impl Host {
         Ok(())
     }
 
-    /// In a plan: does `work` although something may be there that it would find, and records its changes as they will be in any case.
-    /// If it fails, nothing of it is remembered.
+    /// In a plan, runs `work` assuming, as `how` says, that paths which earlier tasks may create exist or are missing, instead of failing
+    /// as unknown. Drops the changes recorded so far; if `work` fails, the overlay is rolled back.
     pub fn guess<T>(&mut self, how: Assumption, work: impl FnOnce(&mut Host) -> Result<T, ModuleError>) -> Result<T, ModuleError> {
         let before = self.overlay.clone();
         self.drop_changes();
@@ -96,12 +97,14 @@ impl Host {
         done
     }
 
-    /// Whether this module run takes what may still come for being there.
+    /// Returns true if the module runs under `guess`, and so makes assumptions about what earlier tasks may create instead of failing as
+    /// unknown.
     pub fn supposes(&self) -> bool {
         self.guesses.is_some()
     }
 
-    /// Takes all that this module run asks from now on for missing: what would answer is still to come, and may bring something.
+    /// Under `guess`, treats everything that the module queries from here on as missing: the program or server that would answer is still
+    /// to be installed, and may bring something.
     pub fn suppose_blank(&mut self) {
         let by = self.awaited().unwrap_or_else(|| "what comes before".to_owned());
         if let Some(guesses) = &mut self.guesses {
@@ -109,7 +112,7 @@ impl Host {
         }
     }
 
-    /// In a plan: marks the change that makes something which a package before may bring.
+    /// Returns a creating change, marked in a plan with unknown old values if a package installed earlier may already provide `thing`.
     pub(crate) fn or_brought(&self, mut change: Change, thing: HostObject<'_>) -> Change {
         if let Some(by) = self.overlay.package_with(thing).filter(|_| !self.live) {
             for field in &mut change.fields {
@@ -120,24 +123,25 @@ impl Host {
         change
     }
 
-    /// How often this module run has taken something for missing or there without knowing; `None` where it does not guess.
+    /// Returns how many assumptions this module run has made about uncertain things, or `None` if it does not run under `guess`.
     pub fn taken(&self) -> Option<usize> {
         self.guesses.as_ref().map(|guesses| guesses.taken)
     }
 
-    /// What this module run waits for, as a noun.
+    /// In a plan, names, as a noun, an earlier task that may create things that the plan cannot track, such as a server. Returns `None` if
+    /// there is none.
     pub(crate) fn awaited(&self) -> Option<String> {
         self.overlay.maker_of(HostObject::Other).map(str::to_owned).filter(|_| !self.live)
     }
 
-    /// Takes what may be at a path for a file of which only a part is known, where this module run guesses.
+    /// Under `guess`, switches to assuming that a path which earlier tasks may create is a file with partly known content.
     pub fn suppose_there(&mut self) {
         if let Some(guesses) = &mut self.guesses {
             guesses.how = Assumption::There;
         }
     }
 
-    /// Takes what may be at a path for a directory, where this module run guesses.
+    /// Under `guess`, assumes that `path` is a directory if earlier tasks may create it.
     pub fn suppose_directory(&mut self, path: &Path) {
         let at = self.files().followed(path).unwrap_or_else(|_| path.to_path_buf());
         if let Some(guesses) = &mut self.guesses {
@@ -145,15 +149,16 @@ impl Host {
         }
     }
 
-    /// Says in words what becomes of a file where that depends on what it holds, which a plan may not know.
+    /// Under `guess`, sets a description of the edit, which the plan shows where it does not know the file's content well enough for a
+    /// diff.
     pub fn in_words(&mut self, what: impl FnOnce() -> String) {
         if let Some(guesses) = &mut self.guesses {
             guesses.told = Some(what());
         }
     }
 
-    /// In a plan, after `work` failed: why it may succeed once what ran before has filled the directories that the plan takes for empty,
-    /// and the services that start have made files of their own.
+    /// Retries a failed `work` in a plan, allowing that earlier tasks have filled directories assumed empty and that started services have
+    /// made files. Returns the reason if the result is then unknown, else `None`; the overlay is restored.
     pub fn may_succeed<T>(&mut self, work: impl FnOnce(&mut Host) -> Result<T, ModuleError>) -> Option<String> {
         if self.live || self.overlay.presumed.is_empty() && !self.overlay.starts_something() {
             return None;
@@ -170,7 +175,7 @@ impl Host {
         }
     }
 
-    /// In a plan, what came before and may have made what is missing now: `… comes first`.
+    /// In a plan, returns `<task> comes first` if an earlier task may create the missing `thing`, else `None`.
     pub fn may_still_come(&mut self, thing: HostObject<'_>) -> Option<String> {
         let maker = if self.live { None } else { self.overlay.provider_of(thing) };
         maker.map(|what| format!("{what} comes first"))
