@@ -65,7 +65,9 @@ impl Tree {
         walk(bytes, &mut |path, member| {
             let entry = match member {
                 Member::Link(target) => Entry::Link(target),
-                Member::Same(other) => tree.entries.get(&other).cloned().ok_or_else(|| entry_error(path, "is a link to what is not there"))?,
+                Member::Same(other) => {
+                    tree.entries.get(&other).cloned().ok_or_else(|| entry_error(path, "is a link to what is not there"))?
+                }
                 Member::File(content, is_program) if is_metadata(path) => {
                     let mut text = Vec::new();
                     content.take(left + 1).read_to_end(&mut text)?;
@@ -341,7 +343,8 @@ pub fn files_below(folder: &Path, ignored: &dyn Fn(&str) -> bool) -> io::Result<
     while let Some(below) = folders.pop() {
         for entry in std::fs::read_dir(folder.join(&below))? {
             let entry = entry?;
-            let name = entry.file_name().into_string().map_err(|name| entry_error(&name.to_string_lossy(), "has a name that is no text"))?;
+            let name =
+                entry.file_name().into_string().map_err(|name| entry_error(&name.to_string_lossy(), "has a name that is no text"))?;
             let path = if below.is_empty() { name.clone() } else { format!("{below}/{name}") };
             if is_leftover(&path) || ignored(&path) {
                 continue;

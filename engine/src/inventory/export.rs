@@ -68,7 +68,9 @@ impl Target {
     /// Reads a host's address, user, port and key from its variables; `None` for a host with a local or Docker connection.
     fn of(name: &str, inventory: &Arc<Inventory>, templates: &Templates) -> Result<Option<Target>> {
         let scope = scope_of(inventory, name);
-        let first = |variables: &[&str]| variables.iter().find_map(|variable| rendered_variable(variable, templates, &scope).transpose()).transpose();
+        let first = |variables: &[&str]| {
+            variables.iter().find_map(|variable| rendered_variable(variable, templates, &scope).transpose()).transpose()
+        };
         let text = |variables: &[&str]| Ok::<_, Box<Diagnostic>>(first(variables)?.map(|value| value.to_string()));
         let number = |variables: &[&str]| Ok::<_, Box<Diagnostic>>(text(variables)?.and_then(|text| text.parse().ok()));
         let connection = text(&["ansible_connection"])?.unwrap_or_default();

@@ -26,7 +26,11 @@ pub(super) struct Folders {
 impl Folders {
     /// Lists the files of `group_vars/` and `host_vars/` in a folder, without reading them.
     pub(super) fn beside(folder: &Path, vault: &Arc<Vault>) -> Result<Folders> {
-        Ok(Folders { groups: files_by_name(&folder.join("group_vars"))?, hosts: files_by_name(&folder.join("host_vars"))?, vault: vault.clone() })
+        Ok(Folders {
+            groups: files_by_name(&folder.join("group_vars"))?,
+            hosts: files_by_name(&folder.join("host_vars"))?,
+            vault: vault.clone(),
+        })
     }
 
     /// The variables of a group. Adds warnings to those given.

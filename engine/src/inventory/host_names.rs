@@ -112,9 +112,11 @@ fn items(range: &str) -> Result<Vec<String>, String> {
     const LETTERS: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
     let index = |text: &str| LETTERS.find(text).filter(|_| text.len() == 1).and_then(|i| u32::try_from(i).ok());
     match (index(first), index(last)) {
-        (Some(from), Some(to)) => {
-            Ok(checked_range(range, from, to)?.step_by(step).filter_map(|i| LETTERS.get(i as usize..=i as usize)).map(str::to_owned).collect())
-        }
+        (Some(from), Some(to)) => Ok(checked_range(range, from, to)?
+            .step_by(step)
+            .filter_map(|i| LETTERS.get(i as usize..=i as usize))
+            .map(str::to_owned)
+            .collect()),
         _ => Err(format!("the ends of `[{range}]` must both be numbers or both be letters")),
     }
 }

@@ -98,7 +98,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let private = host.files().read(&path)?;
     let public = host.files().read(&beside)?.map(|bytes| Public::parse(&String::from_utf8_lossy(&bytes)));
     if args.state == State::Absent {
-        let outcome = if host.is_to_be_made(&path) { with_unknown_key(outcome, args) } else { with_public_key(outcome, &public.unwrap_or_default(), host)? };
+        let outcome = if host.is_to_be_made(&path) {
+            with_unknown_key(outcome, args)
+        } else {
+            with_public_key(outcome, &public.unwrap_or_default(), host)?
+        };
         for path in [&path, &beside] {
             host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
         }

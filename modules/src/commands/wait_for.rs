@@ -144,7 +144,13 @@ fn search(pattern: &Pattern, text: &str, groups: &RefCell<Groups>) -> bool {
 }
 
 /// Returns true if the file is in the awaited state: absent, or present and matching the pattern, if there is one.
-fn file_is_ready(args: &Args, host: &mut Host, path: &Path, pattern: Option<&Pattern>, groups: &RefCell<Groups>) -> Result<bool, ModuleError> {
+fn file_is_ready(
+    args: &Args,
+    host: &mut Host,
+    path: &Path,
+    pattern: Option<&Pattern>,
+    groups: &RefCell<Groups>,
+) -> Result<bool, ModuleError> {
     let there = host.files().stat_followed(path)?.is_some();
     if args.state == State::Absent || !there {
         return Ok(there != (args.state == State::Absent));
@@ -155,7 +161,13 @@ fn file_is_ready(args: &Args, host: &mut Host, path: &Path, pattern: Option<&Pat
 }
 
 /// Returns true if the port is in the awaited state: closed, drained, or open and sending text that matches the pattern, if there is one.
-fn port_is_ready(args: &Args, host: &mut Host, port: u16, pattern: Option<&Pattern>, groups: &RefCell<Groups>) -> Result<bool, ModuleError> {
+fn port_is_ready(
+    args: &Args,
+    host: &mut Host,
+    port: u16,
+    pattern: Option<&Pattern>,
+    groups: &RefCell<Groups>,
+) -> Result<bool, ModuleError> {
     let timeout = Duration::from_secs(args.connect_timeout);
     Ok(match (args.state, pattern) {
         (State::Absent | State::Stopped, _) => !host.accepts(&args.host, port, timeout),

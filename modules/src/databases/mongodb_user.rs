@@ -252,7 +252,9 @@ fn read_user(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> 
         if closed {
             return Ok(None);
         }
-        return Err(host.premature(Failure::new(format!("MongoDB does not tell of its users: {}", error_line(&text))).with("rc", output.code)));
+        return Err(
+            host.premature(Failure::new(format!("MongoDB does not tell of its users: {}", error_line(&text))).with("rc", output.code))
+        );
     }
     let answer = text.lines().find_map(|line| line.trim().strip_prefix("engine "));
     let json: Json = serde_json::from_str(answer.unwrap_or_default())

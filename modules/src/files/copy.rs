@@ -241,7 +241,13 @@ fn attributes(args: &Args, original: Option<Mode>) -> Desired {
 }
 
 /// Writes one file, honouring `checksum`, `force`, `backup` and `validate`. `name` and `original` are the source's file name and mode.
-fn copy_one_file(args: &Args, host: &mut Host, content: Content, name: Option<&str>, original: Option<Mode>) -> Result<Outcome, ModuleError> {
+fn copy_one_file(
+    args: &Args,
+    host: &mut Host,
+    content: Content,
+    name: Option<&str>,
+    original: Option<Mode>,
+) -> Result<Outcome, ModuleError> {
     if let Some(expected) = &args.checksum {
         let bytes = match &content {
             Content::Bytes(bytes) => bytes.clone(),

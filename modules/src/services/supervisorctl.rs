@@ -234,8 +234,9 @@ mod tests {
 
     #[test]
     fn what_status_prints() {
-        let found =
-            parse_status("web:a   RUNNING   pid 1, uptime 0:01\nweb:b   STOPPED   Not started\njob   FATAL   Exited\nunix:///x no such file\n");
+        let found = parse_status(
+            "web:a   RUNNING   pid 1, uptime 0:01\nweb:b   STOPPED   Not started\njob   FATAL   Exited\nunix:///x no such file\n",
+        );
         assert_eq!(found.len(), 3);
         let names = |wanted: &str| found.iter().filter(|(n, _)| means(wanted, n)).map(|(n, _)| n.as_str()).collect::<Vec<_>>();
         assert_eq!((names("web:"), names("job"), names("all").len(), names("web").len()), (vec!["web:a", "web:b"], vec!["job"], 3, 0));

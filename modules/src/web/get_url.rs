@@ -188,7 +188,14 @@ fn kept(args: &Args, host: &mut Host, outcome: Outcome, began: Instant) -> Resul
 }
 
 /// Writes the response body to `dest` and adds status, checksums and file attributes to the result.
-fn save_download(args: &Args, host: &mut Host, answer: Response, dest: PathBuf, outcome: Outcome, began: Instant) -> Result<Outcome, ModuleError> {
+fn save_download(
+    args: &Args,
+    host: &mut Host,
+    answer: Response,
+    dest: PathBuf,
+    outcome: Outcome,
+    began: Instant,
+) -> Result<Outcome, ModuleError> {
     let before = match host.files().stat_followed(&dest)? {
         Some(_) => host.files().digest(&dest, "sha1")?,
         None => None,

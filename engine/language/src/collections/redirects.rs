@@ -32,7 +32,11 @@ pub fn follow(keys: &[&str], name: &str, near: &[PathBuf]) -> Result<Route, Stri
             return Err(format!("`{}` was removed{}", route.name, removal_notice(notice, "in version", "on")));
         }
         if let Some(notice) = entry.get("deprecation") {
-            route.warnings.push(format!("`{}` is deprecated{}", route.name, removal_notice(notice, "and goes with version", "and goes after")));
+            route.warnings.push(format!(
+                "`{}` is deprecated{}",
+                route.name,
+                removal_notice(notice, "and goes with version", "and goes after")
+            ));
         }
         let Some(next) = entry.get("redirect").and_then(Node::as_str) else { break };
         if split(next).is_none() {

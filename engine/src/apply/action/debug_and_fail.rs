@@ -111,7 +111,9 @@ fn render_leniently(ctx: &TaskContext<'_>, node: &Node, scope: &HostScope, troub
             Ok(Value::list(items.collect::<Result<Vec<Value>>>()?))
         }
         Data::Map(pairs) => {
-            let pair = |(key, value): &(Node, Node)| Ok((render_leniently(ctx, key, scope, troubles)?, render_leniently(ctx, value, scope, troubles)?));
+            let pair = |(key, value): &(Node, Node)| {
+                Ok((render_leniently(ctx, key, scope, troubles)?, render_leniently(ctx, value, scope, troubles)?))
+            };
             Ok(pairs.iter().map(pair).collect::<Result<Map>>()?.into())
         }
         _ => match ctx.run.templates.value(node, &scope.shared()) {

@@ -80,7 +80,9 @@ fn with_secret_at(value: &Value, path: &[Value]) -> Value {
             .into(),
         Value::List(items) => {
             let place = key.as_int().and_then(|place| usize::try_from(place).ok());
-            Value::list(items.iter().enumerate().map(|(at, inner)| if Some(at) == place { with_secret_at(inner, rest) } else { inner.clone() }))
+            Value::list(
+                items.iter().enumerate().map(|(at, inner)| if Some(at) == place { with_secret_at(inner, rest) } else { inner.clone() }),
+            )
         }
         other => other.clone(),
     }

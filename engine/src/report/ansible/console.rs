@@ -44,7 +44,8 @@ impl Console {
         let now = crate::template::local_time("%Y-%m-%d %H:%M:%S,%f");
         let to_milliseconds = &now[..now.len().saturating_sub(3)];
         // Output goes on where a full disk takes no log.
-        let _ = writeln!(lock(log), "{to_milliseconds} p={} u={} n=ansible {level}| {}", std::process::id(), self.user, strip_colours(text));
+        let _ =
+            writeln!(lock(log), "{to_milliseconds} p={} u={} n=ansible {level}| {}", std::process::id(), self.user, strip_colours(text));
     }
 }
 

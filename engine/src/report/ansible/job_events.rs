@@ -203,7 +203,13 @@ impl JobEvents {
                     && result.value.get("reason").is_some()
                 {
                     // The task has worked, as Ansible sees it; what fails after it is the file or role that it names.
-                    self.emit_host_event("runner_on_ok", task, host, Map::from_iter([("res".to_owned(), json!({"changed": false}))]), || {});
+                    self.emit_host_event(
+                        "runner_on_ok",
+                        task,
+                        host,
+                        Map::from_iter([("res".to_owned(), json!({"changed": false}))]),
+                        || {},
+                    );
                 }
                 let mut data = result_fields(result);
                 data.insert("remote_addr".into(), json!(host));

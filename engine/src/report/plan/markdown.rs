@@ -45,8 +45,9 @@ pub fn render(plan: &Plan, most: usize) -> String {
             let _ = writeln!(head, "\n… and {more} more of these");
         }
     }
-    let body =
-        |section| outline::grouped(all.told_in(section)).iter().enumerate().map(|(at, (group, told))| render_group(at, *group, told)).collect();
+    let body = |section| {
+        outline::grouped(all.told_in(section)).iter().enumerate().map(|(at, (group, told))| render_group(at, *group, told)).collect()
+    };
     let sections: Vec<Section> = all.sections.iter().map(|section| Section::new(&section.hosts, body(section))).collect();
     let own_names = sections.iter().any(|section| section.body.contains(OWN_NAME) || section.body.contains(&words(OWN_NAME)));
     let own_names = own_names.then(|| format!("\n{} stands for the name of each host\n", code(OWN_NAME)));

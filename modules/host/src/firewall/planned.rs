@@ -74,8 +74,8 @@ fn iptables_lets_in(rule: &str, port: u16) -> bool {
     let words: Vec<&str> = rule.split_whitespace().collect();
     let is_new = option_value(&words, &["--ctstate", "--state"]).is_none_or(|states| states.contains("NEW"));
     let is_for_it = option_value(&words, &["--dport", "--dports", "--destination-port"]).is_none_or(|list| has_port(list, port));
-    let is_other =
-        option_value(&words, &["-i"]) == Some("lo") || option_value(&words, &["-p"]).is_some_and(|protocol| !matches!(protocol, "tcp" | "all"));
+    let is_other = option_value(&words, &["-i"]) == Some("lo")
+        || option_value(&words, &["-p"]).is_some_and(|protocol| !matches!(protocol, "tcp" | "all"));
     // A chain of its own may let it in.
     let accepts = option_value(&words, &["-j"]).is_some_and(|target| !matches!(target, "DROP" | "REJECT" | "LOG"));
     words.first() == Some(&"INPUT") && accepts && is_new && is_for_it && !is_other

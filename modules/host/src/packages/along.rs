@@ -45,7 +45,12 @@ fn parse_relations(text: &str) -> HashMap<String, Relations> {
 }
 
 /// Removes from `left`, and returns, the packages that provide `names` together with their transitive dependencies.
-fn take_with_dependencies<T>(names: &[String], left: &mut Vec<T>, name_of: fn(&T) -> &str, relations: &HashMap<String, Relations>) -> Vec<T> {
+fn take_with_dependencies<T>(
+    names: &[String],
+    left: &mut Vec<T>,
+    name_of: fn(&T) -> &str,
+    relations: &HashMap<String, Relations>,
+) -> Vec<T> {
     let provides =
         |row: &T, what: &String| name_of(row) == what || relations.get(name_of(row)).is_some_and(|own| own.provides.contains(what));
     let mut wanted = names.to_vec();
@@ -140,7 +145,8 @@ impl Packages<'_> {
     /// Installs `names` with zypper, apk or pacman in one transaction with the packages of queued tasks, for which only the packages that
     /// they name are reported. Returns `None` if the caller still has to install `names` by themselves.
     pub(super) fn install_along(&mut self, program: &Program, names: &[String]) -> Result<Option<Output>, ModuleError> {
-        let mut along = self.waiting_with_missing(names, |packages, name| Ok(!packages.installed(program, &[name.to_owned()])?.is_empty()))?;
+        let mut along =
+            self.waiting_with_missing(names, |packages, name| Ok(!packages.installed(program, &[name.to_owned()])?.is_empty()))?;
         if !along.is_empty() && program.manager != Manager::Zypper {
             along = self.not_brought_earlier(program, names, along)?;
         }
@@ -242,8 +248,10 @@ mod tests {
             "=web\n+web\n-libweb.so.1()(64bit)\n-/bin/sh\n-fonts\n=libweb\n+libweb.so.1()(64bit)\n=fonts\n+fonts\n=mail\n+smtp-server\n-libmail\n-libweb.so.1()(64bit)\n=libmail\n(none)\n",
         );
         let mut claimed = |name: &str| {
-            let mut names: Vec<String> =
-                take_with_dependencies(&[name.to_owned()], &mut left, |row| &row.name, &relations).into_iter().map(|row| row.name).collect();
+            let mut names: Vec<String> = take_with_dependencies(&[name.to_owned()], &mut left, |row| &row.name, &relations)
+                .into_iter()
+                .map(|row| row.name)
+                .collect();
             names.sort();
             names
         };

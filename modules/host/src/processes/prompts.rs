@@ -156,7 +156,11 @@ fn answer_prompts(child: &mut Child, dialogue: &Dialogue, around: &Surroundings<
 }
 
 /// Waits for the child to exit, killing it at `until` or the task's deadline. Returns its status and whether it timed out.
-fn wait_for_exit(child: &mut Child, until: Option<Instant>, around: &Surroundings<'_>) -> std::io::Result<(std::process::ExitStatus, bool)> {
+fn wait_for_exit(
+    child: &mut Child,
+    until: Option<Instant>,
+    around: &Surroundings<'_>,
+) -> std::io::Result<(std::process::ExitStatus, bool)> {
     let mut late = false;
     loop {
         if let Some(status) = child.try_wait()? {

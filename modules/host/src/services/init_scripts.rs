@@ -30,7 +30,9 @@ impl Init {
         match self {
             Init::Openrc => Command::new(["rc-service", "--", name, verb]),
             // On hosts of systemd `service` asks that, which knows of a script only what it did itself.
-            Init::Sysvinit if is_installed("service") && !Path::new("/run/systemd/system").exists() => Command::new(["service", name, verb]),
+            Init::Sysvinit if is_installed("service") && !Path::new("/run/systemd/system").exists() => {
+                Command::new(["service", name, verb])
+            }
             Init::Sysvinit => Command::new([format!("/etc/init.d/{name}"), verb.to_string()]),
         }
     }

@@ -152,8 +152,11 @@ fn converge_release(args: &Args, host: &mut Host, helm: &Helm) -> Result<Outcome
     for field in ["chart", "values", "status"] {
         let (old, new) = (before.get(field).cloned().unwrap_or_default(), after.get(field).cloned().unwrap_or_default());
         if old != new {
-            change =
-                if field == "values" { change.field(field, secret_if_given_secret(args, old), secret_if_given_secret(args, new)) } else { change.field(field, old, new) };
+            change = if field == "values" {
+                change.field(field, secret_if_given_secret(args, old), secret_if_given_secret(args, new))
+            } else {
+                change.field(field, old, new)
+            };
         }
     }
     let output = make(host, change, after, &command, "`helm` cannot install the release")?;

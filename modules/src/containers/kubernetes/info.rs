@@ -83,7 +83,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Polls `look` until it finds at least one object and all are ready, and returns them. Fails after `wait_timeout`.
-fn wait_until_ready(args: &Args, host: &mut Host, look: &dyn Fn(&mut Host) -> Result<Vec<Json>, ModuleError>) -> Result<Vec<Json>, ModuleError> {
+fn wait_until_ready(
+    args: &Args,
+    host: &mut Host,
+    look: &dyn Fn(&mut Host) -> Result<Vec<Json>, ModuleError>,
+) -> Result<Vec<Json>, ModuleError> {
     let text = |name: &str| args.wait_condition.as_ref().and_then(|given| given.get(name)).map(ToString::to_string);
     let condition =
         text("type").map(|kind| Condition { kind, status: text("status").unwrap_or_else(|| "True".into()), reason: text("reason") });

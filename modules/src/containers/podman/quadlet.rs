@@ -91,7 +91,8 @@ pub(super) fn text(options: &[(String, String)], more: &[String]) -> String {
     let mut add = |name: &str, value: &str| match LINES.iter().position(|(option, _)| *option == name) {
         Some(at) => {
             let key = LINES[at].1;
-            let value = if matches!(name, "env" | "label" | "annotation") { systemd_quoted(value) } else { value.replace(['\n', '\r'], " ") };
+            let value =
+                if matches!(name, "env" | "label" | "annotation") { systemd_quoted(value) } else { value.replace(['\n', '\r'], " ") };
             rows.push((at, format!("{key}={value}")));
         }
         None => rows.push((usize::MAX, format!("PodmanArgs=--{name}{}", passed_on(name, value)))),

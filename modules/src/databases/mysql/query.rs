@@ -69,7 +69,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome.with_unknown("query_result").with_unknown("rowcount").with_unknown("execution_time_ms"));
     };
     if !output.success() {
-        let message = format!("Cannot execute SQL '{}' args [{}]: {}", queries.join("; "), redacted_arguments(args), output.errors().trim());
+        let message =
+            format!("Cannot execute SQL '{}' args [{}]: {}", queries.join("; "), redacted_arguments(args), output.errors().trim());
         // In a plan, what it asks for may come by what stands before.
         return Err(if reads { host.premature(Failure::new(message)) } else { Failure::new(message).into() });
     }

@@ -258,7 +258,9 @@ fn as_elsewhere(args: &Args, client: &Client, host: &mut Host) -> Result<Option<
     let hosts: Vec<String> = client.read(&sql, host)?.iter().flat_map(super::Table::column).collect();
     let mut logins = Vec::new();
     for from in &hosts {
-        logins.extend(read_account(args, from, client, host)?.map(|account| (account.plugin, account.secret.filter(|secret| !secret.is_empty()))));
+        logins.extend(
+            read_account(args, from, client, host)?.map(|account| (account.plugin, account.secret.filter(|secret| !secret.is_empty()))),
+        );
     }
     logins.dedup();
     let [(plugin, secret)] = &logins[..] else { return Ok(None) };

@@ -162,7 +162,10 @@ fn kept_passwords_stay() {
     assert!(hash.starts_with("$1$"), "{hash}");
     assert_eq!(hash, asked("length=8 encrypt=md5_crypt"), "its salt is kept too");
     std::fs::write(&file, "96RaapZT salt=TpL78PUb\n").unwrap();
-    assert_eq!(asked("encrypt=md5_crypt"), value("{{ '96RaapZT' | password_hash('md5', 'TpL78PUb') }}", &empty_scope()).unwrap().to_string());
+    assert_eq!(
+        asked("encrypt=md5_crypt"),
+        value("{{ '96RaapZT' | password_hash('md5', 'TpL78PUb') }}", &empty_scope()).unwrap().to_string()
+    );
 
     // As for many hosts at once.
     std::fs::remove_file(&file).unwrap();

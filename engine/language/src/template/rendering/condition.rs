@@ -68,8 +68,8 @@ fn expression(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> 
     let Some(template) = template(text) else {
         return if allows_broken_conditions() { Ok(Condition::True) } else { Err(Box::new(empty(node))) };
     };
-    let value =
-        as_data(node.place(), frame, || evaluate_expression(&template, node.place(), frame)).map_err(|e| Box::new(as_condition_error(*e)))?;
+    let value = as_data(node.place(), frame, || evaluate_expression(&template, node.place(), frame))
+        .map_err(|e| Box::new(as_condition_error(*e)))?;
     if let Some(what) = value.first_unknown() {
         let truth = lone(&template).and_then(|inner| partial_condition::truth(inner, &mut |part| evaluate_part(part, node, frame)));
         return Ok(truth.map_or_else(|| Condition::Unknown(what.to_owned()), said));

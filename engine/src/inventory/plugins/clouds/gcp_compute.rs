@@ -47,7 +47,8 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let query = if filters.is_empty() { String::new() } else { format!("?filter={}", encoded(&filters.join(" "))) };
     let wants_images = options.flag("retrieve_image_info", false)?;
     let found = services::side_by_side(&projects, |project| {
-        let all = |kind: &str, query: &str| aggregated_list(&api, &format!("/projects/{}/aggregated/{kind}{query}", encoded(project)), kind);
+        let all =
+            |kind: &str, query: &str| aggregated_list(&api, &format!("/projects/{}/aggregated/{kind}{query}", encoded(project)), kind);
         let disks = if wants_images { all("disks", "")? } else { Vec::new() };
         let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
         Ok(Value::map([("project", Value::str(project)), ("instances", list(all("instances", &query)?)), ("disks", list(disks))]))

@@ -105,7 +105,13 @@ impl Host {
     }
 
     /// Validates the new content and backs up the existing file, as far as requested. Returns the backup's path, if one was made.
-    fn validate_and_back_up(&mut self, path: &Path, content: &Content, backup: bool, validate: Option<&str>) -> Result<Option<PathBuf>, ModuleError> {
+    fn validate_and_back_up(
+        &mut self,
+        path: &Path,
+        content: &Content,
+        backup: bool,
+        validate: Option<&str>,
+    ) -> Result<Option<PathBuf>, ModuleError> {
         if let Some(validate) = validate {
             let bytes = match content {
                 Content::Bytes(bytes) => bytes.clone(),

@@ -101,8 +101,11 @@ impl Editor<'_> {
         }
         // None of the elements has the text: there is to be another one, not one less.
         if let Some(last) = if is_text { path.steps.pop() } else { None } {
-            let parents =
-                if path.steps.is_empty() && !path.absolute { vec![Item { node: at, attribute: None }] } else { self.find_or_create(&path, at)? };
+            let parents = if path.steps.is_empty() && !path.absolute {
+                vec![Item { node: at, attribute: None }]
+            } else {
+                self.find_or_create(&path, at)?
+            };
             for parent in parents.iter().filter(|item| item.attribute.is_none()).map(|item| item.node) {
                 let child = self.spawn(parent, &last)?;
                 self.tree.set_text(child, value);

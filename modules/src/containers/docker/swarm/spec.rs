@@ -119,8 +119,10 @@ pub(super) fn parts(args: &Args, engine: &Engine, host: &mut Host) -> Result<Vec
     parts.add("networks", networks.map(Json::Array));
     parts.add("mounts", convert_each(&args.mounts, mount)?);
     for (name, kind, given) in [("configs", "config", &args.configs), ("secrets", "secret", &args.secrets)] {
-        let all =
-            given.as_ref().map(|list| list.iter().map(|map| secret_or_config_ref(kind, map, engine, host)).collect::<Result<Vec<_>, _>>()).transpose()?;
+        let all = given
+            .as_ref()
+            .map(|list| list.iter().map(|map| secret_or_config_ref(kind, map, engine, host)).collect::<Result<Vec<_>, _>>())
+            .transpose()?;
         parts.add(name, all.map(Json::Array));
     }
     for (option, cpus, memory, given) in

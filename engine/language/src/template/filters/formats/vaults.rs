@@ -52,10 +52,13 @@ fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result
             (Some(_), "keep_encrypted") => Ok(value.clone()),
             _ => apply_vault_behaviour(hidden.reveal(), behaviour, true),
         },
-        Value::List(items) => items.iter().map(|item| apply_vault_behaviour(item, behaviour, secret)).collect::<Result<Vec<_>, _>>().map(Value::list),
+        Value::List(items) => {
+            items.iter().map(|item| apply_vault_behaviour(item, behaviour, secret)).collect::<Result<Vec<_>, _>>().map(Value::list)
+        }
         Value::Map(map) => {
-            let pairs =
-                map.iter().map(|(key, item)| Ok((apply_vault_behaviour(key, behaviour, secret && key.has_secret())?, apply_vault_behaviour(item, behaviour, secret)?)));
+            let pairs = map.iter().map(|(key, item)| {
+                Ok((apply_vault_behaviour(key, behaviour, secret && key.has_secret())?, apply_vault_behaviour(item, behaviour, secret)?))
+            });
             pairs.collect::<Result<Map, Error>>().map(Value::from)
         }
         // They tell nothing that is worth hiding.

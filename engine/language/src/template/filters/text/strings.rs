@@ -343,7 +343,8 @@ fn without_tags(text: &str) -> String {
 fn xmlattr(value: &Value, call: &Call) -> Result<Value, Error> {
     let map = value.as_map().ok_or_else(|| refuse("xmlattr needs a dictionary"))?;
     let pairs = map.iter().filter(|(_, v)| !matches!(v, Value::Null));
-    let text = pairs.map(|(k, v)| format!("{}=\"{}\"", html_escaped(&k.to_string()), html_escaped(&v.to_string()))).collect::<Vec<_>>().join(" ");
+    let text =
+        pairs.map(|(k, v)| format!("{}=\"{}\"", html_escaped(&k.to_string()), html_escaped(&v.to_string()))).collect::<Vec<_>>().join(" ");
     let space = call.flag_or_none(0, "autospace")?.unwrap_or(true) && !text.is_empty();
     Ok(Value::from(if space { format!(" {text}") } else { text }))
 }
