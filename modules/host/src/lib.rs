@@ -17,6 +17,7 @@ pub mod overlay;
 pub mod packages;
 pub mod processes;
 mod record;
+pub mod replacement;
 pub mod rollback;
 pub mod services;
 pub mod state;

@@ -8,7 +8,7 @@ use super::Event;
 use super::runner::Progress;
 use host::Host;
 use host::files::sync_directories;
-use host::processes::replacement::{self, HostMemory};
+use host::replacement::{self, HostMemory};
 use host::rollback;
 use host::state::run_lock;
 use protocol::messages::{FULL_AGENT, FromAgent};
@@ -61,7 +61,7 @@ struct Arrived {
     pause: Sender<()>,
 }
 
-/// The two ends by which the full agent gets from the thread that reads to the one that runs modules.
+/// Creates the channel that passes the downloaded full agent from the thread that reads the wire to the one that runs modules.
 pub(super) fn channel() -> (Download, FullAgent) {
     let (to_runner, arrivals) = mpsc::channel();
     (Download { packed: Vec::new(), to_runner }, FullAgent { arrivals })

@@ -6,7 +6,6 @@ pub mod effects;
 pub mod environment;
 pub mod external_program;
 pub mod prompts;
-pub mod replacement;
 pub(crate) mod run;
 pub mod shell_words;
 pub mod wait;
