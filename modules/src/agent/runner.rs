@@ -50,9 +50,13 @@ pub(super) fn run_all(
         // Where nobody listens any more, the module's own end is near.
         let _ = told.map(|()| wait.recv());
     });
+    // So many of the waiting jobs had arrived when a task last waited for more. Were each of them to wait again, twenty would take a second.
+    let mut awaited: usize = 0;
     loop {
         waiting.extend(jobs.try_iter());
         let Some(job) = waiting.pop_front().or_else(|| jobs.recv().ok()) else { return };
+        let was_awaited = awaited > 0;
+        awaited = awaited.saturating_sub(1);
         if children.are_ended() {
             return;
         }
@@ -90,7 +94,9 @@ pub(super) fn run_all(
                     // Another user may not be allowed in: they stay where they are.
                     let _ = std::env::set_current_dir(folder);
                 }
-                await_others(&request, &mut host, &mut waiting, jobs);
+                if !was_awaited && await_others(&request, &mut host, &mut waiting, jobs) {
+                    awaited = waiting.len();
+                }
                 host.packages_later = wanted_later(&request, &waiting);
                 host.expect_packages(right_behind(&request, &waiting, &mut log.steps));
                 ending::is_at_work(true);

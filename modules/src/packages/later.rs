@@ -63,9 +63,10 @@ fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
 }
 
 /// Where a task wants new packages, waits for further ones that are on their way: all are looked up, and may be installed, at once.
-pub(crate) fn await_others(request: &Request, host: &mut Host, waiting: &mut VecDeque<ToAgent>, jobs: &Receiver<ToAgent>) {
+/// Returns true if it has waited.
+pub(crate) fn await_others(request: &Request, host: &mut Host, waiting: &mut VecDeque<ToAgent>, jobs: &Receiver<ToAgent>) -> bool {
     if request.turn.is_none() || request.guard.is_some() {
-        return;
+        return false;
     }
     // Only libraries right behind each other come together.
     let is_library = request.live && libraries(request).is_some();
@@ -77,13 +78,14 @@ pub(crate) fn await_others(request: &Request, host: &mut Host, waiting: &mut Vec
     };
     let may_follow = |job: &ToAgent| matches!(job, ToAgent::Run(next) if !is_library || next.module == request.module);
     if !is_worth() {
-        return;
+        return false;
     }
     let end = Instant::now() + PATIENCE;
     while Instant::now() < end && waiting.back().is_none_or(may_follow) {
-        let Ok(job) = jobs.recv_timeout(QUIET) else { return };
+        let Ok(job) = jobs.recv_timeout(QUIET) else { break };
         waiting.push_back(job);
     }
+    true
 }
 
 /// The packages that waiting tasks want installed in the same way as this one.

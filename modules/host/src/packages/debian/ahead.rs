@@ -272,7 +272,8 @@ impl Packages<'_> {
             let argv = ["apt-cache".to_string()].into_iter().chain(lists).chain(["show".into(), "--".into()]).chain(names);
             let shown = self.host.query(&Command { environment: plain(), ..Command::new(argv) })?;
             simulated.learn(&shown.text());
-            simulated.recommends = self.takes_recommended(words)?;
+            let are_recommended = simulated.coming.iter().flat_map(|coming| &coming.needs).any(|need| need.recommended);
+            simulated.recommends = are_recommended && self.takes_recommended(words)?;
         }
         let asked = asked.into_iter().map(str::to_string).collect();
         Ok(Simulated { command: words.to_vec(), asked, installed: installed.with_unfinished(), lists, ..simulated })
