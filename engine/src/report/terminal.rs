@@ -109,3 +109,27 @@ pub(crate) fn prompt(text: &str) {
         super::output::tell(text);
     }
 }
+
+/// Reads one line from stdin, and returns it without its line ending. On a terminal it shows the prompt first, and turns echo off if `hidden`.
+pub(crate) fn read_line(text: &str, hidden: bool) -> std::io::Result<String> {
+    use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+    let stdin = std::io::stdin();
+    let shown = tcgetattr(&stdin).ok();
+    if let Some(shown) = &shown {
+        let mut quiet = shown.clone();
+        if hidden {
+            quiet.local_modes.remove(LocalModes::ECHO);
+        }
+        tcsetattr(&stdin, OptionalActions::Now, &quiet)?;
+        prompt(text);
+    }
+    let mut line = String::new();
+    let read = stdin.read_line(&mut line);
+    if let Some(shown) = &shown {
+        tcsetattr(&stdin, OptionalActions::Now, shown)?;
+        if hidden {
+            prompt("\n");
+        }
+    }
+    read.map(|_| line.trim_end_matches(['\r', '\n']).to_owned())
+}

@@ -228,6 +228,26 @@ fn a_person_is_asked_wherever_output_goes() {
 }
 
 #[test]
+fn what_is_typed_at_a_pause_without_echo_is_not_shown() {
+    let site = Site::new(
+        r#"
+- hosts: all
+  gather_facts: false
+  tasks:
+    - {pause: {prompt: Token, echo: "{{ shown }}"}, register: typed}
+    - assert: {that: typed.user_input | length == 9}
+"#,
+    );
+    for shown in [true, false] {
+        let typist = "until grep -qs Token: screen; do sleep 0.1; done; echo swordfish; until grep -qs 'no changes\\|changed' screen; do sleep 0.1; done";
+        let line =
+            format!("rm -f screen; timeout 60 sh -c \"{typist}\" | script -qfec 'engine apply --yes -i hosts -e shown={shown}' screen");
+        let (code, said) = site.shell(&line);
+        assert_eq!((code, said.contains("swordfish")), (0, shown), "{said}");
+    }
+}
+
+#[test]
 fn tasks_that_undo_each_other_are_named_and_are_no_drift() {
     let site = Site::new(
         r#"

@@ -4,9 +4,10 @@ use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::error::Result;
 use crate::event::Event;
+use crate::report::{legible, terminal};
 use modules::args::FromValue;
 use modules::value::{Map, Value};
-use std::io::{BufRead, IsTerminal};
+use std::io::IsTerminal;
 use std::time::Duration;
 
 /// Waits for `minutes` or `seconds`, or for Enter. A plan does not wait.
@@ -23,6 +24,7 @@ pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionRes
         return Ok(ActionResult::ok(returns));
     }
     let started = std::time::Instant::now();
+    let echo = args.get("echo").is_none_or(|echo| bool::from_value(echo).unwrap_or(true));
     let mut answer = String::new();
     match seconds {
         Some(seconds) => {
@@ -32,8 +34,8 @@ pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionRes
             tokio::time::sleep(Duration::from_secs_f64(seconds.max(0.0))).await;
         }
         None if std::io::stdin().is_terminal() => {
-            let text = prompt.unwrap_or_else(|| "Press Enter to continue".into());
-            answer = tokio::task::spawn_blocking(move || prompt_line(&text)).await.unwrap_or_default();
+            let text = format!("{}: ", legible::lines(prompt.as_deref().unwrap_or("Press Enter to continue")));
+            answer = tokio::task::spawn_blocking(move || terminal::read_line(&text, !echo).unwrap_or_default()).await.unwrap_or_default();
         }
         None => {
             let text = "`pause` waits for nobody: standard input is no terminal, so it goes on".to_string();
@@ -44,17 +46,9 @@ pub(crate) async fn pause(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionRes
     let (count, unit) = if number("seconds").is_some() { (took, "seconds") } else { (took / 60.0, "minutes") };
     returns.insert("user_input".into(), answer.into());
     returns.insert("delta".into(), Value::Int(took as i64));
-    returns.insert("echo".into(), args.get("echo").is_none_or(|echo| bool::from_value(echo).unwrap_or(true)).into());
+    returns.insert("echo".into(), echo.into());
     returns.insert("stdout".into(), format!("Paused for {:?} {unit}", (count * 100.0).round() / 100.0).into());
     returns.insert("stderr".into(), "".into());
     returns.insert("rc".into(), Value::Int(0));
     Ok(ActionResult::ok(returns))
-}
-
-/// Shows a prompt and returns the line read from stdin, without its line ending.
-fn prompt_line(text: &str) -> String {
-    crate::report::terminal::prompt(&format!("{}: ", crate::report::legible::lines(text)));
-    let mut line = String::new();
-    let _ = std::io::stdin().lock().read_line(&mut line);
-    line.trim_end_matches(['\r', '\n']).to_string()
 }

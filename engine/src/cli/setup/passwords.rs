@@ -4,7 +4,6 @@ use super::config::Config;
 use super::options::ConnectionOptions;
 use crate::error::{Diagnostic, Result};
 use std::collections::BTreeMap;
-use std::io::{BufRead, IsTerminal};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -41,27 +40,8 @@ pub(crate) fn ask(prompt: &str) -> Result<String> {
 /// Reads one line from stdin. On a terminal it shows the prompt first, and turns echo off if `hidden`.
 pub(crate) fn answer(prompt: &str, hidden: bool) -> Result<String> {
     TYPED.store(true, Ordering::Relaxed);
-    let stdin = std::io::stdin();
-    let problem = |e: std::io::Error| Box::new(Diagnostic::input("cannot read the password from standard input").note(e.to_string()));
-    let shown = if stdin.is_terminal() { rustix::termios::tcgetattr(&stdin).ok() } else { None };
-    if let Some(shown) = &shown {
-        let mut quiet = shown.clone();
-        if hidden {
-            quiet.local_modes.remove(rustix::termios::LocalModes::ECHO);
-        }
-        rustix::termios::tcsetattr(&stdin, rustix::termios::OptionalActions::Now, &quiet).map_err(|e| problem(e.into()))?;
-        crate::report::terminal::prompt(prompt);
-    }
-    let mut line = String::new();
-    let read = stdin.lock().read_line(&mut line);
-    if let Some(shown) = &shown {
-        rustix::termios::tcsetattr(&stdin, rustix::termios::OptionalActions::Now, shown).map_err(|e| problem(e.into()))?;
-        if hidden {
-            crate::report::terminal::prompt("\n");
-        }
-    }
-    read.map_err(problem)?;
-    Ok(line.trim_end_matches(['\r', '\n']).to_string())
+    let read = crate::report::terminal::read_line(prompt, hidden);
+    read.map_err(|e| Box::new(Diagnostic::input("cannot read the password from standard input").note(e.to_string())))
 }
 
 /// The passwords of a run.
