@@ -166,7 +166,7 @@ fn native(args: &Args, password: &str) -> String {
     if args.encrypted { password.to_uppercase() } else { native_hash(password) }
 }
 
-/// The hash that `mysql_native_password` keeps.
+/// Returns the hash of `mysql_native_password`: `*` and the hex of SHA1(SHA1(password)) in capitals, or nothing for an empty password.
 pub(super) fn native_hash(password: &str) -> String {
     if password.is_empty() {
         return String::new();

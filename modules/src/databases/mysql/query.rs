@@ -1,6 +1,7 @@
 //! Module `mysql_query`: statements for a server.
 
 use super::{Table, literal, tables};
+use crate::databases::spaced_words;
 use crate::{arguments, module};
 use host::Host;
 use protocol::change::{Action, Change};
@@ -137,12 +138,12 @@ fn typed(text: &str) -> Value {
 
 /// Whether a statement cannot change anything.
 fn only_asks(query: &str) -> bool {
-    let upper = query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase();
+    let (upper, words) = (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
     let one = !query.trim().trim_end_matches(';').contains(';');
     one && matches!(word, "SELECT" | "SHOW" | "DESCRIBE" | "DESC" | "EXPLAIN" | "TABLE" | "VALUES")
-        && !upper.contains(" INTO ")
-        && !upper.contains("FOR UPDATE")
+        && !words.contains(" INTO ")
+        && !words.contains(" FOR UPDATE ")
 }
 
 /// Returns true if the statement begins with CREATE, DROP, ALTER, RENAME or TRUNCATE.
@@ -219,6 +220,11 @@ mod tests {
             ("  (select 1)", true),
             ("show tables;", true),
             ("SELECT 1 INTO OUTFILE '/x'", false),
+            ("SELECT 1\nINTO\tOUTFILE '/x'", false),
+            ("SELECT 'a'into@x", false),
+            ("SELECT 1/**/INTO OUTFILE '/x'", false),
+            ("SELECT * FROM x FOR\r\n  UPDATE", false),
+            ("SELECT into_x FROM y", true),
             ("SELECT 1; DROP TABLE x", false),
             ("UPDATE x SET a=1", false),
             ("WITH x AS (SELECT 1) DELETE FROM y", false),

@@ -1,6 +1,7 @@
 //! Module `postgresql_query`: statements for a database.
 
 use super::{Client, literal};
+use crate::databases::spaced_words;
 use crate::{arguments, module};
 use host::Host;
 use protocol::change::{Action, Change};
@@ -370,10 +371,10 @@ const ACTS: &[&str] = &[
 
 /// Whether a statement only asks, as far as its words tell.
 fn only_asks(query: &str) -> bool {
-    let upper = query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase();
+    let (upper, words) = (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
     let one = !query.trim().trim_end_matches(';').contains(';');
-    one && matches!(word, "SELECT" | "SHOW" | "VALUES" | "TABLE") && !ACTS.iter().any(|act| upper.contains(act))
+    one && matches!(word, "SELECT" | "SHOW" | "VALUES" | "TABLE") && !ACTS.iter().any(|act| upper.contains(act) || words.contains(act))
 }
 
 /// Refuses what the client would take for a command of its own: a backslash outside quotes.

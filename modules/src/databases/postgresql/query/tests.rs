@@ -57,6 +57,7 @@ fn statements() {
         ("select nextval('x')", false),
         ("INSERT INTO x VALUES (1)", false),
         ("SELECT 1; DROP TABLE x", false),
+        ("SELECT 1\nINTO\tx", false),
     ] {
         assert_eq!(only_asks(query), asks, "{query}");
     }
