@@ -226,6 +226,21 @@ mod tests {
     }
 
     #[test]
+    fn names_and_commands_of_users_stay_as_they_are() {
+        let mut bench = TestHost::new();
+        bench.write("it's {folder}", "before\n");
+        let (kept, mut puts) = (tempfile::tempdir().unwrap(), Vec::new());
+        let command = format!("folder=again; echo ${{folder}} >{}", bench.path("said").display());
+        let file = Change::new(Action::Update, "file", bench.path("it's {folder}").display().to_string());
+        for change in [file, Change::new(Action::Run, "command", command)] {
+            bench.host.keep(&change, kept.path(), &mut puts).unwrap();
+        }
+        bench.write("it's {folder}", "after\n");
+        put_back(kept.path(), &puts);
+        assert_eq!(["it's {folder}", "said"].map(|name| fs::read_to_string(bench.path(name)).unwrap()), ["before\n", "again\n"]);
+    }
+
+    #[test]
     fn what_cannot_be_put_back_is_refused() {
         let mut bench = TestHost::new();
         let guard = RollbackTimer { id: "x".into(), seconds: 9, again: false };

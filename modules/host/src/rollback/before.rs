@@ -37,16 +37,38 @@ pub(super) fn is_known(change: &Change, again: bool) -> bool {
 /// Builds the rollback shell script: paths, system settings, services, then firewalls. Each group is undone last change first, except
 /// services, which keep their order.
 pub(super) fn script(puts: &[Put], folder: &Path) -> String {
-    let of = |turn: Turn| puts.iter().filter(move |put| put.turn == turn).map(|put| put.line.as_str());
-    let mut lines = vec!["#!/bin/sh", "# Puts back what was there before a change that shut engine out."];
+    let folder = quoted(&folder.display().to_string());
+    // Only these have copies in the folder; among the others are users' own commands.
+    let line = |put: &Put| if matches!(put.turn, Turn::Path | Turn::Firewall) { with_folder(&put.line, &folder) } else { put.line.clone() };
+    let of = |turn: Turn| puts.iter().filter(move |put| put.turn == turn).map(line);
+    let mut lines = ["#!/bin/sh", "# Puts back what was there before a change that shut engine out."].map(str::to_owned).to_vec();
     lines.extend(of(Turn::Path).rev());
     lines.extend(of(Turn::System).rev());
     if Path::new("/run/systemd/system").is_dir() {
-        lines.push("systemctl daemon-reload");
+        lines.push("systemctl daemon-reload".to_owned());
     }
     lines.extend(of(Turn::Service));
     lines.extend(of(Turn::Firewall).rev());
-    format!("{}\n", lines.join("\n")).replace("{folder}", &quoted(&folder.display().to_string()))
+    format!("{}\n", lines.join("\n"))
+}
+
+/// Puts a folder in the place of each `{folder}` of a shell line, except within quotes, where the names of users' files stand.
+fn with_folder(line: &str, folder: &str) -> String {
+    let (mut filled, mut quote, mut is_escaped) = (String::new(), None, false);
+    for sign in line.chars() {
+        match (quote, sign) {
+            _ if std::mem::take(&mut is_escaped) => {}
+            (None | Some('"'), '\\') => is_escaped = true,
+            (None, '\'' | '"') => quote = Some(sign),
+            (Some(open), _) if open == sign => quote = None,
+            _ => {}
+        }
+        filled.push(sign);
+        if let Some(before) = filled.strip_suffix("{folder}").filter(|_| quote.is_none()) {
+            filled = format!("{before}{folder}");
+        }
+    }
+    filled
 }
 
 impl Host {
