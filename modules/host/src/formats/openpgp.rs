@@ -47,6 +47,15 @@ pub fn is_armored(content: &[u8]) -> bool {
     content.windows(35).any(|w| w == b"-----BEGIN PGP PUBLIC KEY BLOCK----")
 }
 
+/// Returns the packets of public keys as ASCII armor, with the checksum that older programs want (RFC 4880, 6.1 and 6.2).
+pub fn armored(packets: &[u8]) -> String {
+    let encoded = |bytes: &[u8]| base64::engine::general_purpose::STANDARD.encode(bytes);
+    let shift = |crc: u32, _| if crc & 0x80_0000 == 0 { crc << 1 } else { (crc << 1) ^ 0x186_4CFB };
+    let crc = packets.iter().fold(0xB7_04CE, |crc: u32, byte| (0..8).fold(crc ^ (u32::from(*byte) << 16), shift));
+    let lines: String = packets.chunks(48).map(|line| encoded(line) + "\n").collect();
+    format!("-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n{lines}={}\n-----END PGP PUBLIC KEY BLOCK-----\n", encoded(&crc.to_be_bytes()[1..]))
+}
+
 /// The bytes of one armored block, given from after its first line.
 fn dearmored(block: &str) -> Option<Vec<u8>> {
     let body = block.split("-----END").next()?;

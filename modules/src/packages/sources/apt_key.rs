@@ -3,7 +3,7 @@
 use crate::{arguments, choices, module};
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, Desired, Entry, Mode};
-use host::formats::openpgp::{Key, keys, plain_id};
+use host::formats::openpgp::{Key, armored, keys, plain_id};
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -154,6 +154,10 @@ fn add(args: &Args, host: &mut Host, rings: &mut Vec<PathBuf>) -> Result<Option<
         rings.insert(0, Path::new(FOLDER).join(format!("{name}.gpg")));
     }
     let ring = &rings[0];
+    if host.files().read(ring)?.is_some_and(|there| !there.trim_ascii().is_empty() && keys(&there).is_none()) {
+        let failure = Failure::new(format!("{} holds something else than keys of OpenPGP, which would be lost", ring.display()));
+        return Err(failure.hint("name another `keyring`; `gpg --export` turns a keybox into a file that apt reads").into());
+    }
     let own: Vec<u8> = read(host, ring)?.into_iter().flat_map(|key| key.packets).chain(more).collect();
     write(host, ring, own)?;
     Ok(first)
@@ -174,7 +178,9 @@ fn remove(host: &mut Host, ring: &Path, id: &str) -> Result<(), ModuleError> {
 }
 
 fn write(host: &mut Host, ring: &Path, packets: Vec<u8>) -> Result<(), ModuleError> {
-    let entry = Some(Entry::File(Content::of(packets)));
+    // apt tells the two forms of keyrings by their names (apt-key(8)).
+    let content = if ring.extension().is_some_and(|ending| ending == "asc") { armored(&packets).into_bytes() } else { packets };
+    let entry = Some(Entry::File(Content::of(content)));
     host.files().converge(ring, &Desired { entry, mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() })?;
     Ok(())
 }
@@ -223,6 +229,16 @@ mod tests {
         let (outcome, _) = bench.law(&MODULE, json!({"id": id, "state": "absent", "keyring": ring}));
         assert_eq!(returned(&outcome, "after"), "[]");
         assert_eq!(bench.read("ring.gpg"), None);
+    }
+
+    #[test]
+    fn keyrings_keep_the_form_that_their_names_promise_and_what_they_hold() {
+        let mut bench = Bench::new();
+        bench.law(&MODULE, json!({"data": ARMORED, "keyring": "/scratch/ring.asc"}));
+        assert_eq!(bench.read("ring.asc").as_deref().map(str::trim), Some(ARMORED.trim()));
+        bench.write("box.gpg", "a keybox");
+        let message = bench.failure(&MODULE, json!({"data": ARMORED, "keyring": "/scratch/box.gpg"}));
+        assert!(message.ends_with("which would be lost"), "{message}");
     }
 
     #[test]
