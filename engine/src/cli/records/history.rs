@@ -69,8 +69,10 @@ impl History {
 fn runs<'a>(host: &str, kept: &'a [HostLedger]) -> Vec<(&'a Run, &'a HostRun)> {
     let all = kept.iter().flat_map(|kept| &kept.ledger.runs);
     let mut runs: Vec<_> = all.filter_map(|run| Some((run, run.hosts.iter().find(|own| own.host == host)?))).collect();
-    runs.sort_by_key(|(run, _)| (&run.began, &run.id));
-    runs.dedup_by_key(|(run, _)| &run.id);
+    // Runs of the same second stay as their ledger has them: IDs end with the number of a process, which tells no order.
+    runs.sort_by_key(|(run, _)| &run.began);
+    let mut seen = std::collections::HashSet::new();
+    runs.retain(|(run, _)| seen.insert(&run.id));
     runs
 }
 
