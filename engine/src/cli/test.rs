@@ -56,7 +56,7 @@ struct Trial<'a> {
 impl Test {
     pub(super) fn run(&self) -> Done {
         let session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
-        let hosts = session.selected("all")?;
+        let hosts = session.some_selected("all")?;
         if !self.is_meant(&hosts)? {
             tell("Nothing was changed.\n");
             return Ok(EXIT_INTERRUPTED);

@@ -290,6 +290,7 @@ impl Reader<'_> {
         self.error(error.hint("leave `debugger` out; `-vv` shows results, and `engine plan` what a task would do"));
     }
 
+    /// Reports that `owner` has no keyword `name`, with a hint at where it belongs or at the nearest spelling.
     fn unknown_keyword(&mut self, name: &str, key: &Node, owner: Owner) {
         let mut error = Diagnostic::input(format!("{} has no keyword `{name}`", owner.noun())).at(key.place());
         let elsewhere = [Owner::Play, Owner::Block, Owner::Task, Owner::Handler].into_iter().find(|o| find(name, *o).is_some());

@@ -122,6 +122,7 @@ impl Reader<'_> {
         Some(hosts.clone())
     }
 
+    /// Reports a play's `order` if it is neither a known value nor a template.
     fn check_order(&mut self, node: &Node) {
         let Some(order) = node.get("order") else { return };
         if let Some(text) = order.as_str().filter(|text| !is_template(text) && !ORDERS.contains(text)) {

@@ -38,6 +38,8 @@ fn promises_are_tried() {
         assert_eq!(output.status.code(), Some(code), "{args:?}: {said}");
         said
     };
+    let nobody = engine(1, &["test", "--limit", "all:!all"]);
+    assert!(nobody.contains("no host"), "{nobody}");
     let refused = engine(1, &["test"]);
     assert!(refused.contains("this disturbs 2 hosts") && refused.contains("`--yes`"), "{refused}");
     assert!(!path("out/a/conf").exists());

@@ -45,6 +45,17 @@ fn templates_that_make_too_much_are_refused_by_name() {
 }
 
 #[test]
+fn huge_numbers_that_make_little_are_worked_out() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("hosts"), "here ansible_connection=local\n").unwrap();
+    let that = ["[] * 1000000000000000000 == []", "range(9223372036854775806, 9223372036854775807, 5) == [9223372036854775806]"];
+    let task = serde_json::json!([{"hosts": "all", "gather_facts": false, "tasks": [{"assert": {"that": that}}]}]);
+    std::fs::write(dir.path().join("site.yaml"), task.to_string()).unwrap();
+    let (said, code) = run(dir.path(), &["plan", "-i", "hosts", "site.yaml"]);
+    assert_eq!(code, Some(0), "{said}");
+}
+
+#[test]
 fn an_inventory_script_that_never_stops_printing_is_refused() {
     use std::os::unix::fs::PermissionsExt;
     let dir = tempfile::tempdir().unwrap();

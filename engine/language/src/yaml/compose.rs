@@ -147,7 +147,7 @@ impl Composer<'_, '_, '_> {
         built
     }
 
-    /// Counts nodes, those behind aliases each time, so that no text grows without bound when it is written out.
+    /// Adds `size` to the count of nodes, in which an alias counts at each use, and fails above `NODE_LIMIT`.
     fn grow(&mut self, size: u64, place: &Place) -> Result<()> {
         self.size = self.size.saturating_add(size);
         if self.size > NODE_LIMIT {
@@ -283,7 +283,8 @@ fn converted(kind: &str, text: &str, place: &Place) -> Result<Data> {
         ("float", Data::Int(number)) => Ok(Data::Float(number as f64)),
         ("int", Data::Str(digits)) if digits.bytes().all(|b| b.is_ascii_digit()) => Ok(Data::Str(digits)),
         ("float", Data::Str(digits)) if digits.parse::<f64>().is_ok() => Ok(Data::Float(digits.parse().unwrap_or(f64::NAN))),
-        ("timestamp", Data::Str(date)) => Ok(Data::Str(date)),
+        ("int", Data::Exact(digits)) if !digits.trim_start_matches('-').contains('-') => Ok(Data::Exact(digits)),
+        ("timestamp", date @ (Data::Exact(_) | Data::Str(_))) => Ok(date),
         _ => Err(Box::new(Diagnostic::input(format!("`{text}` is not a YAML {kind}")).at(place).label(format!("tagged `!!{kind}`")))),
     }
 }

@@ -51,7 +51,7 @@ fn seconds(text: &str) -> Option<u64> {
         "m" | "min" => 60,
         _ => return None,
     };
-    number.parse::<u64>().ok().filter(|n| *n > 0).map(|n| n * factor)
+    number.parse::<u64>().ok().filter(|n| *n > 0).and_then(|n| n.checked_mul(factor))
 }
 
 /// Sends a request under a rollback timer, and cancels the timer if a new connection to the host succeeds. Fails if the host has rolled the
@@ -129,5 +129,6 @@ mod tests {
         {
             assert_eq!(seconds(text), expected, "{text}");
         }
+        assert_eq!(seconds("999999999999999999m"), None);
     }
 }

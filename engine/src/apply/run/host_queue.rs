@@ -163,7 +163,8 @@ impl QueueSlot {
         self.number
     }
 
-    /// Waits for the earlier steps, unless they take the same route: a single agent keeps requests in order by itself.
+    /// Records the step's connection and user, after waiting for the earlier steps if one has another or if `request` removes a user. A
+    /// single agent keeps requests in order by itself.
     pub(crate) async fn wait_for_route(&self, connection: &Connection, user: Option<&Become>, request: &Request) {
         let is_same = |route: &Arc<Route>| route.0 == *connection && route.1.as_ref() == user;
         let one_agent = lock(&self.queue.state).before(self.number).all(|step| step.route.as_ref().is_none_or(is_same));

@@ -43,7 +43,7 @@ pub(crate) struct LoopControl {
 }
 
 impl TaskContext<'_> {
-    /// The items of the task's loop.
+    /// Evaluates `loop` or `with_*` into the items of a task, which a plan may not know yet. The items of a secret list stay secret.
     pub(crate) fn items(&self, looped: &Loop) -> Result<Items> {
         let shared = self.scope.shared();
         let value = match &looped.lookup {

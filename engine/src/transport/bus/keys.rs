@@ -144,7 +144,7 @@ fn invalid_key_error(path: &Path, why: String) -> Box<Diagnostic> {
 /// The lines `NAME KEY` of a file. Empty lines and comments do not count.
 fn lines(source: &Source, form: &str) -> Result<Vec<KeyLine>> {
     let mut all = Vec::new();
-    for (number, line) in source.text().split(['\n', '\r']).filter(|line| !line.is_empty()).enumerate() {
+    for (number, line) in source.text().replace("\r\n", "\n").split(['\n', '\r']).enumerate() {
         let line = line.split('#').next().unwrap_or_default();
         let words: Vec<&str> = line.split_whitespace().collect();
         let wrong = |why: &str| {
@@ -208,7 +208,12 @@ mod tests {
             let names: Vec<String> = folder.workers().unwrap().into_iter().map(|line| line.name).collect();
             assert_eq!(names, ["east-1", "west.example.org"]);
         }
-        for (wrong, told) in [("east", "two words"), ("east short", "44 characters"), (&format!("ea*st {key}")[..], "cannot be a name")] {
+        for (wrong, told) in [
+            ("east", "two words"),
+            ("\r\n\r\neast", "line 3 of"),
+            ("east short", "44 characters"),
+            (&format!("ea*st {key}")[..], "cannot be a name"),
+        ] {
             std::fs::write(folder.file("workers"), wrong).unwrap();
             let error = folder.workers().unwrap_err();
             assert!(format!("{} {:?}", error.summary, error.notes).contains(told), "{error:?}");

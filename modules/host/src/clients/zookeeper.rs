@@ -40,7 +40,7 @@ pub struct Session {
 
 /// What a session speaks over.
 pub trait Stream: Read + Write {
-    /// Sets the deadline of the next exchange to `patience` from this moment.
+    /// Sets the deadline to `patience` from now.
     fn begin(&mut self, patience: Duration);
 }
 

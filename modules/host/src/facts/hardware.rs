@@ -102,7 +102,6 @@ fn dmi_facts(facts: &mut Facts) {
         ("chassis_serial", "chassis_serial"),
         ("chassis_vendor", "chassis_vendor"),
         ("chassis_version", "chassis_version"),
-        ("form_factor", "chassis_type"),
         ("product_name", "product_name"),
         ("product_serial", "product_serial"),
         ("product_uuid", "product_uuid"),
@@ -111,11 +110,26 @@ fn dmi_facts(facts: &mut Facts) {
     ] {
         put(facts, name, line(Path::new("/sys/class/dmi/id").join(file)).unwrap_or_else(|| "NA".into()));
     }
+    put(facts, "form_factor", line(Path::new("/sys/class/dmi/id/chassis_type")).map_or("NA", |number| form_factor(&number)));
+}
+
+/// Returns the name of a chassis type, by its number in SMBIOS (DMTF DSP0134, "System Enclosure or Chassis Types").
+fn form_factor(number: &str) -> &'static str {
+    const NAMES: &str = "Unknown,Other,Unknown,Desktop,Low Profile Desktop,Pizza Box,Mini Tower,Tower,Portable,Laptop,Notebook,Hand Held,\
+        Docking Station,All In One,Sub Notebook,Space-saving,Lunch Box,Main Server Chassis,Expansion Chassis,Sub Chassis,\
+        Bus Expansion Chassis,Peripheral Chassis,RAID Chassis,Rack Mount Chassis,Sealed-case PC,Multi-system,CompactPCI,AdvancedTCA,Blade,\
+        Blade Enclosure,Tablet,Convertible,Detachable,IoT Gateway,Embedded PC,Mini PC,Stick PC";
+    number.parse().ok().and_then(|number| NAMES.split(',').nth(number)).unwrap_or("Unknown")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn chassis_types_have_names() {
+        assert_eq!(["1", "3", "23", "36", "99"].map(form_factor), ["Other", "Desktop", "Rack Mount Chassis", "Stick PC", "Unknown"]);
+    }
 
     #[test]
     fn processor_facts() {

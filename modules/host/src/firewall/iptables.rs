@@ -75,7 +75,7 @@ impl Firewall<'_> {
     }
 }
 
-/// Whether a chain turns anything away.
+/// Returns true if the listing of a chain has the policy DROP, or a rule that drops or rejects.
 fn filters(chain: &str) -> bool {
     let turns_away = |l: &str| l.starts_with("-P INPUT DROP") || l.ends_with("-j DROP") || l.contains("-j REJECT");
     chain.lines().any(turns_away)

@@ -26,7 +26,7 @@ pub fn known(changes: bool) -> Vec<PendingHandler> {
     })
 }
 
-/// Adds handlers to the file of pending ones, without duplicates, and syncs it to disk.
+/// Appends the handlers that are not in the file yet, and syncs it. A damaged file is set aside and started anew.
 ///
 /// # Errors
 /// The system's words, with the file.

@@ -279,7 +279,12 @@ fn compare(a: &str, b: &str) -> Ordering {
         _ => 2,
     };
     let ((na, ra), (nb, rb)) = (split(a), split(b));
-    na.cmp(&nb).then_with(|| rank(&ra).cmp(&rank(&rb))).then_with(|| ra.cmp(&rb))
+    // `rc10` comes after `rc2`.
+    let parts = |rest: &str| {
+        let (word, number) = rest.split_at(rest.find(|c: char| c.is_ascii_digit()).unwrap_or(rest.len()));
+        (word.to_owned(), number.split(|c: char| !c.is_ascii_digit()).next().and_then(|digits| digits.parse::<u64>().ok()))
+    };
+    na.cmp(&nb).then_with(|| (rank(&ra), parts(&ra), &ra).cmp(&(rank(&rb), parts(&rb), &rb)))
 }
 
 /// Parses `name` into requirements; `version` is applied if there is just one.

@@ -247,6 +247,7 @@ fn lvcreate_command(args: &Args, name: &str, target: Option<u64>, thin_snapshot:
     Command::new(argv)
 }
 
+/// Resizes the volume to `target` bytes. Does not shrink it if `shrink` is off or the gap is within rounding; fails without `force`.
 fn resize(args: &Args, name: &str, there: &Volume, target: u64, group: &Group, host: &mut Host) -> Result<(), ModuleError> {
     let full = format!("{}/{name}", args.vg);
     let grows = target > there.size;

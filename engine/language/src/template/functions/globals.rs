@@ -60,7 +60,7 @@ fn range(args: Rest<i64>) -> Result<JinjaValue, Error> {
             return Err(refuse(format!("range() makes at most {RANGE} numbers")));
         }
         items.push(JinjaValue::from(at));
-        at += step;
+        at = at.saturating_add(step);
     }
     Ok(list(items))
 }

@@ -156,7 +156,7 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
     }
     limits::items(sequence.len().unwrap_or(0).saturating_mul(times))?;
     let once = items(sequence)?;
-    let all = (0..times).flat_map(|_| once.iter().cloned());
+    let all = once.iter().cloned().cycle().take(once.len() * times);
     Ok(if sequence.is_tuple() { JinjaValue::from(Tuple::from(all.collect::<Vec<_>>())) } else { list(all) })
 }
 

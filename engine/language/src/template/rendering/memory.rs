@@ -62,7 +62,7 @@ fn checked_allocation(memory: *mut u8, size: usize) -> *mut u8 {
 #[cold]
 fn refused(size: usize) {
     let place = RENDERED.try_with(Cell::get).unwrap_or(std::ptr::null());
-    // SAFETY: `blaming` keeps the place borrowed for as long as the pointer is set, on this very thread.
+    // SAFETY: `with_place` keeps the place borrowed for as long as the pointer is set, on this very thread.
     if let Some(place) = unsafe { place.as_ref() } {
         let mut stderr = std::io::stderr();
         let _ = writeln!(stderr, "error: there is not enough memory for this template: it asked for {size} bytes more");

@@ -4,7 +4,7 @@ use super::errors::refuse;
 use minijinja::{Error, ErrorKind, Template, Value as JinjaValue};
 use std::io;
 
-/// Bytes of a text that a template makes or prints: as much as a message to a host can from_diagnostic.
+/// Bytes of a text that a template makes or prints: as much as a message to a host can carry.
 pub(crate) const TEXT: usize = 128 << 20;
 
 /// Items of a list that a template makes.

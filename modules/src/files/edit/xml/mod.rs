@@ -177,7 +177,7 @@ fn source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String), Mod
     let name = declaration.and_then(|text| text.split_once("encoding")).and_then(|(_, rest)| {
         let rest = rest.trim_start().strip_prefix('=')?.trim_start();
         let quote = rest.chars().next()?;
-        rest[1..].split(quote).next()
+        rest[quote.len_utf8()..].split(quote).next()
     });
     let text = encoding::decode(&bytes, name.unwrap_or("utf-8"), host)
         .map_err(|_| Failure::new(format!("Error while parsing document: {} (it is not {})", path.display(), name.unwrap_or("UTF-8"))))?;

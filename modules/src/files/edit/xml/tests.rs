@@ -17,6 +17,14 @@ fn after(before: &str, args: serde_json::Value) -> (String, Outcome) {
 }
 
 #[test]
+fn typographic_quotes_in_the_declaration_break_nothing_off() {
+    let mut bench = Bench::new();
+    bench.write("f", "<?xml version='1.0' encoding=“UTF-8”?><a/>");
+    let message = bench.failure(&MODULE, json!({"path": "/scratch/f", "xpath": "/a", "value": 1}));
+    assert!(message.starts_with("Error while parsing document"), "{message}");
+}
+
+#[test]
 fn changes_what_is_found() {
     for (args, old, new) in [
         (json!({"xpath": "/business/rating", "value": 11}), ">10</rating>", ">11</rating>"),

@@ -21,6 +21,7 @@ fn versions_that_satisfy() {
         ("a~=1.4.2", "1.5", false),
         ("a!=1.0", "1.0.0", false),
         ("a>=1.0", "1.0rc1", false),
+        ("a>=1.0rc2", "1.0rc10", true),
         ("a (>=2)", "2.1", true),
         ("torch==1.0", "1.0+cpu", true),
         ("torch!=1.0", "1.0+cpu", false),

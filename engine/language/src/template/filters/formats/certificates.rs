@@ -36,9 +36,9 @@ fn description_value(found: Result<Description, Unreadable>) -> Result<Value, Er
 }
 
 /// Nothing is brought along for a module that only reads its arguments.
-struct MissingElse;
+struct NoBlobs;
 
-impl Blobs for MissingElse {
+impl Blobs for NoBlobs {
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         Err(ModuleError::failed(format!("there is no content {hash}")))
     }
@@ -51,7 +51,7 @@ fn private(value: &Value, call: &Call) -> Result<Value, Error> {
     args.extend(call.text(0, "passphrase")?.map(|passphrase| (Value::str("passphrase"), Value::from(passphrase))));
     let with_secrets = call.flag(1, "return_private_key_data")?;
     args.insert(Value::str("return_private_key_data"), Value::Bool(with_secrets));
-    let outcome = (private_key::MODULE.converge)(&args, &mut Host::new(Box::new(MissingElse)));
+    let outcome = (private_key::MODULE.converge)(&args, &mut Host::new(Box::new(NoBlobs)));
     let mut returns = outcome.map_err(|halt| match halt {
         ModuleError::Failed(failure) => refuse(failure.message.clone()),
         ModuleError::Unknown(what) => refuse(what),

@@ -80,6 +80,7 @@ impl Json {
         out
     }
 
+    /// Appends a value as JSON in Python's style (`NaN`, `Infinity`), at the nesting `depth`.
     fn write(&self, value: &Value, depth: usize, out: &mut String) {
         match value {
             Value::Null => out.push_str("null"),

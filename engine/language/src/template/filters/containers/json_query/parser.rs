@@ -10,7 +10,7 @@ enum Token {
     Name(String),
     Number(i64),
     Literal(Value),
-    UnknownValue(&'static str),
+    Mark(&'static str),
 }
 
 const MARKS: [&str; 25] =
@@ -57,7 +57,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, Error> {
                     .iter()
                     .find(|m| rest.starts_with(**m))
                     .ok_or_else(|| refuse(format!("json_query cannot read `{other}` in {text}")))?;
-                out.push(Token::UnknownValue(mark));
+                out.push(Token::Mark(mark));
                 &rest[mark.len()..]
             }
         };
@@ -83,7 +83,7 @@ pub(super) fn parse(text: &str) -> Result<Query, Error> {
 impl Parser {
     /// Consumes the next token if it is this punctuation, and returns whether it was.
     fn take(&mut self, mark: &str) -> bool {
-        let found = matches!(self.tokens.get(self.at), Some(Token::UnknownValue(m)) if *m == mark);
+        let found = matches!(self.tokens.get(self.at), Some(Token::Mark(m)) if *m == mark);
         self.at += usize::from(found);
         found
     }
@@ -141,9 +141,9 @@ impl Parser {
     }
 
     fn primary(&mut self) -> Result<Query, Error> {
-        if matches!(self.tokens.get(self.at), Some(Token::UnknownValue("[" | "[?" | "[]")))
+        if matches!(self.tokens.get(self.at), Some(Token::Mark("[" | "[?" | "[]")))
             && !matches!(self.tokens.get(self.at + 1), Some(Token::Name(_) | Token::Literal(_)))
-            || matches!(self.tokens.get(self.at), Some(Token::UnknownValue("[?" | "[]")))
+            || matches!(self.tokens.get(self.at), Some(Token::Mark("[?" | "[]")))
         {
             return Ok(Query::Current);
         }
@@ -160,18 +160,18 @@ impl Parser {
             }
             Token::Name(name) => Ok(Query::Field(name)),
             Token::Literal(v) => Ok(Query::Literal(v)),
-            Token::UnknownValue("@") => Ok(Query::Current),
-            Token::UnknownValue("*") => {
+            Token::Mark("@") => Ok(Query::Current),
+            Token::Mark("*") => {
                 self.at -= 1;
                 self.values(Query::Current)
             }
-            Token::UnknownValue("(") => {
+            Token::Mark("(") => {
                 let inner = self.pipe()?;
                 self.expect(")")?;
                 Ok(inner)
             }
-            Token::UnknownValue("[") => self.list(),
-            Token::UnknownValue("{") => self.dict(),
+            Token::Mark("[") => self.list(),
+            Token::Mark("{") => self.dict(),
             other => Err(refuse(format!("json_query cannot read {other:?} here"))),
         }
     }
@@ -216,7 +216,7 @@ impl Parser {
     fn postfix(&mut self, mut left: Query, inside: bool) -> Result<Query, Error> {
         loop {
             if self.take(".") {
-                if matches!(self.tokens.get(self.at), Some(Token::UnknownValue("*"))) {
+                if matches!(self.tokens.get(self.at), Some(Token::Mark("*"))) {
                     left = self.values(left)?;
                     continue;
                 }
