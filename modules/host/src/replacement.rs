@@ -8,12 +8,12 @@ use protocol::messages;
 use rustix::io::{FdFlags, fcntl_setfd};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 use std::collections::HashSet;
+use std::convert::Infallible;
 use std::fs::{File, Permissions};
 use std::io::{self, Read, Seek, Write};
 use std::os::fd::{AsRawFd, FromRawFd, RawFd};
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 
@@ -48,49 +48,46 @@ impl Host {
     }
 }
 
-/// Writes a program under a name into the folder of the running one, for this user alone, and returns its path.
-///
-/// # Errors
-/// It cannot be written, or has another SHA-256 than this one in hex. Nothing is left of it then.
-pub fn install(name: &str, sha256: &str, content: impl Read) -> io::Result<PathBuf> {
-    // By its command line, since `/proc` may not be there.
-    let own = PathBuf::from(std::env::args_os().next().unwrap_or_default());
-    let folder = own.parent().unwrap_or(Path::new("."));
-    install_in(folder, name, sha256, content).map_err(|e| io::Error::other(format!("{}: {}", folder.display(), words_of(&e))))
+/// Executes a program in place of this process, with `args` and one more argument: the file descriptor that [`inherited`] reads `state` from.
+/// The program is kept under `name` beside the running one, for later runs. Returns only if it cannot be started.
+pub fn replace_with(name: &str, program: &[u8], args: &[&str], state: &impl Serialize) -> io::Error {
+    let replace = || -> io::Result<Infallible> {
+        // In memory, since it may hold secrets.
+        let state = in_memory(&rmp_serde::to_vec_named(state).map_err(io::Error::other)?)?;
+        fcntl_setfd(&state, FdFlags::empty())?;
+        // By its command line, since `/proc` may not be there.
+        let path = PathBuf::from(std::env::args_os().next().unwrap_or_default()).with_file_name(name);
+        let exec = |file: &Path| std::process::Command::new(file).arg0(&path).args(args).arg(state.as_raw_fd().to_string()).exec();
+        let refused = install(&path, program).map_or_else(|error| error, |()| exec(&path));
+        // Earlier tasks may have removed the folder, filled its disk, or mounted it `noexec`.
+        let program = in_memory(program)?;
+        let _ = exec(Path::new(&format!("/proc/self/fd/{}", program.as_raw_fd())));
+        Err(refused)
+    };
+    let Err(error) = replace();
+    io::Error::other(format!("cannot start the full agent: {}", words_of(&error)))
 }
 
-fn install_in(folder: &Path, name: &str, sha256: &str, mut content: impl Read) -> io::Result<PathBuf> {
+fn in_memory(bytes: &[u8]) -> io::Result<File> {
+    let mut file = memory_file()?;
+    file.write_all(bytes)?;
+    file.rewind()?;
+    Ok(file)
+}
+
+/// Writes a program atomically, for this user alone. Fails unless the folder is this user's alone: were it removed from `/tmp`, anybody could
+/// have made another of its name.
+fn install(path: &Path, program: &[u8]) -> io::Result<()> {
+    let folder = path.parent().unwrap_or(Path::new("."));
+    let found = folder.symlink_metadata()?;
+    if !found.is_dir() || found.uid() != rustix::process::geteuid().as_raw() || found.mode() & 0o077 != 0 {
+        return Err(io::Error::other(format!("{} is not this user's alone", folder.display())));
+    }
     // The line that starts agents removes files of this name that a killed process has left.
     let mut new = tempfile::Builder::new().prefix(".new-").tempfile_in(folder)?;
-    let (mut hasher, mut buffer) = (Sha256::new(), vec![0; 1 << 17]);
-    while let length @ 1.. = content.read(&mut buffer)? {
-        hasher.update(&buffer[..length]);
-        new.as_file_mut().write_all(&buffer[..length])?;
-    }
-    if format!("{:x}", hasher.finalize()) != sha256 {
-        return Err(io::Error::other("it arrived damaged"));
-    }
+    new.as_file_mut().write_all(program)?;
     new.as_file().set_permissions(Permissions::from_mode(0o700))?;
-    let path = folder.join(name);
-    new.into_temp_path().persist(&path)?;
-    Ok(path)
-}
-
-/// Executes `program` in place of this process, with `args` and one more argument: the file descriptor that [`inherited`] reads `state`
-/// from. Returns only if that fails.
-pub fn replace_with(program: &Path, args: &[&str], state: &impl Serialize) -> io::Error {
-    // In memory, since it may hold secrets.
-    let written = memory_file().and_then(|mut file| {
-        file.write_all(&rmp_serde::to_vec_named(state).map_err(io::Error::other)?)?;
-        file.rewind()?;
-        fcntl_setfd(&file, FdFlags::empty())?;
-        Ok(file)
-    });
-    let error = match written {
-        Ok(file) => std::process::Command::new(program).args(args).arg(file.as_raw_fd().to_string()).exec(),
-        Err(error) => error,
-    };
-    io::Error::other(format!("cannot start {}: {}", program.display(), words_of(&error)))
+    Ok(new.into_temp_path().persist(path)?)
 }
 
 /// Deserialises the state that [`replace_with`] passed in the file descriptor with this number, and closes it. It has to be called before
@@ -113,14 +110,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_program_that_arrived_whole_is_kept() {
+    fn a_program_is_kept_only_in_a_private_folder() {
         let folder = tempfile::tempdir().unwrap();
-        let sha256 = format!("{:x}", Sha256::digest("program"));
-        let error = install_in(folder.path(), "agent", &sha256, &b"progra"[..]).unwrap_err();
-        assert_eq!(error.to_string(), "it arrived damaged");
-        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0);
-        let path = install_in(folder.path(), "agent", &sha256, &b"program"[..]).unwrap();
-        assert_eq!(std::fs::read(&path).unwrap(), b"program");
-        assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o700);
+        let (path, link) = (folder.path().join("agent"), folder.path().join("link"));
+        std::fs::set_permissions(&folder, Permissions::from_mode(0o777)).unwrap();
+        assert!(install(&path, b"program").is_err() && !path.exists());
+        std::fs::set_permissions(&folder, Permissions::from_mode(0o700)).unwrap();
+        std::os::unix::fs::symlink(&folder, &link).unwrap();
+        assert!(install(&link.join("agent"), b"program").is_err() && !path.exists());
+        install(&path, b"program").unwrap();
+        assert_eq!((std::fs::read(&path).unwrap(), path.metadata().unwrap().mode() & 0o777), (b"program".to_vec(), 0o700));
     }
 }

@@ -14,8 +14,8 @@ use host::state::run_lock;
 use protocol::messages::{FULL_AGENT, FromAgent};
 use protocol::outcome::Failure;
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 use std::io;
-use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver, Sender};
 
 /// What the full agent has to know to go on.
@@ -99,23 +99,25 @@ pub(super) struct FullAgent {
 }
 
 impl FullAgent {
-    /// Downloads the full agent from the controller and installs it beside this program. No input is read while the result lives.
+    /// Downloads the full agent from the controller, and verifies it. No input is read while the result lives.
     pub(super) fn fetch(&self, events: &Sender<Event>) -> Result<Successor, Failure> {
         let failure = |why: &str| Failure::new(format!("the part of the agent that this task needs did not get onto the host: {why}"));
         // Where nobody listens, nothing arrives either.
         let _ = events.send(Event::say(FromAgent::NeedBlob { hash: FULL_AGENT.to_owned(), most: u64::MAX }));
         let arrived = self.arrivals.recv().unwrap_or_else(|_| Err("the connection ended".to_owned()));
         let Arrived { name, packed, pause } = arrived.map_err(|why| failure(&why))?;
-        let sha256 = name.strip_prefix(FULL_AGENT).unwrap_or_default();
-        let installed = zstd::stream::read::Decoder::with_buffer(&packed[..]).and_then(|agent| replacement::install(&name, sha256, agent));
-        let program = installed.map_err(|e| failure(&e.to_string()).hint("is the disk full? `df -h ~/.cache /var/tmp` there tells"))?;
-        Ok(Successor { program, _pause: pause })
+        let program = zstd::decode_all(&packed[..]).map_err(|e| failure(&e.to_string()))?;
+        if name != format!("{FULL_AGENT}{:x}", Sha256::digest(&program)) {
+            return Err(failure("it arrived damaged").hint("was its file on the controller replaced during the run? Run again"));
+        }
+        Ok(Successor { name, program, _pause: pause })
     }
 }
 
 /// The full agent, ready to be started.
 pub(super) struct Successor {
-    program: PathBuf,
+    name: String,
+    program: Vec<u8>,
     _pause: Sender<()>,
 }
 
@@ -124,6 +126,6 @@ impl Successor {
     pub(super) fn start(self, handover: &Handover) -> io::Error {
         // The full agent does not know which of them have changed.
         sync_directories();
-        replacement::replace_with(&self.program, &["agent", "--take-over"], handover)
+        replacement::replace_with(&self.name, &self.program, &["agent", "--take-over"], handover)
     }
 }

@@ -103,7 +103,7 @@ fn the_full_agent_goes_on_with_plans_and_runs_where_the_core_agent_stopped() {
 }
 
 #[test]
-fn failures_before_and_during_a_handover_end_the_run_and_it_can_be_resumed() {
+fn a_run_that_fails_before_and_after_a_handover_is_resumed() {
     let Some(desk) = Desk::new() else { return };
     let tasks = "
     - shell: echo once >>/srv/log
@@ -115,16 +115,27 @@ fn failures_before_and_during_a_handover_end_the_run_and_it_can_be_resumed() {
     desk.engine(&["apply", "--yes"]).expect(3);
     assert_eq!(desk.agents(), ["engine-core-agent"], "what was sent ahead is not begun");
 
-    desk.sh("touch /srv/first; mount --bind -o ro .cache/engine .cache/engine");
-    let said = desk.engine(&["apply", "--yes", "--resume"]).expect(3).err;
-    assert!(said.contains("did not get onto the host: /root/.cache/engine: Read-only file system"), "{said}");
-
-    desk.sh("umount .cache/engine; test ! -e /srv/ini");
+    desk.sh("touch /srv/first");
     desk.engine(&["apply", "--yes", "--resume"]).expect(3);
     assert_eq!(desk.agents(), BOTH);
     desk.sh("touch /srv/second");
     desk.engine(&["apply", "--yes", "--resume"]).expect(0);
     assert_eq!(desk.sh("cat /srv/log; grep -c 'a = 1' /srv/ini"), "once\nlast\n1\n");
+}
+
+#[test]
+fn tasks_may_spoil_the_folder_of_the_agent_but_a_damaged_one_is_not_started() {
+    let Some(desk) = Desk::new() else { return };
+    for spoils in ["rm -r .cache/engine", "mount -B -o ro .cache/engine .cache/engine", "mount -B -o noexec .cache/engine .cache/engine"] {
+        let job = "{ini_file: {path: /srv/ini, option: a, value: 1}, async: 60, poll: 1}";
+        desk.begin(&format!("\n    - shell: cd; {spoils}\n    - find: {{paths: /srv}}\n    - {job}"));
+        desk.engine(&["apply", "--yes"]).expect(0);
+        desk.sh("umount -l .cache/engine; rm /srv/ini");
+    }
+    desk.begin("\n    - ping:\n    - {shell: 'echo more | tee -a engine-agent-*', delegate_to: localhost}\n    - find: {paths: /srv}");
+    let said = desk.engine(&["apply", "--yes"]).expect(3).err;
+    assert!(said.contains("did not get onto the host: it arrived damaged"), "{said}");
+    assert_eq!(desk.agents(), ["engine-core-agent"]);
 }
 
 #[test]
