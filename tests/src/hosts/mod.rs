@@ -447,6 +447,11 @@ impl Hosts {
         }
     }
 
+    /// Takes Debian's own packages out of apt's sight on a host that needs none: reading their lists takes apt a second each time.
+    pub fn forget_debian(&self, index: usize) {
+        self.sh(index, "rm -f /etc/apt/sources.list /var/lib/apt/lists/*_dists_*");
+    }
+
     /// An inventory of these hosts, entered as this user.
     pub fn inventory(&self, user: &str) -> String {
         let mut text = format!(

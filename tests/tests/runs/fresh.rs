@@ -160,6 +160,7 @@ fn what_a_plan_says_of_random_tasks_is_what_their_apply_does() {
     let clean = "apt-get -qq -y purge plum plum-common quince quince-extras >/dev/null 2>&1; userdel plum; userdel own; \
         rm -rf /etc/plum /etc/quince.conf /etc/default/plum /etc/own.conf /srv/own.conf /srv/seen /srv/link /srv/data /usr/local/bin/own \
         /var/lib/plum /var/lib/quince /etc/logrotate.d/quince; systemctl daemon-reload; systemctl reset-failed; true";
+    hosts.forget_debian(0);
     hosts.sh(0, PACKAGES);
     let mut wrong = Vec::new();
     for seed in 0..count {

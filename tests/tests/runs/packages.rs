@@ -55,6 +55,7 @@ fn packages_of_neighbouring_tasks_come_together_as_if_one_after_another() {
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
     let mut left = Vec::new();
     for (host, (looped, singly)) in [(true, false), (true, true), (false, false), (false, true)].into_iter().enumerate() {
+        hosts.forget_debian(host);
         hosts.sh(host, REPOSITORY);
         std::fs::write(folder.path().join("site.yaml"), playbook(looped, singly)).unwrap();
         let apply = || {
