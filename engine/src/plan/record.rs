@@ -99,6 +99,7 @@ impl Recorder {
 }
 
 impl Observer for Recorder {
+    /// Returns false: a plan keeps changes and errors, but not what tasks return.
     fn is_curious(&self) -> bool {
         false
     }

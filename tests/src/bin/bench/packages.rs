@@ -64,16 +64,11 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
     for (what, text) in playbooks {
         let playbook = folder.path().join("site.yaml");
         std::fs::write(&playbook, text)?;
-        let mut taken: [[Vec<f64>; 2]; 5] = Default::default();
+        let mut taken: [[Vec<f64>; 2]; 4] = Default::default();
         for _ in 0..rounds {
-            let commands = [
-                apt("install --simulate"),
-                engine(&["plan"], &playbook),
-                check(&playbook),
-                apt("install"),
-                engine(&["apply", "--yes"], &playbook),
-            ];
-            for ((command, taken), step) in commands.into_iter().zip(&mut taken).zip(["simulate", "plan", "check", "install", "apply"]) {
+            let commands =
+                [apt("install --simulate"), engine(&["plan"], &playbook), apt("install"), engine(&["apply", "--yes"], &playbook)];
+            for ((command, taken), step) in commands.into_iter().zip(&mut taken).zip(["simulate", "plan", "install", "apply"]) {
                 let (seconds, work) = run(&hosts, command, folder.path())?;
                 note(what, step, seconds);
                 taken[0].push(seconds);
@@ -83,11 +78,14 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
                 }
             }
         }
-        let [simulate, plan, checked, install, apply] = taken.map(|both| both.map(median));
+        // Not between the others: files are made more slowly where many were removed just before, which has to hold for both installs.
+        let checks = (0..rounds).map(|_| run(&hosts, check(&playbook), folder.path()).map(|(seconds, _)| seconds));
+        let checked = median(checks.collect::<Result<_, _>>()?);
+        let [simulate, plan, install, apply] = taken.map(|both| both.map(median));
         let row = Row::new(format!("{COUNT} packages by {what}")).figure("plan", plan[0], "s", None);
         let row = row.figure("of apt's simulation", plan[0] / simulate[0], "x", Some(PLAN));
         let row = row.figure("by work", plan[1] / simulate[1], "x", Some(PLAN));
-        let row = row.figure("ansible-core, of plan", checked[0] / plan[0], "x", Some(CHECK)).figure("apply", apply[0], "s", None);
+        let row = row.figure("ansible-core, of plan", checked / plan[0], "x", Some(CHECK)).figure("apply", apply[0], "s", None);
         let row = row.figure("of apt's", apply[0] / install[0], "x", Some(APPLY));
         rows.push(row.figure("by work", apply[1] / install[1], "x", Some(APPLY)));
     }
