@@ -1,5 +1,6 @@
 //! Processes on the host: what to run, how it ended.
 
+pub(crate) mod gate;
 pub mod scope;
 mod streams;
 mod unbreakable;

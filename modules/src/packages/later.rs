@@ -100,7 +100,9 @@ pub(crate) fn wanted_later(request: &Request, waiting: &VecDeque<ToAgent>) -> Ve
 pub(crate) fn right_behind(request: &Request, waiting: &VecDeque<ToAgent>, steps: &mut Steps) -> Option<Vec<Waiting>> {
     let may_share = |request: &Request| {
         let resumes = request.step.as_ref().is_some_and(|step| step.resumes);
-        request.live && !request.aside && request.guard.is_none() && request.packages.is_none() && request.timeout == 0 && !resumes
+        // Only apt can be stopped when it has told what comes, should a saved plan lack any of it.
+        let may_be_held = request.packages.is_none() || manager(&request.module) == Some(Manager::Apt);
+        request.live && !request.aside && request.guard.is_none() && may_be_held && request.timeout == 0 && !resumes
     };
     let fetches = |request: &Request| {
         let given = FETCHES
@@ -119,6 +121,7 @@ pub(crate) fn right_behind(request: &Request, waiting: &VecDeque<ToAgent>, steps
             && (manager.0.is_some() || next.module == request.module)
             && may_share(next)
             && has_same_lists
+            && next.packages == request.packages
             && next.environment == request.environment
             && next.folder == request.folder;
         let Some((_, names)) = wanted(next).filter(|(other, _)| is_alike && *other == how) else { break };

@@ -79,6 +79,117 @@ fn packages_of_neighbouring_tasks_come_together_as_if_one_after_another() {
     assert!(together.1 * 3 < alone.1 && tasks_together.1 * 3 < tasks_alone.1, "{left:?}");
 }
 
+/// A host that is behind its repository: `new` needs an upgrade of `lib`, which takes three others along, and `watch` takes the place of
+/// `clock`, as `sundial` does of `watch`.
+const BEHIND: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
+make() { mkdir -p $1/DEBIAN; printf "Package: x-$1\nVersion: $2\nArchitecture: all\nMaintainer: a <a@example.org>\n$3Description: for a test\n" >$1/DEBIAN/control
+  dpkg-deb -b $1 $to/x-$1_$2_all.deb >/dev/null; }
+to=.; make lib 1; make lib-dev 1 'Depends: x-lib (= 1)\n'; make lib-doc 1 'Source: x-lib\n'; make plugin 1; make other 1
+make clock 1 'Provides: x-time\n'; make clock-face 1 'Depends: x-clock\n'; dpkg -i *.deb >/dev/null
+to=/srv/repository; make lib 2 'Breaks: x-plugin (<< 2)\n'; make lib-dev 2 'Depends: x-lib (= 2)\n'; make lib-doc 2 'Source: x-lib\n'; make plugin 2; make other 2
+make old 1 'Depends: x-lib (>= 1), x-part\n'; make new 1 'Depends: x-lib (>= 2)\n'; make watch 1 'Conflicts: x-time\n'; make sundial 1 'Conflicts: x-watch\n'
+for name in part a b c d e f; do make $name 1; done
+cd /srv/repository
+for deb in *.deb; do dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(stat -c %s $deb)"; echo "SHA256: $(sha256sum $deb | cut -d' ' -f1)"; echo; done >Packages
+echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.list
+apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 update"#;
+
+/// The packages that each task of a plan changes on a host.
+fn packages_by_task(plan: &str, host: &str) -> Vec<String> {
+    let plan: Value = serde_json::from_str(plan).unwrap();
+    let packages = |task: &Value| {
+        let changes = task["hosts"][host]["changes"].as_array().into_iter().flatten();
+        let mut names: Vec<&str> = changes.map(|change| change["name"].as_str().unwrap()).collect();
+        names.sort_unstable();
+        names.join(" ")
+    };
+    plan["plays"][0]["tasks"].as_array().unwrap().iter().map(packages).collect()
+}
+
+#[test]
+fn upgrades_removals_and_unknown_packages_leave_the_others_together() {
+    let Some(hosts) = Hosts::for_case(2, &[]) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    let names = ["x-old", "x-part", "x-new", "x-a", "x-watch", "x-b", "x-c", "x-sundial", "x-d", "x-none"];
+    let [together, alone] = [false, true].map(|singly| {
+        let (host, limit) = (usize::from(singly), format!("node-{}", usize::from(singly)));
+        hosts.forget_debian(host);
+        hosts.sh(host, BEHIND);
+        count_runs(&hosts, host, "apt-get");
+        let engine = |words: &[&str], names: &[&str]| {
+            std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", names, singly)).unwrap();
+            let words = words.iter().copied().chain(["-i", "hosts.yaml", "--limit", &limit]);
+            Program::engine(words, folder.path(), folder.path()).run().expect(0).out
+        };
+        let plan = packages_by_task(&engine(&["plan", "--format", "json"], &[&names[..7], &names[8..]].concat()), &limit);
+        let simulations = runs(&hosts, host, "--simulate");
+        engine(&["apply", "--yes"], &names);
+        let state = hosts.sh(host, "cat /srv/told; dpkg-query -W 'x-*'; apt-mark showmanual");
+        let transactions = hosts.sh(host, "grep -c Start-Date /var/log/apt/history.log").trim().parse::<usize>().unwrap();
+        ((plan, state), [simulations, runs(&hosts, host, "--simulate"), transactions])
+    });
+    assert_eq!(together.0, alone.0);
+    assert_eq!(together.0.0[2..5], ["x-lib x-lib-dev x-lib-doc x-new x-plugin", "x-a", "x-clock x-clock-face x-watch"]);
+    assert_eq!((together.1, alone.1), ([3, 1, 3], [8, 1, 8]), "simulations of the plan, those of the apply, and transactions");
+}
+
+#[test]
+fn a_saved_plan_installs_together_what_was_reviewed_and_nothing_else() {
+    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    hosts.forget_debian(0);
+    hosts.sh(0, BEHIND);
+    let engine = |words: &[&str]| Program::engine(words.iter().copied(), folder.path(), folder.path()).run();
+    let each = |names: &[&str]| json!({"apt": {"name": "{{ item }}"}, "loop": names});
+    let save = |tasks: Value| {
+        std::fs::write(folder.path().join("site.yaml"), json!([{"hosts": "all", "gather_facts": false, "tasks": tasks}]).to_string())
+            .unwrap();
+        engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect(0);
+    };
+    save(json!([each(&["x-a", "x-new", "x-b", "x-watch"]), each(&["x-part"])]));
+    engine(&["apply", "plan.json"]).expect(0);
+    assert_eq!(
+        hosts.sh(0, "grep -c Start-Date /var/log/apt/history.log").trim(),
+        "3",
+        "the removal waits for its turn, and so does the next task"
+    );
+
+    // The first task changes what the last item brings, in a way that no plan can foresee.
+    let needs_more = "s/^Package: x-e$/&\\nDepends: x-f/";
+    let spoil = json!({"command": {"argv": ["sed", "-i", needs_more, "/srv/repository/Packages"]}});
+    save(json!([spoil, each(&["x-c", "x-d", "x-e"])]));
+    hosts.sh(0, r#"echo 'DPkg::Pre-Install-Pkgs { "cat >>/run/offered"; };' >/etc/apt/apt.conf.d/99own"#);
+    let refused = engine(&["apply", "plan.json"]);
+    assert!(refused.err.contains("x-f 1 comes"), "{}", refused.err);
+    assert_eq!(hosts.sh(0, "xargs -n1 basename </run/offered").trim(), "x-c_1_all.deb\nx-d_1_all.deb", "no hook has seen more");
+}
+
+#[test]
+fn apt_installs_whatever_becomes_of_its_hook() {
+    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    hosts.forget_debian(0);
+    hosts.sh(0, BEHIND);
+    let apply = |names: &[&str]| {
+        std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", names, false)).unwrap();
+        let applied = Program::engine(["apply", "--yes", "-i", "hosts.yaml"], folder.path(), folder.path()).run().expect(0);
+        (hosts.sh(0, "cat /srv/told"), applied.err)
+    };
+    // The host's own hook reads its standard input to the end.
+    hosts.sh(0, r#"echo 'DPkg::Pre-Invoke { "cat"; };' >/etc/apt/apt.conf.d/99own; rm /srv/repository/x-b_*"#);
+    let (told, said) = apply(&["x-a", "x-b", "x-c"]);
+    assert_eq!(told.trim(), "x-a True\nx-b failed\nx-c True");
+    assert!(said.contains("Failed to fetch") && !said.contains("engine_hook"), "{said}");
+
+    let closes = r#"#!/bin/bash\nfor file in {100..120}; do exec {file}>&-; done\nexec /usr/bin/apt-get "$@"\n"#;
+    hosts.sh(0, &format!("printf '{closes}' >/usr/local/sbin/apt-get; chmod 755 /usr/local/sbin/apt-get; : >/var/log/apt/history.log"));
+    assert_eq!(apply(&["x-d", "x-e"]).0.trim(), "x-d True\nx-e True");
+    assert_eq!(hosts.sh(0, "grep Commandline /var/log/apt/history.log | grep -vc engine_hook").trim(), "2");
+}
+
 /// A repository without a name: whoever made its package may have put anything anywhere.
 const OWN: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
 mkdir -p tool/DEBIAN tool/etc/elsewhere; echo 1 >tool/etc/elsewhere/settings
@@ -200,14 +311,7 @@ fn a_plan_asks_dnf_for_all_packages_at_once_and_tells_each_task_its_own() {
     let plan = |names: &[&str], singly: bool| {
         std::fs::write(folder.path().join("site.yaml"), tasks_for("dnf", names, singly)).unwrap();
         let plan = Program::engine(["plan", "-i", "hosts.yaml", "--format", "json"], folder.path(), folder.path()).run().expect(0);
-        let plan: Value = serde_json::from_str(&plan.out).unwrap();
-        let packages = |task: &Value| {
-            let changes = task["hosts"]["node-0"]["changes"].as_array().into_iter().flatten();
-            let mut names: Vec<&str> = changes.map(|change| change["name"].as_str().unwrap()).collect();
-            names.sort_unstable();
-            names.join(" ")
-        };
-        (plan["plays"][0]["tasks"].as_array().unwrap().iter().map(packages).collect::<Vec<_>>(), runs(&hosts, 0, "."))
+        (packages_by_task(&plan.out, "node-0"), runs(&hosts, 0, "."))
     };
     let tools = ["tool1", "tool2", "tool3", "tool4", "tool5", "tool6"];
     let names = [&["news", "chat", "site", "wiki", "runner", "shop", "blog", "mail", "nowhere"][..], &tools].concat();

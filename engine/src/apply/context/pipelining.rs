@@ -17,19 +17,30 @@ const KEYWORDS_THAT_WAIT: [&str; 5] = ["connection", "delegate_to", "revert_afte
 /// Returns true if a step may be prepared while earlier steps of its host still run. That takes a step that has no effect before its request
 /// reaches the host, so that it can be prepared again.
 pub(crate) fn may_speculate(run: &Run, step: &Step) -> bool {
+    !applies_saved_plan(run) && is_plain(run, step)
+}
+
+/// Returns true if an item of the step's loop may be prepared while the one before it still runs. A saved plan is compared task by task, so
+/// there too the packages of one task may come in one transaction.
+pub(crate) fn may_pipeline_items(run: &Run, step: &Step) -> bool {
+    (!applies_saved_plan(run) || installs(step.module())) && is_plain(run, step)
+}
+
+/// Returns true if each task's result is compared with a saved plan before the next task begins.
+fn applies_saved_plan(run: &Run) -> bool {
+    run.live && run.settings.sealer.is_some()
+}
+
+/// Returns true if neither the step nor the options of the run need one thing to be over before the next is prepared.
+fn is_plain(run: &Run, step: &Step) -> bool {
     let StepKind::Task(task) = &step.kind else { return false };
     // Whether a role runs again depends on what became of it before.
     let may_repeat_role = std::iter::successors(step.context.role.as_ref(), |role| role.parent.as_ref()).any(|role| role.once);
-    // These compare or choose task by task.
-    let applies_reviewed_plan = run.live && run.settings.sealer.is_some();
+    // These choose task by task.
     let selects_tasks = run.resumed_run().is_some() || !run.settings.aims.is_empty();
     let tells_details = run.fleet.options.verbosity > 2 || run.more.steps.is_some();
     let waits = || KEYWORDS_THAT_WAIT.iter().any(|keyword| step.context.nearest(keyword).is_some());
-    !may_repeat_role
-        && !applies_reviewed_plan
-        && !selects_tasks
-        && !tells_details
-        && *step.plain.of(|| !waits() && is_repeatable(task, run.live))
+    !may_repeat_role && !selects_tasks && !tells_details && *step.plain.of(|| !waits() && is_repeatable(task, run.live))
 }
 
 /// Returns true if preparing the task twice does no harm.

@@ -1,7 +1,7 @@
 //! Programs that come to their end whatever becomes of this process: they read and write memory that is theirs too, since a pipe whose
 //! other end is gone would end them.
 
-use super::{Children, Command, KEPT, Output, Surroundings, scope, start, words_of};
+use super::{Children, Command, KEPT, Output, Running, Surroundings, scope, words_of};
 use crate::calls::{ending, give_back, memory_file, refuse_growth};
 use crate::state::run_lock;
 use protocol::outcome::{Failure, ModuleError};
@@ -9,7 +9,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use std::fs::File;
 use std::io::{self, Seek, Write};
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::FileExt;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, ExitStatus, Stdio};
@@ -82,63 +82,96 @@ impl Page {
 
 /// Runs an uninterruptible command and captures its output. If `deadline` passes, fails but leaves the program running.
 pub(super) fn run(command: &Command, around: &Surroundings<'_>, deadline: Option<Instant>) -> Result<Output, ModuleError> {
-    let began = Instant::now();
-    let unready = |e: io::Error| ModuleError::failed(format!("cannot run `{}`: {}", command.line(), words_of(&e))).before_anything();
     scope::enter();
-    let mut pages = [Page::new().map_err(unready)?, Page::new().map_err(unready)?];
-    let files = [input(command).map_err(unready)?, pages[0].side().map_err(unready)?, pages[1].side().map_err(unready)?];
-    let mut child = start(command, around, None, Some(files)).map_err(ModuleError::before_anything)?;
-    let (id, program) = (child.id(), command.argv.first().map_or("", String::as_str));
-    run_lock::work_begins(id, program);
-    let ended = wait(&mut child, deadline, &mut pages);
-    around.children.leave();
-    let status = ended.map_err(|e| ModuleError::failed(format!("cannot wait for `{}`: {}", command.line(), words_of(&e))))?;
-    let [out, err] = pages;
-    let code = status.map_or(0, |status| status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0)));
-    let output = Output { code, stdout: out.kept, stderr: err.kept, cut: out.cut || err.cut };
-    if status.is_some() {
-        run_lock::work_ends(id);
-        return Ok(output);
-    }
-    std::thread::spawn(move || {
-        let _ = child.wait();
-        run_lock::work_ends(id);
-    });
-    let after = began.elapsed().as_secs_f64();
-    let failure = Failure::new(format!("`{}` is not done after {after:.0} s, the time limit of the task", command.line()));
-    let failure = failure.hint("it is left to come to its end on the host, since half of it would be worse: a later apply waits for it");
-    Err(failure.with("stdout", output.text()).with("stderr", output.errors()).into())
+    start(command, around)?.finish(command, around, deadline)
 }
 
-/// Collects output until the program ends and returns its exit status, or `None` if `deadline` passes first.
-fn wait(child: &mut Child, deadline: Option<Instant>, pages: &mut [Page]) -> io::Result<Option<ExitStatus>> {
-    let mut buffer = vec![0; 64 << 10];
-    let end = ending(child.id());
-    let tick = if end.is_some() { TICK } else { SHORT_TICK };
-    loop {
-        let status = child.try_wait()?;
-        pages.iter_mut().for_each(|page| page.take(&mut buffer));
+/// An uninterruptible program that was started.
+pub(super) struct Started {
+    child: Child,
+    /// Its standard output and error.
+    pages: [Page; 2],
+    since: Instant,
+}
+
+/// Starts an uninterruptible command, and notes it in the host's lock, so that a later run waits for it.
+pub(super) fn start(command: &Command, around: &Surroundings<'_>) -> Result<Started, ModuleError> {
+    let unready = |e: io::Error| ModuleError::failed(format!("cannot run `{}`: {}", command.line(), words_of(&e))).before_anything();
+    let pages = [Page::new().map_err(unready)?, Page::new().map_err(unready)?];
+    let files = [input(command).map_err(unready)?, pages[0].side().map_err(unready)?, pages[1].side().map_err(unready)?];
+    let child = super::start(command, around, None, Some(files)).map_err(ModuleError::before_anything)?;
+    run_lock::work_begins(child.id(), command.argv.first().map_or("", String::as_str));
+    Ok(Started { child, pages, since: Instant::now() })
+}
+
+impl Started {
+    /// Waits for the program's end and returns its output. If `deadline` passes, fails but leaves the program running.
+    pub(super) fn finish(mut self, command: &Command, around: &Surroundings<'_>, deadline: Option<Instant>) -> Result<Output, ModuleError> {
+        let ended = self.wait(deadline, None);
+        around.children.leave();
+        let status = ended.map_err(|e| ModuleError::failed(format!("cannot wait for `{}`: {}", command.line(), words_of(&e))))?;
+        let Started { mut child, pages: [out, err], since } = self;
+        let id = child.id();
+        let code = status.map_or(0, |status| status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0)));
+        let output = Output { code, stdout: out.kept, stderr: err.kept, cut: out.cut || err.cut };
         if status.is_some() {
-            pages.iter().for_each(Page::close);
-            return Ok(status);
+            run_lock::work_ends(id);
+            return Ok(output);
         }
-        let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-        if left.is_some_and(|left| left.is_zero()) {
-            return Ok(None);
-        }
-        let time = left.map_or(tick, |left| left.min(tick));
-        let time = Timespec { tv_sec: time.as_secs().cast_signed(), tv_nsec: time.subsec_nanos().into() };
-        let mut ends: Vec<PollFd<'_>> = end.iter().map(|end| PollFd::from_borrowed_fd(end.as_fd(), PollFlags::IN)).collect();
-        match poll(&mut ends, Some(&time)) {
-            Ok(_) | Err(rustix::io::Errno::INTR) => {}
-            Err(e) => return Err(e.into()),
+        std::thread::spawn(move || {
+            let _ = child.wait();
+            run_lock::work_ends(id);
+        });
+        let after = since.elapsed().as_secs_f64();
+        let failure = Failure::new(format!("`{}` is not done after {after:.0} s, the time limit of the task", command.line()));
+        let failure =
+            failure.hint("it is left to come to its end on the host, since half of it would be worse: a later apply waits for it");
+        Err(failure.with("stdout", output.text()).with("stderr", output.errors()).into())
+    }
+
+    /// Collects output until there is something to read from `pipe`. Returns false if the program ends first.
+    pub(super) fn await_input(&mut self, pipe: BorrowedFd<'_>) -> io::Result<bool> {
+        Ok(self.wait(None, Some(pipe))?.is_none())
+    }
+
+    /// Registers the program as the running one again, after others have run while it waited.
+    pub(super) fn count_as_running(&self, children: &Children) {
+        let group = i32::try_from(self.child.id()).ok().and_then(rustix::process::Pid::from_raw);
+        *children.running() = group.map(|group| Running { group, whole: true });
+    }
+
+    /// Collects output until the program ends and returns its exit status, or `None` if `deadline` passes or `pipe` can be read first.
+    fn wait(&mut self, deadline: Option<Instant>, pipe: Option<BorrowedFd<'_>>) -> io::Result<Option<ExitStatus>> {
+        let mut buffer = vec![0; 64 << 10];
+        let end = ending(self.child.id());
+        let tick = if end.is_some() { TICK } else { SHORT_TICK };
+        loop {
+            let status = self.child.try_wait()?;
+            self.pages.iter_mut().for_each(|page| page.take(&mut buffer));
+            if status.is_some() {
+                self.pages.iter().for_each(Page::close);
+                return Ok(status);
+            }
+            let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+            if left.is_some_and(|left| left.is_zero()) {
+                return Ok(None);
+            }
+            let time = left.map_or(tick, |left| left.min(tick));
+            let time = Timespec { tv_sec: time.as_secs().cast_signed(), tv_nsec: time.subsec_nanos().into() };
+            let watched = pipe.into_iter().chain(end.as_ref().map(AsFd::as_fd));
+            let mut watched: Vec<PollFd<'_>> = watched.map(|file| PollFd::from_borrowed_fd(file, PollFlags::IN)).collect();
+            match poll(&mut watched, Some(&time)) {
+                Ok(_) if pipe.is_some() && !watched[0].revents().is_empty() => return Ok(None),
+                Ok(_) | Err(rustix::io::Errno::INTR) => {}
+                Err(e) => return Err(e.into()),
+            }
         }
     }
 }
 
 impl Children {
     /// Unregisters the running program without ending it.
-    fn leave(&self) {
+    pub(super) fn leave(&self) {
         *self.running() = None;
     }
 }

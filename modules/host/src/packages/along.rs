@@ -135,7 +135,7 @@ impl Packages<'_> {
             if new.iter().all(|name| there.contains_key(name)) {
                 let step = |row: &Row| Step { name: row.name.clone(), after: Some(row.version.clone()), ..Step::default() };
                 let said = own.iter().map(|row| format!("Installed: {}\n", row.full())).collect();
-                came.push(CameAlong { names, steps: own.iter().map(step).collect(), said });
+                came.push(CameAlong { names, steps: own.iter().map(step).collect(), said, marked: Vec::new() });
             }
         }
         self.host.kept.of::<Together>().came_along = came;
@@ -180,7 +180,7 @@ impl Packages<'_> {
             earlier = new.into_iter().filter(|name| !told.contains(name)).collect();
             if !earlier.is_empty() && earlier.iter().all(|name| there.contains_key(name)) {
                 let step = |name: &String| Step { name: bare(program.manager, name).to_owned(), unknown: true, ..Step::default() };
-                came.push(CameAlong { names, steps: earlier.iter().map(step).collect(), said: output.text() });
+                came.push(CameAlong { names, steps: earlier.iter().map(step).collect(), said: output.text(), marked: Vec::new() });
                 told.extend(earlier.iter().cloned());
             }
         }

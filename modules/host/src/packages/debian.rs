@@ -1,8 +1,11 @@
 //! Debian's packages: apt and dpkg, what waiting tasks want together, and what an interrupted installation left.
 
-pub(crate) mod ahead;
+mod ahead;
 pub(super) mod apt;
+mod control;
 pub(super) mod dpkg;
+mod hook;
+mod joint;
 pub(super) mod marks;
 pub(super) mod repair;
-pub(crate) mod together;
+mod together;

@@ -9,7 +9,7 @@ mod others;
 mod spec;
 mod together;
 
-use debian::{ahead, apt, dpkg, repair};
+use debian::{apt, dpkg, repair};
 
 use super::{Command, Host, Output};
 use crate::overlay::FileLists;

@@ -23,6 +23,8 @@ pub(crate) struct CameAlong {
     pub(super) names: Vec<String>,
     pub(super) steps: Vec<Step>,
     pub(super) said: String,
+    /// Those of its packages that an earlier task brought as dependencies, and that apt keeps for their own sake now.
+    pub(super) marked: Vec<String>,
 }
 
 /// What tasks that follow each other share while all of them want packages.
@@ -72,8 +74,7 @@ impl Packages<'_> {
         let words: &[&str] = match manager {
             Manager::Apt => {
                 let Ok(installed) = self.dpkg() else { return false };
-                let is_there = |name: &String| installed.versions.contains_key(name) || installed.provided.contains(name);
-                return names.iter().any(|name| !is_there(name) && self.planned(name).is_none());
+                return names.iter().any(|name| !installed.has(name) && self.planned(name).is_none());
             }
             Manager::Dnf | Manager::Yum | Manager::Zypper => &["rpm", "-q", "--"],
             Manager::Apk => &["apk", "info", "-e", "--"],
@@ -137,7 +138,9 @@ impl Packages<'_> {
     pub(super) fn take_what_came_along(&mut self, names: &[String]) -> Option<Output> {
         let along = &mut self.host.kept.of::<Together>().came_along;
         let task = along.remove(along.iter().position(|task| task.names == names)?);
+        task.marked.iter().for_each(|name| self.record_mark(name));
         self.record_asked(&task.steps, names);
-        Some(Output { stdout: task.said.into_bytes(), ..Output::default() })
+        let is_only_marked = task.steps.is_empty() && !task.marked.is_empty();
+        (!is_only_marked).then(|| Output { stdout: task.said.into_bytes(), ..Output::default() })
     }
 }

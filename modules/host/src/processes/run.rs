@@ -1,7 +1,8 @@
 //! Programs that a module runs: to look, or to change something.
 
 use crate::Host;
-use crate::command::{Answer, Command, Output};
+use crate::command::gate::{Gate, Passage};
+use crate::command::{Answer, Command, Output, Surroundings};
 use crate::files::{FileKind, Stat};
 use crate::overlay::makers::{HostObject, PossibleEffects};
 use protocol::change::Change;
@@ -41,6 +42,10 @@ impl Host {
         Ok(output)
     }
 
+    fn surroundings(&self) -> Surroundings<'_> {
+        Surroundings { environment: &self.environment, deadline: self.deadline, children: &self.children }
+    }
+
     fn run(&mut self, command: &Command) -> Result<Output, ModuleError> {
         self.require_program(command)?;
         if let Some(folder) = command.cwd.as_ref().filter(|folder| !self.live && !folder.is_dir())
@@ -48,8 +53,7 @@ impl Host {
         {
             return Err(ModuleError::Unknown(format!("the folder {} is still to be made", folder.display())));
         }
-        let around = crate::command::Surroundings { environment: &self.environment, deadline: self.deadline, children: &self.children };
-        let output = crate::command::run(command, &around)?;
+        let output = crate::command::run(command, &self.surroundings())?;
         if output.cut {
             let program = command.argv.first().map_or("", String::as_str);
             self.warn(format!("`{program}` printed more than {} MiB: the rest is not returned", crate::command::KEPT >> 20));
@@ -84,8 +88,7 @@ impl Host {
         if !lacks_folder && !self.lacks_program(program, command.cwd.as_deref()) {
             return Ok(());
         }
-        let around = crate::command::Surroundings { environment: &self.environment, deadline: self.deadline, children: &self.children };
-        Err(crate::command::cannot_start(command, &around, program, &std::io::ErrorKind::NotFound.into()))
+        Err(crate::command::cannot_start(command, &self.surroundings(), program, &std::io::ErrorKind::NotFound.into()))
     }
 
     /// In a plan: whether a program is certain to be missing.
@@ -134,6 +137,26 @@ impl Host {
         self.watch_program();
         self.expect_change();
         self.run(command).map(Some)
+    }
+
+    /// In an apply: runs an uninterruptible command that stops at `gate` before it changes anything. `decide` gets what it tells there,
+    /// records the changes, and returns whether it may go on.
+    pub(crate) fn perform_through(
+        &mut self,
+        gate: Gate,
+        command: &Command,
+        decide: impl FnOnce(&mut Host, &str) -> Result<bool, ModuleError>,
+    ) -> Result<(Passage, Output), ModuleError> {
+        self.require_program(command)?;
+        self.watch_program();
+        let waiting = gate.start(command, &self.surroundings())?;
+        let opens = waiting.told.as_ref().map_or(Ok(false), |told| decide(self, told));
+        if matches!(opens, Ok(true)) {
+            self.answers.clear();
+            self.expect_change();
+        }
+        let ended = waiting.finish(matches!(opens, Ok(true)), command, &self.surroundings());
+        opens.and(ended)
     }
 }
 

@@ -1,10 +1,12 @@
 //! Packages through apt and dpkg.
 
 mod package_file;
+mod transaction;
 mod upgrade;
 
-use crate::overlay::makers::HostObject;
-use crate::packages::dpkg::{Policy, parse_policy, parse_simulation};
+pub(super) use transaction::is_refused;
+
+use crate::packages::dpkg::{Policy, parse_policy};
 use crate::packages::failure;
 use crate::packages::lists::{LISTS, STAMP};
 use crate::packages::spec::Spec;
@@ -98,14 +100,6 @@ impl Packages<'_> {
         let _ =
             std::fs::File::options().create(true).truncate(true).write(true).open(STAMP).and_then(|f| f.set_modified(SystemTime::now()));
         Ok(true)
-    }
-
-    /// Whether this plan fetches lists, changes what dpkg holds, or runs something that may, before this: apt's simulation
-    /// knows nothing of it.
-    fn simulation_may_differ(&mut self) -> bool {
-        let overlay = self.host.overlay();
-        let held = overlay.states_of(crate::packages::SELECTION).next().is_some();
-        held || overlay.maker_of(HostObject::Other).is_some() || self.awaits_new_lists()
     }
 
     /// Installs, upgrades or removes packages with apt, and returns its output, or `None` if nothing ran. A name may carry a version:
@@ -247,80 +241,6 @@ impl Packages<'_> {
         Ok(parse_policy(&self.host.query(&Command { environment: plain(), ..Command::new(argv) })?.text()))
     }
 
-    /// Simulates the apt-get command `words`, records its steps as changes, and runs it unless this is a plan. `asked` are the names as the
-    /// task gives them. Returns the output (in a plan the simulation's), or `None` if the plan cannot simulate it yet.
-    fn transaction(
-        &mut self,
-        words: &[String],
-        options: &AptOptions,
-        todo: &[Spec],
-        asked: &[String],
-        lists_to_come: bool,
-    ) -> Result<Option<Output>, ModuleError> {
-        let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        let simulation = self.simulation(options, &words)?;
-        let ahead = if words.first() == Some(&"install") { self.simulated_ahead(&simulation, todo)? } else { None };
-        let (is_told_ahead, said) = (ahead.is_some(), ahead.map_or_else(|| self.host.query(&simulation), Ok)?);
-        let removes = words.first() == Some(&"remove");
-        let steps = match said.success() {
-            true => {
-                let mut steps = parse_simulation(&said.text());
-                // What is there and only to be configured is no step of a simulation.
-                let unfinished = self.dpkg()?.unfinished.clone().into_iter();
-                let asked = |name: &str| !removes && todo.iter().any(|spec| spec.name == name) && !steps.iter().any(|s| s.name == name);
-                let left: Vec<_> = unfinished.filter(|(name, _)| asked(name)).collect();
-                steps.extend(left.into_iter().map(|(name, version)| Step {
-                    name,
-                    before: None,
-                    after: Some(version),
-                    unknown: false,
-                    ..Step::default()
-                }));
-                self.not_planned_yet(steps)
-            }
-            // The lists that would be fetched first, or what ran before, may bring it.
-            false if !self.host.is_live() && (lists_to_come || self.simulation_may_differ()) => {
-                let steps: Vec<Step> = todo
-                    .iter()
-                    .map(|s| Step { name: s.name.clone(), before: None, after: None, unknown: true, ..Step::default() })
-                    .collect();
-                self.record(&steps);
-                return Ok(None);
-            }
-            false => return Err(simulation_error(&said, todo)),
-        };
-        self.require_reviewed(&steps)?;
-        self.record_asked(&steps, asked);
-        let mut command = self.apt_get(options, &words);
-        let together = if is_told_ahead && options.policy_rc_d.is_none() { self.install_together(&command, todo)? } else { None };
-        if together.is_some() {
-            return Ok(together);
-        }
-        if let Some(code) = options.policy_rc_d {
-            command.argv.splice(0..0, ["sh".into(), "-c".into(), crate::packages::repair::under_policy(), code.to_string()]);
-        }
-        match self.host.perform(&command.whole())? {
-            Some(output) if !output.success() => self.tolerate_unrelated_failure(words[0], output, &steps, todo).map(Some),
-            // A plan answers with what the simulation told.
-            output => Ok(output.or(Some(said))),
-        }
-    }
-
-    /// Turns a failed apt-get run into a success with warnings if the task's own packages are as wanted and only others are broken.
-    /// Otherwise returns the failure.
-    fn tolerate_unrelated_failure(&mut self, verb: &str, output: Output, steps: &[Step], todo: &[Spec]) -> Result<Output, ModuleError> {
-        let installed = self.dpkg()?;
-        let is_own = |name: &str| todo.iter().any(|spec| spec.name == name);
-        let own: Vec<&Step> = steps.iter().filter(|step| is_own(&step.name)).collect();
-        let is_done = |step: &&Step| installed.versions.get(&step.name) == step.after.as_ref();
-        let others = failure::broken_packages(&output);
-        if others.is_empty() || own.len() < todo.len() || !own.iter().all(is_done) {
-            return Err(apt_failed(verb, &output));
-        }
-        others.iter().for_each(|other| self.warn_of_other(other));
-        Ok(Output { code: 0, ..output })
-    }
-
     /// Warns about a broken package that no task has asked for.
     pub(in crate::packages) fn warn_of_other(&mut self, other: &failure::Broken) {
         self.host.warn(format!("another package of this host is not ready: {}: {}", other.package, other.why));
@@ -369,25 +289,6 @@ impl Packages<'_> {
 /// Returns the environment `LC_ALL=C.UTF-8`, which keeps the output of apt and dpkg untranslated.
 pub(in crate::packages) fn plain() -> Vec<(String, String)> {
     vec![("LC_ALL".into(), "C.UTF-8".into())]
-}
-
-/// Builds the error for a failed `apt-get --simulate`: an unknown package, no matching version, or apt's own message.
-fn simulation_error(output: &Output, todo: &[Spec]) -> ModuleError {
-    let said = output.errors();
-    let missing = todo.iter().find(|s| {
-        said.contains(&format!("Unable to locate package {}", s.name))
-            || said.contains(&format!("'{}' has no installation candidate", s.name))
-    });
-    let unfit = todo.iter().find(|s| said.contains(&format!("for '{}' was not found", s.name)));
-    // Ansible finds these two before any program runs: roles tell them from others by the missing `rc`.
-    match (missing, unfit) {
-        (Some(spec), _) => no_such_package(&spec.name).into(),
-        (None, Some(spec)) => no_candidate(spec).into(),
-        (None, None) => {
-            let failure = Failure::new(format!("apt-get refuses: {}", said.trim()));
-            failure.with("rc", output.code).with("stderr", said.as_str()).with("stdout", output.text()).into()
-        }
-    }
 }
 
 /// The failure of apt-get, with the packages that it failed for.

@@ -43,6 +43,16 @@ impl Installed {
         paragraphs.for_each(|paragraph| self.take(&paragraph, true));
     }
 
+    /// Whether a package of this name is installed, or an installed one provides the name.
+    pub(in crate::packages) fn has(&self, name: &str) -> bool {
+        self.versions.contains_key(name) || self.provided.contains(name)
+    }
+
+    /// Returns the host's own architecture, which is that of dpkg.
+    pub(in crate::packages) fn architecture(&self) -> Option<&str> {
+        self.versions.keys().find_map(|name| name.strip_prefix("dpkg:"))
+    }
+
     /// Whether a package is there, but not ready for use.
     pub(in crate::packages) fn is_unfinished(&self, name: &str) -> bool {
         self.unfinished.iter().any(|(unfinished, _)| unfinished == name)

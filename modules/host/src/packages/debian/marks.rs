@@ -22,6 +22,11 @@ fn automatic(states: &str) -> HashSet<&str> {
 }
 
 impl Packages<'_> {
+    /// Records that a package which came for another one's sake counts as installed manually from now on.
+    pub(in crate::packages) fn record_mark(&mut self, name: &str) {
+        self.host.record(Change::new(Action::Update, KIND, name).field("installed", "automatically", "manually"));
+    }
+
     /// Marks those of `specs` that are installed automatically as manually installed, as `apt-get install` does, so that autoremove keeps
     /// them.
     pub(in crate::packages) fn keep_asked(&mut self, specs: &[Spec]) -> Result<(), ModuleError> {
@@ -32,8 +37,7 @@ impl Packages<'_> {
         let names: Vec<String> = known.map(|spec| spec.name.clone()).collect();
         let names: Vec<String> = names.into_iter().filter(|name| self.host.remembered(MARK, name).is_none()).collect();
         for name in &names {
-            let change = Change::new(Action::Update, KIND, name.as_str());
-            self.host.record(change.field("installed", "automatically", "manually"));
+            self.record_mark(name);
             if !self.host.is_live() {
                 self.host.overlay().set_state(MARK, name, "manually".into());
             }

@@ -1,104 +1,238 @@
 //! Packages of tasks that wait right behind each other, installed by apt in one transaction.
 
-use crate::packages::ahead::Simulated;
+use super::ahead::Simulated;
+use super::apt::is_refused;
+use super::dpkg::Installed;
+use super::joint::{Joint, MOST, Share, is_plain, not_upgraded};
+use crate::command::gate::Passage;
 use crate::packages::failure::broken_packages;
 use crate::packages::spec::Spec;
 use crate::packages::together::{CameAlong, Together, Waiting};
-use crate::packages::{Packages, Step};
+use crate::packages::{Packages, Step, is_reviewed};
 use crate::{Command, Output};
+use protocol::messages::ReviewedPackages;
 use protocol::outcome::ModuleError;
 use std::collections::HashSet;
 
+/// A waiting task that may join the transaction.
+struct Candidate {
+    task: Waiting,
+    /// Those of its packages that are not installed.
+    new: Vec<String>,
+}
+
+/// A task's part of a transaction.
+#[derive(Debug)]
+struct Part {
+    share: Share,
+    /// The packages that it names and an earlier task brings as dependencies: for its sake they count as installed manually.
+    marked: Vec<String>,
+}
+
 impl Packages<'_> {
-    /// Installs the packages of this task along with those of tasks that wait behind it; `None` where it has to be done alone.
-    /// `command` ends with the packages of this task.
-    pub(in crate::packages) fn install_together(&mut self, command: &Command, todo: &[Spec]) -> Result<Option<Output>, ModuleError> {
-        let waiting = self.take_waiting();
-        if waiting.is_empty() {
-            return Ok(None);
-        }
+    /// Installs the packages of this task along with those of tasks that wait behind it, and records this task's steps. `command` ends with
+    /// the packages `todo`; `asked` are the names as the task gives them. Returns `None` if nothing was done, as the task has to be alone.
+    pub(super) fn install_together(&mut self, command: &Command, todo: &[Spec], asked: &[String]) -> Result<Option<Output>, ModuleError> {
+        let Some((words, own)) = self.split_plain_install(command, todo)? else { return Ok(None) };
         let installed = self.dpkg()?;
-        let own: Vec<&str> = todo.iter().map(|spec| spec.name.as_str()).collect();
-        let Some(simulated) = self.host.kept.get::<Simulated>() else { return Ok(None) };
-        let Some((steps, said, along)) =
-            split_by_task(simulated, &own, &waiting, |name| installed.versions.contains_key(name) || installed.provided.contains(name))
-        else {
-            return Ok(None);
-        };
-        self.begin(waiting.into_iter().filter(|task| along.iter().any(|other| other.names == task.names)));
-        let mut all = command.clone();
-        // What an earlier task brings already is not asked for by name, so that its own task finds it as it would have.
-        let is_new = |task: &CameAlong, name: &&String| task.steps.iter().any(|step| step.name == **name);
-        all.argv.extend(along.iter().flat_map(|task| task.names.iter().filter(|name| is_new(task, name))).cloned());
-        let output = self.host.perform(&all.whole())?.unwrap_or_default();
-        let done = output.success();
-        let there = self.dpkg()?;
-        let has_come = |step: &Step| there.versions.get(&step.name) == step.after.as_ref();
-        // After a failure, each task whose packages are not all there is done by itself: then it is told for which one it failed.
-        let count = along.len();
-        let came: Vec<CameAlong> = along.into_iter().filter(|task| task.steps.iter().all(has_come)).collect();
-        self.host.kept.of::<Together>().has_failed = !done && (came.len() < count || !steps.iter().all(has_come));
-        self.host.kept.of::<Together>().came_along = came;
+        let mut behind = self.candidates(&own, &installed);
+        while behind.iter().any(|candidate| !candidate.new.is_empty()) {
+            let mut names = own.clone();
+            let wanted: Vec<String> = behind.iter().flat_map(|candidate| candidate.new.clone()).collect();
+            let mut seen: HashSet<&str> = own.iter().copied().collect();
+            names.extend(wanted.iter().map(String::as_str).filter(|name| seen.insert(name)));
+            let all = Command { argv: words.iter().cloned().chain(names.iter().map(ToString::to_string)).collect(), ..command.clone() };
+            let mut split = None;
+            let ran = self.run_hooked(&all, |packages, steps| {
+                let joint = packages.joint(steps, &names, words)?;
+                let parts = split_by_task(&joint, |_| false, (&own, &behind), packages.host.reviewed.as_ref());
+                let is_whole = parts.len() > behind.len() && parts.iter().map(|part| part.share.len()).sum::<usize>() == joint.len();
+                if is_whole {
+                    packages.begin_all(&joint, &parts, &mut behind, asked)?;
+                }
+                split = Some((joint, parts));
+                Ok(is_whole)
+            })?;
+            // The transaction is tried again up to the task that stood in the way.
+            let joining = match (ran, split) {
+                (Some((Passage::Passed, output)), Some((joint, parts))) => {
+                    let (steps, said) = self.share_out(&joint, parts, (&own, behind), &output, &installed)?;
+                    // After a failure the task is done by itself: then apt tells what is wrong with its own packages.
+                    return said.map_or_else(|| self.run_recorded(command, "install", &steps, todo), |said| Ok(Some(said)));
+                }
+                (Some((Passage::Refused, _)), Some((joint, parts))) if joint.len() > 0 => Some(parts.len().saturating_sub(1)),
+                (Some((Passage::NotReached, output)), _) if own.iter().any(|name| is_refused(name, &output)) => Some(0),
+                (Some((Passage::NotReached, output)), _) => {
+                    behind.iter().position(|candidate| candidate.new.iter().any(|name| is_refused(name, &output)))
+                }
+                _ => None,
+            };
+            let Some(joining) = joining.filter(|joining| *joining < behind.len()) else {
+                self.host.kept.of::<Together>().has_failed = true;
+                break;
+            };
+            behind.truncate(joining);
+        }
+        Ok(None)
+    }
+
+    /// Takes the waiting tasks up to the first that asks for more than bare names. Under a saved plan they end where its simulation has
+    /// anything that was not reviewed: apt runs the configuration scripts of all packages before it can be stopped.
+    fn candidates(&mut self, own: &[&str], installed: &Installed) -> Vec<Candidate> {
+        let (mut candidates, mut count) = (Vec::new(), 0);
+        for task in self.take_waiting() {
+            let new: Vec<String> = task.names.iter().filter(|name| !installed.has(name)).cloned().collect();
+            count += new.len();
+            if count > MOST || !task.names.iter().all(|name| is_plain(name) && !installed.is_unfinished(name)) {
+                break;
+            }
+            candidates.push(Candidate { task, new });
+        }
+        if let Some(reviewed) = &self.host.reviewed {
+            let there = installed.with_unfinished();
+            let simulated = self.host.kept.get::<Simulated>().filter(|simulated| simulated.joint.fits(&there));
+            let parts = simulated.map_or(0, |Simulated { joint, .. }| {
+                split_by_task(joint, |name| there.get(name) != joint.version_before(name), (own, &candidates), Some(reviewed)).len()
+            });
+            candidates.truncate(parts.saturating_sub(1));
+        }
+        candidates
+    }
+
+    /// Records the steps of this task, and writes down that the tasks `behind` begin, as far as they change anything.
+    fn begin_all(&mut self, joint: &Joint, parts: &[Part], behind: &mut [Candidate], asked: &[String]) -> Result<(), ModuleError> {
+        let steps = joint.steps(&parts[0].share);
+        self.require_reviewed(&steps)?;
+        self.record_asked(&steps, asked);
+        let changing = behind.iter_mut().zip(&parts[1..]).filter(|(_, part)| !part.is_empty()).map(|(candidate, _)| &mut candidate.task);
+        self.begin(changing.map(|task| Waiting {
+            names: Vec::new(),
+            owes: std::mem::take(&mut task.owes),
+            beginning: task.beginning.take(),
+        }));
+        Ok(())
+    }
+
+    /// Keeps for each task behind what has come for it. Returns the steps of this task, which asks for `own`, and apt's words for them if
+    /// they were all taken. `installed` is what was there before.
+    fn share_out(
+        &mut self,
+        joint: &Joint,
+        mut parts: Vec<Part>,
+        (own, behind): (&[&str], Vec<Candidate>),
+        output: &Output,
+        installed: &Installed,
+    ) -> Result<(Vec<Step>, Option<Output>), ModuleError> {
+        let (there, not_upgraded) = (self.dpkg()?, not_upgraded(&output.text()));
+        let have_come = |steps: &[Step]| steps.iter().all(|step| there.versions.get(&step.name) == step.after.as_ref());
+        let first = parts.remove(0);
+        let steps = joint.steps(&first.share);
+        let along = behind.into_iter().zip(parts).filter(|(_, part)| !part.is_empty()).map(|(candidate, Part { share, marked })| {
+            let new: Vec<&str> = candidate.new.iter().map(String::as_str).collect();
+            let said = if share.is_empty() { String::new() } else { joint.printed(&share, &new, not_upgraded) };
+            CameAlong { steps: joint.steps(&share), said, marked, names: candidate.task.names }
+        });
+        let (came, lost): (Vec<CameAlong>, Vec<CameAlong>) =
+            along.partition(|task| have_come(&task.steps) && task.marked.iter().all(|name| there.versions.contains_key(name)));
+        let together = self.host.kept.of::<Together>();
+        together.has_failed = !output.success() && (!lost.is_empty() || !have_come(&steps));
+        together.came_along = came;
         // What was not ready before, and is not now, is no failure of these tasks.
-        let broken = if done { Vec::new() } else { broken_packages(&output) };
+        let broken = if output.success() { Vec::new() } else { broken_packages(output) };
         broken.iter().filter(|other| installed.is_unfinished(&other.package)).for_each(|other| self.warn_of_other(other));
-        Ok(steps.iter().all(has_come).then(|| Output { stdout: said.into_bytes(), ..Output::default() }))
+        let said = Output { stdout: joint.printed(&first.share, own, not_upgraded).into_bytes(), ..Output::default() };
+        let said = have_come(&steps).then_some(said);
+        Ok((steps, said))
     }
 }
 
-/// Splits a batch simulation by task. Returns the steps and apt output for the packages `own`, and the share of each queued task; `None` if
-/// no queued task can join the transaction.
-fn split_by_task(
-    simulated: &Simulated,
-    own: &[&str],
-    waiting: &[Waiting],
-    is_there: impl Fn(&str) -> bool,
-) -> Option<(Vec<Step>, String, Vec<CameAlong>)> {
-    let mut come: HashSet<String> = HashSet::new();
-    let mut take = |names: &[&str]| {
-        let new: Vec<&str> = names.iter().copied().filter(|name| !come.contains(*name)).collect();
-        let (steps, said) = simulated.told(&new, |name| is_there(name) || come.contains(name))?;
-        come.extend(steps.iter().map(|step| step.name.clone()));
-        Some((steps, said))
-    };
-    let (own_steps, said) = take(own)?;
-    let mut along = Vec::new();
-    for task in waiting {
-        let new: Vec<&str> = task.names.iter().map(String::as_str).filter(|name| !is_there(name)).collect();
-        let Some((steps, said)) = take(&new) else { break };
-        if !steps.is_empty() {
-            along.push(CameAlong { names: task.names.clone(), steps, said });
-        }
+impl Part {
+    fn is_empty(&self) -> bool {
+        self.share.is_empty() && self.marked.is_empty()
     }
-    (!along.is_empty()).then_some((own_steps, said, along))
+}
+
+/// Returns the part of the task that asks for `own`, and those of the tasks `behind` up to the first that cannot join. `is_done` tells which
+/// packages earlier tasks have dealt with; `reviewed` is what a saved plan has for all of them.
+fn split_by_task(
+    joint: &Joint,
+    is_done: impl Fn(&str) -> bool,
+    (own, behind): (&[&str], &[Candidate]),
+    reviewed: Option<&ReviewedPackages>,
+) -> Vec<Part> {
+    let Some(share) = joint.share_of(own, &is_done) else { return Vec::new() };
+    let first = joint.steps(&share);
+    let mut done: HashSet<String> = first.iter().map(|step| step.name.clone()).collect();
+    let mut named: HashSet<&str> = own.iter().copied().collect();
+    let mut parts = vec![Part { share, marked: Vec::new() }];
+    for Candidate { task, new } in behind {
+        let is_done = |name: &str| done.contains(name) || is_done(name);
+        let (brought, own): (Vec<&str>, Vec<&str>) = new.iter().map(String::as_str).partition(|name| is_done(name));
+        let Some(share) = joint.share_of(&own, is_done) else { break };
+        let steps = joint.steps(&share);
+        // Nothing is removed ahead of its task's turn, which may never come.
+        let may_come = |step: &Step| step.after.is_some() && reviewed.is_none_or(|reviewed| is_reviewed(reviewed, step));
+        let wants_back = first.iter().any(|step| step.after.is_none() && task.names.contains(&step.name));
+        if wants_back || !steps.iter().all(may_come) {
+            break;
+        }
+        let marked = brought.into_iter().filter(|name| named.insert(name) && !joint.is_collected(name, is_done));
+        parts.push(Part { share, marked: marked.map(str::to_owned).collect() });
+        named.extend(own);
+        done.extend(steps.into_iter().map(|step| step.name));
+    }
+    parts
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::packages::ahead::tests::simulated;
+    use crate::packages::debian::joint::tests::{changing, joint, of_new_packages};
 
-    /// What comes for a task that wants `own`, and for each of those behind it.
-    fn comes(own: &str, behind: &[&str]) -> Option<Vec<Vec<String>>> {
-        let task = |name: &&str| Waiting { names: vec![(*name).to_string()], owes: Vec::new(), beginning: None };
-        let waiting: Vec<Waiting> = behind.iter().map(task).collect();
-        let (own, _, along) = split_by_task(&simulated(), &[own], &waiting, |name| name == "libc6" || name == "there")?;
-        let names = |steps: Vec<Step>| steps.into_iter().map(|step| step.name).collect();
-        Some(std::iter::once(own).chain(along.into_iter().map(|task| task.steps)).map(names).collect())
+    fn candidate(name: &str) -> Candidate {
+        let task = Waiting { names: vec![name.into()], owes: Vec::new(), beginning: None };
+        Candidate { task, new: if ["there", "clock"].contains(&name) { Vec::new() } else { vec![name.into()] } }
+    }
+
+    /// What comes for a task that wants `own`, and for each of those behind it; a `+` stands before what is only marked.
+    fn parts(joint: &Joint, own: &str, behind: &[Candidate]) -> Vec<String> {
+        let names = |part: Part| {
+            let marked = part.marked.iter().map(|name| format!("+{name}"));
+            marked.chain(joint.steps(&part.share).into_iter().map(|step| step.name)).collect::<Vec<_>>().join(" ")
+        };
+        split_by_task(joint, |_| false, (&[own], behind), None).into_iter().map(names).collect()
     }
 
     #[test]
     fn each_task_has_what_it_would_have_brought() {
-        let names =
-            |all: &[&[&str]]| Some(all.iter().map(|names| names.iter().map(ToString::to_string).collect()).collect::<Vec<Vec<_>>>());
-        assert_eq!(comes("shop", &["tool", "post"]), names(&[&["libx", "shop", "shop-doc"], &["tool"], &["post"]]));
-        assert_eq!(comes("tool", &["there", "shop"]), names(&[&["libx", "tool"], &["shop", "shop-doc"]]));
-        assert_eq!(comes("shop", &["libx"]), None, "it came with the first: its own task only keeps it");
-        assert_eq!(
-            comes("tool", &["shop", "blog", "post"]),
-            names(&[&["libx", "tool"], &["shop", "shop-doc"]]),
-            "apt decides about a mail server"
-        );
-        assert_eq!(comes("tool", &["shop=1.0", "post"]), None, "a version is another question");
+        let joint = of_new_packages();
+        assert_eq!(parts(&joint, "shop", &["tool", "post"].map(candidate)), ["libx shop shop-doc", "tool", "post"]);
+        assert_eq!(parts(&joint, "tool", &["there", "shop"].map(candidate)), ["libx tool", "", "shop shop-doc"]);
+        assert_eq!(parts(&joint, "shop", &["libx", "libx", "shop"].map(candidate)), ["libx shop shop-doc", "+libx", "", ""]);
+        let chosen = parts(&joint, "tool", &["shop", "blog", "post"].map(candidate));
+        assert_eq!(chosen, ["libx tool", "shop shop-doc"], "apt decides about a mail server");
+    }
+
+    #[test]
+    fn what_a_metapackage_brings_is_marked_already() {
+        let shown = "Package: all\nVersion: 1\nSection: metapackages\nDepends: one\n";
+        let joint = joint("Inst one (1 s [all])\nInst all (1 s [all])\n", shown, &["all", "one"], &[]);
+        assert_eq!(parts(&joint, "all", &[candidate("one")]), ["one all", ""]);
+    }
+
+    #[test]
+    fn only_the_first_task_removes_anything() {
+        let joint = changing("2.6.1");
+        assert_eq!(parts(&joint, "old", &["new", "watch", "extra"].map(candidate)), ["old", "lib lib-dev lib-doc plugin new"]);
+        assert_eq!(parts(&joint, "watch", &["old", "clock", "extra"].map(candidate)), ["clock clock-face watch", "old"]);
+    }
+
+    #[test]
+    fn a_task_does_not_join_with_what_its_saved_plan_lacks() {
+        let joining = |come: &[&str]| {
+            let reviewed = ReviewedPackages { come: come.iter().map(|name| ((*name).to_owned(), None)).collect(), ..Default::default() };
+            split_by_task(&of_new_packages(), |_| false, (&["tool"], &[candidate("shop")]), Some(&reviewed)).len() - 1
+        };
+        assert_eq!((joining(&["shop", "shop-doc"]), joining(&["shop"])), (1, 0));
     }
 }

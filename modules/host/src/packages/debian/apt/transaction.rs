@@ -1,0 +1,179 @@
+//! One run of apt-get that installs or removes packages: foreseen in a plan, done in an apply, and each of its steps recorded.
+
+use super::{AptOptions, apt_failed, no_candidate};
+use crate::command::gate::Passage;
+use crate::overlay::makers::HostObject;
+use crate::packages::dpkg::parse_simulation;
+use crate::packages::repair::under_policy;
+use crate::packages::spec::Spec;
+use crate::packages::{Packages, SELECTION, Step, failure, no_such_package};
+use crate::{Command, Output};
+use protocol::outcome::{Failure, ModuleError};
+
+impl Packages<'_> {
+    /// Records the steps of the apt-get command `words` as changes, and runs it unless this is a plan. `asked` are the names as the task
+    /// gives them. Returns the output (in a plan the simulation's), or `None` if the plan cannot simulate it yet.
+    pub(super) fn transaction(
+        &mut self,
+        words: &[String],
+        options: &AptOptions,
+        todo: &[Spec],
+        asked: &[String],
+        lists_to_come: bool,
+    ) -> Result<Option<Output>, ModuleError> {
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        let (verb, simulation) = (words[0], self.simulation(options, &words)?);
+        let mut command = self.apt_get(options, &words).whole();
+        if let Some(code) = options.policy_rc_d {
+            command.argv.splice(0..0, ["sh".into(), "-c".into(), under_policy(), code.to_string()]);
+        }
+        if self.may_hook()
+            && let Some(output) = self.apply_at_once(verb, (&command, &simulation), todo, asked)?
+        {
+            return Ok(Some(output));
+        }
+        let said = self.simulate_install(&simulation, todo)?;
+        // The lists that would be fetched first, or what ran before, may bring it.
+        if !said.success() && !self.host.is_live() && (lists_to_come || self.simulation_may_differ()) {
+            let unknown = |spec: &Spec| Step { name: spec.name.clone(), unknown: true, ..Step::default() };
+            self.record(&todo.iter().map(unknown).collect::<Vec<_>>());
+            return Ok(None);
+        }
+        let steps = self.reviewed_steps(verb, &successful(&said, todo)?, todo)?;
+        self.record_asked(&steps, asked);
+        // A plan answers with what the simulation told.
+        Ok(self.run_recorded(&command, verb, &steps, todo)?.or(Some(said)))
+    }
+
+    /// Runs `command` without a simulation before it, and records its steps as its hook tells them. Returns `None`, with nothing done, if
+    /// the hook does not work on this host.
+    fn apply_at_once(
+        &mut self,
+        verb: &str,
+        (command, simulation): (&Command, &Command),
+        todo: &[Spec],
+        asked: &[String],
+    ) -> Result<Option<Output>, ModuleError> {
+        // apt runs the configuration scripts of packages before the hook: what a saved plan lacks must not come that far.
+        if self.host.reviewed.is_some() {
+            let said = self.simulate_install(simulation, todo)?;
+            self.reviewed_steps(verb, &successful(&said, todo)?, todo)?;
+        }
+        if let Some(output) = self.install_together(command, todo, asked)? {
+            return Ok(Some(output));
+        }
+        let mut steps = Vec::new();
+        let ran = self.run_hooked(command, |packages, said| {
+            steps = packages.reviewed_steps(verb, said, todo)?;
+            packages.record_asked(&steps, asked);
+            Ok(true)
+        })?;
+        match ran {
+            Some((Passage::Passed, output)) if !output.success() => self.tolerate_unrelated_failure(verb, output, &steps, todo).map(Some),
+            // A simulation tells whether apt refuses the packages, or failed for its lock or a download.
+            Some((_, output)) if !output.success() => successful(&self.host.query(simulation)?, todo).and(Err(apt_failed(verb, &output))),
+            ran => Ok(ran.map(|(_, output)| output)),
+        }
+    }
+
+    /// Returns the output of `simulation`, which ends with the packages `todo`; where it can, from one that covers later tasks too.
+    fn simulate_install(&mut self, simulation: &Command, todo: &[Spec]) -> Result<Output, ModuleError> {
+        self.simulated_ahead(simulation, todo)?.map_or_else(|| self.host.query(simulation), Ok)
+    }
+
+    /// Returns this task's steps among those that apt has `said`. Fails if a saved plan lacks one.
+    fn reviewed_steps(&mut self, verb: &str, said: &str, todo: &[Spec]) -> Result<Vec<Step>, ModuleError> {
+        let mut steps = parse_simulation(said);
+        // What is there and only to be configured is no step of a simulation.
+        for (name, version) in self.dpkg()?.unfinished.iter().filter(|_| verb != "remove") {
+            if todo.iter().any(|spec| spec.name == *name) && !steps.iter().any(|step| step.name == *name) {
+                steps.push(Step { name: name.clone(), after: Some(version.clone()), ..Step::default() });
+            }
+        }
+        let steps = self.not_planned_yet(steps);
+        self.require_reviewed(&steps)?;
+        Ok(steps)
+    }
+
+    /// Whether this plan fetches lists, changes what dpkg holds, or runs something that may, before this: apt's simulation
+    /// knows nothing of it.
+    fn simulation_may_differ(&mut self) -> bool {
+        let overlay = self.host.overlay();
+        let held = overlay.states_of(SELECTION).next().is_some();
+        held || overlay.maker_of(HostObject::Other).is_some() || self.awaits_new_lists()
+    }
+
+    /// Runs `command`, whose `steps` are recorded already, and returns its output; `None` in a plan.
+    pub(in crate::packages) fn run_recorded(
+        &mut self,
+        command: &Command,
+        verb: &str,
+        steps: &[Step],
+        todo: &[Spec],
+    ) -> Result<Option<Output>, ModuleError> {
+        match self.host.perform(command)? {
+            Some(output) if !output.success() => self.tolerate_unrelated_failure(verb, output, steps, todo).map(Some),
+            output => Ok(output),
+        }
+    }
+
+    /// Turns a failed apt-get run into a success with warnings if the task's own packages are as wanted and only others are broken.
+    /// Otherwise returns the failure.
+    fn tolerate_unrelated_failure(&mut self, verb: &str, output: Output, steps: &[Step], todo: &[Spec]) -> Result<Output, ModuleError> {
+        let installed = self.dpkg()?;
+        let is_own = |name: &str| todo.iter().any(|spec| spec.name == name);
+        let own: Vec<&Step> = steps.iter().filter(|step| is_own(&step.name)).collect();
+        let is_done = |step: &&Step| installed.versions.get(&step.name) == step.after.as_ref();
+        let others = failure::broken_packages(&output);
+        if others.is_empty() || own.len() < todo.len() || !own.iter().all(is_done) {
+            return Err(apt_failed(verb, &output));
+        }
+        others.iter().for_each(|other| self.warn_of_other(other));
+        Ok(Output { code: 0, ..output })
+    }
+}
+
+/// Whether apt-get has failed since it has no package of this name to install.
+fn is_missing(name: &str, output: &Output) -> bool {
+    let ends = [format!("Unable to locate package {name}"), format!("'{name}' has no installation candidate")];
+    output.errors().lines().any(|line| ends.iter().any(|end| line.ends_with(end)))
+}
+
+/// Whether apt-get has failed for this package: it has none to install, or names it among those with unmet dependencies.
+pub(in crate::packages) fn is_refused(name: &str, output: &Output) -> bool {
+    let unmet = format!(" {name} : ");
+    is_missing(name, output) || output.text().lines().chain(output.errors().lines()).any(|line| line.starts_with(&unmet))
+}
+
+/// Returns what `apt-get --simulate` has printed. If it failed, the error names an unknown package or version, or has apt's own message.
+fn successful(output: &Output, todo: &[Spec]) -> Result<String, ModuleError> {
+    if output.success() {
+        return Ok(output.text());
+    }
+    let said = output.errors();
+    let missing = todo.iter().find(|spec| is_missing(&spec.name, output));
+    let unfit = todo.iter().find(|spec| said.contains(&format!("for '{}' was not found", spec.name)));
+    // Ansible finds these two before any program runs: roles tell them from others by the missing `rc`.
+    Err(match (missing, unfit) {
+        (Some(spec), _) => no_such_package(&spec.name).into(),
+        (None, Some(spec)) => no_candidate(spec).into(),
+        (None, None) => {
+            let failure = Failure::new(format!("apt-get refuses: {}", said.trim()));
+            failure.with("rc", output.code).with("stderr", said.as_str()).with("stdout", output.text()).into()
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn apt_names_the_packages_that_it_refuses() {
+        let stdout = "The following packages have unmet dependencies:\n chrony : Conflicts: time-daemon\n".into();
+        let stderr = "E: Unable to locate package shop-doc\nE: Package 'mta' has no installation candidate\n".into();
+        let output = Output { code: 100, stdout, stderr, cut: false };
+        let refused = ["shop-doc", "mta", "chrony", "shop", "doc", "time-daemon"].map(|name| is_refused(name, &output));
+        assert_eq!(refused, [true, true, true, false, false, false]);
+    }
+}

@@ -1,0 +1,139 @@
+//! What a version of a package says of others: deb-control(5), and chapter 7 of the Debian Policy.
+
+use crate::packages::others::compare;
+use std::cmp::Ordering;
+
+/// Sections whose dependencies apt counts as wanted for their own sake (`APT::Never-MarkAuto-Sections`, as Debian and Ubuntu set it).
+const COLLECTING: [&str; 2] = ["metapackages", "tasks"];
+
+/// A package as another one names it: `libc6 (>= 2.34)`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Relation {
+    pub(super) name: String,
+    /// The operator and the version, if not every version will do.
+    pub(super) bound: Option<(String, String)>,
+}
+
+/// Packages of which one is enough, the preferred first.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Need {
+    pub(super) any: Vec<Relation>,
+    /// Whether it is only recommended.
+    pub(super) recommended: bool,
+}
+
+/// One version of a package.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Control {
+    pub(super) name: String,
+    pub(super) version: String,
+    pub(super) needs: Vec<Need>,
+    pub(super) provides: Vec<Relation>,
+    /// What it conflicts with or breaks.
+    excludes: Vec<Relation>,
+    /// The name and the version of its source package.
+    pub(super) source: (String, String),
+    /// Whether it only collects others.
+    pub(super) is_metapackage: bool,
+}
+
+impl Relation {
+    /// Parses `python3:any (>= 3.9)`, leaving out the architecture.
+    fn parse(text: &str) -> Relation {
+        let (name, bound) = text.split_once('(').map_or((text, None), |(name, rest)| (name, rest.split(')').next()));
+        let bound = bound.map(str::trim).map(|bound| {
+            let version = bound.trim_start_matches(['<', '=', '>']);
+            (bound[..bound.len() - version.len()].to_owned(), version.trim().to_owned())
+        });
+        Relation { name: name.trim().split(':').next().unwrap_or_default().to_owned(), bound }
+    }
+
+    /// Whether this version of the named package will do.
+    pub(super) fn accepts(&self, version: &str) -> bool {
+        let Some((operator, bound)) = &self.bound else { return true };
+        // `<` and `>` are old ways to write `<=` and `>=`.
+        match compare(version, bound) {
+            Ordering::Less => operator.starts_with('<'),
+            Ordering::Equal => !matches!(operator.as_str(), "<<" | ">>"),
+            Ordering::Greater => operator.starts_with('>'),
+        }
+    }
+}
+
+impl Control {
+    /// A version of which nothing else is known.
+    pub(super) fn bare(name: &str, version: &str) -> Control {
+        Control { name: name.into(), version: version.into(), source: (name.into(), version.into()), ..Control::default() }
+    }
+
+    /// Parses one paragraph of `apt-cache show`.
+    pub(super) fn parse(paragraph: &str) -> Control {
+        let field = |name: &str| {
+            let mut lines = paragraph.lines();
+            let first = lines.find_map(|line| line.split_once(':').filter(|(key, _)| key.eq_ignore_ascii_case(name)));
+            let folded = lines.take_while(|line| line.starts_with([' ', '\t']));
+            first.map(|(_, value)| value).into_iter().chain(folded).collect::<String>().trim().to_owned()
+        };
+        let entries = |name: &str| field(name).split(',').filter(|entry| !entry.trim().is_empty()).map(str::to_owned).collect::<Vec<_>>();
+        let relations = |name: &str| entries(name).iter().map(|entry| Relation::parse(entry)).collect::<Vec<_>>();
+        let mut control = Control::bare(&field("Package"), &field("Version"));
+        for (kind, recommended) in [("Pre-Depends", false), ("Depends", false), ("Recommends", true)] {
+            let need = |entry: &String| Need { any: entry.split('|').map(Relation::parse).collect(), recommended };
+            control.needs.extend(entries(kind).iter().map(need));
+        }
+        control.provides = relations("Provides");
+        control.excludes = [relations("Conflicts"), relations("Breaks")].concat();
+        if let Some(Relation { name, bound }) = relations("Source").pop() {
+            control.source = (name, bound.map_or_else(|| control.version.clone(), |(_, version)| version));
+        }
+        control.is_metapackage = COLLECTING.contains(&field("Section").rsplit('/').next().unwrap_or_default());
+        control
+    }
+
+    /// Whether it is the package that `relation` names, or provides it. Where a version is asked for, only a provided version counts.
+    pub(super) fn meets(&self, relation: &Relation) -> bool {
+        let will_do = |own: &Relation| own.bound.as_ref().map_or(relation.bound.is_none(), |(_, version)| relation.accepts(version));
+        (self.name == relation.name && relation.accepts(&self.version))
+            || self.provides.iter().any(|own| own.name == relation.name && will_do(own))
+    }
+
+    /// Whether the two cannot be on one host.
+    pub(super) fn clashes_with(&self, other: &Control) -> bool {
+        let excludes = |one: &Control, two: &Control| one.excludes.iter().any(|relation| two.meets(relation));
+        self.name != other.name && (excludes(self, other) || excludes(other, self))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn versions_are_bounded_as_the_policy_says() {
+        for (text, accepted) in [
+            ("a", [true, true, true]),
+            ("a (<< 2)", [true, false, false]),
+            ("a (<= 2)", [true, true, false]),
+            ("a (= 2)", [false, true, false]),
+            ("a:any (>= 2)", [false, true, true]),
+            (" a(>>2) ", [false, false, true]),
+            ("a (< 2)", [true, true, false]),
+        ] {
+            let relation = Relation::parse(text);
+            assert_eq!((relation.name.as_str(), ["2~rc1", "2", "1:1"].map(|version| relation.accepts(version))), ("a", accepted), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_package_meets_what_it_is_or_provides() {
+        let post = Control::parse(
+            "Package: post\nSource: mail (3)\nVersion: 3+b1\nprovides: mta,\n api (= 7)\nConflicts: mta\nSection: universe/metapackages\n",
+        );
+        let met = ["post", "post (>> 3)", "post (<< 3)", "mta", "mta (>= 1)", "api (>= 7)", "api (>> 7)"];
+        assert_eq!(met.map(|text| post.meets(&Relation::parse(text))), [true, true, false, true, false, true, false]);
+        assert_eq!((&post.source, post.is_metapackage), (&("mail".into(), "3".into()), true));
+        let other = Control::parse("Package: other\nVersion: 1\nProvides: mta\n");
+        assert!(post.clashes_with(&other) && other.clashes_with(&post));
+        assert!(!post.clashes_with(&post) && !post.clashes_with(&Control::bare("tool", "1")));
+    }
+}

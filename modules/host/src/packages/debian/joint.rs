@@ -1,0 +1,283 @@
+//! One transaction of apt for the packages of several tasks, and the share that each task has in it.
+//!
+//! apt tells what comes and goes, but not for whose sake. That follows from what the packages say of each other. Where apt could have decided
+//! otherwise for one task alone, that task gets no share, and apt is asked for it by itself.
+
+use super::apt::plain;
+use super::control::{Control, Need, Relation};
+use super::dpkg::{Installed, parse_simulation};
+use crate::Command;
+use crate::packages::others::compare;
+use crate::packages::{Packages, Step};
+use protocol::outcome::ModuleError;
+use std::collections::{BTreeSet, HashMap, HashSet};
+
+/// How many packages are asked for at once.
+pub(super) const MOST: usize = 200;
+/// From this version on, apt upgrades what is installed of a source package along with any other part of it (apt's changelog).
+const UPGRADES_BY_SOURCE: &str = "2.5.2";
+
+/// What apt would do for the packages of several tasks.
+#[derive(Debug, Default)]
+pub(super) struct Joint {
+    /// The packages that tasks asked for.
+    pub(super) asked: HashSet<String>,
+    /// What was installed before, with its version, and what that provides.
+    installed: HashMap<String, String>,
+    provided: HashSet<String>,
+    /// What comes, is upgraded or goes, in apt's order; nothing where it cannot be shared out.
+    touched: Vec<Touched>,
+    /// Whether recommended packages come too.
+    recommends: bool,
+}
+
+/// A package that comes, is upgraded or goes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Touched {
+    name: String,
+    before: Option<Control>,
+    after: Option<Control>,
+    /// The lines of a simulation that tell of it.
+    lines: Vec<String>,
+}
+
+/// The places in [`Joint::touched`] of what is one task's.
+pub(super) type Share = BTreeSet<usize>;
+
+/// Whether a task names a package and nothing else of it (Debian Policy 5.6.1).
+pub(super) fn is_plain(name: &str) -> bool {
+    name.len() > 1 && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '+' | '-' | '.'))
+}
+
+/// Returns how many packages apt says that it leaves without their upgrade.
+pub(super) fn not_upgraded(said: &str) -> usize {
+    let count = |line: &str| line.strip_suffix(" not upgraded.")?.rsplit(' ').next()?.parse().ok();
+    said.lines().find_map(count).unwrap_or_default()
+}
+
+impl Joint {
+    /// Parses steps as `apt-get --simulate` prints them. Nothing can be shared out if there is a downgrade or another architecture.
+    fn parse(said: &str, asked: &[&str], installed: &Installed) -> Joint {
+        let mut lines: HashMap<&str, Vec<String>> = HashMap::new();
+        for line in said.lines() {
+            if let ["Inst" | "Conf" | "Remv" | "Purg", name, ..] = line.split_whitespace().collect::<Vec<_>>()[..] {
+                lines.entry(name).or_default().push(line.into());
+            }
+        }
+        let touch = |step: Step| {
+            let is_downgrade = step.before.as_ref().zip(step.after.as_ref()).is_some_and(|(before, after)| compare(before, after).is_gt());
+            let [before, after] = [&step.before, &step.after].map(|version| Some(Control::bare(&step.name, version.as_ref()?)));
+            Some(Touched { lines: lines.get(step.name.as_str())?.clone(), name: step.name, before, after }).filter(|_| !is_downgrade)
+        };
+        let is_native = lines.keys().all(|name| !name.contains(':'));
+        let touched = parse_simulation(said).into_iter().map(touch).collect::<Option<_>>().filter(|_| is_native).unwrap_or_default();
+        let asked = asked.iter().map(ToString::to_string).collect();
+        Joint { asked, installed: installed.with_unfinished(), provided: installed.provided.clone(), touched, recommends: false }
+    }
+
+    /// Returns the versions that come or go.
+    fn versions(&self) -> impl Iterator<Item = &Control> {
+        self.touched.iter().flat_map(|touched| touched.before.iter().chain(&touched.after))
+    }
+
+    /// Fills in what these versions say of other packages, from the output of `apt-cache show`.
+    fn learn(&mut self, shown: &str) {
+        let controls = shown.split("\n\n").map(Control::parse);
+        let mut controls: HashMap<_, _> = controls.map(|control| ((control.name.clone(), control.version.clone()), control)).collect();
+        for known in self.touched.iter_mut().flat_map(|touched| touched.before.iter_mut().chain(&mut touched.after)) {
+            if let Some(control) = controls.remove(&(known.name.clone(), known.version.clone())) {
+                *known = control;
+            }
+        }
+    }
+
+    /// Gives up sharing out if apt does something for a reason that is not known here: no task would tell of it.
+    fn require_reasons(&mut self) {
+        let asked: Vec<&str> = self.asked.iter().map(String::as_str).filter(|name| self.place(name).is_some()).collect();
+        let is_explained = match self.share_of(&asked, |_| false) {
+            Some(all) => all.len() == self.touched.len(),
+            // A task for which apt has a choice is asked for by itself, and hears of all that is new then.
+            None => self.touched.iter().all(|touched| touched.before.is_none()),
+        };
+        if !is_explained {
+            self.touched.clear();
+        }
+    }
+
+    /// Whether the transaction still fits a host that has these packages: nothing but parts of it has happened since.
+    pub(super) fn fits(&self, there: &HashMap<String, String>) -> bool {
+        let after = |name: &str| self.place(name.split(':').next().unwrap_or_default()).map(|at| &self.touched[at].after);
+        let has_come =
+            |name: &str, version: &String| after(name).is_some_and(|after| after.as_ref().is_some_and(|a| a.version == *version));
+        self.installed.keys().all(|name| there.contains_key(name) || after(name).is_some_and(Option::is_none))
+            && there.iter().all(|(name, version)| self.installed.get(name) == Some(version) || has_come(name, version))
+    }
+
+    /// Returns the version that a package had before the transaction.
+    pub(super) fn version_before(&self, name: &str) -> Option<&String> {
+        self.installed.get(name)
+    }
+
+    /// Returns how many packages the transaction touches.
+    pub(super) fn len(&self) -> usize {
+        self.touched.len()
+    }
+
+    fn place(&self, name: &str) -> Option<usize> {
+        self.touched.iter().position(|touched| touched.name == name)
+    }
+
+    /// Whether a package that the transaction brings counts as wanted for its own sake even if no task names it.
+    pub(super) fn is_collected(&self, name: &str, is_done: impl Fn(&str) -> bool) -> bool {
+        let collecting = self.touched.iter().filter_map(|touched| touched.after.as_ref()).filter(|control| control.is_metapackage);
+        collecting
+            .filter(|control| is_done(&control.name))
+            .flat_map(|control| &control.needs)
+            .flat_map(|need| &need.any)
+            .any(|any| any.name == name)
+    }
+
+    /// Whether a need is met once the transaction has dealt with the packages for which `is_done` holds.
+    fn is_met(&self, need: &Need, is_done: &dyn Fn(&str) -> bool) -> bool {
+        need.any.iter().any(|relation| {
+            let meets = |control: &Option<Control>| control.as_ref().is_some_and(|control| control.meets(relation));
+            if self.touched.iter().any(|touched| meets(if is_done(&touched.name) { &touched.after } else { &touched.before })) {
+                return true;
+            }
+            let name = relation.name.as_str();
+            let stays = || is_done(name) || self.installed.get(name).is_some_and(|version| relation.accepts(version));
+            let was_provider = |touched: &Touched| touched.before.iter().flat_map(|before| &before.provides).any(|own| own.name == name);
+            let is_provided = self.provided.contains(name) && !self.touched.iter().any(was_provider);
+            if self.place(name).is_some() { is_provided && relation.bound.is_none() } else { is_provided || stays() }
+        })
+    }
+
+    /// Whether apt tries to meet a need of a version that comes. A recommendation that the host did without stays unmet at an upgrade.
+    fn counts(&self, need: &Need, touched: &Touched) -> bool {
+        let is_same = |old: &&Need| old.recommended && old.any.iter().any(|old| need.any.iter().any(|new| new.name == old.name));
+        let mut earlier = touched.before.iter().flat_map(|before| &before.needs).filter(is_same);
+        !need.recommended || (self.recommends && earlier.all(|old| self.is_met(old, &|_| false)))
+    }
+
+    /// Returns the place of what apt has brought for a need, or `Some(None)` if it is only recommended and not to be had. Returns `None` if
+    /// apt might have taken another package for one task alone.
+    fn chosen_for(&self, need: &Need) -> Option<Option<usize>> {
+        let able = |relation: &Relation| {
+            let meets = |at: &usize| self.touched[*at].after.as_ref().is_some_and(|after| after.meets(relation));
+            (0..self.touched.len()).filter(meets).collect::<Vec<_>>()
+        };
+        let Some((rank, found)) = need.any.iter().map(able).enumerate().find(|(_, found)| !found.is_empty()) else {
+            return need.recommended.then_some(None);
+        };
+        let direct = self.place(&need.any[rank].name).filter(|at| found.contains(at));
+        let chosen = direct.or(if let [only] = found[..] { Some(only) } else { None })?;
+        // Without the task that asks for it by name, apt might have taken another one.
+        let is_preferred = rank == 0 && direct.is_some();
+        (is_preferred || !self.asked.contains(&self.touched[chosen].name)).then_some(Some(chosen))
+    }
+
+    /// Whether the installed version of `other` cannot stay once apt has dealt with `cause`.
+    fn displaces(&self, cause: &Touched, other: &Touched, is_done: &dyn Fn(&str) -> bool) -> bool {
+        let Some(installed) = &other.before else { return false };
+        let clashes = cause.after.as_ref().is_some_and(|after| after.clashes_with(installed));
+        let was_met = |need: &&Need| cause.before.as_ref().is_some_and(|before| need.any.iter().any(|relation| before.meets(relation)));
+        let loses = installed.needs.iter().filter(|need| !need.recommended).filter(was_met).any(|need| !self.is_met(need, is_done));
+        let is_sibling = cause.after.as_ref().zip(other.after.as_ref()).is_some_and(|(one, two)| one.source == two.source);
+        clashes || loses || (is_sibling && self.installed.get("apt").is_some_and(|apt| compare(apt, UPGRADES_BY_SOURCE).is_ge()))
+    }
+
+    /// Returns the share of a task that asks for the new packages `own`: these, and what has to come or go with them. `is_done` tells which
+    /// packages earlier tasks have dealt with. Returns `None` if the transaction does not show what apt would do for the task alone.
+    pub(super) fn share_of(&self, own: &[&str], is_done: impl Fn(&str) -> bool) -> Option<Share> {
+        let is_new = |at: &usize| self.touched[*at].before.is_none();
+        let mut share: Share = own.iter().map(|name| self.place(name).filter(is_new)).collect::<Option<_>>()?;
+        let mut names: HashSet<&str> = share.iter().map(|at| self.touched[*at].name.as_str()).collect();
+        let mut left: Vec<usize> = share.iter().copied().collect();
+        while let Some(at) = left.pop() {
+            let cause = &self.touched[at];
+            for need in cause.after.iter().flat_map(|after| &after.needs).filter(|need| self.counts(need, cause)) {
+                if !self.is_met(need, &|name| names.contains(name) || is_done(name))
+                    && let Some(chosen) = self.chosen_for(need)?
+                    && share.insert(chosen)
+                {
+                    names.insert(&self.touched[chosen].name);
+                    left.push(chosen);
+                }
+            }
+            for (at, other) in self.touched.iter().enumerate().filter(|(_, other)| other.before.is_some()) {
+                let is_done = |name: &str| names.contains(name) || is_done(name);
+                if !is_done(&other.name) && self.displaces(cause, other, &is_done) {
+                    share.insert(at);
+                    names.insert(&other.name);
+                    left.push(at);
+                }
+            }
+        }
+        Some(share)
+    }
+
+    /// Returns the steps of a share.
+    pub(super) fn steps(&self, share: &Share) -> Vec<Step> {
+        parse_simulation(&self.printed(share, &[], 0))
+    }
+
+    /// Builds the output that `apt-get --simulate` would print for a share, of which `own` were asked for. `not_upgraded` is apt's count for
+    /// the whole transaction.
+    pub(super) fn printed(&self, share: &Share, own: &[&str], not_upgraded: usize) -> String {
+        let touched = || share.iter().map(|at| &self.touched[*at]);
+        let named = |is: &dyn Fn(&Touched) -> bool| touched().filter(|one| is(one)).map(|one| one.name.as_str()).collect::<BTreeSet<_>>();
+        let is_upgraded = |one: &Touched| one.before.is_some() && one.after.is_some();
+        let (new, upgraded, removed) = (named(&|one| one.before.is_none()), named(&is_upgraded), named(&|one| one.after.is_none()));
+        let additional = named(&|one| one.after.is_some() && !own.contains(&one.name.as_str()));
+        let mut said = String::new();
+        for (title, names) in [
+            ("additional packages will be installed", &additional),
+            ("packages will be REMOVED", &removed),
+            ("NEW packages will be installed", &new),
+            ("packages will be upgraded", &upgraded),
+        ] {
+            if !names.is_empty() {
+                said += &format!("The following {title}:\n  {}\n", names.iter().copied().collect::<Vec<_>>().join(" "));
+            }
+        }
+        let left = not_upgraded + self.touched.iter().filter(|one| is_upgraded(one)).count() - upgraded.len();
+        said +=
+            &format!("{} upgraded, {} newly installed, {} to remove and {left} not upgraded.\n", upgraded.len(), new.len(), removed.len());
+        let (last, first): (Vec<&String>, Vec<&String>) = touched().flat_map(|one| &one.lines).partition(|line| line.starts_with("Conf"));
+        first.into_iter().chain(last).fold(said, |said, line| said + line + "\n")
+    }
+}
+
+impl Packages<'_> {
+    /// Reads the steps `said` that `command` would take for the packages `asked`, and looks up what these packages say of each other.
+    pub(super) fn joint(&mut self, said: &str, asked: &[&str], command: &[String]) -> Result<Joint, ModuleError> {
+        let mut joint = Joint::parse(said, asked, &*self.dpkg()?);
+        if joint.touched.is_empty() {
+            return Ok(joint);
+        }
+        let names = joint.versions().map(|control| format!("{}={}", control.name, control.version));
+        let argv = ["apt-cache".to_string()].into_iter().chain(self.lists_of_apt()?).chain(["show".into(), "--".into()]).chain(names);
+        let shown = self.host.query(&Command { environment: plain(), ..Command::new(argv) })?;
+        joint.learn(&shown.text());
+        let are_recommended = joint.versions().flat_map(|control| &control.needs).any(|need| need.recommended);
+        joint.recommends = are_recommended && self.takes_recommended(command)?;
+        joint.require_reasons();
+        Ok(joint)
+    }
+
+    /// Whether recommended packages come too: as the command says, else as the host is configured.
+    fn takes_recommended(&mut self, words: &[String]) -> Result<bool, ModuleError> {
+        if words.iter().any(|word| word == "--no-install-recommends") {
+            return Ok(false);
+        }
+        if words.iter().any(|word| word == "APT::Install-Recommends=yes") {
+            return Ok(true);
+        }
+        let command = Command::new(["apt-config", "shell", "RECOMMENDS", "APT::Install-Recommends/b"]);
+        // It is on unless configured otherwise: then nothing is printed.
+        Ok(!self.host.query(&Command { environment: plain(), ..command })?.text().contains("'false'"))
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests;
