@@ -112,6 +112,9 @@ impl Output {
     }
 }
 
+/// For how long a plan takes an answer for true. What changes by itself shows after that, also where a task looks again and again.
+pub(crate) const TRUE_FOR: Duration = Duration::from_secs(10);
+
 /// What a program said that several tasks ask.
 #[derive(Debug)]
 pub(crate) struct Answer {

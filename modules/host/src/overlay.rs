@@ -5,6 +5,7 @@ pub mod makers;
 mod package_archive;
 mod package_lists;
 mod package_names;
+mod searches;
 
 use crate::formats::path_serialization;
 use crate::large_content::LargeContent;
@@ -44,6 +45,9 @@ pub struct Overlay {
     /// Whether what services make when they start counts for now.
     #[serde(skip)]
     pub(crate) heeds_starts: bool,
+    /// What was searched for since the last change.
+    #[serde(skip)]
+    pub(crate) searches: Vec<searches::Search>,
     /// Whether a task of the plan changes something, or may.
     pub is_begun: bool,
 }

@@ -100,6 +100,13 @@ impl Name {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    // Relative paths lead elsewhere from another folder.
+    let question = format!("{args:?} {:?}", std::env::current_dir().ok());
+    host.search_once(question, |host| search(args, host))
+}
+
+/// Walks through the task's paths, and returns what fits.
+fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let names = |sources: &[String]| -> Result<Vec<Name>, ModuleError> {
         let read = |source: &String| match args.use_regex {
             // Python's `match` begins at the beginning.
@@ -307,6 +314,26 @@ mod tests {
         bench.law(&crate::files::file::MODULE, json!({"path": path, "mode": "0600"}));
         bench.law(&crate::commands::command::MODULE, json!({"argv": ["rm", path], "removes": path}));
         assert!(!name.exists());
+    }
+
+    #[test]
+    fn a_plan_searches_once_until_a_task_would_change_something() {
+        let mut bench = Bench::new();
+        let matched = |bench: &mut Bench, live: bool, patterns: &str| {
+            let outcome = bench.run(live, &MODULE, json!({"paths": "/scratch", "patterns": patterns})).result.unwrap();
+            outcome.returns.get("matched").and_then(Value::as_int).unwrap()
+        };
+        bench.write("a", "");
+        assert_eq!(matched(&mut bench, false, "*"), 1);
+        bench.write("b", "");
+        assert_eq!([matched(&mut bench, false, "*"), matched(&mut bench, false, "?")], [1, 2], "only the same search is spared");
+        bench.run(false, &crate::files::file::MODULE, json!({"path": "/scratch/c", "state": "touch"})).result.unwrap();
+        assert_eq!(matched(&mut bench, false, "*"), 3);
+        bench.run(false, &crate::files::file::MODULE, json!({"path": "/scratch/c", "state": "absent"})).result.unwrap();
+        assert_eq!(matched(&mut bench, false, "*"), 2);
+        assert_eq!(matched(&mut bench, true, "*"), 2);
+        bench.write("d", "");
+        assert_eq!([matched(&mut bench, true, "*"), matched(&mut bench, false, "*")], [3, 3], "an apply looks each time");
     }
 
     #[test]

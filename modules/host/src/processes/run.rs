@@ -2,16 +2,13 @@
 
 use crate::Host;
 use crate::command::gate::{Gate, Passage};
-use crate::command::{Answer, Command, Output, Surroundings};
+use crate::command::{Answer, Command, Output, Surroundings, TRUE_FOR};
 use crate::files::{FileKind, Stat};
 use crate::overlay::makers::{HostObject, PossibleEffects};
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
-
-/// For how long a plan takes an answer for true. What changes by itself shows after that, also where a task looks again and again.
-const TRUE_FOR: Duration = Duration::from_secs(10);
+use std::time::Instant;
 
 impl Host {
     /// Runs a program that changes nothing; in plans too.
