@@ -192,24 +192,29 @@ impl Joint {
         let is_new = |at: &usize| self.touched[*at].before.is_none();
         let mut share: Share = own.iter().map(|name| self.place(name).filter(is_new)).collect::<Option<_>>()?;
         let mut names: HashSet<&str> = share.iter().map(|at| self.touched[*at].name.as_str()).collect();
-        let mut left: Vec<usize> = share.iter().copied().collect();
-        while let Some(at) = left.pop() {
-            let cause = &self.touched[at];
-            for need in cause.after.iter().flat_map(|after| &after.needs).filter(|need| self.counts(need, cause)) {
-                if !self.is_met(need, &|name| names.contains(name) || is_done(name))
-                    && let Some(chosen) = self.chosen_for(need)?
-                    && share.insert(chosen)
-                {
-                    names.insert(&self.touched[chosen].name);
-                    left.push(chosen);
+        // What has to give way is looked for only when all that is needed has come, which may take its place.
+        let (mut needy, mut causes): (Vec<usize>, Vec<usize>) = (share.iter().copied().collect(), Vec::new());
+        loop {
+            while let Some(at) = needy.pop() {
+                let touched = &self.touched[at];
+                for need in touched.after.iter().flat_map(|after| &after.needs).filter(|need| self.counts(need, touched)) {
+                    if !self.is_met(need, &|name| names.contains(name) || is_done(name))
+                        && let Some(chosen) = self.chosen_for(need)?
+                        && share.insert(chosen)
+                    {
+                        names.insert(&self.touched[chosen].name);
+                        needy.push(chosen);
+                    }
                 }
+                causes.push(at);
             }
+            let Some(cause) = causes.pop() else { break };
             for (at, other) in self.touched.iter().enumerate().filter(|(_, other)| other.before.is_some()) {
                 let is_done = |name: &str| names.contains(name) || is_done(name);
-                if !is_done(&other.name) && self.displaces(cause, other, &is_done) {
+                if !is_done(&other.name) && self.displaces(&self.touched[cause], other, &is_done) {
                     share.insert(at);
                     names.insert(&other.name);
-                    left.push(at);
+                    needy.push(at);
                 }
             }
         }

@@ -83,6 +83,16 @@ fn upgrades_and_removals_belong_to_the_task_that_causes_them() {
 }
 
 #[test]
+fn a_package_stays_if_another_takes_the_place_of_what_it_needs() {
+    let said = "Remv a [1]\nRemv b [1]\nRemv tls [1]\nInst a64 (2 s [all])\nInst b64 (2 s [all])\nInst c (2 s [all])\nInst one (1 s [all])\n\
+        Inst two (1 s [all])\n";
+    let shown = "Package: tls\nVersion: 1\nDepends: b\n\nPackage: one\nVersion: 1\nDepends: c, a64\n\nPackage: c\nVersion: 2\nDepends: b64\n\n\
+        Package: a64\nVersion: 2\nBreaks: a, b (<< 2)\n\nPackage: b64\nVersion: 2\nProvides: b (= 2)\n\nPackage: two\nVersion: 1\nBreaks: tls\n";
+    let joint = joint(said, shown, &["one", "two"], &["a 1", "b 1", "tls 1"]);
+    assert_eq!(share(&joint, "one", &[]).as_deref(), Some("a b a64 b64 c one"));
+}
+
+#[test]
 fn nothing_is_shared_out_if_a_step_has_no_known_reason() {
     assert_eq!(changing("2.4.5").len(), 0, "that apt does not upgrade `lib-doc` for its source's sake");
     for line in ["Remv nano [7.2-1]", "Inst curl [7.88-1] (7.88-2 s [amd64])", "Inst other (1 s [all])", "Inst libx:i386 (1.0 s [i386])"] {
