@@ -4,19 +4,21 @@ use super::compression::{Compression, Link};
 use super::contents::Contents;
 use super::startup::executable::{Executable, Form};
 use modules::wire::{self, FRAME_LIMIT, FULL_AGENT, FromAgent, PIECE, ToAgent};
-use std::io::{self, Read};
+use std::io::{self, BufRead, BufReader, Read};
 use std::sync::Arc;
 use std::time::Instant;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::mpsc;
 
+/// Up to this size, frames that are ready are joined for one write. Pieces of content are not worth copying for that.
+const JOINED: usize = 64 << 10;
+
 /// Writes frames until nobody can send any more or the input is to be closed.
 pub(super) async fn write(mut stdin: Box<dyn AsyncWrite + Send + Unpin>, mut frames: mpsc::Receiver<Vec<u8>>, link: Arc<Link>) {
     while let Some(mut frame) = frames.recv().await {
         let mut is_over = frame.is_empty();
-        // Further frames that are ready are written at the same time.
         while !is_over
-            && frame.len() < PIECE
+            && frame.len() < JOINED
             && let Ok(next) = frames.try_recv()
         {
             is_over = next.is_empty();
@@ -52,29 +54,28 @@ pub(super) async fn frame(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Opt
 
 /// Sends content in pieces, which are read on the way. For more than `most` bytes, only the size is sent.
 pub(super) fn send_content(contents: &Contents, hash: String, most: u64, frames: &mpsc::Sender<Vec<u8>>, mut compression: Compression) {
-    let mut send = |message: &ToAgent| wire::encode(message).is_ok_and(|frame| frames.blocking_send(compression.frame(frame)).is_ok());
-    let read = |reader: &mut Box<dyn Read + Send>| {
-        let mut data = Vec::new();
-        reader.take(PIECE as u64).read_to_end(&mut data).map(|_| data).map_err(|e| e.to_string())
-    };
-    let failed = contents.reader(&hash).and_then(|(size, mut reader)| {
+    let send = |frame: io::Result<Vec<u8>>| frame.is_ok_and(|frame| frames.blocking_send(frame).is_ok());
+    let failed = contents.reader(&hash).and_then(|(size, reader)| {
         if size > most {
-            send(&ToAgent::LargeBlob { hash: hash.clone(), size });
+            send(wire::encode(&ToAgent::LargeBlob { hash: hash.clone(), size }));
             return Ok(());
         }
-        let mut data = read(&mut reader)?;
+        let mut reader = BufReader::new(reader);
         loop {
-            // Reads one piece ahead, to know which is the last.
-            let next = if data.len() < PIECE { Vec::new() } else { read(&mut reader)? };
-            let last = next.is_empty();
-            if !send(&ToAgent::Blob { hash: hash.clone(), data, last }) || last {
+            let piece = compression.piece() as u64;
+            let mut data = Vec::with_capacity(size.min(piece) as usize);
+            let read = reader.by_ref().take(piece).read_to_end(&mut data).and_then(|_| reader.fill_buf());
+            let (last, length) = (read.map_err(|e| e.to_string())?.is_empty(), data.len());
+            let frame = wire::encode_with_room(&ToAgent::Blob { hash: hash.clone(), data, last }, length);
+            if !send(frame.map(|frame| compression.frame(frame))) || last {
                 return Ok(());
             }
-            data = next;
+            // The next piece is read while this one is written, and no sooner: a full queue of pieces for each host would fill the memory.
+            drop(tokio::runtime::Handle::current().block_on(frames.reserve_many(frames.max_capacity())));
         }
     });
     if let Err(why) = failed {
-        send(&ToAgent::NoBlob { hash, why });
+        send(wire::encode(&ToAgent::NoBlob { hash, why }));
     }
 }
 

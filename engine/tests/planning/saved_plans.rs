@@ -372,3 +372,22 @@ fn templates_are_shown_but_for_what_depends_on_the_unknown() {
     assert!(applied.starts_with("exit 0\n"), "{applied}");
     assert!(site.read("out/b.conf").contains("server b\nport = 80\nkey = x\n"));
 }
+
+#[test]
+fn later_tasks_read_a_large_file_that_the_plan_copies_to_this_machine() {
+    let site = Site::new();
+    let large = "a line\n".repeat(100_000);
+    site.write("large", &large);
+    site.write("out/b", "smaller\n");
+    let tasks = r#"
+    - copy: {src: large, dest: "{{ copy }}"}
+    - copy: {dest: "{{ copy }}.length", content: "{{ lookup('file', copy, rstrip=false) | length }}"}
+    - copy: {src: "{{ copy }}", dest: "{{ copy }}.again"}"#;
+    let copy = "{{ playbook_dir }}/out/{{ inventory_hostname }}";
+    site.write("site.yaml", &format!("- hosts: all\n  gather_facts: false\n  vars: {{copy: '{copy}'}}\n  tasks:{tasks}\n"));
+    let planned = site.engine(&["plan", "-i", "hosts", "--out", "plan.json"]);
+    assert!(planned.contains("\"700000\"") && !planned.contains("known after apply"), "{planned}");
+    let applied = site.engine(&["apply", "plan.json"]);
+    assert!(applied.starts_with("exit 0\n"), "{applied}");
+    assert!(["out/a.again", "out/b.again"].iter().all(|name| site.read(name) == large) && site.read("out/b.length") == "700000");
+}

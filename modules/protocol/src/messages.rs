@@ -11,7 +11,7 @@ use crate::outcome::Failure;
 use crate::value::Map;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-pub use frames::{FRAME_LIMIT, PIECE, compressed, decode, encode, read_frame, write_frame};
+pub use frames::{FRAME_LIMIT, PIECE, compressed, decode, encode, encode_with_room, read_frame, write_frame};
 pub use request::{QueuePosition, Request, ReviewedPackages, RollbackTimer, Step, Undo};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;

@@ -15,9 +15,12 @@ struct Planned {
     makers: Vec<Maker>,
 }
 
+/// Gives the content of a planned file when somebody reads it.
+type Content = Box<dyn Fn() -> io::Result<Vec<u8>> + Send + Sync>;
+
 enum State {
     File {
-        content: Vec<u8>,
+        content: Content,
         secret: bool,
     },
     Folder,
@@ -69,7 +72,12 @@ pub fn forget() {
 
 /// Records that a task makes a file with this content.
 pub fn file(path: &Path, content: Vec<u8>, secret: bool) {
-    write().paths.insert(absolute_path(path), State::File { content, secret });
+    file_from(path, move || Ok(content.clone()), secret);
+}
+
+/// Records that a task makes a file whose content is kept elsewhere. Most are never read, so `content` is called only then.
+pub fn file_from(path: &Path, content: impl Fn() -> io::Result<Vec<u8>> + Send + Sync + 'static, secret: bool) {
+    write().paths.insert(absolute_path(path), State::File { content: Box::new(content), secret });
 }
 
 /// Records that a task makes a folder.
@@ -151,14 +159,14 @@ pub fn matching(pattern: &Path, found: Vec<PathBuf>, fits: &dyn Fn(&str) -> bool
 /// Returns the content that the plan writes to a file, and whether it is secret; `None` if the plan has no content for it.
 ///
 /// # Errors
-/// A file that the plan removes.
+/// A file that the plan removes, or whose content cannot be read any more.
 pub fn content(path: &Path) -> io::Result<Option<(Vec<u8>, bool)>> {
     let planned = read();
     if planned.paths.is_empty() {
         return Ok(None);
     }
     match planned.nearest(&absolute_path(path)) {
-        Some((true, State::File { content, secret })) => Ok(Some((content.clone(), *secret))),
+        Some((true, State::File { content, secret })) => Ok(Some((content()?, *secret))),
         Some((_, State::Gone(_))) => Err(io::ErrorKind::NotFound.into()),
         _ => Ok(None),
     }

@@ -7,8 +7,10 @@ use crate::transport::ConnectionKind;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use modules::change::{Action, Change};
+use modules::host::files::content::wanted::parse_shown_digest;
 use modules::value::{Map, Value};
 use modules::wire::{Request, Response, Status};
+use std::io;
 use std::path::Path;
 
 /// So many files of a task are kept one by one. What further ones hold counts as unknown.
@@ -60,6 +62,10 @@ pub(crate) async fn heed(ctx: &TaskContext<'_>, target: &Target, words: Option<C
             // Only its attributes change.
             ("file", Action::Update) if !change.fields.iter().any(|field| field.name == "content") => {}
             ("file" | "link", _) if files > FILES => planned::leave_open(path, &name),
+            ("file", _) if let Some(hash) = sent_from_here(ctx, change, words.as_ref()) => {
+                let contents = ctx.run.remotes.contents().clone();
+                planned::file_from(path, move || contents.bytes(&hash).map_err(|error| io::Error::other(error.summary)), secret);
+            }
             ("file" | "link", _) => match content(ctx, target, path).await {
                 Some(content) => planned::file(path, content, secret),
                 None => planned::leave_open(path, &name),
@@ -76,6 +82,15 @@ pub(crate) async fn heed(ctx: &TaskContext<'_>, target: &Target, words: Option<C
 /// Returns true if a change that is not about files may still create some.
 fn makes_files(change: &Change) -> bool {
     change.action == Action::Run || change.starts() || matches!(change.kind.as_str(), "package" | "archive")
+}
+
+/// Returns the hash of a file's planned content if the run has that content itself, so that it need not come back from each agent.
+fn sent_from_here(ctx: &TaskContext<'_>, change: &Change, words: Option<&CommandWords>) -> Option<String> {
+    let after = &change.fields.iter().find(|field| field.name == "content")?.after;
+    let (hash, size) = parse_shown_digest(after.as_str().filter(|_| !after.has_secret())?)?;
+    // Of a file that is there, a change may show only the part that differs.
+    let is_whole = change.action == Action::Create || words.is_some_and(|words| words.0.contains(hash));
+    (is_whole && size <= MOST.unsigned_abs() && ctx.run.remotes.contents().has(hash)).then(|| hash.to_owned())
 }
 
 /// Reads a file's planned content from the agent's overlay. Returns `None` if it is unknown, unreadable or larger than `MOST`.

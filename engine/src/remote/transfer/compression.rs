@@ -6,7 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 /// After a piece that compression made no smaller, so many go as they are: what follows is likely of the same kind.
-const LEFT_ALONE: usize = 15;
+const LEFT_ALONE: usize = 60;
+
+/// The least that tells how fast a link is: less is gone at once, into buffers.
+const TELLING: usize = PIECE / 4;
 
 /// What is known of the link to a host.
 #[derive(Debug)]
@@ -44,8 +47,7 @@ impl Link {
 
     /// Records that sending `bytes` took this long, to estimate the link's speed. Small writes are ignored.
     pub(in crate::remote) fn sent(&self, bytes: usize, took: Duration) {
-        // Less is gone at once, into buffers.
-        if bytes >= PIECE / 4 {
+        if bytes >= TELLING {
             self.sending.note(bytes, took);
         }
     }
@@ -67,6 +69,11 @@ pub(in crate::remote) struct Compression {
 impl Compression {
     pub(in crate::remote) fn new(link: Arc<Link>) -> Compression {
         Compression { link, left_alone: 0 }
+    }
+
+    /// Returns the size of the next piece. Each host has a few in memory, so they are large only where they will shrink.
+    pub(in crate::remote) fn piece(&self) -> usize {
+        if self.left_alone == 0 && self.link.is_slow() { PIECE } else { TELLING }
     }
 
     /// Returns the frame to send: compressed if the link is slow and recent frames shrank, else unchanged.

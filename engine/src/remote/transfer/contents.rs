@@ -3,7 +3,7 @@
 use crate::error::{Diagnostic, Kind, Result};
 use crate::source::Unchanged;
 use modules::host::digest::{self, Naming};
-use modules::wire::{PIECE, SMALL, SmallBlob};
+use modules::wire::{SMALL, SmallBlob};
 use std::collections::{HashMap, VecDeque};
 use std::fs::File;
 use std::io::{self, Read};
@@ -19,6 +19,8 @@ pub struct Contents {
     texts: Mutex<VecDeque<(Arc<str>, String)>>,
 }
 
+/// So much of a file is hashed at a time; for each host, this may be going on at once.
+const HASHED: usize = 64 << 10;
 /// So many texts are told apart from new ones without hashing.
 const TEXTS: usize = 8;
 
@@ -57,7 +59,7 @@ impl Contents {
         let hash = self.files.of(path, || {
             let mut naming = Naming::default();
             // Most files are small: room for more takes longer than to read them.
-            let room = |file: &File| file.metadata().map_or(PIECE, |found| (found.len() as usize + 1).clamp(1 << 10, PIECE));
+            let room = |file: &File| file.metadata().map_or(HASHED, |found| (found.len() as usize + 1).clamp(1 << 10, HASHED));
             let named = File::open(path).and_then(|file| io::copy(&mut io::BufReader::with_capacity(room(&file), file), &mut naming));
             named.map_err(|e| crate::source::unreadable(path, &e))?;
             Ok(naming.name())
@@ -69,6 +71,10 @@ impl Contents {
             kept.insert(hash.clone(), Kept::File(path.to_owned()));
         }
         Ok(hash)
+    }
+    /// Whether content is kept under a hash.
+    pub(crate) fn has(&self, hash: &str) -> bool {
+        self.lock().contains_key(hash)
     }
     /// The bytes under a hash.
     ///

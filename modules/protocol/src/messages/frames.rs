@@ -10,7 +10,7 @@ use std::io::{self, Read, Write};
 /// The largest frame either side accepts, bytes: room for all that is kept of what a program prints. Larger content travels in several
 /// `Blob` frames.
 pub const FRAME_LIMIT: usize = 2 * OUTPUT_LIMIT + (16 << 20);
-/// The size of the pieces that content travels in.
+/// The size of the pieces that content travels in, at most.
 pub const PIECE: usize = 1 << 20;
 /// In a frame's length: its message is compressed.
 const COMPRESSED: u32 = 1 << 31;
@@ -26,8 +26,13 @@ pub fn write_frame<T: Serialize>(to: &mut impl Write, message: &T) -> io::Result
 
 /// One frame's bytes, length first.
 pub fn encode<T: Serialize>(message: &T) -> io::Result<Vec<u8>> {
+    encode_with_room(message, 0)
+}
+
+/// The same for a message that carries `content` bytes, for which room is made at once: a frame that grows is copied, and ends twice as large.
+pub fn encode_with_room<T: Serialize>(message: &T, content: usize) -> io::Result<Vec<u8>> {
     // Most messages fit.
-    let mut bytes = Vec::with_capacity(512);
+    let mut bytes = Vec::with_capacity(512 + content);
     bytes.extend([0; 4]);
     rmp_serde::encode::write_named(&mut bytes, message).map_err(io::Error::other)?;
     let length = bytes.len() - 4;

@@ -61,9 +61,14 @@ pub fn shown_digest(hash: &str, size: u64, secret: bool) -> Value {
 
 /// Whether a change shows content by its digest, and no text.
 pub fn is_shown_digest(shown: &str) -> bool {
-    let digest = shown.strip_prefix(digest::CONTENT).and_then(|rest| rest.strip_prefix(':')?.strip_suffix(" bytes)")?.split_once(" ("));
-    let is_number = |size: &str| !size.is_empty() && size.bytes().all(|byte| byte.is_ascii_digit());
-    digest.is_some_and(|(hash, size)| hash.len() == 64 && hash.bytes().all(|byte| byte.is_ascii_hexdigit()) && is_number(size))
+    parse_shown_digest(shown).is_some()
+}
+
+/// Returns the hash and the size of content that a change shows by its digest; `None` for text.
+pub fn parse_shown_digest(shown: &str) -> Option<(&str, u64)> {
+    let (hash, size) = shown.strip_prefix(digest::CONTENT)?.strip_prefix(':')?.strip_suffix(" bytes)")?.split_once(" (")?;
+    let is_digest = hash.len() == 64 && hash.bytes().all(|byte| byte.is_ascii_hexdigit()) && size.bytes().all(|byte| byte.is_ascii_digit());
+    Some((hash, size.parse().ok()?)).filter(|_| is_digest)
 }
 
 #[cfg(test)]
