@@ -17,11 +17,12 @@ const APPLY: Goal = Goal::AtMost(1.2);
 /// How many times as long as a plan ansible-core must take.
 const CHECK: Goal = Goal::AtLeast(20.0);
 
-/// Makes a repository of packages that bring many small files, as usual ones do.
-const REPOSITORY: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
+/// Makes a repository of packages that bring many small files, as usual ones do. These go into memory: on a disk, how long it takes to make
+/// them varies by more than all that is compared here.
+const REPOSITORY: &str = r#"set -e; mkdir -p /srv/repository /opt/bench; mount -t tmpfs tmpfs /opt/bench; cd "$(mktemp -d)"
 for name in $(seq COUNT); do for part in "" -common; do
-  package=bench-$name$part; mkdir -p $package/DEBIAN $package/usr/share/$package
-  for file in $(seq 200); do echo $file >$package/usr/share/$package/$file; done
+  package=bench-$name$part; mkdir -p $package/DEBIAN $package/opt/bench/$package
+  for file in $(seq 200); do echo $file >$package/opt/bench/$package/$file; done
   printf 'Package: %s\nVersion: 1.0\nArchitecture: all\nMaintainer: a <a@example.org>\nDescription: for a benchmark\n' $package >$package/DEBIAN/control
   [ -n "$part" ] || printf 'Depends: bench-%s-common\n' $name >>$package/DEBIAN/control
   dpkg-deb -b $package /srv/repository/${package}_1.0_all.deb >/dev/null
@@ -31,7 +32,7 @@ for deb in *.deb; do dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(st
 echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.list
 apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 update"#;
 
-/// Times plans and applies of the packages, by a loop and by a task each, against one `apt-get` and the `ansible-playbook` in `programs`.
+/// Times plans and applies of the packages, by a loop, by a task each and by one task, against one `apt-get` and the `ansible-playbook` in `programs`.
 pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with(1, &["python3", "python3-apt"])?;
     copy_lists(&Hosts::start(1)?, &hosts)?;
@@ -41,7 +42,8 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
     let head = "- hosts: all\n  gather_facts: false\n  tasks:\n";
     let looped = format!("{head}    - apt: {{name: \"{{{{ item }}}}\"}}\n      loop: [{}]\n", all.join(", "));
     let tasks: String = all.iter().map(|name| format!("    - apt: {{name: {name}}}\n")).collect();
-    let playbooks = [("a loop", looped), ("a task each", format!("{head}{tasks}"))];
+    let listed = format!("{head}    - apt: {{name: [{}]}}\n", all.join(", "));
+    let playbooks = [("a loop", looped), ("a task each", format!("{head}{tasks}")), ("one task", listed)];
     let inventory = hosts.folder().join("inventory.yaml");
     let engine = |verb: &[&str], playbook: &Path| {
         let mut command = hosts.counted(&built("engine").display().to_string());
@@ -78,14 +80,16 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
                 }
             }
         }
-        // Not between the others: files are made more slowly where many were removed just before, which has to hold for both installs.
+        // Not between the others, so that both installs find the host in the same state.
         let checks = (0..rounds).map(|_| run(&hosts, check(&playbook), folder.path()).map(|(seconds, _)| seconds));
         let checked = median(checks.collect::<Result<_, _>>()?);
         let [simulate, plan, install, apply] = taken.map(|both| both.map(median));
         let row = Row::new(format!("{COUNT} packages by {what}")).figure("plan", plan[0], "s", None);
         let row = row.figure("of apt's simulation", plan[0] / simulate[0], "x", Some(PLAN));
         let row = row.figure("by work", plan[1] / simulate[1], "x", Some(PLAN));
-        let row = row.figure("ansible-core, of plan", checked / plan[0], "x", Some(CHECK)).figure("apply", apply[0], "s", None);
+        // For one task, ansible-core asks apt only once too.
+        let check = (what != "one task").then_some(CHECK);
+        let row = row.figure("ansible-core, of plan", checked / plan[0], "x", check).figure("apply", apply[0], "s", None);
         let row = row.figure("of apt's", apply[0] / install[0], "x", Some(APPLY));
         rows.push(row.figure("by work", apply[1] / install[1], "x", Some(APPLY)));
     }
