@@ -126,6 +126,18 @@ fn a_lock_gives_the_same_to_others_until_it_is_upgraded() {
 }
 
 #[test]
+fn what_fails_and_is_ignored_keeps_its_pin() {
+    let server = site().start();
+    let project = Project::new(&server, BOTH);
+    project.install("");
+    let lock = project.read("requirements.lock");
+    write(project.0.path(), &[("requirements.yml", "roles: [acme.web]\ncollections: [{name: acme.tools, version: '>9'}]\n")]);
+    let said = project.called("ansible-galaxy", "install -r requirements.yml --ignore-errors");
+    assert!(said.code == 0 && said.err.contains("acme.tools"), "{}", said.err);
+    assert_eq!(project.read("requirements.lock"), lock);
+}
+
+#[test]
 fn contradictions_are_explained() {
     let server = site().collection("acme.old", "1.0.0", &[("acme.base", "<1.5")]).start();
     let project = Project::new(

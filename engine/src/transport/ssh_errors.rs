@@ -73,13 +73,12 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, said: &str) -> Diagnostic {
         Some(port) => format!("{} port {port}", ssh.address),
         None => ssh.address.clone(),
     };
-    let fill = |text: &str| text.replace("HOST", host);
     let found = CAUSES.iter().find(|(words, ..)| said.contains(words));
     let mut error = match found {
         Some((_, summary, _)) => {
             // A host whose name is its address is named once.
             let summary = if address == host { summary.replace(" at ADDRESS", "") } else { (*summary).to_owned() };
-            Diagnostic::new(Kind::Unreachable, fill(&summary).replace("ADDRESS", &address).replace("NAME", &ssh.address))
+            Diagnostic::new(Kind::Unreachable, fill(&summary, &[("HOST", host), ("ADDRESS", &address), ("NAME", &ssh.address)]))
         }
         None => Diagnostic::new(Kind::Unreachable, format!("cannot connect to {host} at {address}")),
     };
@@ -92,11 +91,11 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, said: &str) -> Diagnostic {
     };
     let bracketed = ssh.port.map_or_else(|| ssh.address.clone(), |port| format!("'[{}]:{port}'", ssh.address));
     for hint in found.map_or(&[][..], |(_, _, hints)| hints) {
-        let hint = hint.replace("keyscan ADDRESS", &format!("keyscan {keyscan}")).replace("-R ADDRESS", &format!("-R {bracketed}"));
+        let (scans, removes) = (format!("keyscan {keyscan}"), format!("-R {bracketed}"));
         let known = known_hosts(ssh);
         let hint = match hint.contains("KNOWN") && known == "/dev/null" {
             true => "ssh is told to know no keys: take `UserKnownHostsFile=/dev/null` out of `ansible_ssh_common_args`".to_owned(),
-            false => fill(&hint.replace("KNOWN", &known)),
+            false => fill(hint, &[("keyscan ADDRESS", &scans), ("-R ADDRESS", &removes), ("KNOWN", &known), ("HOST", host)]),
         };
         error = error.hint(hint);
     }
@@ -116,6 +115,12 @@ pub(crate) fn unreachable(host: &str, ssh: &Ssh, said: &str) -> Diagnostic {
         }
     }
     error
+}
+
+/// Replaces each placeholder in `text` by its value. The values stay as they are: a host may be called `NAMESERVER`.
+fn fill(text: &str, values: &[(&str, &str)]) -> String {
+    let Some(((placeholder, value), others)) = values.split_first() else { return text.to_owned() };
+    text.split(placeholder).map(|part| fill(part, others)).collect::<Vec<_>>().join(value)
 }
 
 /// The file in which ssh looks for the keys of hosts, as a shell would need it.
@@ -202,6 +207,22 @@ fn is_encrypted(key: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn names_of_hosts_stay_as_they_are() {
+        let ssh = Ssh {
+            address: "HOST-1".into(),
+            port: None,
+            user: None,
+            key_file: None,
+            password: None,
+            args: vec![],
+            host_key_checking: true,
+            timeout: std::time::Duration::from_secs(10),
+        };
+        assert_eq!(unreachable("NAMESERVER", &ssh, "Connection refused").summary, "NAMESERVER refused the connection at HOST-1");
+        assert!(unreachable("web", &ssh, "Host key verification failed").hints[0].contains("ssh-keyscan HOST-1 >>"));
+    }
 
     #[test]
     fn a_key_that_others_may_read_is_named() {

@@ -63,6 +63,18 @@ fn instances_of_google() {
 }
 
 #[test]
+fn databases_of_amazon_are_asked_for_where_the_chosen_profile_says() {
+    let (url, asked) = serve(|_, _| (200, "<DescribeDBInstancesResponse/>".into()));
+    let config = tempfile::NamedTempFile::new().unwrap();
+    let keys = "aws_access_key_id = A\naws_secret_access_key = B";
+    std::fs::write(&config, format!("[default]\nendpoint_url = {url}/usual\n[profile own]\nendpoint_url = {url}/own\n{keys}\n")).unwrap();
+    let around = [("AWS_CONFIG_FILE", config.path().to_str().unwrap()), ("AWS_EC2_METADATA_DISABLED", "true")];
+    let (_, words) = inventory("aws_rds.yml", "plugin: aws_rds\nprofile: own\nregions: [eu-west-1]\n", &around);
+    let asked = format!("{:?}", asked.lock().unwrap());
+    assert!(asked.contains("/own") && !asked.contains("/usual"), "{asked} {words}");
+}
+
+#[test]
 fn machines_of_azure() {
     let (url, asked) = serve_with_headers(|own, target, body| {
         let group = "/subscriptions/s/resourceGroups/RG/providers";

@@ -6,6 +6,7 @@ use host::processes::wait::Patience;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::cell::RefCell;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -40,7 +41,7 @@ crate::arguments! {
         path: Option<PathBuf>,
         /// A regular expression that must match in the file, or in what the port says.
         search_regex: Option<String>,
-        /// Addresses whose connections do not count for `drained`.
+        /// Addresses or names of hosts whose connections do not count for `drained`.
         exclude_hosts: Option<Vec<String>>,
         /// How many seconds lie between two looks.
         sleep: u64 = 1,
@@ -182,17 +183,20 @@ fn port_is_ready(
 
 /// Counts the connections that keep a local port from being drained, from `/proc/net/tcp` and `tcp6`.
 fn connections(args: &Args, host: &mut Host, port: u16) -> Result<usize, ModuleError> {
+    let mut excluded = Vec::new();
+    for name in args.exclude_hosts.iter().flatten() {
+        excluded.extend(host.addresses_of(name)?);
+    }
     let mut count = 0;
     for table in ["/proc/net/tcp", "/proc/net/tcp6"] {
         let bytes = host.files().read(Path::new(table))?.unwrap_or_default();
-        let excluded: Vec<String> = args.exclude_hosts.iter().flatten().filter_map(|a| hex_address(a)).collect();
         count += count_active(&String::from_utf8_lossy(&bytes), port, &args.active_connection_states, &excluded);
     }
     Ok(count)
 }
 
-/// Counts the rows of a `/proc/net/tcp` table with this local port, one of these states and a peer not in `excluded` (hex addresses).
-fn count_active(table: &str, port: u16, states: &[String], excluded: &[String]) -> usize {
+/// Counts the rows of a `/proc/net/tcp` table with this local port, one of these states and a peer not in `excluded`.
+fn count_active(table: &str, port: u16, states: &[String], excluded: &[IpAddr]) -> usize {
     const NAMES: [&str; 11] = [
         "ESTABLISHED",
         "SYN_SENT",
@@ -209,17 +213,20 @@ fn count_active(table: &str, port: u16, states: &[String], excluded: &[String]) 
     let counts = |line: &&str| -> Option<bool> {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let local = u16::from_str_radix(fields.get(1)?.rsplit_once(':')?.1, 16).ok()?;
-        let remote = fields.get(2)?.rsplit_once(':')?.0;
+        let remote = parse_address(fields.get(2)?.rsplit_once(':')?.0)?;
         let state = NAMES.get(usize::from_str_radix(fields.get(3)?, 16).ok()?.checked_sub(1)?)?;
-        Some(local == port && states.iter().any(|s| s == state) && !excluded.iter().any(|e| remote.ends_with(e.as_str())))
+        Some(local == port && states.iter().any(|s| s == state) && !excluded.contains(&remote))
     };
     table.lines().skip(1).filter(|line| counts(line).unwrap_or(false)).count()
 }
 
-/// An IPv4 address as `/proc/net/tcp` writes it: little endian, in hex.
-fn hex_address(address: &str) -> Option<String> {
-    let address: std::net::Ipv4Addr = address.parse().ok()?;
-    Some(format!("{:08X}", u32::from_le_bytes(address.octets())))
+/// Parses an address as `/proc/net/tcp` and `tcp6` write it: words of 32 bits in hex, each in the host's byte order. An IPv4 peer of an IPv6
+/// socket is returned as IPv4.
+fn parse_address(hex: &str) -> Option<IpAddr> {
+    let word = |at: usize| Some(u32::from_str_radix(hex.get(at..at + 8)?, 16).ok()?.to_ne_bytes());
+    let bytes = (0..hex.len()).step_by(8).map(word).collect::<Option<Vec<_>>>()?.concat();
+    let address = <[u8; 4]>::try_from(&bytes[..]).map(IpAddr::from).or_else(|_| <[u8; 16]>::try_from(&bytes[..]).map(IpAddr::from));
+    Some(address.ok()?.to_canonical())
 }
 
 /// Builds the return values of a successful wait, with the file's attributes if `path` is given.
@@ -290,7 +297,21 @@ mod tests {
         let table = "  sl  local_address rem_address   st\n   0: 0100007F:270F 0100007F:8000 01 x\n   1: 00000000:270F 00000000:0000 0A x\n   2: 0100007F:0050 0200007F:1 01\n";
         let states = ["ESTABLISHED".to_string()];
         assert_eq!(count_active(table, 9999, &states, &[]), 1);
-        assert_eq!(count_active(table, 9999, &states, &[hex_address("127.0.0.1").unwrap()]), 0);
+        assert_eq!(count_active(table, 9999, &states, &["127.0.0.1".parse().unwrap()]), 0);
         assert_eq!(count_active(table, 81, &states, &[]), 0);
+        for (hex, address) in [("00000000000000000000000001000000", "::1"), ("0000000000000000FFFF00000200007F", "127.0.0.2")] {
+            assert_eq!(parse_address(hex), address.parse().ok());
+        }
+    }
+
+    #[test]
+    fn hosts_are_excluded_by_name_too() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
+        let _both_ends = (std::net::TcpStream::connect(address).unwrap(), listener.accept().unwrap());
+        let mut bench = Bench::new();
+        let drained = |excluded: &str| json!({"port": address.port(), "state": "drained", "timeout": 1, "exclude_hosts": [excluded]});
+        bench.apply(&MODULE, drained("localhost"));
+        assert!(bench.failure(&MODULE, drained("::1")).contains("to drain"));
     }
 }

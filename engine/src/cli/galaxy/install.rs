@@ -155,23 +155,29 @@ fn install(wishes: &Wishes, wanted: Vec<Requirement>, lock: Option<&Path>, ignor
     let wishes = Wishes { keeps_installed: known.is_none(), lock: known.clone(), ..wishes.clone() };
     let parts: Vec<Vec<Requirement>> = if ignore_errors { wanted.into_iter().map(|one| vec![one]).collect() } else { vec![wanted] };
     wishes.installer(|installer| {
-        let mut all = Vec::new();
+        let (mut all, mut has_failed) = (Vec::new(), false);
         for part in parts {
             match one_part(installer, &part) {
                 Ok(done) => all.extend(done),
-                Err(errors) if ignore_errors => errors.iter().for_each(|error| tell(&error.render_warning(Paint::stderr().colour))),
+                Err(errors) if ignore_errors => {
+                    errors.iter().for_each(|error| tell(&error.render_warning(Paint::stderr().colour)));
+                    has_failed = true;
+                }
                 Err(errors) => return Err(errors),
             }
         }
         print(&install_report(&all, kinds));
         if let (Some(path), Some(known)) = (lock, known) {
             let mut after = Lock::of(all.iter().map(|done| &done.package));
-            // A run for one kind says nothing of the other.
-            if !kinds[0] {
-                after.roles = known.roles;
-            }
-            if !kinds[1] {
-                after.collections = known.collections;
+            // A run for one kind says nothing of the other. What could not be installed keeps its pin, and so does what it needs.
+            for (now, before, is_asked) in
+                [(&mut after.roles, known.roles, kinds[0]), (&mut after.collections, known.collections, kinds[1])]
+            {
+                if has_failed || !is_asked {
+                    let kept: Vec<_> = before.into_iter().filter(|old| now.iter().all(|new| new.name != old.name)).collect();
+                    now.extend(kept);
+                    now.sort_by(|one, other| one.name.cmp(&other.name));
+                }
             }
             after.write(path)?;
         }

@@ -77,8 +77,8 @@ pub(super) fn project(options: &Options<'_>) -> Result<Value> {
                 let mut config = Config::new();
                 flat("", backend.get("config").unwrap_or(&Value::Null), &mut config);
                 let kind = backend.get("type").map(ToString::to_string).unwrap_or_default();
-                if let ("local", Some(path)) = (kind.as_str(), config.get_mut("path")) {
-                    *path = folder.join(&*path).display().to_string();
+                if kind == "local" {
+                    config.insert("path".into(), beside(&local_state(&config, options)).display().to_string());
                 }
                 states.push(of_backend(&kind, &config, program.as_deref(), options)?);
             }
@@ -114,19 +114,26 @@ fn parsed(text: &[u8], place: &str, options: &Options<'_>) -> Result<Value> {
 
 /// Fetches the state from a backend of this type: `local`, `http` and `s3` directly, others by running Terraform or OpenTofu.
 fn of_backend(kind: &str, config: &Config, program: Option<&str>, options: &Options<'_>) -> Result<Value> {
-    let get = |name: &str| config.get(name).map(String::as_str).filter(|value| !value.is_empty());
-    let workspace = options.around.get("TF_WORKSPACE").filter(|name| *name != "default");
     match kind {
-        "local" => {
-            let usual = || match workspace {
-                Some(name) => format!("{}/{name}/terraform.tfstate", get("workspace_dir").unwrap_or("terraform.tfstate.d")),
-                None => "terraform.tfstate".into(),
-            };
-            read(&options.around.path(&get("path").map_or_else(usual, str::to_owned)), options)
-        }
+        "local" => read(&options.around.path(&local_state(config, options)), options),
         "http" => over_http(config, options),
-        "s3" => in_bucket(config, workspace, options),
+        "s3" => in_bucket(config, workspace(options), options),
         _ => by_program(kind, config, program, options),
+    }
+}
+
+/// Returns the workspace that the environment selects, unless it is the default one.
+fn workspace<'a>(options: &'a Options<'_>) -> Option<&'a str> {
+    options.around.get("TF_WORKSPACE").filter(|name| *name != "default")
+}
+
+/// Returns where a `local` backend keeps its state, as seen from the project's folder.
+fn local_state(config: &Config, options: &Options<'_>) -> String {
+    let get = |name: &str| config.get(name).map(String::as_str).filter(|value| !value.is_empty());
+    match (get("path"), workspace(options)) {
+        (Some(path), _) => path.to_owned(),
+        (None, Some(name)) => format!("{}/{name}/terraform.tfstate", get("workspace_dir").unwrap_or("terraform.tfstate.d")),
+        (None, None) => "terraform.tfstate".into(),
     }
 }
 

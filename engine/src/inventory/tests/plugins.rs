@@ -149,6 +149,10 @@ fn machines_of_a_state() {
     let declared = read("told.yml", format!("plugin: cloud.terraform.terraform_provider\nproject_path: {}\n", folder.path().display()));
     assert_eq!(declared.groups_of("told"), ["all_shops", "shop"]);
     assert_eq!(vars(&declared, "told"), json!({"port": "80", "tax": "7"}));
+    fs::create_dir(folder.path().join(".terraform")).unwrap();
+    fs::write(folder.path().join(".terraform/terraform.tfstate"), r#"{"backend": {"type": "local", "config": {"path": null}}}"#).unwrap();
+    let initialised = read("told.yml", format!("plugin: terraform_provider\nproject_path: {}\n", folder.path().display()));
+    assert_eq!(initialised.groups_of("told"), ["all_shops", "shop"], "the state lies in the project, wherever this runs");
 }
 
 #[test]

@@ -58,6 +58,15 @@ impl Host {
         connect(address, port, timeout).is_some()
     }
 
+    /// Returns the addresses that a host's name, or an address as text, stands for.
+    ///
+    /// # Errors
+    /// The name does not resolve.
+    pub fn addresses_of(&mut self, name: &str) -> Result<Vec<std::net::IpAddr>, ModuleError> {
+        let found = (name, 0).to_socket_addrs().map_err(|e| ModuleError::failed(format!("cannot find the address of {name}: {e}")))?;
+        Ok(found.map(|address| address.ip().to_canonical()).collect())
+    }
+
     /// Connects by TCP and reads what the server sends unprompted, until `enough` accepts it, the connection ends or `timeout` expires.
     /// Returns `None` if it cannot connect.
     pub fn hear(&mut self, address: &str, port: u16, timeout: Duration, mut enough: impl FnMut(&[u8]) -> bool) -> Option<Vec<u8>> {

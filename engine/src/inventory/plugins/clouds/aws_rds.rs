@@ -8,7 +8,7 @@ use crate::error::Result;
 use crate::inventory::options::Options;
 use crate::inventory::plugins::{Findings, Found, Plugin};
 use modules::value::{Map, Value};
-use services::aws::{Client, Query, Shape};
+use services::aws::{Chain, Chosen, Client, Query, Shape, endpoint};
 
 pub(in crate::inventory::plugins) const PLUGIN: Plugin =
     Plugin { name: "amazon.aws.aws_rds", earlier: &[], endings: &["aws_rds"], beyond: &[], group: Some("aws_rds"), ask, hosts };
@@ -32,7 +32,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let mut questions = Vec::new();
     for (action, list, structure) in kinds {
         for region in &regions {
-            questions.push((connection_in(&first, region, url.as_deref(), options), *action, *list, *structure));
+            questions.push((connection_in(&first, region, url.as_deref(), &chosen, options), *action, *list, *structure));
         }
     }
     let found = services::side_by_side(&questions, |(client, action, list, structure)| {
@@ -45,8 +45,9 @@ fn ask(options: &Options<'_>) -> Result<Value> {
 }
 
 /// Returns a copy of the RDS client `first` for another region.
-fn connection_in<'a>(first: &Client<'a>, region: &str, url: Option<&str>, options: &'a Options<'_>) -> Client<'a> {
-    let usual = || services::aws::endpoint("rds", region, "default", &services::aws::Profiles::read(&options.around), &options.around);
+fn connection_in<'a>(first: &Client<'a>, region: &str, url: Option<&str>, chosen: &Chosen, options: &'a Options<'_>) -> Client<'a> {
+    let chain = Chain::new(&options.around, region);
+    let usual = || endpoint("rds", region, chain.profile(chosen), &chain.profiles, &options.around);
     Client { region: region.to_owned(), endpoint: url.map_or_else(usual, str::to_owned), ..first.clone() }
 }
 
