@@ -391,3 +391,19 @@ fn later_tasks_read_a_large_file_that_the_plan_copies_to_this_machine() {
     assert!(applied.starts_with("exit 0\n"), "{applied}");
     assert!(["out/a.again", "out/b.again"].iter().all(|name| site.read(name) == large) && site.read("out/b.length") == "700000");
 }
+
+#[test]
+fn a_search_that_is_tried_again_finds_what_comes_meanwhile() {
+    let site = Site::new();
+    // The condition makes the file when it is first evaluated, as something beside the plan might.
+    let tasks = r#"
+    - find: {paths: out}
+      register: found
+      until: found.matched > 0 or lookup('pipe', 'touch out/late') == 'never'
+      retries: 2
+      delay: 0
+    - copy: {dest: count, content: "{{ found.matched }} found"}"#;
+    site.write("site.yaml", &format!("- hosts: a\n  gather_facts: false\n  tasks:{tasks}\n"));
+    let planned = site.engine(&["plan", "-i", "hosts"]);
+    assert!(planned.contains("1 found"), "{planned}");
+}

@@ -266,7 +266,7 @@ impl Host {
 
     /// Removes and returns the overlay, so that a task can run for real in the middle of a plan; `go_on_with_plan` restores it.
     pub fn set_plan_aside(&mut self) -> Overlay {
-        self.overlay.searches.clear();
+        self.forget_searches();
         std::mem::take(&mut self.overlay)
     }
 

@@ -194,7 +194,7 @@ impl Host {
         }
         self.expect_change();
         self.mind_passage(&change);
-        self.overlay.searches.clear();
+        self.forget_searches();
         // Files are kept before they are written.
         if !matches!(change.kind.as_str(), "file" | "directory" | "link") {
             self.watch(&change);

@@ -52,6 +52,7 @@ pub(super) fn run_all(
     });
     // So many of the waiting jobs had arrived when a task last waited for more. Were each of them to wait again, twenty would take a second.
     let mut awaited: usize = 0;
+    let mut last_step = None;
     loop {
         waiting.extend(jobs.try_iter());
         let Some(job) = waiting.pop_front().or_else(|| jobs.recv().ok()) else { return };
@@ -93,6 +94,10 @@ pub(super) fn run_all(
                 if let Some(folder) = &request.folder {
                     // Another user may not be allowed in: they stay where they are.
                     let _ = std::env::set_current_dir(folder);
+                }
+                // A task that is tried again waits for something to change by itself.
+                if turn.is_none_or(|turn| last_step.replace(turn.number) == Some(turn.number)) {
+                    host.forget_searches();
                 }
                 if !was_awaited && await_others(&request, &mut host, &mut waiting, jobs) {
                     awaited = waiting.len();

@@ -29,6 +29,11 @@ impl Overlay {
 }
 
 impl Host {
+    /// Has the next search look at the disk again.
+    pub fn forget_searches(&mut self) {
+        self.overlay.searches.clear();
+    }
+
     /// Returns what `search` finds, which only reads files. A plan answers the same `question` from memory, for a few seconds and as long as
     /// no task would change anything.
     ///
