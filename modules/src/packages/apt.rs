@@ -74,7 +74,7 @@ arguments! {
 module! {
     name: "apt", collection: "ansible.builtin", aliases: [], effects: Local,
     doc: "Packages of Debian, Ubuntu and their relatives. The plan shows each package that would come or go, with versions, as \
-          apt-get's own simulation tells.",
+          apt-get itself tells.",
     examples: [
         r#"{"name": ["curl", "ca-certificates"], "update_cache": true, "cache_valid_time": 3600}"#,
         r#"{"name": "telnetd", "state": "absent", "purge": true}"#,

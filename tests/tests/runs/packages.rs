@@ -123,15 +123,15 @@ fn upgrades_removals_and_unknown_packages_leave_the_others_together() {
             Program::engine(words, folder.path(), folder.path()).run().expect(0).out
         };
         let plan = packages_by_task(&engine(&["plan", "--format", "json"], &[&names[..7], &names[8..]].concat()), &limit);
-        let simulations = runs(&hosts, host, "--simulate");
+        let simulations = runs(&hosts, host, "--simulate|--print-uris");
         engine(&["apply", "--yes"], &names);
         let state = hosts.sh(host, "cat /srv/told; dpkg-query -W 'x-*'; apt-mark showmanual");
         let transactions = hosts.sh(host, "grep -c Start-Date /var/log/apt/history.log").trim().parse::<usize>().unwrap();
-        ((plan, state), [simulations, runs(&hosts, host, "--simulate"), transactions])
+        ((plan, state), [simulations, runs(&hosts, host, "--simulate|--print-uris"), transactions])
     });
     assert_eq!(together.0, alone.0);
     assert_eq!(together.0.0[2..5], ["x-lib x-lib-dev x-lib-doc x-new x-plugin", "x-a", "x-clock x-clock-face x-watch"]);
-    assert_eq!((together.1, alone.1), ([3, 1, 3], [8, 1, 8]), "simulations of the plan, those of the apply, and transactions");
+    assert_eq!((together.1, alone.1), ([2, 1, 3], [8, 1, 8]), "simulations of the plan, those of the apply, and transactions");
 }
 
 #[test]

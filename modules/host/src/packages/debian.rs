@@ -6,6 +6,7 @@ mod control;
 pub(super) mod dpkg;
 mod hook;
 mod joint;
+mod listing;
 pub(super) mod marks;
 pub(super) mod repair;
 mod together;

@@ -1,6 +1,6 @@
 //! Packages that later tasks ask for, simulated along with those of the first: apt takes as long for one package as for twenty.
 
-use super::apt::{is_refused, plain};
+use super::apt::{is_missing, is_refused};
 use super::joint::{Joint, MOST, is_plain, not_upgraded};
 use crate::packages::spec::Spec;
 use crate::packages::{KIND, Packages};
@@ -23,6 +23,8 @@ pub(crate) struct Simulated {
     lists: u64,
     /// How many packages apt leaves without their upgrade.
     not_upgraded: usize,
+    /// What apt said when it failed for some of the packages.
+    refusals: Vec<Output>,
     pub(super) joint: Joint,
 }
 
@@ -40,11 +42,15 @@ impl Packages<'_> {
             if self.host.packages_later.is_empty() {
                 return Ok(None);
             }
-            let simulated = self.simulate_all(words, &own, lists)?;
+            let simulated = self.simulate_all(command, words, &own, lists)?;
             self.host.kept.set(simulated);
         }
         let planned: HashSet<String> = self.host.overlay().states_of(KIND).map(|(name, _)| name.to_string()).collect();
-        let Some(Simulated { joint, not_upgraded, .. }) = self.host.kept.get::<Simulated>() else { return Ok(None) };
+        let Some(Simulated { joint, not_upgraded, refusals, .. }) = self.host.kept.get::<Simulated>() else { return Ok(None) };
+        // A plan that leaves the lists as they are finds no more packages by asking again. An apply reports apt's words for its task alone.
+        if let Some(refusal) = refusals.iter().find(|said| !self.host.is_live() && own.iter().any(|name| is_missing(name, said))) {
+            return Ok(Some(refusal.clone()));
+        }
         let share = joint.share_of(&own, |name| planned.contains(name) || there.get(name) != joint.version_before(name));
         Ok(share.map(|share| Output { stdout: joint.printed(&share, &own, *not_upgraded).into_bytes(), ..Output::default() }))
     }
@@ -65,9 +71,9 @@ impl Packages<'_> {
         Ok(is_plain_install.then_some((words, own)))
     }
 
-    /// Simulates one transaction for `own` and up to `MOST` missing packages of later tasks, but for those that apt refuses. `words` is the
-    /// command without packages; `lists` is when the package lists were fetched.
-    fn simulate_all(&mut self, words: &[String], own: &[&str], lists: u64) -> Result<Simulated, ModuleError> {
+    /// Simulates one transaction for `own` and up to `MOST` missing packages of later tasks, but for those that apt refuses. `words` is
+    /// `command` without packages; `lists` is when the package lists were fetched.
+    fn simulate_all(&mut self, command: &Command, words: &[String], own: &[&str], lists: u64) -> Result<Simulated, ModuleError> {
         let (installed, later) = (self.dpkg()?, self.host.packages_later.clone());
         let is_new = |name: &&str| is_plain(name) && !installed.has(name) && !installed.is_unfinished(name);
         let mut asked: Vec<&str> = own.to_vec();
@@ -76,10 +82,10 @@ impl Packages<'_> {
                 asked.push(name);
             }
         }
-        let (mut left, mut said) = (asked.clone(), String::new());
+        let (mut left, mut said, mut refusals) = (asked.clone(), String::new(), Vec::new());
         for _ in 0..TRIES {
             let argv = words.iter().cloned().chain(left.iter().map(ToString::to_string));
-            let output = self.host.query(&Command { environment: plain(), ..Command::new(argv) })?;
+            let output = self.foresee_apt(&Command { argv: argv.collect(), ..command.clone() })?;
             if output.success() {
                 said = output.text();
                 break;
@@ -87,11 +93,12 @@ impl Packages<'_> {
             // A repository that an earlier task adds is not there yet in a plan.
             let count = left.len();
             left.retain(|name| !is_refused(name, &output));
+            refusals.push(output);
             if left.is_empty() || left.len() == count {
                 break;
             }
         }
         let joint = self.joint(&said, &asked, words)?;
-        Ok(Simulated { command: words.to_vec(), lists, not_upgraded: not_upgraded(&said), joint })
+        Ok(Simulated { command: words.to_vec(), lists, not_upgraded: not_upgraded(&said), refusals, joint })
     }
 }

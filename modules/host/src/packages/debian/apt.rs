@@ -4,7 +4,7 @@ mod package_file;
 mod transaction;
 mod upgrade;
 
-pub(super) use transaction::is_refused;
+pub(super) use transaction::{is_missing, is_refused};
 
 use crate::packages::dpkg::{Policy, parse_policy};
 use crate::packages::failure;

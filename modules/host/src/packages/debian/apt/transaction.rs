@@ -71,14 +71,14 @@ impl Packages<'_> {
         match ran {
             Some((Passage::Passed, output)) if !output.success() => self.tolerate_unrelated_failure(verb, output, &steps, todo).map(Some),
             // A simulation tells whether apt refuses the packages, or failed for its lock or a download.
-            Some((_, output)) if !output.success() => successful(&self.host.query(simulation)?, todo).and(Err(apt_failed(verb, &output))),
+            Some((_, output)) if !output.success() => successful(&self.foresee_apt(simulation)?, todo).and(Err(apt_failed(verb, &output))),
             ran => Ok(ran.map(|(_, output)| output)),
         }
     }
 
     /// Returns the output of `simulation`, which ends with the packages `todo`; where it can, from one that covers later tasks too.
     fn simulate_install(&mut self, simulation: &Command, todo: &[Spec]) -> Result<Output, ModuleError> {
-        self.simulated_ahead(simulation, todo)?.map_or_else(|| self.host.query(simulation), Ok)
+        self.simulated_ahead(simulation, todo)?.map_or_else(|| self.foresee_apt(simulation), Ok)
     }
 
     /// Returns this task's steps among those that apt has `said`. Fails if a saved plan lacks one.
@@ -134,7 +134,7 @@ impl Packages<'_> {
 }
 
 /// Whether apt-get has failed since it has no package of this name to install.
-fn is_missing(name: &str, output: &Output) -> bool {
+pub(in crate::packages) fn is_missing(name: &str, output: &Output) -> bool {
     let ends = [format!("Unable to locate package {name}"), format!("'{name}' has no installation candidate")];
     output.errors().lines().any(|line| ends.iter().any(|end| line.ends_with(end)))
 }

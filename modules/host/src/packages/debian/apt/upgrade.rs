@@ -57,7 +57,7 @@ impl Packages<'_> {
     fn whole(&mut self, words: &[String], options: &AptOptions) -> Result<Option<Output>, ModuleError> {
         self.mend_dpkg(&options.dpkg_options, options.lock_timeout)?;
         let simulation = self.simulation(options, &words.iter().map(String::as_str).collect::<Vec<_>>())?;
-        let said = self.host.query(&simulation)?;
+        let said = self.foresee_apt(&simulation)?;
         if !said.success() {
             return Err(apt_failed(&words[0], &said));
         }

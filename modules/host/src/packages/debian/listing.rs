@@ -1,0 +1,196 @@
+//! What apt-get would do, from its lists of what comes and goes (`--print-uris -V`, apt-get(8)).
+//!
+//! `--simulate` decides the same, and then goes through all packages that it knows for each step: that takes three to ten times as long.
+//! So the lists are asked for, and put into the words of a simulation. Where they are not plain, apt simulates after all.
+
+use super::apt::plain;
+use super::dpkg::Installed;
+use crate::packages::{Packages, Step};
+use crate::{Command, Output};
+use protocol::outcome::ModuleError;
+use std::collections::HashMap;
+
+/// What stands in place of `--simulate`. apt would remove damaged archives from its cache, so it is shown none.
+const LISTS: [&str; 4] = ["--print-uris", "-V", "-o", "Dir::Cache::archives=/nonexistent/"];
+/// How the line ends in which apt counts what it would do.
+const COUNTED: &str = " not upgraded.";
+
+/// What apt has listed.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Listing {
+    /// Its words up to the line that counts, as they are without `-V`.
+    words: String,
+    /// What goes, each with the verb of a simulation; then what comes or is upgraded. Names keep their architecture.
+    steps: Vec<(&'static str, Step)>,
+}
+
+impl Listing {
+    /// Parses apt's output. Returns `None` unless all that it counts is new, upgraded or removed, and was found in the lists.
+    fn parse(said: &str, installed: &Installed) -> Option<Listing> {
+        let (mut listing, mut heading, mut is_in_list) = (Listing::default(), "", false);
+        let there = installed.with_unfinished();
+        for line in said.lines() {
+            let Some(entry) = line.strip_prefix("   ") else {
+                listing.words += &format!("{}{line}\n", if std::mem::take(&mut is_in_list) { "\n" } else { "" });
+                if line.ends_with(COUNTED) {
+                    return listing.is_counted_by(line).then_some(listing);
+                }
+                heading = line;
+                continue;
+            };
+            let (marked, versions) = entry.split_once(" (").unwrap_or((entry, ""));
+            listing.words += &format!("{}{marked}", if std::mem::replace(&mut is_in_list, true) { " " } else { "  " });
+            let name = marked.trim_end_matches('*');
+            let verb = match heading {
+                "The following packages will be REMOVED:" if marked.ends_with('*') => "Purg",
+                "The following packages will be REMOVED:" => "Remv",
+                "The following NEW packages will be installed:" | "The following packages will be upgraded:" => "Inst",
+                _ => continue,
+            };
+            let versions = versions.trim_end_matches(')');
+            let (before, after) = match versions.split_once(" => ") {
+                _ if verb != "Inst" => (there.get(name).cloned(), None),
+                Some((before, after)) => (Some(before.to_owned()), Some(after.to_owned())),
+                None => (None, Some(versions.to_owned())),
+            };
+            listing.steps.push((verb, Step { name: name.to_owned(), before, after, ..Step::default() }));
+        }
+        None
+    }
+
+    /// Whether `line` counts just these steps, and nothing that is installed again or downgraded.
+    fn is_counted_by(&self, line: &str) -> bool {
+        let count = |is: fn(&Step) -> bool| self.steps.iter().filter(|(_, step)| is(step)).count();
+        let upgraded = count(|step| step.before.is_some() && step.after.is_some());
+        let (new, removed) = (count(|step| step.before.is_none() && step.after.is_some()), count(|step| step.after.is_none()));
+        line.starts_with(&format!("{upgraded} upgraded, {new} newly installed, {removed} to remove and "))
+    }
+
+    /// Returns what a simulation would print, but for the order of steps: the packages that `command` names come last, after what they
+    /// need. `places` has where those packages come from whose repository has no name, by `name version`.
+    fn into_simulation(mut self, command: &[String], places: &HashMap<String, String>) -> String {
+        let is_named = |step: &Step| command.iter().any(|word| word.split('=').next() == Some(&step.name));
+        self.steps.sort_by_cached_key(|(_, step)| (step.after.is_some(), is_named(step)));
+        let mut configured = String::new();
+        for (verb, Step { name, before, after, .. }) in &self.steps {
+            let before = before.as_ref().map(|version| format!(" [{version}]")).unwrap_or_default();
+            let after = after.as_ref().map(|version| match places.get(&format!("{name} {version}")) {
+                Some(place) => format!(" ({version} {place})"),
+                None => format!(" ({version})"),
+            });
+            self.words += &format!("{verb} {name}{before}{}\n", after.as_deref().unwrap_or_default());
+            configured.extend(after.map(|after| format!("Conf {name}{after}\n")));
+        }
+        self.words + &configured
+    }
+}
+
+/// Returns the package lists whose `Release` gives them neither label nor archive, from the output of `apt-cache policy`: each as apt
+/// describes it, with the server that it comes from.
+fn nameless(policy: &str) -> HashMap<String, String> {
+    let mut found = HashMap::new();
+    let mut lines = policy.lines().skip(1).take_while(|line| line.starts_with(' ')).map(str::trim).peekable();
+    while let Some((_priority, list)) = lines.next().and_then(|line| line.split_once(' ')) {
+        let mut detail = |word: &str| lines.next_if(|line| line.starts_with(word)).map(|line| line[word.len()..].trim());
+        let has_name = detail("release").is_some_and(|fields| fields.split(',').any(|field| matches!(field.get(..2), Some("l=" | "a="))));
+        let server = detail("origin").filter(|server| !server.is_empty()).unwrap_or("localhost");
+        if !has_name {
+            found.insert(list.to_owned(), server.to_owned());
+        }
+    }
+    found
+}
+
+impl Packages<'_> {
+    /// Returns what the command `simulation`, which has `--simulate` among its words, would print; mostly without running it as it is.
+    pub(in crate::packages) fn foresee_apt(&mut self, simulation: &Command) -> Result<Output, ModuleError> {
+        // Only a simulation tells that a package comes from a file.
+        if simulation.argv.iter().skip_while(|word| *word != "--").any(|word| word.starts_with('/')) {
+            return self.host.query(simulation);
+        }
+        let argv = simulation
+            .argv
+            .iter()
+            .flat_map(|word| if word == "--simulate" { LISTS.map(String::from).to_vec() } else { vec![word.clone()] });
+        let listed = self.host.query(&Command { argv: argv.collect(), ..simulation.clone() })?;
+        let said = listed.text();
+        if !listed.success() && !said.lines().any(|line| line.ends_with(COUNTED)) {
+            // It has failed before it came to what the two do differently.
+            return Ok(listed);
+        }
+        let Some(listing) = Listing::parse(&said, &*self.dpkg()?).filter(|_| listed.success()) else { return self.host.query(simulation) };
+        let places = if self.host.is_live() { HashMap::new() } else { self.places_of_homemade(&listing)? };
+        Ok(Output { stdout: listing.into_simulation(&simulation.argv, &places).into_bytes(), ..listed })
+    }
+
+    /// Returns the server of each listed package that comes from a repository without a name, by `name version`.
+    fn places_of_homemade(&mut self, listing: &Listing) -> Result<HashMap<String, String>, ModuleError> {
+        let names: Vec<&str> = listing.steps.iter().filter(|(verb, _)| *verb == "Inst").map(|(_, step)| step.name.as_str()).collect();
+        if names.is_empty() {
+            return Ok(HashMap::new());
+        }
+        let lists = self.lists_of_apt()?;
+        let apt_cache = |words: &[&str]| {
+            let argv = ["apt-cache"].into_iter().chain(lists.iter().map(String::as_str)).chain(words.iter().copied());
+            Command { environment: plain(), ..Command::new(argv) }
+        };
+        let nameless = nameless(&self.host.query_once(&apt_cache(&["policy"]))?.text());
+        if nameless.is_empty() {
+            return Ok(HashMap::new());
+        }
+        let offers = self.host.query(&apt_cache(&[&["madison", "--"], &names[..]].concat()))?.text();
+        let mut places = HashMap::new();
+        for offer in offers.lines() {
+            if let [name, version, list] = offer.splitn(3, " | ").map(str::trim).collect::<Vec<_>>()[..] {
+                // Of several lists that have a version, the first counts.
+                places.entry(format!("{name} {version}")).or_insert_with(|| nameless.get(list).cloned());
+            }
+        }
+        Ok(places.into_iter().filter_map(|(package, server)| Some((package, server?))).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LISTED: &str = "Building dependency tree...\nSuggested packages:\n   doc (2.0)\n   | manual\n\
+        The following packages will be REMOVED:\n   clock (9)\n   gone* (4)\n\
+        The following NEW packages will be installed:\n   a-shop (2.0)\n   libx:i386 (1:1.0)\n\
+        The following packages will be upgraded:\n   lib (1 => 2)\n1 upgraded, 2 newly installed, 2 to remove and 3 not upgraded.\n\
+        Need to get 1 kB of archives.\n'http://example.org/lib_2_all.deb' lib_2_all.deb 10 SHA256:00\n";
+
+    fn installed() -> Installed {
+        Installed { versions: [("clock".into(), "1".into())].into(), ..Installed::default() }
+    }
+
+    #[test]
+    fn lists_tell_what_a_simulation_would() {
+        let places = [("a-shop 2.0".into(), "localhost".into())].into();
+        assert_eq!(
+            Listing::parse(LISTED, &installed()).expect("plain").into_simulation(&["--".into(), "a-shop=2.0".into()], &places),
+            "Building dependency tree...\nSuggested packages:\n  doc | manual\nThe following packages will be REMOVED:\n  clock gone*\n\
+             The following NEW packages will be installed:\n  a-shop libx:i386\nThe following packages will be upgraded:\n  lib\n\
+             1 upgraded, 2 newly installed, 2 to remove and 3 not upgraded.\nRemv clock [1]\nPurg gone\nInst libx:i386 (1:1.0)\n\
+             Inst lib [1] (2)\nInst a-shop (2.0 localhost)\nConf libx:i386 (1:1.0)\nConf lib (2)\nConf a-shop (2.0 localhost)\n"
+        );
+    }
+
+    #[test]
+    fn lists_that_do_not_add_up_are_of_no_use() {
+        for (what, other) in [("1 upgraded", "2 upgraded"), ("installed, 2", "installed, 1 downgraded, 2"), ("NEW", "NEUE"), (COUNTED, ".")]
+        {
+            assert_eq!(Listing::parse(&LISTED.replace(what, other), &installed()), None, "{other}");
+        }
+    }
+
+    #[test]
+    fn repositories_without_a_name() {
+        let policy = "Package files:\n 100 /var/lib/dpkg/status\n     release a=now\n 500 file:/srv/own ./ Packages\n     release c=\n\
+            \x20500 http://deb.debian.org/debian bookworm/main amd64 Packages\n     release v=12,o=Debian,a=stable,l=Debian,c=main\n\
+            \x20    origin deb.debian.org\n 500 http://own.example.org ./ Packages\n     origin own.example.org\n\
+            Pinned packages:\n     shop -> 1 with priority 900\n";
+        let own = [("file:/srv/own ./ Packages", "localhost"), ("http://own.example.org ./ Packages", "own.example.org")];
+        assert_eq!(nameless(policy), own.map(|(list, server)| (list.into(), server.into())).into());
+    }
+}
