@@ -1,5 +1,6 @@
 //! Collections that are installed or checked out, and the ansible-core of this machine.
 
+use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
@@ -17,24 +18,43 @@ pub fn home() -> Option<PathBuf> {
 pub fn collection_folders(collection: &str, near: &Path) -> Vec<PathBuf> {
     let below: PathBuf = collection.splitn(2, '.').collect();
     let installed = collection_roots(near).into_iter().map(|root| root.join("ansible_collections").join(&below));
-    checkout(collection, near).into_iter().chain(installed).collect()
+    let checkout = absolute(near).ancestors().take(ABOVE).find(|folder| is_checkout(collection, folder)).map(Path::to_path_buf);
+    checkout.into_iter().chain(installed).collect()
 }
 
-/// Returns the folder around a file that is the source of a collection, as its `galaxy.yml` says: there, its own modules and roles go by
-/// their full names before it is installed anywhere.
-fn checkout(collection: &str, near: &Path) -> Option<PathBuf> {
+/// Returns the first folder `beneath` a collection that exists, in the order of `collection_folders` for each of the files `near`. The roles
+/// of a playbook have most of the folders above them in common: each is looked at once.
+pub(crate) fn folder_in_collection(collection: &str, near: &[PathBuf], beneath: &Path) -> Option<PathBuf> {
+    let below: PathBuf = std::iter::once("ansible_collections").chain(collection.splitn(2, '.')).collect();
+    let mut seen: HashSet<PathBuf> = HashSet::new();
+    let mut usual = Some(usual_roots());
+    near.iter().find_map(|near| {
+        let near = absolute(near);
+        let above: Vec<&Path> = near.ancestors().take(ABOVE).filter(|folder| seen.insert(folder.to_path_buf())).collect();
+        let source = above.iter().find(|folder| is_checkout(collection, folder)).map(|folder| folder.to_path_buf());
+        let roots = above.iter().map(|folder| folder.join("collections")).chain(own_root(&near)).chain(usual.take().into_iter().flatten());
+        let folders = source.into_iter().chain(roots.map(|root| root.join(&below)));
+        folders.map(|folder| if beneath.as_os_str().is_empty() { folder } else { folder.join(beneath) }).find(|folder| folder.is_dir())
+    })
+}
+
+fn absolute(path: &Path) -> PathBuf {
+    std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf())
+}
+
+/// Whether a folder is the source of a collection, as its `galaxy.yml` says: there, its own modules and roles go by their full names before
+/// it is installed anywhere.
+fn is_checkout(collection: &str, folder: &Path) -> bool {
     #[derive(serde::Deserialize)]
     struct Galaxy {
         namespace: String,
         name: String,
     }
-    let near = std::path::absolute(near).unwrap_or_else(|_| near.to_path_buf());
-    let is = |folder: &&Path| {
-        let text = std::fs::read_to_string(folder.join("galaxy.yml")).ok()?;
-        let galaxy: Galaxy = serde_yaml::from_str(&text).ok()?;
-        (format!("{}.{}", galaxy.namespace, galaxy.name) == collection).then_some(())
-    };
-    near.ancestors().take(ABOVE).find(|folder| is(folder).is_some()).map(Path::to_path_buf)
+    /// The collection that each text names. It is asked several times for each task, and parsing takes longer than all else.
+    static NAMED: Mutex<BTreeMap<String, Option<String>>> = Mutex::new(BTreeMap::new());
+    let Ok(text) = std::fs::read_to_string(folder.join("galaxy.yml")) else { return false };
+    let name = |text: &String| serde_yaml::from_str(text).ok().map(|Galaxy { namespace, name }| format!("{namespace}.{name}"));
+    NAMED.lock().unwrap_or_else(PoisonError::into_inner).entry(text).or_insert_with_key(name).as_deref() == Some(collection)
 }
 
 /// Returns the folders that hold `ansible_collections`, with that of an installed ansible-core.
@@ -52,19 +72,25 @@ pub fn configure(folders: Vec<PathBuf>) {
     *CONFIGURED.lock().unwrap_or_else(PoisonError::into_inner) = folders;
 }
 
-/// Returns the search path for collections: `collections` folders above `near`, the tree that `near` lies in, the configured paths, then
-/// the user's and the system's.
+/// Returns the search path for collections: `collections` folders above `near`, the tree that `near` lies in, then the usual ones.
 fn collection_roots(near: &Path) -> Vec<PathBuf> {
-    let near = std::path::absolute(near).unwrap_or_else(|_| near.to_path_buf());
-    let mut roots: Vec<PathBuf> = near.ancestors().take(ABOVE).map(|above| above.join("collections")).collect();
-    // A file of a collection itself.
-    roots.extend(near.ancestors().find(|above| above.ends_with("ansible_collections")).and_then(Path::parent).map(Path::to_path_buf));
+    let near = absolute(near);
+    near.ancestors().take(ABOVE).map(|above| above.join("collections")).chain(own_root(&near)).chain(usual_roots()).collect()
+}
+
+/// For a file of an installed collection, returns the folder that holds its `ansible_collections`.
+fn own_root(near: &Path) -> Option<PathBuf> {
+    near.ancestors().find(|above| above.ends_with("ansible_collections")).and_then(Path::parent).map(Path::to_path_buf)
+}
+
+/// Returns the configured folders of collections, then the user's and the system's.
+fn usual_roots() -> Vec<PathBuf> {
     let environment = std::env::var_os("ANSIBLE_COLLECTIONS_PATH").unwrap_or_default();
     let mut configured: Vec<PathBuf> = std::env::split_paths(&environment).collect();
     configured.extend(CONFIGURED.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned());
     // It may name the folder itself, too.
     let root = |path: PathBuf| if path.ends_with("ansible_collections") { path.parent().map(Path::to_path_buf) } else { Some(path) };
-    roots.extend(configured.into_iter().filter(|path| !path.as_os_str().is_empty()).filter_map(root));
+    let mut roots: Vec<PathBuf> = configured.into_iter().filter(|path| !path.as_os_str().is_empty()).filter_map(root).collect();
     roots.extend(home().map(|home| home.join(".ansible/collections")));
     roots.push("/usr/share/ansible/collections".into());
     roots
@@ -108,4 +134,26 @@ fn package(python: &Path) -> Option<PathBuf> {
     let output = crate::python::code(python, &[], print).stderr(std::process::Stdio::null()).output().ok()?;
     let folder = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());
     (output.status.success() && folder.join("module_utils").is_dir()).then_some(folder)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_collection_is_found_near_any_role_and_the_nearest_to_the_first_wins() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let make = |path: &str| std::fs::create_dir_all(dir.path().join(path)).expect("made");
+        let near = ["roles/a/site.yml", "roles/b/site.yml"].map(|path| dir.path().join(path));
+        let found = || folder_in_collection("my.own", &near, Path::new("plugins"));
+        assert_eq!(found(), None);
+        for path in ["roles/b/collections", "collections", "roles/a/collections"] {
+            let folder = format!("{path}/ansible_collections/my/own/plugins");
+            make(&folder);
+            assert_eq!(found(), Some(dir.path().join(folder)));
+        }
+        make("plugins");
+        std::fs::write(dir.path().join("galaxy.yml"), "namespace: my\nname: own\n").expect("written");
+        assert_eq!(found(), Some(dir.path().join("plugins")), "its source comes before what is installed");
+    }
 }

@@ -63,7 +63,7 @@ pub fn action_plugin(module: &str, near: &[PathBuf]) -> Option<String> {
 /// Returns the `plugin_routing` entry of a fully qualified name, under the first of `keys` that has it.
 fn entry(keys: &[&str], name: &str, near: &[PathBuf]) -> Option<Node> {
     let (collection, short) = split(name)?;
-    let runtime = near.iter().find_map(|file| runtime(collection, file))?;
+    let runtime = runtime(collection, near)?;
     let routing = runtime.get("plugin_routing")?;
     keys.iter().find_map(|key| routing.get(key)?.get(short)).filter(|entry| entry.as_map().is_some()).cloned()
 }

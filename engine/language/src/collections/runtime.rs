@@ -46,8 +46,8 @@ fn collection_playbook(name: &str, folder: &Path) -> Option<PathBuf> {
 }
 
 /// Returns the parsed `meta/runtime.yml` of the collection `namespace.name`, cached; `None` if it is missing or unreadable.
-pub(super) fn runtime(collection: &str, near: &Path) -> Option<Arc<Node>> {
-    let folder = installed::collection_folders(collection, near).into_iter().find(|folder| folder.is_dir())?;
+pub(super) fn runtime(collection: &str, near: &[PathBuf]) -> Option<Arc<Node>> {
+    let folder = installed::folder_in_collection(collection, near, Path::new(""))?;
     let path = folder.join("meta/runtime.yml");
     let mut read = READ.lock().unwrap_or_else(PoisonError::into_inner);
     let parsed = |path: &PathBuf| Some(Arc::new(yaml::parse(&Source::read(path).ok()?).ok()?.nodes.into_iter().next()?));
@@ -84,7 +84,7 @@ fn is_native_member(module: &str, group: &str) -> bool {
 /// Returns true if an action group in `meta/runtime.yml` lists the module, following `extend_group` at most `steps` levels deep.
 fn group_contains(group: &str, module: &str, near: &Path, collections: &[String], steps: usize) -> bool {
     let Some((collection, short)) = split(group).filter(|_| steps > 0) else { return false };
-    let Some(runtime) = runtime(collection, near) else { return false };
+    let Some(runtime) = runtime(collection, &[near.to_path_buf()]) else { return false };
     let members = runtime.get("action_groups").and_then(|groups| groups.get(short)).and_then(Node::as_list).unwrap_or_default();
     let full = |name: &str| if split(name).is_some() { name.to_owned() } else { format!("{collection}.{name}") };
     let same = |name: &str| {

@@ -76,9 +76,8 @@ pub(super) fn of(kind: Kind, name: &str, native: bool) -> Option<(Arc<Vec<PathBu
     }
     let beneath: PathBuf = ["plugins", kind.word()].iter().chain(between).collect();
     let collection = format!("{namespace}.{collection}");
-    let bases = bases();
-    let roots = bases.iter().flat_map(|base| installed::collection_folders(&collection, &base.join("site.yml")));
-    let near = roots.map(|root| root.join(&beneath)).find(|folder| folder.is_dir());
+    let files: Vec<PathBuf> = bases().iter().map(|base| base.join("site.yml")).collect();
+    let near = installed::folder_in_collection(&collection, &files, &beneath);
     let installed = || {
         let packages = installed::installed()?.package.parent()?;
         let folder = packages.join("ansible_collections").join(namespace).join(parts[1]).join(&beneath);

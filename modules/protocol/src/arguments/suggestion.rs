@@ -2,17 +2,24 @@
 
 /// The name among `known` nearest to `wrong`, if one is near enough to be meant.
 pub fn nearest<'a>(wrong: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    known
-        .into_iter()
-        .map(|name| (distance(wrong, name), name))
-        .filter(|(d, name)| *d <= 1 + name.len().max(wrong.len()) / 4)
-        .min_by_key(|(d, _)| *d)
-        .map(|(_, name)| name)
+    let near = |name: &'a str| Some((distance_up_to(1 + name.len().max(wrong.len()) / 4, wrong, name)?, name));
+    known.into_iter().filter_map(near).min_by_key(|(d, _)| *d).map(|(_, name)| name)
 }
 
 /// Whether `wrong` is one slip of a finger away from a name: a letter more, less, another one, or two exchanged.
 pub fn is_slip(wrong: &str, name: &str) -> bool {
-    wrong.len() > 2 && distance(wrong, name) == 1
+    wrong.len() > 2 && distance_up_to(1, wrong, name) == Some(1)
+}
+
+/// Returns the distance if it is at most `most`. Each edit mends at most one letter too many and one too few, so counting letters rules out
+/// nearly all names at a fraction of the cost: a playbook may call hundreds of modules that are not installed.
+fn distance_up_to(most: usize, a: &str, b: &str) -> Option<usize> {
+    let mut surplus = [0_isize; 32];
+    for (text, sign) in [(a, 1), (b, -1)] {
+        text.chars().for_each(|letter| surplus[letter as usize % 32] += sign);
+    }
+    let (more, fewer) = surplus.iter().fold((0, 0), |(more, fewer), count| (more + count.max(&0), fewer - count.min(&0)));
+    (more.max(fewer).unsigned_abs() <= most).then(|| distance(a, b)).filter(|distance| *distance <= most)
 }
 
 /// Damerau-Levenshtein distance (adjacent transpositions count once).
@@ -32,4 +39,20 @@ fn distance(a: &str, b: &str) -> usize {
         rows.push(row);
     }
     rows[a.len()][b.len()]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn counting_letters_rules_out_no_name_that_is_near() {
+        let words =
+            ["", "apt", "atp", "apk", "Apt", "äpt", "copy", "cpoy", "coppy", "template", "tempalte", "get_url", "geturl", "lru_teg"];
+        for (a, b) in words.iter().flat_map(|a| words.map(|b| (a, b))) {
+            for most in 0..4 {
+                assert_eq!(distance_up_to(most, a, b), Some(distance(a, b)).filter(|found| *found <= most), "{a} {b} {most}");
+            }
+        }
+    }
 }
