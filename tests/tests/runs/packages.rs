@@ -148,11 +148,13 @@ fn a_saved_plan_installs_together_what_was_reviewed_and_nothing_else() {
             .unwrap();
         engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]).expect(0);
     };
-    save(json!([each(&["x-a", "x-new", "x-b", "x-watch"]), each(&["x-part"])]));
+    // One item names what an earlier one brings, and one task removes what an earlier one installs.
+    let removes = json!({"apt": {"name": "x-b", "state": "absent"}});
+    save(json!([each(&["x-a", "x-new", "x-b", "x-watch"]), each(&["x-old", "x-part"]), removes]));
     engine(&["apply", "plan.json"]).expect(0);
     assert_eq!(
         hosts.sh(0, "grep -c Start-Date /var/log/apt/history.log").trim(),
-        "3",
+        "4",
         "the removal waits for its turn, and so does the next task"
     );
 

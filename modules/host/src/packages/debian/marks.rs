@@ -3,7 +3,7 @@
 use crate::Command;
 use crate::packages::apt::plain;
 use crate::packages::spec::Spec;
-use crate::packages::{KIND, Packages};
+use crate::packages::{KIND, Packages, Step};
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use std::collections::HashSet;
@@ -27,15 +27,28 @@ impl Packages<'_> {
         self.host.record(Change::new(Action::Update, KIND, name).field("installed", "automatically", "manually"));
     }
 
+    /// In a plan: notes which of the packages that come or go by `steps` would be there only for the sake of those of `todo`.
+    pub(in crate::packages) fn expect_marks(&mut self, steps: &[Step], todo: &[Spec]) {
+        if self.host.is_live() {
+            return;
+        }
+        for step in steps.iter().filter(|step| step.before.is_none() || step.after.is_none()) {
+            let is_named = todo.iter().any(|spec| spec.name.split(':').next() == Some(&step.name));
+            let mark = if is_named || step.after.is_none() { "manually" } else { "automatically" };
+            self.host.overlay().set_state(MARK, &step.name, mark.into());
+        }
+    }
+
     /// Marks those of `specs` that are installed automatically as manually installed, as `apt-get install` does, so that autoremove keeps
     /// them.
     pub(in crate::packages) fn keep_asked(&mut self, specs: &[Spec]) -> Result<(), ModuleError> {
-        let Ok(states) = std::fs::read_to_string(EXTENDED_STATES) else { return Ok(()) };
+        let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
         let (automatic, installed) = (automatic(&states), self.dpkg()?);
-        let bare = |spec: &Spec| spec.name.split(':').next().unwrap_or_default().to_string();
-        let known = specs.iter().filter(|spec| spec.installed(&installed).is_some() && automatic.contains(bare(spec).as_str()));
-        let names: Vec<String> = known.map(|spec| spec.name.clone()).collect();
-        let names: Vec<String> = names.into_iter().filter(|name| self.host.remembered(MARK, name).is_none()).collect();
+        let is_automatic = |spec: &&Spec| match self.host.remembered(MARK, &spec.name) {
+            Some(mark) => mark.as_str() == Some("automatically"),
+            None => spec.installed(&installed).is_some() && automatic.contains(spec.name.split(':').next().unwrap_or_default()),
+        };
+        let names: Vec<String> = specs.iter().filter(is_automatic).map(|spec| spec.name.clone()).collect();
         for name in &names {
             self.record_mark(name);
             if !self.host.is_live() {

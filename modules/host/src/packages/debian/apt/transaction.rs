@@ -41,6 +41,7 @@ impl Packages<'_> {
         }
         let steps = self.reviewed_steps(verb, &successful(&said, todo)?, todo)?;
         self.record_asked(&steps, asked);
+        self.expect_marks(&steps, todo);
         // A plan answers with what the simulation told.
         Ok(self.run_recorded(&command, verb, &steps, todo)?.or(Some(said)))
     }
@@ -88,6 +89,16 @@ impl Packages<'_> {
         for (name, version) in self.dpkg()?.unfinished.iter().filter(|_| verb != "remove") {
             if todo.iter().any(|spec| spec.name == *name) && !steps.iter().any(|step| step.name == *name) {
                 steps.push(Step { name: name.clone(), after: Some(version.clone()), ..Step::default() });
+            }
+        }
+        // apt knows nothing of what earlier tasks of a plan install.
+        for spec in todo.iter().filter(|_| verb == "remove") {
+            if let Some(Some(version)) = self.planned(&spec.name).filter(|_| !steps.iter().any(|step| step.name == spec.name)) {
+                steps.push(Step {
+                    name: spec.name.clone(),
+                    before: Some(version).filter(|version| !version.is_empty()),
+                    ..Step::default()
+                });
             }
         }
         let steps = self.not_planned_yet(steps);
