@@ -185,7 +185,11 @@ fn port_is_ready(
 fn connections(args: &Args, host: &mut Host, port: u16) -> Result<usize, ModuleError> {
     let mut excluded = Vec::new();
     for name in args.exclude_hosts.iter().flatten() {
-        excluded.extend(host.addresses_of(name)?);
+        match host.addresses_of(name) {
+            // Without it the wait can only take longer, which is no reason to fail.
+            Err(ModuleError::Failed(failure)) => host.warn(format!("`exclude_hosts`: {}", failure.message)),
+            found => excluded.extend(found?),
+        }
     }
     let mut count = 0;
     for table in ["/proc/net/tcp", "/proc/net/tcp6"] {
@@ -313,5 +317,7 @@ mod tests {
         let drained = |excluded: &str| json!({"port": address.port(), "state": "drained", "timeout": 1, "exclude_hosts": [excluded]});
         bench.apply(&MODULE, drained("localhost"));
         assert!(bench.failure(&MODULE, drained("::1")).contains("to drain"));
+        // This name is refused before any server is asked.
+        assert!(bench.failure(&MODULE, drained("no\0name")).contains("to drain"), "the wait goes on without it");
     }
 }
