@@ -2,6 +2,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+#[path = "packages/plans.rs"]
+mod plans;
+
 use serde_json::{Value, json};
 use tests::{Hosts, Program};
 

@@ -8,5 +8,6 @@ mod hook;
 mod joint;
 mod listing;
 pub(super) mod marks;
+mod planned;
 pub(super) mod repair;
 mod together;

@@ -118,8 +118,9 @@ fn apt_list_options(folder: &Path) -> Vec<String> {
     let folder = folder.display();
     let options = [
         format!("Dir::State::lists={folder}/lists"),
-        format!("Dir::Cache::pkgcache={folder}/pkgcache.bin"),
-        "Dir::Cache::srcpkgcache=".to_string(),
+        // This cache is of the lists alone, so it holds whatever status apt is shown.
+        format!("Dir::Cache::srcpkgcache={folder}/srcpkgcache.bin"),
+        "Dir::Cache::pkgcache=".to_string(),
     ];
     options.into_iter().flat_map(|option| ["-o".to_string(), option]).collect()
 }

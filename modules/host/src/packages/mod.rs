@@ -120,7 +120,8 @@ impl Step {
         Value::unknown(format!("version of {}", self.name))
     }
 
-    fn change(&self) -> Change {
+    /// Returns the step as a change. `open_before` stands for the version before it, where a plan does not know that.
+    fn change(&self, open_before: Option<Value>) -> Change {
         let action = match (&self.before, &self.after, self.unknown) {
             (_, None, false) => Action::Delete,
             (None, _, _) => Action::Create,
@@ -131,7 +132,8 @@ impl Step {
             _ if self.unknown => self.unknown_version(),
             after => after.clone().into(),
         };
-        Change::new(action, KIND, &*self.name).field("version", self.before.clone(), after)
+        let before = open_before.filter(|_| action != Action::Create).unwrap_or_else(|| self.before.clone().into());
+        Change::new(action, KIND, &*self.name).field("version", before, after)
     }
 }
 
@@ -193,7 +195,9 @@ impl Packages<'_> {
             let is_free = step.after.is_some() && !asked.iter().any(|asked| is_version_of(asked, &step.name));
             step.unknown |= is_free && (open || others);
             step.after = step.after.filter(|_| !(is_free && others));
-            self.host.record(step.change());
+            // An earlier task of the plan may have left the version open.
+            let open_before = self.host.remembered(KIND, &step.name).filter(|state| matches!(state, Value::Unknown(_)));
+            self.host.record(step.change(open_before));
             if !self.host.is_live() {
                 let after = if step.unknown { step.unknown_version() } else { step.after.clone().into() };
                 self.host.overlay().set_state(KIND, &step.name, after);

@@ -2,8 +2,8 @@
 
 use super::apt::{is_missing, is_refused};
 use super::joint::{Joint, MOST, is_plain, not_upgraded};
+use crate::packages::Packages;
 use crate::packages::spec::Spec;
-use crate::packages::{KIND, Packages};
 use crate::{Command, Output};
 use protocol::outcome::ModuleError;
 use std::collections::HashSet;
@@ -21,6 +21,8 @@ pub(crate) struct Simulated {
     command: Vec<String>,
     /// When the package lists were fetched.
     lists: u64,
+    /// The packages that were held at their version.
+    held: HashSet<String>,
     /// How many packages apt leaves without their upgrade.
     not_upgraded: usize,
     /// What apt said when it failed for some of the packages.
@@ -33,10 +35,15 @@ impl Packages<'_> {
     /// covers later tasks' packages; runs that first if needed. Returns `None` if the task needs a simulation of its own.
     pub(super) fn simulated_ahead(&mut self, command: &Command, todo: &[Spec]) -> Result<Option<Output>, ModuleError> {
         let Some((words, own)) = self.split_plain_install(command, todo)? else { return Ok(None) };
-        let (there, lists) = (self.dpkg()?.with_unfinished(), self.lists_fetched());
+        let (expected, lists) = (self.expected()?, self.lists_fetched());
+        let there = expected.with_unfinished();
         let holds = |simulated: &Simulated| {
             let is_known = own.iter().all(|name| simulated.joint.asked.contains(*name));
-            is_known && simulated.command == words && simulated.lists == lists && simulated.joint.fits(&there)
+            is_known
+                && simulated.command == words
+                && simulated.lists == lists
+                && simulated.held == expected.held
+                && simulated.joint.fits(&there)
         };
         if !self.host.kept.get::<Simulated>().is_some_and(holds) {
             if self.host.packages_later.is_empty() {
@@ -45,13 +52,12 @@ impl Packages<'_> {
             let simulated = self.simulate_all(command, words, &own, lists)?;
             self.host.kept.set(simulated);
         }
-        let planned: HashSet<String> = self.host.overlay().states_of(KIND).map(|(name, _)| name.to_string()).collect();
         let Some(Simulated { joint, not_upgraded, refusals, .. }) = self.host.kept.get::<Simulated>() else { return Ok(None) };
         // A plan that leaves the lists as they are finds no more packages by asking again. An apply reports apt's words for its task alone.
         if let Some(refusal) = refusals.iter().find(|said| !self.host.is_live() && own.iter().any(|name| is_missing(name, said))) {
             return Ok(Some(refusal.clone()));
         }
-        let share = joint.share_of(&own, |name| planned.contains(name) || there.get(name) != joint.version_before(name));
+        let share = joint.share_of(&own, |name| there.get(name) != joint.version_before(name));
         Ok(share.map(|share| Output { stdout: joint.printed(&share, &own, *not_upgraded).into_bytes(), ..Output::default() }))
     }
 
@@ -62,7 +68,7 @@ impl Packages<'_> {
         command: &'a Command,
         todo: &'a [Spec],
     ) -> Result<Option<PlainInstall<'a>>, ModuleError> {
-        let installed = self.dpkg()?;
+        let installed = self.expected()?;
         let own: Vec<&str> = todo.iter().map(|spec| spec.name.as_str()).collect();
         let (words, names) = command.argv.split_at(command.argv.len().saturating_sub(own.len()));
         // What is there and only has to be configured is no step of a transaction: it is the matter of the task that names it.
@@ -74,7 +80,7 @@ impl Packages<'_> {
     /// Simulates one transaction for `own` and up to `MOST` missing packages of later tasks, but for those that apt refuses. `words` is
     /// `command` without packages; `lists` is when the package lists were fetched.
     fn simulate_all(&mut self, command: &Command, words: &[String], own: &[&str], lists: u64) -> Result<Simulated, ModuleError> {
-        let (installed, later) = (self.dpkg()?, self.host.packages_later.clone());
+        let (installed, later) = (self.expected()?, self.host.packages_later.clone());
         let is_new = |name: &&str| is_plain(name) && !installed.has(name) && !installed.is_unfinished(name);
         let mut asked: Vec<&str> = own.to_vec();
         for name in later.iter().map(String::as_str).filter(is_new).take(MOST) {
@@ -99,6 +105,6 @@ impl Packages<'_> {
             }
         }
         let joint = self.joint(&said, &asked, words)?;
-        Ok(Simulated { command: words.to_vec(), lists, not_upgraded: not_upgraded(&said), refusals, joint })
+        Ok(Simulated { command: words.to_vec(), lists, held: installed.held.clone(), not_upgraded: not_upgraded(&said), refusals, joint })
     }
 }

@@ -171,7 +171,11 @@ impl Packages<'_> {
 
     /// Which of the packages are not as wanted.
     fn todo(&mut self, specs: &[Spec], wanted: Wanted, options: &AptOptions) -> Result<Vec<Spec>, ModuleError> {
-        let installed = self.dpkg()?;
+        let mut installed = self.dpkg()?;
+        // A package that an earlier task of the plan installs may provide the name.
+        if wanted != Wanted::Absent && specs.iter().any(|spec| spec.installed(&installed).is_none() && self.planned(&spec.name).is_none()) {
+            installed = self.expected()?;
+        }
         let mut todo: Vec<Spec> = Vec::new();
         let mut asked = Vec::new();
         let provided: Vec<&Spec> = specs.iter().filter(|spec| wanted != Wanted::Absent && spec.is_provided(&installed)).collect();

@@ -37,6 +37,19 @@ pub(super) struct Control {
     pub(super) is_metapackage: bool,
 }
 
+/// Returns the value of a paragraph's field, with its lines joined; empty if there is none.
+pub(super) fn field(paragraph: &str, name: &str) -> String {
+    let mut lines = paragraph.lines();
+    let first = lines.find_map(|line| line.split_once(':').filter(|(key, _)| key.eq_ignore_ascii_case(name)));
+    let folded = lines.take_while(|line| line.starts_with([' ', '\t']));
+    first.map(|(_, value)| value).into_iter().chain(folded).collect::<String>().trim().to_owned()
+}
+
+/// Whether the package in a paragraph only collects others.
+pub(super) fn is_metapackage(paragraph: &str) -> bool {
+    COLLECTING.contains(&field(paragraph, "Section").rsplit('/').next().unwrap_or_default())
+}
+
 impl Relation {
     /// Parses `python3:any (>= 3.9)`, leaving out the architecture.
     fn parse(text: &str) -> Relation {
@@ -68,12 +81,7 @@ impl Control {
 
     /// Parses one paragraph of `apt-cache show`.
     pub(super) fn parse(paragraph: &str) -> Control {
-        let field = |name: &str| {
-            let mut lines = paragraph.lines();
-            let first = lines.find_map(|line| line.split_once(':').filter(|(key, _)| key.eq_ignore_ascii_case(name)));
-            let folded = lines.take_while(|line| line.starts_with([' ', '\t']));
-            first.map(|(_, value)| value).into_iter().chain(folded).collect::<String>().trim().to_owned()
-        };
+        let field = |name: &str| field(paragraph, name);
         let entries = |name: &str| field(name).split(',').filter(|entry| !entry.trim().is_empty()).map(str::to_owned).collect::<Vec<_>>();
         let relations = |name: &str| entries(name).iter().map(|entry| Relation::parse(entry)).collect::<Vec<_>>();
         let mut control = Control::bare(&field("Package"), &field("Version"));
@@ -86,7 +94,7 @@ impl Control {
         if let Some(Relation { name, bound }) = relations("Source").pop() {
             control.source = (name, bound.map_or_else(|| control.version.clone(), |(_, version)| version));
         }
-        control.is_metapackage = COLLECTING.contains(&field("Section").rsplit('/').next().unwrap_or_default());
+        control.is_metapackage = is_metapackage(paragraph);
         control
     }
 
@@ -95,6 +103,11 @@ impl Control {
         let will_do = |own: &Relation| own.bound.as_ref().map_or(relation.bound.is_none(), |(_, version)| relation.accepts(version));
         (self.name == relation.name && relation.accepts(&self.version))
             || self.provides.iter().any(|own| own.name == relation.name && will_do(own))
+    }
+
+    /// Whether a package that it brings counts as wanted for its own sake.
+    pub(super) fn collects(&self, name: &str) -> bool {
+        self.is_metapackage && self.needs.iter().flat_map(|need| &need.any).any(|any| any.name == name)
     }
 
     /// Whether the two cannot be on one host.

@@ -15,12 +15,14 @@ use std::time::SystemTime;
 const UNFINISHED: [&str; 5] = [" half-installed", " unpacked", " half-configured", " triggers-awaited", " triggers-pending"];
 
 /// What dpkg knows.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(in crate::packages) struct Installed {
     /// Version of each installed package; those of another architecture also as `name:arch`.
     pub(in crate::packages) versions: HashMap<String, String>,
     /// Names that installed packages provide.
     pub(in crate::packages) provided: HashSet<String>,
+    /// The same names by the package that provides them, as `name:arch`.
+    pub(in crate::packages) providers: Vec<(String, Vec<String>)>,
     /// Packages held at their version.
     pub(in crate::packages) held: HashSet<String>,
     /// Packages removed but for their configuration.
@@ -41,6 +43,19 @@ impl Installed {
     pub(in crate::packages) fn amend(&mut self, journal: &str) {
         let paragraphs = journal.split("\nPackage: ").map(|rest| format!("Package: {}", rest.trim_start_matches("Package: ")));
         paragraphs.for_each(|paragraph| self.take(&paragraph, true));
+    }
+
+    /// Returns what dpkg knows once these packages, each by apt's name, have such a paragraph, or are gone.
+    pub(in crate::packages) fn after<'a>(&self, changes: impl Iterator<Item = (&'a str, Option<&'a str>)> + Clone) -> Installed {
+        let (mut after, native) = (self.clone(), self.architecture().unwrap_or_default());
+        let names = changes.clone().flat_map(|(name, _)| [name.to_owned(), format!("{name}:all"), format!("{name}:{native}")]);
+        let names: HashSet<String> = names.collect();
+        after.versions.retain(|name, _| !names.contains(name));
+        after.unfinished.retain(|(name, _)| !names.contains(name));
+        after.providers.retain(|(name, _)| !names.contains(name));
+        after.provided = after.providers.iter().flat_map(|(_, provided)| provided.clone()).collect();
+        changes.filter_map(|(_, paragraph)| paragraph).for_each(|paragraph| after.take(paragraph, false));
+        after
     }
 
     /// Whether a package of this name is installed, or an installed one provides the name.
@@ -106,7 +121,9 @@ impl Installed {
                 found.versions.insert(format!("{name}:{arch}"), version.to_string());
             }
             found.versions.insert(name.to_string(), version.to_string());
-            found.provided.extend(provides.split(',').filter_map(|p| p.split_whitespace().next().map(str::to_string)));
+            let provides: Vec<String> = provides.split(',').filter_map(|p| p.split_whitespace().next().map(str::to_string)).collect();
+            found.provided.extend(provides.iter().cloned());
+            found.providers.extend((!provides.is_empty()).then(|| (format!("{name}:{arch}"), provides)));
         }
     }
 }

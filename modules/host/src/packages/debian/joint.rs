@@ -80,9 +80,9 @@ impl Joint {
         self.touched.iter().flat_map(|touched| touched.before.iter().chain(&touched.after))
     }
 
-    /// Fills in what these versions say of other packages, from the output of `apt-cache show`.
-    fn learn(&mut self, shown: &str) {
-        let controls = shown.split("\n\n").map(Control::parse);
+    /// Fills in what these versions say of other packages, from their paragraphs.
+    fn learn<'a>(&mut self, paragraphs: impl Iterator<Item = &'a str>) {
+        let controls = paragraphs.map(Control::parse);
         let mut controls: HashMap<_, _> = controls.map(|control| ((control.name.clone(), control.version.clone()), control)).collect();
         for known in self.touched.iter_mut().flat_map(|touched| touched.before.iter_mut().chain(&mut touched.after)) {
             if let Some(control) = controls.remove(&(known.name.clone(), known.version.clone())) {
@@ -129,12 +129,7 @@ impl Joint {
 
     /// Whether a package that the transaction brings counts as wanted for its own sake even if no task names it.
     pub(super) fn is_collected(&self, name: &str, is_done: impl Fn(&str) -> bool) -> bool {
-        let collecting = self.touched.iter().filter_map(|touched| touched.after.as_ref()).filter(|control| control.is_metapackage);
-        collecting
-            .filter(|control| is_done(&control.name))
-            .flat_map(|control| &control.needs)
-            .flat_map(|need| &need.any)
-            .any(|any| any.name == name)
+        self.touched.iter().filter_map(|touched| touched.after.as_ref()).any(|control| control.collects(name) && is_done(&control.name))
     }
 
     /// Whether a need is met once the transaction has dealt with the packages for which `is_done` holds.
@@ -256,14 +251,12 @@ impl Joint {
 impl Packages<'_> {
     /// Reads the steps `said` that `command` would take for the packages `asked`, and looks up what these packages say of each other.
     pub(super) fn joint(&mut self, said: &str, asked: &[&str], command: &[String]) -> Result<Joint, ModuleError> {
-        let mut joint = Joint::parse(said, asked, &*self.dpkg()?);
+        let mut joint = Joint::parse(said, asked, &*self.expected()?);
         if joint.touched.is_empty() {
             return Ok(joint);
         }
-        let names = joint.versions().map(|control| format!("{}={}", control.name, control.version));
-        let argv = ["apt-cache".to_string()].into_iter().chain(self.lists_of_apt()?).chain(["show".into(), "--".into()]).chain(names);
-        let shown = self.host.query(&Command { environment: plain(), ..Command::new(argv) })?;
-        joint.learn(&shown.text());
+        let versions: Vec<String> = joint.versions().map(|control| format!("{}={}", control.name, control.version)).collect();
+        joint.learn(self.paragraphs(&versions)?.iter().flatten().map(|paragraph| &**paragraph));
         let are_recommended = joint.versions().flat_map(|control| &control.needs).any(|need| need.recommended);
         joint.recommends = are_recommended && self.takes_recommended(command)?;
         joint.require_reasons();

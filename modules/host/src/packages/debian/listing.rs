@@ -15,6 +15,9 @@ const LISTS: [&str; 4] = ["--print-uris", "-V", "-o", "Dir::Cache::archives=/non
 /// How the line ends in which apt counts what it would do.
 const COUNTED: &str = " not upgraded.";
 
+/// How apt says that what is installed does not go together, before anything is asked of it.
+const BROKEN: &str = "E: Unmet dependencies. Try";
+
 /// What apt has listed.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Listing {
@@ -102,8 +105,24 @@ fn nameless(policy: &str) -> HashMap<String, String> {
 }
 
 impl Packages<'_> {
-    /// Returns what the command `simulation`, which has `--simulate` among its words, would print; mostly without running it as it is.
+    /// Returns what the command `simulation`, which has `--simulate` among its words, would print after the earlier tasks of a plan.
     pub(in crate::packages) fn foresee_apt(&mut self, simulation: &Command) -> Result<Output, ModuleError> {
+        if let Some(status) = self.planned_status()? {
+            let mut later = simulation.clone();
+            later.argv.splice(1..1, status.options.iter().cloned());
+            let expected = self.expected()?;
+            let said = self.list_steps(&later, &expected)?;
+            // The status lacks packages that apt's lists do not have, and others may need these.
+            if !said.errors().contains(BROKEN) {
+                return Ok(said);
+            }
+        }
+        let installed = self.dpkg()?;
+        self.list_steps(simulation, &installed)
+    }
+
+    /// Returns what `simulation` prints on a host that has the packages `installed`; mostly without running it as it is.
+    fn list_steps(&mut self, simulation: &Command, installed: &Installed) -> Result<Output, ModuleError> {
         // Only a simulation tells that a package comes from a file.
         if simulation.argv.iter().skip_while(|word| *word != "--").any(|word| word.starts_with('/')) {
             return self.host.query(simulation);
@@ -118,7 +137,7 @@ impl Packages<'_> {
             // It has failed before it came to what the two do differently.
             return Ok(listed);
         }
-        let Some(listing) = Listing::parse(&said, &*self.dpkg()?).filter(|_| listed.success()) else { return self.host.query(simulation) };
+        let Some(listing) = Listing::parse(&said, installed).filter(|_| listed.success()) else { return self.host.query(simulation) };
         let places = if self.host.is_live() { HashMap::new() } else { self.places_of_homemade(&listing)? };
         Ok(Output { stdout: listing.into_simulation(&simulation.argv, &places).into_bytes(), ..listed })
     }

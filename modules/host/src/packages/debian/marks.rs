@@ -1,42 +1,78 @@
 //! Which packages apt keeps for their own sake, and which for others'.
 
+use super::control::{Control, is_metapackage};
+use super::planned::Planned;
 use crate::Command;
 use crate::packages::apt::plain;
 use crate::packages::spec::Spec;
 use crate::packages::{KIND, Packages, Step};
 use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
-use std::collections::HashSet;
+use protocol::value::Value;
+use std::collections::{BTreeMap, HashSet};
 
 const EXTENDED_STATES: &str = "/var/lib/apt/extended_states";
 /// The name in the overlay's memory of what came with other packages.
 const MARK: &str = "package mark";
+/// How a package was installed: for the sake of others, or for its own.
+const AUTOMATIC: &str = "automatically";
+const MANUAL: &str = "manually";
 
 /// Returns the packages that apt's `extended_states` marks as automatically installed.
 fn automatic(states: &str) -> HashSet<&str> {
     states
         .split("\n\n")
         .filter(|paragraph| paragraph.lines().any(|line| line.trim_end() == "Auto-Installed: 1"))
-        .filter_map(|paragraph| paragraph.lines().find_map(|line| line.strip_prefix("Package:")).map(str::trim))
+        .filter_map(name_in)
         .collect()
+}
+
+/// Returns the package that a paragraph of `extended_states` is about.
+fn name_in(paragraph: &str) -> Option<&str> {
+    paragraph.lines().find_map(|line| line.strip_prefix("Package:")).map(str::trim)
+}
+
+/// Returns the metapackages among those that a plan installs.
+fn metapackages(planned: &Planned) -> Vec<Control> {
+    planned.values().flatten().filter(|paragraph| is_metapackage(paragraph)).map(|paragraph| Control::parse(paragraph)).collect()
 }
 
 impl Packages<'_> {
     /// Records that a package which came for another one's sake counts as installed manually from now on.
     pub(in crate::packages) fn record_mark(&mut self, name: &str) {
-        self.host.record(Change::new(Action::Update, KIND, name).field("installed", "automatically", "manually"));
+        self.host.record(Change::new(Action::Update, KIND, name).field("installed", AUTOMATIC, MANUAL));
     }
 
     /// In a plan: notes which of the packages that come or go by `steps` would be there only for the sake of those of `todo`.
-    pub(in crate::packages) fn expect_marks(&mut self, steps: &[Step], todo: &[Spec]) {
+    pub(in crate::packages) fn expect_marks(&mut self, steps: &[Step], todo: &[Spec]) -> Result<(), ModuleError> {
         if self.host.is_live() {
-            return;
+            return Ok(());
         }
+        let named: Vec<&str> = todo.iter().filter_map(|spec| spec.name.split(':').next()).collect();
+        // For a name that only stands for a package, apt takes that one as asked for.
+        let provided: Vec<&&str> = named.iter().filter(|name| !steps.iter().any(|step| step.name == **name)).collect();
+        let planned = if provided.is_empty() { Planned::new() } else { self.planned_packages()? };
+        let provides = |paragraph: &str| Control::parse(paragraph).provides.iter().any(|own| provided.contains(&&own.name.as_str()));
         for step in steps.iter().filter(|step| step.before.is_none() || step.after.is_none()) {
-            let is_named = todo.iter().any(|spec| spec.name.split(':').next() == Some(&step.name));
-            let mark = if is_named || step.after.is_none() { "manually" } else { "automatically" };
+            let is_named = named.contains(&step.name.as_str()) || planned.get(&step.name).and_then(Option::as_deref).is_some_and(provides);
+            let mark = if is_named || step.after.is_none() { MANUAL } else { AUTOMATIC };
             self.host.overlay().set_state(MARK, &step.name, mark.into());
         }
+        Ok(())
+    }
+
+    /// Returns apt's `extended_states` after the earlier tasks of a plan, which install `planned`; `None` if they mark nothing.
+    pub(super) fn planned_marks(&mut self, planned: &Planned) -> Option<String> {
+        let marks: BTreeMap<String, Value> = self.planned_states(MARK).into_iter().collect();
+        if marks.is_empty() {
+            return None;
+        }
+        let (states, metapackages) = (std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default(), metapackages(planned));
+        let stay = states.split("\n\n").filter(|paragraph| name_in(paragraph).is_some_and(|name| !marks.contains_key(name)));
+        let new =
+            marks.iter().filter(|(name, mark)| mark.as_str() == Some(AUTOMATIC) && !metapackages.iter().any(|one| one.collects(name)));
+        let new = new.map(|(name, _)| format!("Package: {name}\nAuto-Installed: 1\n\n"));
+        Some(stay.map(|paragraph| format!("{}\n\n", paragraph.trim())).chain(new).collect())
     }
 
     /// Marks those of `specs` that are installed automatically as manually installed, as `apt-get install` does, so that autoremove keeps
@@ -44,15 +80,18 @@ impl Packages<'_> {
     pub(in crate::packages) fn keep_asked(&mut self, specs: &[Spec]) -> Result<(), ModuleError> {
         let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
         let (automatic, installed) = (automatic(&states), self.dpkg()?);
+        let is_brought =
+            specs.iter().any(|spec| self.host.remembered(MARK, &spec.name).is_some_and(|mark| mark.as_str() == Some(AUTOMATIC)));
+        let metapackages = if is_brought { metapackages(&self.planned_packages()?) } else { Vec::new() };
         let is_automatic = |spec: &&Spec| match self.host.remembered(MARK, &spec.name) {
-            Some(mark) => mark.as_str() == Some("automatically"),
+            Some(mark) => mark.as_str() == Some(AUTOMATIC) && !metapackages.iter().any(|one| one.collects(&spec.name)),
             None => spec.installed(&installed).is_some() && automatic.contains(spec.name.split(':').next().unwrap_or_default()),
         };
         let names: Vec<String> = specs.iter().filter(is_automatic).map(|spec| spec.name.clone()).collect();
         for name in &names {
             self.record_mark(name);
             if !self.host.is_live() {
-                self.host.overlay().set_state(MARK, name, "manually".into());
+                self.host.overlay().set_state(MARK, name, MANUAL.into());
             }
         }
         if names.is_empty() {

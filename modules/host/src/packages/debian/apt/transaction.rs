@@ -6,7 +6,7 @@ use crate::overlay::makers::HostObject;
 use crate::packages::dpkg::parse_simulation;
 use crate::packages::repair::under_policy;
 use crate::packages::spec::Spec;
-use crate::packages::{Packages, SELECTION, Step, failure, no_such_package};
+use crate::packages::{Packages, Step, failure, no_such_package};
 use crate::{Command, Output};
 use protocol::outcome::{Failure, ModuleError};
 
@@ -41,7 +41,8 @@ impl Packages<'_> {
         }
         let steps = self.reviewed_steps(verb, &successful(&said, todo)?, todo)?;
         self.record_asked(&steps, asked);
-        self.expect_marks(&steps, todo);
+        self.expect_steps(&said.text());
+        self.expect_marks(&steps, todo)?;
         // A plan answers with what the simulation told.
         Ok(self.run_recorded(&command, verb, &steps, todo)?.or(Some(said)))
     }
@@ -91,7 +92,7 @@ impl Packages<'_> {
                 steps.push(Step { name: name.clone(), after: Some(version.clone()), ..Step::default() });
             }
         }
-        // apt knows nothing of what earlier tasks of a plan install.
+        // apt knows nothing of a package that an earlier task of a plan takes from a file, or from a repository that is yet to come.
         for spec in todo.iter().filter(|_| verb == "remove") {
             if let Some(Some(version)) = self.planned(&spec.name).filter(|_| !steps.iter().any(|step| step.name == spec.name)) {
                 steps.push(Step {
@@ -106,12 +107,9 @@ impl Packages<'_> {
         Ok(steps)
     }
 
-    /// Whether this plan fetches lists, changes what dpkg holds, or runs something that may, before this: apt's simulation
-    /// knows nothing of it.
+    /// Whether this plan fetches lists, or runs something that may, before this: apt's simulation knows nothing of it.
     fn simulation_may_differ(&mut self) -> bool {
-        let overlay = self.host.overlay();
-        let held = overlay.states_of(SELECTION).next().is_some();
-        held || overlay.maker_of(HostObject::Other).is_some() || self.awaits_new_lists()
+        self.host.overlay().maker_of(HostObject::Other).is_some() || self.awaits_new_lists()
     }
 
     /// Runs `command`, whose `steps` are recorded already, and returns its output; `None` in a plan.

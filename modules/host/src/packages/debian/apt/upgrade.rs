@@ -67,6 +67,11 @@ impl Packages<'_> {
         }
         self.require_reviewed(&steps)?;
         self.record(&steps);
+        self.expect_steps(&said.text());
+        // What building needs counts as installed for its own sake.
+        if words[0] != "build-dep" {
+            self.expect_marks(&steps, &[])?;
+        }
         let command = self.apt_get(options, &words.iter().map(String::as_str).collect::<Vec<_>>());
         match self.host.perform(&command.whole())? {
             Some(output) if !output.success() => Err(apt_failed(&words[0], &output)),

@@ -14,7 +14,7 @@ const SHOWN: &str = "Package: shop\nVersion: 2.0\nDepends: libx (>= 1), libc6 (>
 pub(in crate::packages) fn joint(said: &str, shown: &str, asked: &[&str], there: &[&str]) -> Joint {
     let versions = there.iter().filter_map(|one| one.split_once(' ')).map(|(name, version)| (name.into(), version.into())).collect();
     let mut joint = Joint { recommends: true, ..Joint::parse(said, asked, &Installed { versions, ..Installed::default() }) };
-    joint.learn(shown);
+    joint.learn(shown.split("\n\n"));
     joint.require_reasons();
     joint
 }
