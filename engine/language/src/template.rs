@@ -31,6 +31,7 @@ pub use rendering::memory::Allocator;
 use rendering::{condition, evaluate, files, gaps, plugins as user_plugins, variables};
 use scope::cache::{FileKey, NodeKey, RenderCache};
 pub use scope::configured::{Configured, configure, managed};
+pub use scope::guess::guessing;
 pub use scope::omit::OMIT;
 pub use scope::{Binding, Scope, Scopes};
 use std::path::PathBuf;

@@ -64,6 +64,9 @@ pub(crate) fn graph(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(Strin
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
     let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts)?;
     let (batch, steps) = compile(run, used, instance, &scope)?;
+    if !run.live {
+        run.package_tasks.expect_play(&batch.instance, &steps);
+    }
     let mut dag = Dag::new();
     dag::append(&mut dag, &[(steps, batch.hosts())], None, &waiting_rules(run, &batch));
     Ok((name, dag))
@@ -89,6 +92,7 @@ pub(crate) fn listing(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<List
 /// Runs a play: selects hosts, splits them by `serial`, and walks the graph of each batch.
 pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(), Vec<Diagnostic>> {
     let SelectedPlay { name, pattern, vars, mut hosts, scope } = prepare(run, used, dir)?;
+    run.package_tasks.begin_play();
     refuse_unmatched(run, &pattern, &used.play.hosts)?;
     if hosts.is_empty() {
         run.warn(empty(run, &name, &pattern, &used.play.hosts));
@@ -141,6 +145,9 @@ fn most_failed(run: &Run, used: &PlayUse, scope: &Arc<dyn Scope>) -> Result<Opti
 /// Walks the graph of one batch. Returns how many of its hosts failed, and whether the play has ended.
 async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) -> (usize, bool) {
     let steps = started(run, steps);
+    if !run.live {
+        run.package_tasks.begin_batch(&batch.instance, &steps);
+    }
     let (shared, inside) = (run.clone(), batch.clone());
     // Steps that act on the controller for several hosts run in the order of these hosts as far as possible.
     let spread = !is_here(run, &batch);

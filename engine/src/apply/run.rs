@@ -6,6 +6,7 @@ pub(crate) mod confirmation;
 pub(crate) mod connection_options;
 pub(crate) mod grouped_warnings;
 pub(crate) mod host_queue;
+pub(crate) mod package_tasks;
 pub(crate) mod progress;
 pub(crate) mod records;
 pub(crate) mod redaction;
@@ -27,6 +28,7 @@ use crate::yaml::Node;
 use access::AccessChanges;
 use host_queue::HostQueues;
 use modules::args::FromValue;
+use package_tasks::PackageTasks;
 use progress::{HostExit, Progress};
 use records::former_names::FormerNames;
 use records::journal::Journal;
@@ -64,6 +66,8 @@ pub struct Run {
     pub progress: Progress,
     /// The steps of each host that are in flight.
     pub(crate) queues: HostQueues,
+    /// The tasks of a plan that install system packages.
+    pub(crate) package_tasks: PackageTasks,
     /// The ID of the run and the time of its start.
     pub(crate) started: RunStart,
     /// The steps that hosts write down, so that the run can be resumed.
@@ -178,6 +182,7 @@ impl Run {
             more,
             progress: Progress::default(),
             queues: HostQueues::default(),
+            package_tasks: PackageTasks::default(),
             started: RunStart::now(),
             journal: Journal::default(),
             kept: tokio::sync::Mutex::default(),

@@ -1,5 +1,6 @@
 //! An agent on a host, as the controller sees it: sends requests, receives responses, and sends content that the agent asks for.
 
+pub(super) mod later_packages;
 pub(super) mod planners;
 mod reader;
 
@@ -9,6 +10,7 @@ use super::contents::Contents;
 use super::frames::{frame, write};
 use super::package_files::PackageLists;
 use crate::error::{Diagnostic, Kind, Result};
+use later_packages::LaterPackages;
 use modules::change::Change;
 use modules::fast::HashMap;
 use modules::host::RollbackState;
@@ -88,7 +90,13 @@ struct Waiting {
 
 impl Agent {
     /// Waits until a started agent is ready.
-    pub(crate) async fn greet(host: &str, started: Started, contents: Arc<Contents>, packages: Arc<PackageLists>) -> Result<Agent> {
+    pub(crate) async fn greet(
+        host: &str,
+        started: Started,
+        contents: Arc<Contents>,
+        packages: Arc<PackageLists>,
+        later: Arc<LaterPackages>,
+    ) -> Result<Agent> {
         let Started { stdin, stdout, said, ending, full } = started;
         let mut stdout = BufReader::with_capacity(AT_ONCE, stdout);
         let hello = tokio::time::timeout(GREETING, frame(&mut stdout)).await;
@@ -118,7 +126,7 @@ impl Agent {
         let link = Arc::new(Link::new(is_here(&tree)));
         tokio::spawn(write(stdin, outgoing, link.clone()));
         let (weak, host) = (frames.downgrade(), host.to_owned());
-        let reader = Reader { host, link: link.clone(), frames: weak, waiting: waiting.clone(), contents, packages, full };
+        let reader = Reader { host, link: link.clone(), frames: weak, waiting: waiting.clone(), contents, packages, later, full };
         tokio::spawn(async move {
             reader.read(stdout, said, ending).await;
             let _ = end.send(true);

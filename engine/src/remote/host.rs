@@ -379,7 +379,7 @@ impl Host {
             let claim = claimant.as_deref().map(|claimant| &claimant.claim);
             let started = bootstrap::start(host, transport, &shared.program, user, claim).await?;
             tokio::select! {
-                greeted = Agent::greet(host, started, shared.contents.clone(), shared.packages.clone()) => greeted,
+                greeted = Agent::greet(host, started, shared.contents.clone(), shared.packages.clone(), shared.later.clone()) => greeted,
                 () = transport.silence() => Err(Box::new(lost(host).note("it answers no more"))),
             }
         };

@@ -29,6 +29,7 @@ pub use self::{HostLedger as Kept, LockingRun as Claimant, PendingResponse as As
 use crate::error::{Diagnostic, Result};
 use crate::transport::bus::Bus;
 use crate::transport::{Become, Connection, Transport};
+use agent::later_packages::LaterPackages;
 use host::Host;
 pub use host::PendingResponse;
 pub(crate) use host::{ends_agents, own_name};
@@ -73,6 +74,7 @@ pub(crate) struct Shared {
     /// Over which hosts are reached, if not directly.
     bus: OnceLock<Arc<Bus>>,
     packages: Arc<PackageLists>,
+    later: Arc<LaterPackages>,
 }
 
 /// Hears warnings.
@@ -126,6 +128,7 @@ impl Remotes {
                 hosts: Mutex::default(),
                 bus: OnceLock::new(),
                 packages: Arc::new(PackageLists::new(shared.clone())),
+                later: Arc::default(),
             }),
         }
     }
@@ -159,6 +162,10 @@ impl Remotes {
     /// The bus over which hosts are reached, if they are.
     pub(crate) fn bus(&self) -> Option<&Arc<Bus>> {
         self.shared.bus.get()
+    }
+    /// Who tells agents which packages later tasks of a plan will install.
+    pub(crate) fn later_packages(&self) -> &Arc<LaterPackages> {
+        &self.shared.later
     }
     /// The content store.
     pub fn contents(&self) -> &Arc<Contents> {

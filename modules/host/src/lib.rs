@@ -98,6 +98,11 @@ pub trait Blobs: Send {
     fn package_files(&mut self, _names: Vec<String>) -> Vec<PackageFiles> {
         Vec::new()
     }
+
+    /// Returns the system packages that later tasks of the plan are likely to install on this host.
+    fn later_packages(&mut self) -> Vec<String> {
+        Vec::new()
+    }
 }
 
 /// Returns an identifier of the file system that this process sees, to tell machines and containers apart: the boot id, and the device and

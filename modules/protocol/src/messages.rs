@@ -25,6 +25,9 @@ pub const BEAT: Duration = Duration::from_secs(15);
 /// What a core agent asks for in place of a digest to get the full agent. The pieces of the answer are packed by zstd, and have this word and
 /// the agent's SHA-256 as their digest: the name of its file on the host.
 pub const FULL_AGENT: &str = "agent-";
+/// What an agent asks for in place of a digest to learn which packages later tasks of a plan will install. The answer is one piece, with a
+/// name on each line.
+pub const LATER_PACKAGES: &str = "later-packages";
 
 /// What `engine` tells an agent.
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -6,7 +6,7 @@ use host::files::content::large_content::{Gathering, LargeContent};
 use host::formats::digest::{self, Naming};
 use host::processes::background;
 use protocol::listing::{Listed, ListedKind, Listing};
-use protocol::messages::{FromAgent, PIECE, PackageFiles, SMALL, SmallBlob};
+use protocol::messages::{FromAgent, LATER_PACKAGES, PIECE, PackageFiles, SMALL, SmallBlob};
 use protocol::outcome::{Failure, ModuleError};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::io::{self, Write};
@@ -244,6 +244,17 @@ impl Blobs for Contents {
                 Ok(_) => {}
                 Err(_) => return Vec::new(),
             }
+        }
+    }
+
+    fn later_packages(&mut self) -> Vec<String> {
+        if self.asks.send(Event::say(FromAgent::NeedBlob { hash: LATER_PACKAGES.into(), most: u64::MAX })).is_err() {
+            return Vec::new();
+        }
+        // All else is the rest of something given up earlier.
+        match self.pieces.iter().find(|piece| piece.hash == LATER_PACKAGES).map(|piece| piece.data) {
+            Some(Data::Bytes(names, _)) => String::from_utf8_lossy(&names).lines().map(str::to_owned).collect(),
+            _ => Vec::new(),
         }
     }
 }

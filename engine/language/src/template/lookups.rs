@@ -12,7 +12,7 @@ mod url;
 
 use super::rendering::evaluate::{self, as_data, node_value};
 use super::rendering::plugins;
-use super::scope::cache;
+use super::scope::{cache, guess};
 use super::values::call_arguments::{self, Call};
 use super::values::convert::{self, argument, to_jinja};
 use super::values::errors::{diagnose, from_diagnostic, of_plugin, refuse};
@@ -90,9 +90,13 @@ impl Answering {
     }
 
     /// Fails if the lookup reaches outside the playbook (a user's plugin, or one of `OUTSIDE`) while earlier tasks have not finished.
+    /// A guess may only use the lookups that work on their terms and on variables.
     fn in_time(&self, name: &str, frame: &Frame) -> std::result::Result<(), Error> {
+        let short = name.rsplit('.').next().unwrap_or(name);
         match self {
-            Answering::Own(_) if !OUTSIDE.contains(&name.rsplit('.').next().unwrap_or(name)) => Ok(()),
+            Answering::Own(_) if short == "vars" || lists::LOOKUPS.iter().any(|(own, _)| *own == short) => Ok(()),
+            _ if guess::is_guess() => Err(refuse("its task has not begun")),
+            Answering::Own(_) if !OUTSIDE.contains(&short) => Ok(()),
             _ => frame::in_time(Some(frame)),
         }
     }

@@ -2,6 +2,7 @@
 
 pub(crate) mod cache;
 pub(crate) mod configured;
+pub(crate) mod guess;
 pub(crate) mod omit;
 
 use crate::yaml::Node;

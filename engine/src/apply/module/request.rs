@@ -5,6 +5,7 @@ use super::environment::environment;
 use super::{COVERED, GAPS, controller_files, journal, revert_after};
 use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options::Target;
+use crate::apply::run::package_tasks::is_resolved_ahead;
 use crate::apply::run::records::ledger::declarer;
 use crate::apply::run::redaction::Redactor;
 use crate::error::{Diagnostic, Kind, Result};
@@ -101,6 +102,10 @@ pub(crate) async fn send_as(
         Some(semaphore) => semaphore.acquire().await.ok(),
         None => None,
     };
+    let _offered = (!ctx.run.live && !live && is_resolved_ahead(module, ctx.inherited)).then(|| {
+        let (run, host, module) = (ctx.run.clone(), ctx.host.to_owned(), module.to_owned());
+        ctx.run.remotes.later_packages().offer(request.id, move || run.package_tasks.guess(&run.fleet, &run.templates, &host, &module))
+    });
     let sent = exchange(ctx, scope, target, request).await;
     match &sent {
         Ok(response) if !matches!(response.status, Status::Refused) => {

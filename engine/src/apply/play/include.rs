@@ -5,7 +5,7 @@ use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::batch::includes::{IncludeRequest, expand};
 use crate::graph::Step;
-use crate::graph::dag::{Edge, Hosts, Vertex};
+use crate::graph::dag::{Edge, Fragment, Hosts, Vertex};
 use crate::graph::scheduler::Growth;
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ pub(crate) fn unfold(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, hosts
             }
         }
     }
-    let mut fragments = Vec::new();
+    let mut fragments: Vec<Fragment> = Vec::new();
     for (request, members) in groups {
         match expand(run, batch, step, &request) {
             Ok(unfolded) if unfolded.problems.is_empty() => fragments.push((unfolded.steps, members.into())),
@@ -41,6 +41,9 @@ pub(crate) fn unfold(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, hosts
                 return None;
             }
         }
+    }
+    if !run.live {
+        run.package_tasks.include(&batch.instance, fragments.iter().map(|(steps, hosts)| (&steps[..], &hosts[..])));
     }
     // Hosts that have left the play wait for nobody, and nobody waits for them.
     let all = hosts.iter().filter(|host| run.progress.gone(host).is_none()).cloned().collect();

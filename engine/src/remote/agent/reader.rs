@@ -1,5 +1,6 @@
 //! What an agent says: responses go to whoever waits for them, and it gets the content that it asks for.
 
+use super::later_packages::LaterPackages;
 use super::{Running, Waiting, gone, lock};
 use crate::error::{Diagnostic, Kind};
 use crate::remote::compression::{Compression, Link};
@@ -24,6 +25,7 @@ pub(super) struct Reader {
     pub(super) waiting: Arc<Mutex<Waiting>>,
     pub(super) contents: Arc<Contents>,
     pub(super) packages: Arc<PackageLists>,
+    pub(super) later: Arc<LaterPackages>,
     /// The full agent for its machine.
     pub(super) full: Option<Arc<Executable>>,
 }
@@ -52,7 +54,7 @@ impl Reader {
         }
     }
 
-    /// Handles one message of the agent: passes a reply to whoever waits for it, or serves a request for content or package files.
+    /// Handles one message of the agent: passes a reply to whoever waits for it, or serves a request for content or about packages.
     fn take(&self, message: FromAgent) {
         match message {
             FromAgent::Done(mut response) => {
@@ -110,6 +112,18 @@ impl Reader {
                 if let Some((frames, full)) = self.frames.upgrade().zip(self.full.clone()) {
                     tokio::spawn(async move { send_full_agent(&full, &frames).await });
                 }
+            }
+            FromAgent::NeedBlob { hash, .. } if hash == wire::LATER_PACKAGES => {
+                // An agent works in order, so it is at the oldest request.
+                let id = lock(&self.waiting).runs.iter().min_by_key(|(number, _)| **number).map(|(_, run)| run.id);
+                let (frames, later) = (self.frames.clone(), self.later.clone());
+                tokio::spawn(async move {
+                    let names = tokio::task::spawn_blocking(move || later.names(id)).await.unwrap_or_default();
+                    let answer = wire::encode(&ToAgent::Blob { hash, data: names.join("\n").into_bytes(), last: true });
+                    if let Some((frames, answer)) = frames.upgrade().zip(answer.ok()) {
+                        let _ = frames.send(answer).await;
+                    }
+                });
             }
             // In a task of its own, because the agent may not read before it has written more.
             FromAgent::NeedBlob { hash, most } => {

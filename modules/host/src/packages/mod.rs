@@ -4,6 +4,7 @@ mod along;
 mod debian;
 mod dnf;
 mod failure;
+mod later;
 mod lists;
 mod others;
 mod spec;

@@ -6,7 +6,7 @@ use tempfile::TempDir;
 use tests::{Hosts, Program};
 
 /// `report` and `alarm` need a mail server, of which a host can have one: `exim` unless it has `postfix`. `viewer` needs one of two
-/// libraries, and `editor` the second. `suite` only collects `part`.
+/// libraries, and `editor` the second. `suite` only collects three others.
 const MAIL: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
 make() { mkdir -p $1/DEBIAN; printf "Package: x-$1\nVersion: $2\nArchitecture: all\nMaintainer: a <a@example.org>\n$3Description: for a test\n" >$1/DEBIAN/control
   dpkg-deb -b $1 $to/x-$1_$2_all.deb >/dev/null; }
@@ -14,13 +14,13 @@ to=.; make kept 1; make spare 1; dpkg -i *.deb >/dev/null; apt-mark auto x-spare
 to=/srv/repository; make kept 2; make user 1 'Depends: x-spare\n'; make spool 1
 make exim 1 'Depends: x-spool\nProvides: x-mta, x-default-mta\nConflicts: x-mta\n'; make postfix 1 'Provides: x-mta\nConflicts: x-mta\n'
 make report 1 'Depends: x-default-mta | x-mta\n'; make alarm 1 'Depends: x-default-mta | x-mta\n'
-make viewer 1 'Depends: x-gtk | x-qt\n'; make editor 1 'Depends: x-qt\n'; make suite 1 'Section: metapackages\nDepends: x-part\n'
+make viewer 1 'Depends: x-gtk | x-qt\n'; make editor 1 'Depends: x-qt\n'; make suite 1 'Section: metapackages\nDepends: x-part, x-piece, x-gone\n'
 make gawk 1 'Provides: x-awk\n'; make player 1 'Recommends: x-codec\n'; make free 1 'Conflicts: x-codec\n'
-for name in gtk qt part codec a b c d e f g h; do make $name 1; done
+for name in gtk qt part piece gone codec a b c d e f g h; do make $name 1; done
 cd /srv/repository
 for deb in *.deb; do dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(stat -c %s $deb)"; echo "SHA256: $(sha256sum $deb | cut -d' ' -f1)"; echo; done >Packages
 echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.list
-apt-get -qq update; apt-get -qq -y autoremove x-spare+ >/dev/null; apt-mark auto x-spare >/dev/null"#;
+apt-get -qq update"#;
 
 /// A host with the repository [`MAIL`], and the folder that playbooks for it are in.
 struct Site {
@@ -71,8 +71,9 @@ fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
         (install("x-mta"), ""),
         (install("x-awk"), "x-gawk"),
         (install("x-user"), "x-user"),
-        (install("x-suite"), "x-part x-suite"),
-        (install("x-part"), ""),
+        (install("x-suite"), "x-gone x-part x-piece x-suite"),
+        (install("x-part"), "x-part"),
+        (json!({"apt": {"name": "x-gone", "state": "absent"}}), "x-gone x-suite"),
         (install("x-editor"), "x-editor x-qt"),
         (json!({"apt": {"name": "x-qt", "state": "absent"}}), "x-editor x-qt"),
         (json!({"apt": {"upgrade": "safe"}}), ""),
@@ -89,5 +90,80 @@ fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
     assert_eq!(site.hosts.sh(0, "cat /var/lib/dpkg/status /var/lib/apt/extended_states; apt-cache policy x-exim"), before);
     site.engine(&["apply", "plan.json"]);
     let installed = site.hosts.sh(0, "dpkg -l 'x-*' | awk '/^[ih]i/ { printf \"%s \", $2 }'");
-    assert_eq!(installed.trim(), "x-alarm x-gawk x-kept x-part x-postfix x-report x-spare x-suite x-user");
+    assert_eq!(installed.trim(), "x-alarm x-gawk x-kept x-part x-piece x-postfix x-report x-spare x-user");
+}
+
+/// A task that cannot be sent before this one is over.
+fn waits() -> [Value; 2] {
+    [json!({"stat": {"path": "/srv"}, "register": "seen"}), json!({"debug": {"msg": "{{ seen.stat.exists }}"}})]
+}
+
+/// These tasks, none of which is sent before the one before it is over.
+fn apart(tasks: &[Value]) -> Vec<Value> {
+    tasks.iter().flat_map(|task| [task.clone()].into_iter().chain(waits())).collect()
+}
+
+fn with(mut task: Value, keyword: &str, value: Value) -> Value {
+    task[keyword] = value;
+    task
+}
+
+#[test]
+fn a_plan_asks_apt_once_for_the_packages_of_all_its_plays() {
+    let Some(site) = Site::new() else { return };
+    let looped = with(install("x-{{ letter }}"), "with_items", json!("{{ letters }}"));
+    let first = apart(&[install("x-a"), install("x-report"), with(looped, "loop_control", json!({"loop_var": "letter"}))]);
+    let second = apart(&[with(install("x-none"), "when", json!("letters is defined")), json!({"package": {"name": "x-d,x-e"}})]);
+    let plays = json!([with(play(&first), "vars", json!({"letters": ["b", "c"]})), play(&second)]);
+    let (planned, asked) = site.plan(&plays);
+    assert_eq!((planned, asked), (["x-a", "x-exim x-report x-spool", "x-b x-c"].map(String::from).into(), 1));
+    site.engine(&["apply", "plan.json"]);
+
+    // What a file names is known only once it is included, but then for all items of the loop.
+    std::fs::write(site.folder.path().join("one.yaml"), json!(apart(&[install("x-{{ item }}")])).to_string()).unwrap();
+    runs(&site.hosts, 0, ".");
+    let (planned, asked) = site.plan(&json!([play(&[json!({"include_tasks": "one.yaml", "loop": ["f", "g", "h"]})])]));
+    assert_eq!((planned, asked), (["x-f", "x-g", "x-h"].map(String::from).into(), 1));
+}
+
+#[test]
+fn packages_of_tasks_that_never_run_change_nothing_in_a_plan() {
+    let Some(site) = Site::new() else { return };
+    let never = |name: &str| with(install(name), "when", json!("late"));
+    let late = json!({"set_fact": {"late": false}});
+    let (asks, others) = (["x-a", "x-viewer", "x-player", "x-report"], ["x-editor", "x-free", "x-postfix", "x-none"]);
+    let expected = ["x-a", "x-gtk x-viewer", "x-codec x-player", "x-exim x-report x-spool"];
+    for (number, other) in others.iter().enumerate() {
+        // Each may sway apt for one task, which is the first to have a share in the transaction.
+        let own = (number + 1) % asks.len();
+        let tasks = apart(&[install("x-b"), late.clone(), never(other), install(asks[own])]);
+        assert_eq!(site.plan(&json!([play(&tasks)])).0, ["x-b", expected[own]], "with {other}");
+    }
+    let tasks =
+        [vec![install("x-b"), late], [&others[..], &["x-exim"]].concat().into_iter().map(never).collect(), asks.map(install).into()];
+    assert_eq!(site.plan(&json!([play(&apart(&tasks.concat()))])).0[1..], expected, "with some that do not go together");
+    site.engine(&["apply", "plan.json"]);
+}
+
+#[test]
+fn a_guess_at_later_packages_runs_nothing_and_tells_no_secret() {
+    let Some(site) = Site::new() else { return };
+    let trace = site.folder.path().join("trace");
+    std::fs::write(site.folder.path().join("name"), "x-d").unwrap();
+    std::fs::create_dir(site.folder.path().join("host_vars")).unwrap();
+    let piped = format!("{{{{ lookup('pipe', 'touch {}; echo x-c') }}}}", trace.display());
+    std::fs::write(site.folder.path().join("host_vars/node-0.json"), json!({"piped": piped}).to_string()).unwrap();
+    let never = [
+        install("{{ piped }}"),
+        install("{{ hostvars['node-0'].piped }}"),
+        install("{{ lookup('file', 'name') }}"),
+        with(install("x-e"), "no_log", json!(true)),
+        install("x-f"),
+    ];
+    let never = never.map(|task| with(task, "when", json!("late")));
+    let tasks = [apart(&[install("x-a"), json!({"set_fact": {"late": false}})]), never.into()].concat();
+    std::fs::write(site.folder.path().join("site.yaml"), json!([play(&tasks)]).to_string()).unwrap();
+    site.engine(&["plan", "-i", "hosts.yaml"]);
+    assert_eq!(site.hosts.sh(0, "sed 's/.* -- //' /run/runs").trim(), "x-a x-f");
+    assert!(!trace.exists());
 }

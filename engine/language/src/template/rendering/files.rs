@@ -36,6 +36,9 @@ pub(super) fn within<T>(folder: Option<&Path>, render: impl FnOnce() -> T) -> T 
 
 /// Finds the file that `include`, `import` or `extends` names, and returns its path and text.
 pub(crate) fn find(name: &str, parent: &str) -> Option<(PathBuf, String)> {
+    if crate::template::scope::guess::is_guess() {
+        return None;
+    }
     let beside = template_name::file_of(parent)
         .and_then(|(path, _)| path.parent().map(Path::to_owned))
         .or_else(|| FOLDERS.with_borrow(|f| f.last().cloned()));

@@ -5,7 +5,7 @@ use crate::collections::redirects;
 use crate::diagnostic::{Diagnostic, Kind as ErrorKind};
 use crate::plugins::{self, Kind, Plugin, Question};
 use crate::source::Place;
-use crate::template::scope::cache;
+use crate::template::scope::{cache, guess};
 use crate::template::syntax::rewrite::short;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::convert::{argument, to_jinja};
@@ -97,6 +97,9 @@ pub(crate) fn call(kind: Kind, name: &str, call: &Call) -> Result<JinjaValue, Er
 pub(crate) fn run(plugin: &Plugin, name: &str, args: &[Value], call: &Call) -> Result<Value, Error> {
     // It may look at anything, and say something else each time.
     cache::do_not_store();
+    if guess::is_guess() {
+        return Err(refuse("its task has not begun"));
+    }
     let named = call.named.iter().map(|(name, value)| Ok((name.clone(), argument(value)?))).collect::<Result<Vec<_>, Error>>()?;
     taint::known_only(&format!("the {} `{name}`", plugin.kind.word()))?;
     let frame = Frame::running();

@@ -25,40 +25,52 @@ pub(crate) struct Simulated {
     held: HashSet<String>,
     /// How many packages apt leaves without their upgrade.
     not_upgraded: usize,
-    /// What apt said when it failed for some of the packages.
-    refusals: Vec<Output>,
+    /// How many tasks have had their share of it; `None` if it has no guesses in it.
+    served: Option<usize>,
     pub(super) joint: Joint,
 }
+
+/// What apt said when it failed for some of the packages of several tasks, each with the command without its packages.
+#[derive(Default)]
+struct Refusals(Vec<(Vec<String>, Output)>);
 
 impl Packages<'_> {
     /// Returns the output of the simulation `command`, which ends with the packages `todo`, derived from a cached simulation that also
     /// covers later tasks' packages; runs that first if needed. Returns `None` if the task needs a simulation of its own.
     pub(super) fn simulated_ahead(&mut self, command: &Command, todo: &[Spec]) -> Result<Option<Output>, ModuleError> {
         let Some((words, own)) = self.split_plain_install(command, todo)? else { return Ok(None) };
+        if let Some(refusal) = self.refusal(words, &own) {
+            return Ok(Some(refusal));
+        }
         let (expected, lists) = (self.expected()?, self.lists_fetched());
         let there = expected.with_unfinished();
         let holds = |simulated: &Simulated| {
-            let is_known = own.iter().all(|name| simulated.joint.asked.contains(*name));
-            is_known
-                && simulated.command == words
-                && simulated.lists == lists
-                && simulated.held == expected.held
-                && simulated.joint.fits(&there)
+            let is_known = own.iter().all(|name| simulated.joint.knows(name));
+            let is_alike = simulated.command == words && simulated.lists == lists && simulated.held == expected.held;
+            is_known && is_alike && simulated.joint.fits(&there)
         };
         if !self.host.kept.get::<Simulated>().is_some_and(holds) {
-            if self.host.packages_later.is_empty() {
+            if !self.simulate_later(command, words, &own)? {
                 return Ok(None);
             }
-            let simulated = self.simulate_all(command, words, &own, lists)?;
-            self.host.kept.set(simulated);
+            if let Some(refusal) = self.refusal(words, &own) {
+                return Ok(Some(refusal));
+            }
         }
-        let Some(Simulated { joint, not_upgraded, refusals, .. }) = self.host.kept.get::<Simulated>() else { return Ok(None) };
-        // A plan that leaves the lists as they are finds no more packages by asking again. An apply reports apt's words for its task alone.
-        if let Some(refusal) = refusals.iter().find(|said| !self.host.is_live() && own.iter().any(|name| is_missing(name, said))) {
-            return Ok(Some(refusal.clone()));
-        }
-        let share = joint.share_of(&own, |name| there.get(name) != joint.version_before(name));
+        let is_live = self.host.is_live();
+        let Simulated { joint, not_upgraded, served, .. } = self.host.kept.of::<Simulated>();
+        let is_done = |name: &str| there.get(name) != joint.version_before(name);
+        let share = joint.share_of(&own, is_done).filter(|share| is_live || joint.is_certain(&own, share, is_done));
+        served.iter_mut().for_each(|served| *served += usize::from(share.is_some()));
         Ok(share.map(|share| Output { stdout: joint.printed(&share, &own, *not_upgraded).into_bytes(), ..Output::default() }))
+    }
+
+    /// In a plan, returns what apt has said to the command `words` if it has none of one of these packages: asking again would find no
+    /// more. An apply reports apt's words for its task alone.
+    fn refusal(&mut self, words: &[String], names: &[&str]) -> Option<Output> {
+        let refusals = &self.host.of_plan.get::<Refusals>().filter(|_| !self.host.is_live())?.0;
+        let is_of_these = |(command, said): &&(Vec<String>, Output)| command == words && names.iter().any(|name| is_missing(name, said));
+        refusals.iter().find(is_of_these).map(|(_, said)| said.clone())
     }
 
     /// Splits a command that installs the new packages `todo` by their bare names into its first words and these names. Returns `None` for
@@ -77,18 +89,41 @@ impl Packages<'_> {
         Ok(is_plain_install.then_some((words, own)))
     }
 
-    /// Simulates one transaction for `own` and up to `MOST` missing packages of later tasks, but for those that apt refuses. `words` is
-    /// `command` without packages; `lists` is when the package lists were fetched.
-    fn simulate_all(&mut self, command: &Command, words: &[String], own: &[&str], lists: u64) -> Result<Simulated, ModuleError> {
-        let (installed, later) = (self.expected()?, self.host.packages_later.clone());
-        let is_new = |name: &&str| is_plain(name) && !installed.has(name) && !installed.is_unfinished(name);
-        let mut asked: Vec<&str> = own.to_vec();
-        for name in later.iter().map(String::as_str).filter(is_new).take(MOST) {
-            if !asked.contains(&name) {
-                asked.push(name);
-            }
+    /// Simulates one transaction for `own` and the packages of later tasks, and keeps it. `words` is `command` without packages. Returns
+    /// false if no later task is known to want anything new.
+    fn simulate_later(&mut self, command: &Command, words: &[String], own: &[&str]) -> Result<bool, ModuleError> {
+        if let Some(served) = self.host.kept.take::<Simulated>().and_then(|earlier| earlier.served) {
+            self.note_served(served);
         }
-        let (mut left, mut said, mut refusals) = (asked.clone(), String::new(), Vec::new());
+        let (waiting, guessed) = (self.host.packages_later.clone(), self.guessed_packages());
+        let certain = self.with_new(own, &waiting, words)?;
+        let all = self.with_new(&certain, &guessed, words)?;
+        if all.len() > certain.len() {
+            let simulated = self.simulate_all(command, words, &all)?;
+            if simulated.joint.len() > 0 || all.iter().all(|name| self.refusal(words, &[name]).is_some()) {
+                self.host.kept.set(Simulated { served: Some(0), ..simulated });
+                return Ok(true);
+            }
+            self.stop_guessing();
+        }
+        if certain.len() > own.len() {
+            let simulated = self.simulate_all(command, words, &certain)?;
+            self.host.kept.set(simulated);
+        }
+        Ok(certain.len() > own.len())
+    }
+
+    /// Returns `names`, followed by up to `MOST` of `later` that are neither installed nor known to be missing from the lists.
+    fn with_new<'a>(&mut self, names: &[&'a str], later: &'a [String], words: &[String]) -> Result<Vec<&'a str>, ModuleError> {
+        let (installed, mut seen) = (self.expected()?, names.iter().copied().collect::<HashSet<_>>());
+        let is_new = |name: &&str| is_plain(name) && !installed.versions.contains_key(*name) && !installed.is_unfinished(name);
+        let new = later.iter().map(String::as_str).filter(is_new).filter(|name| seen.insert(name));
+        Ok(names.iter().copied().chain(new.filter(|name| self.refusal(words, &[name]).is_none()).take(MOST)).collect())
+    }
+
+    /// Simulates one transaction for the packages `asked`, but for those that apt refuses. `words` is `command` without packages.
+    fn simulate_all(&mut self, command: &Command, words: &[String], asked: &[&str]) -> Result<Simulated, ModuleError> {
+        let (mut left, mut said) = (asked.to_vec(), String::new());
         for _ in 0..TRIES {
             let argv = words.iter().cloned().chain(left.iter().map(ToString::to_string));
             let output = self.foresee_apt(&Command { argv: argv.collect(), ..command.clone() })?;
@@ -99,12 +134,16 @@ impl Packages<'_> {
             // A repository that an earlier task adds is not there yet in a plan.
             let count = left.len();
             left.retain(|name| !is_refused(name, &output));
-            refusals.push(output);
+            self.host.of_plan.of::<Refusals>().0.push((words.to_vec(), output));
             if left.is_empty() || left.len() == count {
                 break;
             }
         }
-        let joint = self.joint(&said, &asked, words)?;
-        Ok(Simulated { command: words.to_vec(), lists, held: installed.held.clone(), not_upgraded: not_upgraded(&said), refusals, joint })
+        let mut joint = self.joint(&said, asked, words)?;
+        if !self.host.is_live() {
+            self.learn_offers(&mut joint)?;
+        }
+        let (lists, held) = (self.lists_fetched(), self.expected()?.held.clone());
+        Ok(Simulated { command: words.to_vec(), lists, held, not_upgraded: not_upgraded(&said), served: None, joint })
     }
 }

@@ -3,7 +3,7 @@
 use crate::packages::others::compare;
 use std::cmp::Ordering;
 
-/// Sections whose dependencies apt counts as wanted for their own sake (`APT::Never-MarkAuto-Sections`, as Debian and Ubuntu set it).
+/// The sections of packages that only collect others (`APT::Never-MarkAuto-Sections`, as Debian and Ubuntu set it).
 const COLLECTING: [&str; 2] = ["metapackages", "tasks"];
 
 /// A package as another one names it: `libc6 (>= 2.34)`.
@@ -43,11 +43,6 @@ pub(super) fn field(paragraph: &str, name: &str) -> String {
     let first = lines.find_map(|line| line.split_once(':').filter(|(key, _)| key.eq_ignore_ascii_case(name)));
     let folded = lines.take_while(|line| line.starts_with([' ', '\t']));
     first.map(|(_, value)| value).into_iter().chain(folded).collect::<String>().trim().to_owned()
-}
-
-/// Whether the package in a paragraph only collects others.
-pub(super) fn is_metapackage(paragraph: &str) -> bool {
-    COLLECTING.contains(&field(paragraph, "Section").rsplit('/').next().unwrap_or_default())
 }
 
 impl Relation {
@@ -94,7 +89,7 @@ impl Control {
         if let Some(Relation { name, bound }) = relations("Source").pop() {
             control.source = (name, bound.map_or_else(|| control.version.clone(), |(_, version)| version));
         }
-        control.is_metapackage = is_metapackage(paragraph);
+        control.is_metapackage = COLLECTING.contains(&field("Section").rsplit('/').next().unwrap_or_default());
         control
     }
 
@@ -103,11 +98,6 @@ impl Control {
         let will_do = |own: &Relation| own.bound.as_ref().map_or(relation.bound.is_none(), |(_, version)| relation.accepts(version));
         (self.name == relation.name && relation.accepts(&self.version))
             || self.provides.iter().any(|own| own.name == relation.name && will_do(own))
-    }
-
-    /// Whether a package that it brings counts as wanted for its own sake.
-    pub(super) fn collects(&self, name: &str) -> bool {
-        self.is_metapackage && self.needs.iter().flat_map(|need| &need.any).any(|any| any.name == name)
     }
 
     /// Whether the two cannot be on one host.

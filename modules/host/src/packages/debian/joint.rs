@@ -3,6 +3,8 @@
 //! apt tells what comes and goes, but not for whose sake. That follows from what the packages say of each other. Where apt could have decided
 //! otherwise for one task alone, that task gets no share, and apt is asked for it by itself.
 
+mod choices;
+
 use super::apt::plain;
 use super::control::{Control, Need, Relation};
 use super::dpkg::{Installed, parse_simulation};
@@ -21,14 +23,18 @@ const UPGRADES_BY_SOURCE: &str = "2.5.2";
 #[derive(Debug, Default)]
 pub(super) struct Joint {
     /// The packages that tasks asked for.
-    pub(super) asked: HashSet<String>,
+    asked: HashSet<String>,
     /// What was installed before, with its version, and what that provides.
     installed: HashMap<String, String>,
     provided: HashSet<String>,
     /// What comes, is upgraded or goes, in apt's order; nothing where it cannot be shared out.
     touched: Vec<Touched>,
+    /// The places in `touched` of the packages that have or provide a name, before or after.
+    by_name: HashMap<String, Vec<usize>>,
     /// Whether recommended packages come too.
     recommends: bool,
+    /// The package that apt takes for a name unless something speaks against it; filled in only where a plan needs it.
+    offers: HashMap<String, choices::Offer>,
 }
 
 /// A package that comes, is upgraded or goes.
@@ -72,7 +78,7 @@ impl Joint {
         let is_native = lines.keys().all(|name| !name.contains(':'));
         let touched = parse_simulation(said).into_iter().map(touch).collect::<Option<_>>().filter(|_| is_native).unwrap_or_default();
         let asked = asked.iter().map(ToString::to_string).collect();
-        Joint { asked, installed: installed.with_unfinished(), provided: installed.provided.clone(), touched, recommends: false }
+        Joint { asked, installed: installed.with_unfinished(), provided: installed.provided.clone(), touched, ..Joint::default() }
     }
 
     /// Returns the versions that come or go.
@@ -89,18 +95,25 @@ impl Joint {
                 *known = control;
             }
         }
+        for (at, touched) in self.touched.iter().enumerate() {
+            let provided = touched.before.iter().chain(&touched.after).flat_map(|control| &control.provides).map(|own| &own.name);
+            for name in provided.chain([&touched.name]).collect::<HashSet<_>>() {
+                self.by_name.entry(name.clone()).or_default().push(at);
+            }
+        }
     }
 
     /// Gives up sharing out if apt does something for a reason that is not known here: no task would tell of it.
     fn require_reasons(&mut self) {
-        let asked: Vec<&str> = self.asked.iter().map(String::as_str).filter(|name| self.place(name).is_some()).collect();
-        let is_explained = match self.share_of(&asked, |_| false) {
-            Some(all) => all.len() == self.touched.len(),
-            // A task for which apt has a choice is asked for by itself, and hears of all that is new then.
-            None => self.touched.iter().all(|touched| touched.before.is_none()),
+        let asked = self.asked.iter().flat_map(|name| self.called(name)).filter(|at| self.touched[*at].before.is_none());
+        let needs = self.touched.iter().flat_map(|touched| self.needs_of(touched)).filter(|need| !self.is_met(need, &|_| false));
+        let wanted: Share = asked.chain(needs.flat_map(|need| self.able(&need.any))).collect();
+        let gives_way = |other: &Touched| {
+            let is_done = |name: &str| name != other.name && self.place(name).is_some();
+            self.touched.iter().any(|cause| cause.name != other.name && self.displaces(cause, other, &is_done))
         };
-        if !is_explained {
-            self.touched.clear();
+        if !self.touched.iter().enumerate().all(|(at, touched)| wanted.contains(&at) || gives_way(touched)) {
+            (self.touched, self.by_name) = Default::default();
         }
     }
 
@@ -118,31 +131,48 @@ impl Joint {
         self.installed.get(name)
     }
 
+    /// Whether the transaction was asked for a package, or has it in it anyway.
+    pub(super) fn knows(&self, name: &str) -> bool {
+        self.asked.contains(name) || self.place(name).is_some()
+    }
+
     /// Returns how many packages the transaction touches.
     pub(super) fn len(&self) -> usize {
         self.touched.len()
     }
 
     fn place(&self, name: &str) -> Option<usize> {
-        self.touched.iter().position(|touched| touched.name == name)
+        self.called(name).find(|at| self.touched[*at].name == name)
     }
 
-    /// Whether a package that the transaction brings counts as wanted for its own sake even if no task names it.
-    pub(super) fn is_collected(&self, name: &str, is_done: impl Fn(&str) -> bool) -> bool {
-        self.touched.iter().filter_map(|touched| touched.after.as_ref()).any(|control| control.collects(name) && is_done(&control.name))
+    /// Returns the places of the packages that have or provide a name, before or after.
+    fn called(&self, name: &str) -> impl Iterator<Item = usize> + use<'_> {
+        self.by_name.get(name).into_iter().flatten().copied()
+    }
+
+    /// Returns the places of the packages that come and meet one of these relations.
+    fn able(&self, any: &[Relation]) -> Share {
+        let meets = |at: usize, relation: &Relation| self.touched[at].after.as_ref().is_some_and(|after| after.meets(relation));
+        any.iter().flat_map(|relation| self.called(&relation.name).filter(move |at| meets(*at, relation))).collect()
+    }
+
+    /// Returns the needs that apt tries to meet for a version that comes.
+    fn needs_of<'a>(&'a self, touched: &'a Touched) -> impl Iterator<Item = &'a Need> {
+        touched.after.iter().flat_map(|after| &after.needs).filter(|need| self.counts(need, touched))
     }
 
     /// Whether a need is met once the transaction has dealt with the packages for which `is_done` holds.
     fn is_met(&self, need: &Need, is_done: &dyn Fn(&str) -> bool) -> bool {
         need.any.iter().any(|relation| {
             let meets = |control: &Option<Control>| control.as_ref().is_some_and(|control| control.meets(relation));
-            if self.touched.iter().any(|touched| meets(if is_done(&touched.name) { &touched.after } else { &touched.before })) {
+            let called = || self.called(&relation.name).map(|at| &self.touched[at]);
+            if called().any(|touched| meets(if is_done(&touched.name) { &touched.after } else { &touched.before })) {
                 return true;
             }
             let name = relation.name.as_str();
             let stays = || is_done(name) || self.installed.get(name).is_some_and(|version| relation.accepts(version));
             let was_provider = |touched: &Touched| touched.before.iter().flat_map(|before| &before.provides).any(|own| own.name == name);
-            let is_provided = self.provided.contains(name) && !self.touched.iter().any(was_provider);
+            let is_provided = self.provided.contains(name) && !called().any(was_provider);
             if self.place(name).is_some() { is_provided && relation.bound.is_none() } else { is_provided || stays() }
         })
     }
@@ -157,10 +187,7 @@ impl Joint {
     /// Returns the place of what apt has brought for a need, or `Some(None)` if it is only recommended and not to be had. Returns `None` if
     /// apt might have taken another package for one task alone.
     fn chosen_for(&self, need: &Need) -> Option<Option<usize>> {
-        let able = |relation: &Relation| {
-            let meets = |at: &usize| self.touched[*at].after.as_ref().is_some_and(|after| after.meets(relation));
-            (0..self.touched.len()).filter(meets).collect::<Vec<_>>()
-        };
+        let able = |relation: &Relation| self.able(std::slice::from_ref(relation)).into_iter().collect::<Vec<_>>();
         let Some((rank, found)) = need.any.iter().map(able).enumerate().find(|(_, found)| !found.is_empty()) else {
             return need.recommended.then_some(None);
         };
@@ -191,8 +218,7 @@ impl Joint {
         let (mut needy, mut causes): (Vec<usize>, Vec<usize>) = (share.iter().copied().collect(), Vec::new());
         loop {
             while let Some(at) = needy.pop() {
-                let touched = &self.touched[at];
-                for need in touched.after.iter().flat_map(|after| &after.needs).filter(|need| self.counts(need, touched)) {
+                for need in self.needs_of(&self.touched[at]) {
                     if !self.is_met(need, &|name| names.contains(name) || is_done(name))
                         && let Some(chosen) = self.chosen_for(need)?
                         && share.insert(chosen)

@@ -1,6 +1,6 @@
 //! Which packages apt keeps for their own sake, and which for others'.
 
-use super::control::{Control, is_metapackage};
+use super::control::Control;
 use super::planned::Planned;
 use crate::Command;
 use crate::packages::apt::plain;
@@ -32,11 +32,6 @@ fn name_in(paragraph: &str) -> Option<&str> {
     paragraph.lines().find_map(|line| line.strip_prefix("Package:")).map(str::trim)
 }
 
-/// Returns the metapackages among those that a plan installs.
-fn metapackages(planned: &Planned) -> Vec<Control> {
-    planned.values().flatten().filter(|paragraph| is_metapackage(paragraph)).map(|paragraph| Control::parse(paragraph)).collect()
-}
-
 impl Packages<'_> {
     /// Records that a package which came for another one's sake counts as installed manually from now on.
     pub(in crate::packages) fn record_mark(&mut self, name: &str) {
@@ -58,19 +53,25 @@ impl Packages<'_> {
             let mark = if is_named || step.after.is_none() { MANUAL } else { AUTOMATIC };
             self.host.overlay().set_state(MARK, &step.name, mark.into());
         }
+        // Where a metapackage has to go, apt keeps what it has collected.
+        let give_way = steps.iter().filter(|step| step.after.is_none() && !named.contains(&step.name.as_str()));
+        let versions: Vec<String> = give_way.filter_map(|step| Some(format!("{}={}", step.name, step.before.as_ref()?))).collect();
+        let gone = self.paragraphs(&versions)?.into_iter().flatten().map(|paragraph| Control::parse(&paragraph));
+        for relation in gone.filter(|control| control.is_metapackage).flat_map(|control| control.needs).flat_map(|need| need.any) {
+            self.host.overlay().set_state(MARK, &relation.name, MANUAL.into());
+        }
         Ok(())
     }
 
-    /// Returns apt's `extended_states` after the earlier tasks of a plan, which install `planned`; `None` if they mark nothing.
-    pub(super) fn planned_marks(&mut self, planned: &Planned) -> Option<String> {
+    /// Returns apt's `extended_states` after the earlier tasks of a plan; `None` if they mark nothing.
+    pub(super) fn planned_marks(&mut self) -> Option<String> {
         let marks: BTreeMap<String, Value> = self.planned_states(MARK).into_iter().collect();
         if marks.is_empty() {
             return None;
         }
-        let (states, metapackages) = (std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default(), metapackages(planned));
+        let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
         let stay = states.split("\n\n").filter(|paragraph| name_in(paragraph).is_some_and(|name| !marks.contains_key(name)));
-        let new =
-            marks.iter().filter(|(name, mark)| mark.as_str() == Some(AUTOMATIC) && !metapackages.iter().any(|one| one.collects(name)));
+        let new = marks.iter().filter(|(_, mark)| mark.as_str() == Some(AUTOMATIC));
         let new = new.map(|(name, _)| format!("Package: {name}\nAuto-Installed: 1\n\n"));
         Some(stay.map(|paragraph| format!("{}\n\n", paragraph.trim())).chain(new).collect())
     }
@@ -80,11 +81,8 @@ impl Packages<'_> {
     pub(in crate::packages) fn keep_asked(&mut self, specs: &[Spec]) -> Result<(), ModuleError> {
         let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
         let (automatic, installed) = (automatic(&states), self.dpkg()?);
-        let is_brought =
-            specs.iter().any(|spec| self.host.remembered(MARK, &spec.name).is_some_and(|mark| mark.as_str() == Some(AUTOMATIC)));
-        let metapackages = if is_brought { metapackages(&self.planned_packages()?) } else { Vec::new() };
         let is_automatic = |spec: &&Spec| match self.host.remembered(MARK, &spec.name) {
-            Some(mark) => mark.as_str() == Some(AUTOMATIC) && !metapackages.iter().any(|one| one.collects(&spec.name)),
+            Some(mark) => mark.as_str() == Some(AUTOMATIC),
             None => spec.installed(&installed).is_some() && automatic.contains(spec.name.split(':').next().unwrap_or_default()),
         };
         let names: Vec<String> = specs.iter().filter(is_automatic).map(|spec| spec.name.clone()).collect();

@@ -143,7 +143,7 @@ impl Packages<'_> {
     /// the host has no room for the files.
     pub(super) fn planned_status(&mut self) -> Result<Option<PlannedStatus>, ModuleError> {
         let (installed, planned) = (self.dpkg()?, self.planned_packages()?);
-        let (selections, marks) = (self.planned_selections(), self.planned_marks(&planned));
+        let (selections, marks) = (self.planned_selections(), self.planned_marks());
         if planned.is_empty() && selections.is_empty() && marks.is_none() {
             return Ok(None);
         }

@@ -176,7 +176,7 @@ fn split_by_task(
         if wants_back || !steps.iter().all(may_come) {
             break;
         }
-        let marked = brought.into_iter().filter(|name| named.insert(name) && !joint.is_collected(name, is_done));
+        let marked = brought.into_iter().filter(|name| named.insert(name));
         parts.push(Part { share, marked: marked.map(str::to_owned).collect() });
         named.extend(own);
         done.extend(steps.into_iter().map(|step| step.name));
@@ -187,7 +187,7 @@ fn split_by_task(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::packages::debian::joint::tests::{changing, joint, of_new_packages};
+    use crate::packages::debian::joint::tests::{changing, of_new_packages};
 
     fn candidate(name: &str) -> Candidate {
         let task = Waiting { names: vec![name.into()], owes: Vec::new(), beginning: None };
@@ -211,13 +211,6 @@ mod tests {
         assert_eq!(parts(&joint, "shop", &["libx", "libx", "shop"].map(candidate)), ["libx shop shop-doc", "+libx", "", ""]);
         let chosen = parts(&joint, "tool", &["shop", "blog", "post"].map(candidate));
         assert_eq!(chosen, ["libx tool", "shop shop-doc"], "apt decides about a mail server");
-    }
-
-    #[test]
-    fn what_a_metapackage_brings_is_marked_already() {
-        let shown = "Package: all\nVersion: 1\nSection: metapackages\nDepends: one\n";
-        let joint = joint("Inst one (1 s [all])\nInst all (1 s [all])\n", shown, &["all", "one"], &[]);
-        assert_eq!(parts(&joint, "all", &[candidate("one")]), ["one all", ""]);
     }
 
     #[test]

@@ -137,19 +137,27 @@ impl Packages<'_> {
         let given = (options.flags.clone(), self.lists_of_dnf()?);
         let knows = |resolved: &Resolved| resolved.given == given && names.iter().all(|name| resolved.asked.contains(name));
         if !self.host.of_plan.get::<Resolved>().is_some_and(knows) {
-            let asked = self.with_later(names, options)?;
-            if asked.len() < names.len() + FEWEST - 1 {
+            let waiting = self.host.packages_later.clone();
+            let (certain, guessed) = (self.with_later(names, &waiting, options)?, self.guessed_packages());
+            let mut asked = self.with_later(&certain, &guessed, options)?;
+            let is_worth = |asked: &[String]| asked.len() >= names.len() + FEWEST - 1;
+            if !is_worth(&asked) {
                 return Ok(None);
             }
-            let resolved = self.resolve(&asked, options)?.unwrap_or_default();
-            self.host.of_plan.set(Resolved { given, asked: asked.into_iter().collect(), ..resolved });
+            let mut resolved = self.resolve(&asked, options)?;
+            if resolved.is_none() && asked.len() > certain.len() {
+                self.stop_guessing();
+                asked = certain;
+                resolved = if is_worth(&asked) { self.resolve(&asked, options)? } else { None };
+            }
+            self.host.of_plan.set(Resolved { given, asked: asked.into_iter().collect(), ..resolved.unwrap_or_default() });
         }
         Ok(self.host.of_plan.get::<Resolved>().and_then(|resolved| resolved.rows_for(names)))
     }
 
-    /// Returns `names` followed by the packages of later tasks that are not installed; dnf would upgrade the installed ones.
-    fn with_later(&mut self, names: &[String], options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
-        let later = self.host.packages_later.iter().filter(|name| is_plain(name) && !names.contains(name));
+    /// Returns `names` followed by those of `later` that are not installed; dnf would upgrade the installed ones.
+    fn with_later(&mut self, names: &[String], later: &[String], options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
+        let later = later.iter().filter(|name| is_plain(name) && !names.contains(name));
         let later: BTreeSet<String> = later.take(MOST).cloned().collect();
         let installed = self.provided(later.iter(), options)?;
         Ok(names.iter().cloned().chain(later.into_iter().filter(|name| !installed.contains(name))).collect())

@@ -1,0 +1,140 @@
+//! The tasks of a plan that install system packages, and a guess at what they will ask of a host. The host resolves all of it at once, as a
+//! package manager takes about as long for one package as for a hundred.
+//!
+//! Only tasks that were read anyway count: the plays of the run, and what was included so far. Reading more would register the plugins of
+//! roles that may never run.
+
+use crate::graph::{Context, Step};
+use crate::playbook::Task;
+use crate::template::{Condition, Templates, guessing};
+use crate::vars::{Fleet, HostScope, PlayInstance, lock};
+use crate::yaml::Node;
+use modules::value::{Map, Value};
+use std::collections::{HashSet, VecDeque};
+use std::sync::{Arc, Mutex};
+
+/// How many names a guess has at most, and how many items of one loop are looked at.
+const MOST: usize = 1000;
+/// A longer text is no name of a package. So a guess always fits into one message.
+const LONGEST: usize = 200;
+
+/// Keywords with which a task installs elsewhere, or wants to be alone.
+const APART: [&str; 3] = ["connection", "delegate_to", "throttle"];
+
+/// The tasks of a play, or of what it has included, that install packages.
+struct Group {
+    play: Arc<PlayInstance>,
+    steps: Vec<Arc<Step>>,
+    /// The hosts that go through them. None for a play whose hosts only earlier plays will add.
+    hosts: HashSet<String>,
+}
+
+/// The tasks of a plan that install system packages.
+#[derive(Default)]
+pub(crate) struct PackageTasks {
+    /// Those of the running batch, with what was included last in front.
+    running: Mutex<VecDeque<Arc<Group>>>,
+    /// Those of each play that has not begun.
+    to_come: Mutex<VecDeque<Option<Arc<Group>>>>,
+}
+
+/// Returns true if a module installs system packages, and its manager is asked for those of several tasks at once.
+pub(crate) fn is_resolved_ahead(module: &str, context: &Context) -> bool {
+    matches!(module, "apt" | "dnf" | "dnf5" | "package" | "yum") && APART.iter().all(|keyword| context.nearest(keyword).is_none())
+}
+
+impl Group {
+    /// Picks the steps that install packages; `None` if there are none.
+    fn of(play: &Arc<PlayInstance>, steps: &[Arc<Step>], hosts: &[impl AsRef<str>]) -> Option<Arc<Group>> {
+        let steps: Vec<Arc<Step>> = steps.iter().filter(|step| is_resolved_ahead(step.module(), &step.context)).cloned().collect();
+        let hosts = hosts.iter().map(|host| host.as_ref().to_owned());
+        (!steps.is_empty()).then(|| Arc::new(Group { play: play.clone(), steps, hosts: hosts.collect() }))
+    }
+}
+
+impl PackageTasks {
+    /// Adds the next play of the run, before any has begun.
+    pub(crate) fn expect_play(&self, play: &Arc<PlayInstance>, steps: &[Arc<Step>]) {
+        lock(&self.to_come).push_back(Group::of(play, steps, &play.all_hosts));
+    }
+
+    /// Notes that the next play begins.
+    pub(crate) fn begin_play(&self) {
+        lock(&self.to_come).pop_front();
+    }
+
+    /// Notes that a batch of the running play begins with these steps.
+    pub(crate) fn begin_batch(&self, play: &Arc<PlayInstance>, steps: &[Arc<Step>]) {
+        *lock(&self.running) = Group::of(play, steps, &play.batch).into_iter().collect();
+    }
+
+    /// Adds what some hosts of the running batch have included, each part with its hosts.
+    pub(crate) fn include<'a>(&self, play: &Arc<PlayInstance>, parts: impl DoubleEndedIterator<Item = (&'a [Arc<Step>], &'a [Arc<str>])>) {
+        let mut running = lock(&self.running);
+        parts.rev().filter_map(|(steps, hosts)| Group::of(play, steps, hosts)).for_each(|group| running.push_front(group));
+    }
+
+    /// Returns the packages that the tasks are likely to install on a host, by its variables as they are now. Those of tasks that have
+    /// run are among them: the host knows that it has these. `manager` is the module that asks.
+    pub(crate) fn guess(&self, fleet: &Arc<Fleet>, templates: &Templates, host: &str, manager: &str) -> Vec<String> {
+        let is_of_host = |group: &&Arc<Group>| group.hosts.is_empty() || group.hosts.contains(host);
+        let mut groups: Vec<Arc<Group>> = lock(&self.running).iter().filter(is_of_host).cloned().collect();
+        groups.extend(lock(&self.to_come).iter().flatten().filter(is_of_host).cloned());
+        let is_of_manager =
+            |step: &&Arc<Step>| [manager, step.module()].contains(&"package") || (manager == "apt") == (step.module() == "apt");
+        let steps = groups.iter().flat_map(|group| group.steps.iter().filter(is_of_manager).map(move |step| (group, step)));
+        let names = steps.flat_map(|(group, step)| {
+            let scope = HostScope::of_host(fleet, host).in_play(group.play.clone()).in_context(step.context.clone());
+            guessing(|| Guess { templates, step }.packages(&scope)).unwrap_or_default()
+        });
+        let mut seen = HashSet::new();
+        names.filter(|name| name.len() <= LONGEST && seen.insert(name.clone())).take(MOST).collect()
+    }
+}
+
+/// Renders a task as far as that can be done before its turn.
+struct Guess<'a> {
+    templates: &'a Templates,
+    step: &'a Step,
+}
+
+impl Guess<'_> {
+    /// Returns the packages of all items of the task; `None` if there is no telling, or they are hidden.
+    fn packages(&self, scope: &HostScope) -> Option<Vec<String>> {
+        let task = self.step.task().filter(|_| self.step.context.nearest("no_log").is_none())?;
+        let Some(looped) = &task.looped else { return self.of_item(task, scope) };
+        let items = match &looped.lookup {
+            None => self.value(&looped.items, scope)?,
+            Some(name) => self.templates.lookup(name, &looped.items, &task.action.module, &scope.shared()).ok().filter(is_open)?,
+        };
+        let variable = task.loop_control.as_ref().and_then(|control| control.get("loop_var")?.as_str()).unwrap_or("item");
+        let scopes =
+            items.as_list()?.iter().take(MOST).map(|item| scope.with_locals(Map::from_iter([(Value::str(variable), item.clone())])));
+        Some(scopes.filter_map(|scope| self.of_item(task, &scope)).flatten().collect())
+    }
+
+    /// Returns the packages that the task installs in this scope. A condition that cannot be told yet counts as true.
+    fn of_item(&self, task: &Task, scope: &HostScope) -> Option<Vec<String>> {
+        let is_false = |condition: &Node| matches!(self.templates.condition(condition, &scope.shared()), Ok(Condition::False));
+        if self.step.context.when.iter().any(is_false) {
+            return None;
+        }
+        let given = |names: &[&str]| task.action.args.iter().find(|(name, _)| names.contains(&name.as_str())).map(|(_, node)| node);
+        let state = given(&["state"]).map_or(Some(Value::str("present")), |state| self.value(state, scope))?;
+        if !matches!(state.as_str()?, "present" | "installed" | "latest" | crate::template::OMIT) {
+            return None;
+        }
+        let names = self.value(given(&["name", "package", "pkg"])?, scope)?;
+        let texts = names.as_list().unwrap_or(std::slice::from_ref(&names)).iter().filter_map(Value::as_str);
+        Some(texts.flat_map(|text| text.split(',')).map(|name| name.trim().to_owned()).collect())
+    }
+
+    fn value(&self, node: &Node, scope: &HostScope) -> Option<Value> {
+        self.templates.value(node, &scope.shared()).ok().filter(is_open)
+    }
+}
+
+/// Returns true if a value may go to a host that has not asked for it.
+fn is_open(value: &Value) -> bool {
+    !value.has_secret()
+}

@@ -1,0 +1,163 @@
+//! Whether apt would decide the same for one task alone, whichever of the others run.
+//!
+//! An apply puts only tasks into a transaction that run right behind each other. A plan adds packages of tasks that may run much later, or
+//! never. Where a package needs one of several, or only recommends one, these may have swayed apt.
+
+use super::{Joint, Share};
+use crate::Command;
+use crate::packages::Packages;
+use crate::packages::apt::plain;
+use crate::packages::debian::control::Need;
+use protocol::outcome::ModuleError;
+use std::collections::{BTreeSet, HashMap};
+
+/// What the package lists have under a name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Offer {
+    Nothing,
+    /// The package of that name, or else the only one that provides it.
+    Only(String),
+    /// Several packages provide it.
+    Several,
+}
+
+/// Parses the output of `apt-cache showpkg`: for each name its versions, and in the end the packages that provide it.
+fn parse_offers(said: &str) -> HashMap<String, Offer> {
+    let offer = |part: &str| {
+        let mut lines = part.lines();
+        let name = lines.next()?.trim().to_owned();
+        let is_real = lines.nth(1).is_some_and(|version| !version.trim().is_empty());
+        let providing = lines.skip_while(|line| !line.starts_with("Reverse Provides:")).skip(1);
+        let mut providers: BTreeSet<&str> = providing.filter_map(|line| line.split([' ', ':']).next()).collect();
+        let offer = match providers.pop_first() {
+            _ if is_real => Offer::Only(name.clone()),
+            Some(only) if providers.is_empty() => Offer::Only(only.to_owned()),
+            Some(_) => Offer::Several,
+            None => Offer::Nothing,
+        };
+        Some((name, offer))
+    };
+    format!("\n{said}").split("\nPackage: ").skip(1).filter_map(offer).collect()
+}
+
+impl Joint {
+    /// Returns what apt takes for a need if nothing else meets it: what there is of the first name of which there is anything. `None` if
+    /// that was not looked up.
+    fn first_offer(&self, need: &Need) -> Option<Offer> {
+        for relation in &need.any {
+            match self
+                .place(&relation.name)
+                .map(|_| Offer::Only(relation.name.clone()))
+                .or_else(|| self.offers.get(&relation.name).cloned())?
+            {
+                Offer::Nothing => {}
+                offer => return Some(offer),
+            }
+        }
+        Some(Offer::Nothing)
+    }
+
+    /// Whether a task that asks for `own` has this `share` whatever others were asked for with it. `is_done` tells which packages earlier
+    /// tasks have dealt with.
+    pub(in crate::packages::debian) fn is_certain(&self, own: &[&str], share: &Share, is_done: impl Fn(&str) -> bool) -> bool {
+        // What the task names comes in any case, and so do the upgrades that it causes.
+        let is_given = |at: &usize| own.contains(&self.touched[*at].name.as_str()) || self.touched[*at].before.is_some();
+        let given: Share = share.iter().copied().filter(is_given).collect();
+        let (mut certain, mut left, mut choices) = (given.clone(), given.iter().copied().collect::<Vec<_>>(), Vec::new());
+        while let Some(at) = left.pop() {
+            for need in self.needs_of(&self.touched[at]).filter(|need| !self.is_met(need, &is_done)) {
+                let able: Vec<usize> = self.able(&need.any).intersection(share).copied().collect();
+                // apt begins with the packages that are named, and upgrades an installed one before it takes a new one.
+                let may_upgrade = need.any.len() > 1 && need.any.iter().any(|relation| self.installed.contains_key(&relation.name));
+                match self.first_offer(need) {
+                    _ if able.iter().any(|at| own.contains(&self.touched[*at].name.as_str())) => {}
+                    Some(Offer::Nothing) if able.is_empty() => {}
+                    Some(Offer::Only(name)) => match self.place(&name).filter(|first| able.contains(first)) {
+                        Some(first) if may_upgrade && !given.contains(&first) => return false,
+                        Some(first) if able.len() == 1 => left.extend(certain.insert(first).then_some(first)),
+                        Some(first) => choices.push(first),
+                        None => return false,
+                    },
+                    _ => return false,
+                }
+            }
+        }
+        // Of several that come, apt takes the first or finds another one there. That is all the same only if the first comes anyway.
+        choices.iter().all(|first| certain.contains(first)) && certain == *share
+    }
+}
+
+impl Packages<'_> {
+    /// Looks up what there is of the names among which the packages of a transaction choose.
+    pub(in crate::packages::debian) fn learn_offers(&mut self, joint: &mut Joint) -> Result<(), ModuleError> {
+        let is_open = |need: &&Need| !joint.is_met(need, &|_| false) && joint.first_offer(need).is_none();
+        let open = joint.touched.iter().flat_map(|touched| joint.needs_of(touched)).filter(is_open);
+        let names: BTreeSet<String> = open.flat_map(|need| &need.any).map(|relation| relation.name.clone()).collect();
+        if !names.is_empty() {
+            let argv = ["apt-cache".to_string()].into_iter().chain(self.lists_of_apt()?).chain(["showpkg".into(), "--".into()]);
+            joint.offers = parse_offers(&self.host.query(&Command { environment: plain(), ..Command::new(argv.chain(names)) })?.text());
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::packages::debian::joint::tests::joint;
+
+    /// What apt-cache prints of a few names.
+    fn shown() -> String {
+        let one = |(name, versions, providers): (&str, &str, &str)| {
+            format!(
+                "Package: {name}\nVersions: \n{versions}\nReverse Depends: \n  blog,{name}\nDependencies: \nProvides: \n\
+                 Reverse Provides: \n{providers}"
+            )
+        };
+        let real = "1 (/var/lib/apt/lists/own_Packages)\n Description Language: \n\n";
+        let names = [
+            ("default-mta", "", "exim 2 (= )\nexim:i386 1 (= )\n"),
+            ("mta", "", "post 1 (= )\nexim 1 (= )\n"),
+            ("none-such", "", ""),
+            ("codec", real, "codec-extra 1 (= 1)\n"),
+            ("gtk", real, ""),
+        ];
+        names.map(one).concat()
+    }
+
+    #[test]
+    fn offers_as_apt_lists_them() {
+        let only = |name: &str| Offer::Only(name.into());
+        let offers = parse_offers(&shown());
+        let found = ["default-mta", "mta", "none-such", "codec"].map(|name| offers[name].clone());
+        assert_eq!(found, [only("exim"), Offer::Several, Offer::Nothing, only("codec")]);
+    }
+
+    /// Whether the share of `own`, which has these fields, is certain in a transaction that also brings `others`, and `editor` with `qt`.
+    fn is_certain(fields: &str, others: &[&str]) -> bool {
+        let said: String = ["own", "editor", "qt"].iter().chain(others).map(|name| format!("Inst {name} (1 s [all])\n")).collect();
+        let paragraphs = format!(
+            "Package: own\nVersion: 1\n{fields}\n\nPackage: editor\nVersion: 1\nDepends: qt\n\n\
+             Package: exim\nVersion: 1\nProvides: mta, default-mta\n\nPackage: tool\nVersion: 1\nDepends: gtk, qt\n"
+        );
+        let joint = Joint { offers: parse_offers(&shown()), ..joint(&said, &paragraphs, &["editor", "own"], &[]) };
+        let share = joint.share_of(&["own"], |_| false).expect("a share");
+        joint.is_certain(&["own"], &share, |_| false)
+    }
+
+    #[test]
+    fn a_share_is_certain_where_apt_had_no_choice_or_took_the_first() {
+        assert!(is_certain("Depends: qt | gtk", &[]));
+        assert!(is_certain("Depends: default-mta | mta", &["exim"]));
+        assert!(is_certain("Depends: none-such | qt\nRecommends: none-such", &[]));
+        assert!(is_certain("Depends: gtk | qt, tool", &["gtk", "tool"]), "both come anyway");
+    }
+
+    #[test]
+    fn a_share_is_not_certain_where_others_may_have_swayed_apt() {
+        assert!(!is_certain("Depends: gtk | qt", &[]), "`qt` came for the editor");
+        assert!(!is_certain("Depends: mta", &["exim"]));
+        assert!(!is_certain("Recommends: codec", &[]), "it may have been left out for a conflict");
+        assert!(!is_certain("Depends: gtk | qt, qt", &["gtk"]), "the order decides");
+    }
+}
