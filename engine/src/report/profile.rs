@@ -7,7 +7,7 @@ mod trace;
 
 use super::legible::line;
 use super::paint::Paint;
-use crate::event::{Event, Observer, TaskName};
+use crate::event::{Event, Observer, Status, TaskName, TaskResult};
 use crate::remote::Timing;
 use crate::vars::lock;
 use indexmap::IndexMap;
@@ -44,8 +44,9 @@ struct Span {
     place: Option<String>,
     /// The module as written; none for connections.
     module: String,
-    /// How many items of a loop there were.
+    /// How many items of a loop were not skipped.
     items: usize,
+    is_skipped: bool,
     began: Duration,
     ended: Duration,
 }
@@ -97,6 +98,7 @@ impl Profiler {
             place: None,
             module: String::new(),
             items: 0,
+            is_skipped: false,
             began: since(timing.began),
             ended: since(timing.ended),
         };
@@ -110,14 +112,14 @@ impl Profiler {
     }
 
     /// Records the time span of a task that has finished on a host.
-    fn done(&self, task: &Arc<TaskName>, host: &str, elapsed: Duration) {
+    fn done(&self, task: &Arc<TaskName>, host: &str, result: &TaskResult) {
         let ended = self.started.elapsed();
         let mut state = lock(&self.state);
         let key = (task.id, host.to_owned());
         let (began, items) = (state.running.remove(&key), state.items.remove(&key).unwrap_or_default());
-        let began = began.map_or_else(|| ended.saturating_sub(elapsed), |at| at.saturating_duration_since(self.started));
+        let began = began.map_or_else(|| ended.saturating_sub(result.elapsed), |at| at.saturating_duration_since(self.started));
         let (what, place, module) = (task.name.clone(), Some(task.place.clone()), task.module.clone());
-        let span = Span { host: host.to_owned(), what, place, module, items, began, ended };
+        let span = Span { host: host.to_owned(), what, place, module, items, is_skipped: result.status == Status::Skipped, began, ended };
         state.spans.push(span);
     }
 }
@@ -131,8 +133,10 @@ impl Observer for Profiler {
         match event {
             Event::PlayStarted { .. } => drop(lock(&self.state).plays.get_or_insert_with(Instant::now)),
             Event::TaskStarted { task, host } => drop(lock(&self.state).running.insert((task.id, host.clone()), Instant::now())),
-            Event::ItemDone { task, host, .. } => *lock(&self.state).items.entry((task.id, host.clone())).or_default() += 1,
-            Event::TaskDone { task, host, result } => self.done(task, host, result.elapsed),
+            Event::ItemDone { task, host, result } if result.status != Status::Skipped => {
+                *lock(&self.state).items.entry((task.id, host.clone())).or_default() += 1
+            }
+            Event::TaskDone { task, host, result } => self.done(task, host, result),
             _ => {}
         }
     }
@@ -270,7 +274,16 @@ mod tests {
     fn span(host: &str, what: &str, began: u64, ended: u64) -> Span {
         let at = Duration::from_millis;
         let place = Some(format!("site.yaml:{}", what.len()));
-        Span { host: host.into(), what: what.into(), place, module: "copy".into(), items: 0, began: at(began), ended: at(ended) }
+        Span {
+            host: host.into(),
+            what: what.into(),
+            place,
+            module: "copy".into(),
+            items: 0,
+            is_skipped: false,
+            began: at(began),
+            ended: at(ended),
+        }
     }
 
     /// `b` is slow to reach and slow in the first task; both wait for both before `second`. `a` is reached again within the last.

@@ -40,6 +40,7 @@ impl Profile {
             }
         };
         for spans in by_host(&self.tasks).values() {
+            let spans: Vec<&Span> = spans.iter().copied().filter(|span| !span.is_skipped).collect();
             for module in TAKE_LISTS.into_iter().chain(JOIN_TASKS) {
                 let own: Vec<&Span> = spans.iter().copied().filter(|span| span.module() == module).collect();
                 let joins = JOIN_TASKS.contains(&module);
@@ -105,6 +106,7 @@ mod tests {
             place: Some(format!("site.yaml:{from}")),
             module: module.into(),
             items,
+            is_skipped: false,
             began: at(from),
             ended: at(to),
         }
@@ -135,6 +137,8 @@ mod tests {
         assert!(told(quick.chain([span("a", "apt", 1, 0, 900), span("a", "command", 0, 0, 9000)]).take(20).collect()).is_empty());
         let together = (0..20).map(|at| span("a", "apt", 0, at, if at == 0 { 9000 } else { at + 1 }));
         assert!(told(together.collect()).is_empty(), "the first brought what all want");
+        let mostly_skipped = (0..20).map(|at| Span { is_skipped: at > 1, ..span("a", "apt", 0, at * 1000, at * 1000 + 1000) });
+        assert!(told(mostly_skipped.collect()).is_empty());
         assert!(told(vec![span("a", "apt", 20, 0, 9000)]).is_empty());
         assert!(
             told(vec![span("a", "command", 0, 0, 9000), span("a", "template", 40, 0, 9000), span("a", "setup", 0, 0, 9000)]).is_empty()
