@@ -1,6 +1,6 @@
 //! A plan of packages goes on from what its earlier tasks install, and asks the package manager for those of later tasks too.
 
-use super::{count_runs, packages_by_task, runs};
+use super::{MORE_RPMS, RPM, RPMS, count_runs, packages_by_task, runs};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tests::{Hosts, Program};
@@ -22,32 +22,39 @@ for deb in *.deb; do dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(st
 echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.list
 apt-get -qq update"#;
 
-/// A host with the repository [`MAIL`], and the folder that playbooks for it are in.
+/// A host, and the folder that playbooks for it are in.
 struct Site {
     hosts: Hosts,
     folder: TempDir,
 }
 
 impl Site {
+    /// With the repository [`MAIL`].
     fn new() -> Option<Site> {
-        let (hosts, folder) = (Hosts::for_case(1, &[])?, tempfile::tempdir().unwrap());
-        std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+        let hosts = Hosts::for_case(1, &[])?;
         hosts.forget_debian(0);
         hosts.sh(0, MAIL);
-        count_runs(&hosts, 0, "apt-get");
-        Some(Site { hosts, folder })
+        Some(Site::on(hosts, "apt-get"))
+    }
+
+    /// With this host, on which the runs of `manager` are counted.
+    fn on(hosts: Hosts, manager: &str) -> Site {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+        count_runs(&hosts, 0, manager);
+        Site { hosts, folder }
     }
 
     fn engine(&self, words: &[&str]) -> String {
         Program::engine(words.iter().copied(), self.folder.path(), self.folder.path()).run().expect(0).out
     }
 
-    /// Plans these plays into `plan.json`. Returns the packages that each task of the first one changes, and how often apt was asked.
+    /// Plans these plays into `plan.json`. Returns the packages that each task of the first one changes, and how often the manager was asked.
     fn plan(&self, plays: &Value) -> (Vec<String>, usize) {
         std::fs::write(self.folder.path().join("site.yaml"), plays.to_string()).unwrap();
         let plan = self.engine(&["plan", "-i", "hosts.yaml", "--format", "json", "--out", "plan.json"]);
         let by_task = packages_by_task(&plan, "node-0").into_iter().filter(|names| !names.is_empty());
-        (by_task.collect(), runs(&self.hosts, 0, "--simulate|--print-uris"))
+        (by_task.collect(), runs(&self.hosts, 0, "--simulate|--print-uris|--assumeno"))
     }
 }
 
@@ -93,7 +100,7 @@ fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
     assert_eq!(installed.trim(), "x-alarm x-gawk x-kept x-part x-piece x-postfix x-report x-spare x-user");
 }
 
-/// A task that cannot be sent before this one is over.
+/// Tasks behind which nothing is sent until all before them is over.
 fn waits() -> [Value; 2] {
     [json!({"stat": {"path": "/srv"}, "register": "seen"}), json!({"debug": {"msg": "{{ seen.stat.exists }}"}})]
 }
@@ -124,6 +131,19 @@ fn a_plan_asks_apt_once_for_the_packages_of_all_its_plays() {
     runs(&site.hosts, 0, ".");
     let (planned, asked) = site.plan(&json!([play(&[json!({"include_tasks": "one.yaml", "loop": ["f", "g", "h"]})])]));
     assert_eq!((planned, asked), (["x-f", "x-g", "x-h"].map(String::from).into(), 1));
+}
+
+#[test]
+fn a_plan_asks_dnf_for_the_packages_of_all_its_tasks_too() {
+    let Some(hosts) = Hosts::for_case(1, &RPM) else { return };
+    hosts.sh(0, &format!("{RPMS}{MORE_RPMS}"));
+    let site = Site::on(hosts, "dnf");
+    let install = |name: &str| json!({"dnf": {"name": name}});
+    let never = with(install("wiki"), "when", json!("late"));
+    let tasks = [install("tool1"), json!({"set_fact": {"late": false}}), never, install("news"), install("tool2"), install("tool3")];
+    let (planned, asked) = site.plan(&json!([play(&apart(&tasks))]));
+    assert_eq!(planned, ["lib tool1", "news web", "tool2", "tool3"]);
+    assert_eq!(asked, 1);
 }
 
 #[test]

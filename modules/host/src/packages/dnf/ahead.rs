@@ -34,6 +34,8 @@ struct Resolved {
     installed: HashSet<String>,
     /// Whether dnf is known to take recommended packages along.
     recommends: bool,
+    /// How many tasks have had their rows of it; `None` if it has no guesses in it.
+    served: Option<usize>,
 }
 
 /// A package that comes, with the names of its capabilities.
@@ -137,27 +139,40 @@ impl Packages<'_> {
         let given = (options.flags.clone(), self.lists_of_dnf()?);
         let knows = |resolved: &Resolved| resolved.given == given && names.iter().all(|name| resolved.asked.contains(name));
         if !self.host.of_plan.get::<Resolved>().is_some_and(knows) {
-            let waiting = self.host.packages_later.clone();
-            let (certain, guessed) = (self.with_later(names, &waiting, options)?, self.guessed_packages());
-            let mut asked = self.with_later(&certain, &guessed, options)?;
-            let is_worth = |asked: &[String]| asked.len() >= names.len() + FEWEST - 1;
-            if !is_worth(&asked) {
-                return Ok(None);
-            }
-            let mut resolved = self.resolve(&asked, options)?;
-            if resolved.is_none() && asked.len() > certain.len() {
-                self.stop_guessing();
-                asked = certain;
-                resolved = if is_worth(&asked) { self.resolve(&asked, options)? } else { None };
-            }
-            self.host.of_plan.set(Resolved { given, asked: asked.into_iter().collect(), ..resolved.unwrap_or_default() });
+            let Some(resolved) = self.resolve_later(names, options)? else { return Ok(None) };
+            self.host.of_plan.set(Resolved { given, ..resolved });
         }
-        Ok(self.host.of_plan.get::<Resolved>().and_then(|resolved| resolved.rows_for(names)))
+        let resolved = self.host.of_plan.of::<Resolved>();
+        let rows = resolved.rows_for(names);
+        resolved.served.iter_mut().for_each(|served| *served += usize::from(rows.is_some()));
+        Ok(rows)
     }
 
-    /// Returns `names` followed by those of `later` that are not installed; dnf would upgrade the installed ones.
+    /// Resolves `names` along with the packages of later tasks. Returns `None` if these are too few.
+    fn resolve_later(&mut self, names: &[String], options: &DnfOptions) -> Result<Option<Resolved>, ModuleError> {
+        if let Some(served) = self.host.of_plan.get_mut::<Resolved>().and_then(|earlier| earlier.served.take()) {
+            self.note_served(served);
+        }
+        let (waiting, guessed) = (self.host.packages_later.clone(), self.guessed_packages());
+        let certain = self.with_later(names, &waiting, options)?;
+        let all = self.with_later(&certain, &guessed, options)?;
+        let is_worth = |asked: &[String]| asked.len() >= names.len() + FEWEST - 1;
+        if all.len() > certain.len() && is_worth(&all) {
+            if let Some(resolved) = self.resolve(&all, options)? {
+                return Ok(Some(Resolved { asked: all.into_iter().collect(), served: Some(0), ..resolved }));
+            }
+            self.stop_guessing();
+        }
+        if !is_worth(&certain) {
+            return Ok(None);
+        }
+        let resolved = self.resolve(&certain, options)?.unwrap_or_default();
+        Ok(Some(Resolved { asked: certain.into_iter().collect(), ..resolved }))
+    }
+
+    /// Returns `names` followed by those of `later` that are neither installed nor planned; dnf would upgrade the installed ones.
     fn with_later(&mut self, names: &[String], later: &[String], options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
-        let later = later.iter().filter(|name| is_plain(name) && !names.contains(name));
+        let later = later.iter().filter(|name| is_plain(name) && !names.contains(name) && self.planned(name).flatten().is_none());
         let later: BTreeSet<String> = later.take(MOST).cloned().collect();
         let installed = self.provided(later.iter(), options)?;
         Ok(names.iter().cloned().chain(later.into_iter().filter(|name| !installed.contains(name))).collect())

@@ -57,9 +57,20 @@ impl Joint {
         Some(Offer::Nothing)
     }
 
+    /// Whether a package goes that is also in the way of a task which has not run. Without that one, an upgrade might have done.
+    fn goes_for_another(&self, at: usize, share: &Share, is_done: impl Fn(&str) -> bool) -> bool {
+        let gone = &self.touched[at];
+        let mut others = self.touched.iter().enumerate().filter(|(other, touched)| !share.contains(other) && !is_done(&touched.name));
+        gone.after.is_none()
+            && others.any(|(_, other)| self.displaces(other, gone, &|name| name != gone.name && self.place(name).is_some()))
+    }
+
     /// Whether a task that asks for `own` has this `share` whatever others were asked for with it. `is_done` tells which packages earlier
     /// tasks have dealt with.
     pub(in crate::packages::debian) fn is_certain(&self, own: &[&str], share: &Share, is_done: impl Fn(&str) -> bool) -> bool {
+        if share.iter().any(|at| self.goes_for_another(*at, share, &is_done)) {
+            return false;
+        }
         // What the task names comes in any case, and so do the upgrades that it causes.
         let is_given = |at: &usize| own.contains(&self.touched[*at].name.as_str()) || self.touched[*at].before.is_some();
         let given: Share = share.iter().copied().filter(is_given).collect();
@@ -159,5 +170,16 @@ mod tests {
         assert!(!is_certain("Depends: mta", &["exim"]));
         assert!(!is_certain("Recommends: codec", &[]), "it may have been left out for a conflict");
         assert!(!is_certain("Depends: gtk | qt, qt", &["gtk"]), "the order decides");
+    }
+
+    #[test]
+    fn a_removal_is_certain_only_if_no_other_task_needs_it() {
+        let is_certain = |of_other: &str| {
+            let said = "Remv plugin [1]\nInst own (1 s [all])\nInst other (1 s [all])\n";
+            let paragraphs = format!("Package: own\nVersion: 1\nBreaks: plugin (<< 2)\n\nPackage: other\nVersion: 1\n{of_other}");
+            let joint = joint(said, &paragraphs, &["own", "other"], &["plugin 1"]);
+            joint.is_certain(&["own"], &joint.share_of(&["own"], |_| false).expect("a share"), |_| false)
+        };
+        assert!(is_certain("") && !is_certain("Conflicts: plugin"));
     }
 }
