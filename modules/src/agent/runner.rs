@@ -180,7 +180,12 @@ pub(super) fn run_all(
                 log.steps.forget();
                 continue;
             }
-            ToAgent::Stop => Event::Stopped,
+            ToAgent::Stop => {
+                // The process ends at once on this event, so the host's temporary folders have to go before it.
+                drop(host);
+                let _ = events.send(Event::Stopped);
+                return;
+            }
             ToAgent::Blob { .. }
             | ToAgent::LargeBlob { .. }
             | ToAgent::NoBlob { .. }
