@@ -69,7 +69,9 @@ fn install(name: &str) -> Value {
 #[test]
 fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
     let Some(site) = Site::new() else { return };
-    let before = site.hosts.sh(0, "cat /var/lib/dpkg/status /var/lib/apt/extended_states; apt-cache policy x-exim");
+    let state =
+        || site.hosts.sh(0, "cat /var/lib/dpkg/status /var/lib/apt/extended_states; apt-cache policy x-exim; find /tmp -name 'engine-*'");
+    let before = state();
     let steps = [
         (json!({"dpkg_selections": {"name": "x-kept", "selection": "hold"}}), "x-kept"),
         (install("x-report"), "x-exim x-report x-spool"),
@@ -94,7 +96,7 @@ fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
         let (planned, _) = site.plan(&json!([play(&tasks)]));
         assert_eq!(planned.iter().filter(|names| names.starts_with("x-")).collect::<Vec<_>>(), expected);
     }
-    assert_eq!(site.hosts.sh(0, "cat /var/lib/dpkg/status /var/lib/apt/extended_states; apt-cache policy x-exim"), before);
+    assert_eq!(state(), before);
     site.engine(&["apply", "plan.json"]);
     let installed = site.hosts.sh(0, "dpkg -l 'x-*' | awk '/^[ih]i/ { printf \"%s \", $2 }'");
     assert_eq!(installed.trim(), "x-alarm x-gawk x-kept x-part x-piece x-postfix x-report x-spare x-user");

@@ -171,11 +171,10 @@ impl Packages<'_> {
 
     /// Which of the packages are not as wanted.
     fn todo(&mut self, specs: &[Spec], wanted: Wanted, options: &AptOptions) -> Result<Vec<Spec>, ModuleError> {
-        let mut installed = self.dpkg()?;
-        // A package that an earlier task of the plan installs may provide the name.
-        if wanted != Wanted::Absent && specs.iter().any(|spec| spec.installed(&installed).is_none() && self.planned(&spec.name).is_none()) {
-            installed = self.expected()?;
-        }
+        let installed = self.dpkg()?;
+        // Earlier tasks of the plan may install a package that provides the name, or one of another architecture.
+        let is_open = |spec: &Spec| spec.name.contains(':') || spec.installed(&installed).is_none() && self.planned(&spec.name).is_none();
+        let installed = if specs.iter().any(is_open) { self.expected()? } else { installed };
         let mut todo: Vec<Spec> = Vec::new();
         let mut asked = Vec::new();
         let provided: Vec<&Spec> = specs.iter().filter(|spec| wanted != Wanted::Absent && spec.is_provided(&installed)).collect();
