@@ -166,7 +166,7 @@ fn a_saved_plan_installs_together_what_was_reviewed_and_nothing_else() {
     let spoil = json!({"command": {"argv": ["sed", "-i", needs_more, "/srv/repository/Packages"]}});
     save(json!([spoil, each(&["x-c", "x-d", "x-e"])]));
     hosts.sh(0, r#"echo 'DPkg::Pre-Install-Pkgs { "cat >>/run/offered"; };' >/etc/apt/apt.conf.d/99own"#);
-    let refused = engine(&["apply", "plan.json"]);
+    let refused = engine(&["apply", "plan.json"]).expect(5);
     assert!(refused.err.contains("x-f 1 comes"), "{}", refused.err);
     assert_eq!(hosts.sh(0, "xargs -n1 basename </run/offered").trim(), "x-c_1_all.deb\nx-d_1_all.deb", "no hook has seen more");
 }

@@ -138,7 +138,9 @@ impl Observer for Guard {
                 stop(host);
             }
         };
-        if let Some(more) = result.value.get(UNREVIEWED).and_then(Value::as_list) {
+        let items = result.value.get("results").and_then(Value::as_list).unwrap_or_default();
+        let more: Vec<&Value> = items.iter().chain([&result.value]).filter_map(|one| one.get(UNREVIEWED)?.as_list()).flatten().collect();
+        if !more.is_empty() {
             return leave(more.iter().map(|step| ("packages".into(), "as planned".into(), format!("{step}, and left alone"))).collect());
         }
         if row.failed || expected.is_none() && undone.is_some() {
