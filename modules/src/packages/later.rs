@@ -72,6 +72,9 @@ pub(crate) fn await_others(request: &Request, host: &mut Host, waiting: &mut Vec
     let is_library = request.live && libraries(request).is_some();
     let mut is_worth = || {
         let Some((_, names)) = asked(request) else { return is_library };
+        if !request.live && host.packages().are_resolved_ahead(&names) {
+            return false;
+        }
         // A plan asks the others only what is installed, which takes no time.
         let manager = manager(&request.module).filter(|manager| request.live || matches!(manager, Manager::Apt | Manager::Dnf));
         manager.is_some_and(|manager| host.packages().may_be_new(manager, &names))

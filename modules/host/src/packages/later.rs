@@ -18,6 +18,11 @@ struct Backoff {
 }
 
 impl Packages<'_> {
+    /// Whether a plan has asked the manager for these packages already, along with those of all later tasks.
+    pub fn are_resolved_ahead(&self, names: &[String]) -> bool {
+        names.iter().all(|name| self.is_simulated(name) || self.is_resolved(name))
+    }
+
     /// Returns what `engine` expects later tasks to install, but for the packages of tasks that wait here. Nothing in an apply, or while
     /// guesses do not pay.
     pub(super) fn guessed_packages(&mut self) -> Vec<String> {

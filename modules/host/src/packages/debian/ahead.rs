@@ -65,6 +65,12 @@ impl Packages<'_> {
         Ok(share.map(|share| Output { stdout: joint.printed(&share, &own, *not_upgraded).into_bytes(), ..Output::default() }))
     }
 
+    /// Whether a plan has simulated this package along with those of all later tasks.
+    pub(in crate::packages) fn is_simulated(&self, name: &str) -> bool {
+        let simulated = self.host.kept.get::<Simulated>().filter(|simulated| simulated.served.is_some());
+        simulated.is_some_and(|simulated| simulated.joint.knows(name))
+    }
+
     /// In a plan, returns what apt has said to the command `words` if it has none of one of these packages: asking again would find no
     /// more. An apply reports apt's words for its task alone.
     fn refusal(&mut self, words: &[String], names: &[&str]) -> Option<Output> {

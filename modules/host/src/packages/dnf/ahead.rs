@@ -148,6 +148,11 @@ impl Packages<'_> {
         Ok(rows)
     }
 
+    /// Whether a plan has resolved this package along with those of all later tasks.
+    pub(in crate::packages) fn is_resolved(&self, name: &str) -> bool {
+        self.host.of_plan.get::<Resolved>().is_some_and(|resolved| resolved.served.is_some() && resolved.asked.contains(name))
+    }
+
     /// Resolves `names` along with the packages of later tasks. Returns `None` if these are too few.
     fn resolve_later(&mut self, names: &[String], options: &DnfOptions) -> Result<Option<Resolved>, ModuleError> {
         if let Some(served) = self.host.of_plan.get_mut::<Resolved>().and_then(|earlier| earlier.served.take()) {
