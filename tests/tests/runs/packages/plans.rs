@@ -69,8 +69,7 @@ fn install(name: &str) -> Value {
 #[test]
 fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
     let Some(site) = Site::new() else { return };
-    let state =
-        || site.hosts.sh(0, "cat /var/lib/dpkg/status /var/lib/apt/extended_states; apt-cache policy x-exim; find /tmp -name 'engine-*'");
+    let state = || site.hosts.sh(0, "cat /var/lib/dpkg/status /var/lib/apt/extended_states; apt-cache policy x-exim");
     let before = state();
     let steps = [
         (json!({"dpkg_selections": {"name": "x-kept", "selection": "hold"}}), "x-kept"),
@@ -97,6 +96,10 @@ fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
         assert_eq!(planned.iter().filter(|names| names.starts_with("x-")).collect::<Vec<_>>(), expected);
     }
     assert_eq!(state(), before);
+    // Nobody waits for an agent's end.
+    let left =
+        site.hosts.sh(0, "for try in $(seq 100); do ls /tmp | grep -q ^engine- || break; sleep 0.1; done; find /tmp -name 'engine-*'");
+    assert_eq!(left.trim(), "", "the plan's lists and status are gone");
     site.engine(&["apply", "plan.json"]);
     let installed = site.hosts.sh(0, "dpkg -l 'x-*' | awk '/^[ih]i/ { printf \"%s \", $2 }'");
     assert_eq!(installed.trim(), "x-alarm x-gawk x-kept x-part x-piece x-postfix x-report x-spare x-user");
