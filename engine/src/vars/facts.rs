@@ -29,6 +29,9 @@ const REACHED_BY: [&str; 17] = [
 
 const BEGINNINGS: [&str; 4] = ["ansible_become_", "ansible_ssh_", "ansible_su_", "ansible_sudo_"];
 
+/// Settings that every task reads as variables. If a fact could set them, no task could be sent before the facts are there.
+const OF_SETTINGS: [&str; 1] = ["ansible_inject_invocation"];
+
 /// Variables that the program sets for a task, besides those that always exist.
 const OF_TASKS: [&str; 7] = [
     "ansible_delegated_vars",
@@ -55,7 +58,7 @@ pub(crate) fn reaches(name: &str) -> bool {
 
 /// Returns true if a fact of this name counts as a variable.
 pub(super) fn counts(name: &str) -> bool {
-    !reaches(name) && !magic::NAMES.contains(&name) && !OF_TASKS.contains(&name) && !FUNCTIONS.contains(&name)
+    !reaches(name) && ![magic::NAMES, &OF_TASKS, &OF_SETTINGS, FUNCTIONS].iter().any(|names| names.contains(&name))
 }
 
 /// Returns the warning that a host's fact has a restricted name and does not become a variable.

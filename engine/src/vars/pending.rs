@@ -153,3 +153,17 @@ impl PendingView {
         Value::unknown(name)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_a_host_may_report_waits_for_its_facts() {
+        let waits = |name: &str| {
+            let view = PendingView::new(vec![Arc::new(ExpectedEffects { facts: ExpectedFacts::Any, ..ExpectedEffects::default() })], false);
+            view.fact(name).is_some() && !view.is_valid()
+        };
+        assert_eq!(["ansible_distribution", "ansible_user", "ansible_inject_invocation"].map(waits), [true, false, false]);
+    }
+}
