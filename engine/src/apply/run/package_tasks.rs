@@ -25,7 +25,7 @@ const APART: [&str; 3] = ["connection", "delegate_to", "throttle"];
 struct Group {
     play: Arc<PlayInstance>,
     steps: Vec<Arc<Step>>,
-    /// The hosts that go through them. None for a play whose hosts only earlier plays will add.
+    /// The hosts that go through them. Empty for a play whose hosts only earlier plays will add.
     hosts: HashSet<String>,
 }
 
