@@ -11,6 +11,7 @@ const MAIL: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
 make() { mkdir -p $1/DEBIAN; printf "Package: x-$1\nVersion: $2\nArchitecture: all\nMaintainer: a <a@example.org>\n$3Description: for a test\n" >$1/DEBIAN/control
   dpkg-deb -b $1 $to/x-$1_$2_all.deb >/dev/null; }
 to=.; make kept 1; make spare 1; dpkg -i *.deb >/dev/null; apt-mark auto x-spare >/dev/null
+to=/srv; make local 1 'Depends: x-a\n'
 to=/srv/repository; make kept 2; make user 1 'Depends: x-spare\n'; make spool 1
 make exim 1 'Depends: x-spool\nProvides: x-mta, x-default-mta\nConflicts: x-mta\n'; make postfix 1 'Provides: x-mta\nConflicts: x-mta\n'
 make report 1 'Depends: x-default-mta | x-mta\n'; make alarm 1 'Depends: x-default-mta | x-mta\n'
@@ -103,6 +104,14 @@ fn a_plan_goes_on_from_the_packages_of_its_earlier_tasks() {
     site.engine(&["apply", "plan.json"]);
     let installed = site.hosts.sh(0, "dpkg -l 'x-*' | awk '/^[ih]i/ { printf \"%s \", $2 }'");
     assert_eq!(installed.trim(), "x-alarm x-gawk x-kept x-part x-piece x-postfix x-report x-spare x-user");
+}
+
+#[test]
+fn autoremove_leaves_what_a_planned_package_file_needs() {
+    let Some(site) = Site::new() else { return };
+    let tasks = [json!({"apt": {"deb": "/srv/x-local_1_all.deb"}}), json!({"apt": {"autoremove": true}})];
+    assert_eq!(site.plan(&json!([play(&tasks)])).0, ["x-a x-local", "x-spare"]);
+    site.engine(&["apply", "plan.json"]);
 }
 
 /// Tasks behind which nothing is sent until all before them is over.

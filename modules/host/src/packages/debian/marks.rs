@@ -63,15 +63,16 @@ impl Packages<'_> {
         Ok(())
     }
 
-    /// Returns apt's `extended_states` after the earlier tasks of a plan; `None` if they mark nothing.
-    pub(super) fn planned_marks(&mut self) -> Option<String> {
+    /// Returns apt's `extended_states` after the earlier tasks of a plan; `None` if they mark nothing. Unless the status that apt is
+    /// shown `is_complete`, nothing new counts as automatic: `autoremove` would take what a package needs that the status lacks.
+    pub(super) fn planned_marks(&mut self, is_complete: bool) -> Option<String> {
         let marks: BTreeMap<String, Value> = self.planned_states(MARK).into_iter().collect();
         if marks.is_empty() {
             return None;
         }
         let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
         let stay = states.split("\n\n").filter(|paragraph| name_in(paragraph).is_some_and(|name| !marks.contains_key(name)));
-        let new = marks.iter().filter(|(_, mark)| mark.as_str() == Some(AUTOMATIC));
+        let new = marks.iter().filter(|(_, mark)| is_complete && mark.as_str() == Some(AUTOMATIC));
         let new = new.map(|(name, _)| format!("Package: {name}\nAuto-Installed: 1\n\n"));
         Some(stay.map(|paragraph| format!("{}\n\n", paragraph.trim())).chain(new).collect())
     }

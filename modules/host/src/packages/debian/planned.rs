@@ -143,7 +143,8 @@ impl Packages<'_> {
     /// the host has no room for the files.
     pub(super) fn planned_status(&mut self) -> Result<Option<PlannedStatus>, ModuleError> {
         let (installed, planned) = (self.dpkg()?, self.planned_packages()?);
-        let (selections, marks) = (self.planned_selections(), self.planned_marks());
+        let is_complete = planned.len() == self.planned_states(RESOLVED).len();
+        let (selections, marks) = (self.planned_selections(), self.planned_marks(is_complete));
         if planned.is_empty() && selections.is_empty() && marks.is_none() {
             return Ok(None);
         }
