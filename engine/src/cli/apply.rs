@@ -320,14 +320,16 @@ impl Apply {
 /// Mistakes in the input, or the hosts that the run locked out or would have.
 pub(super) async fn carry_out(run: &Arc<Run>, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
     let done = run.playbooks(playbooks).await;
+    let mut pending = None;
     if done.is_ok() {
-        run.recognise().await;
+        pending = Some(run.begin_recognising().await);
         run.prune().await;
     }
     // Also where the run broke off: what was to let somebody in again may not have been done.
     let open = run.see_to_access().await;
     run.forget_on_bus().await;
     run.write_down(done.is_ok() && open.is_ok() && run.ended_well()).await;
+    run.finish_recognising(pending.unwrap_or_default()).await;
     run.close().await;
     done.and(open)
 }

@@ -3,6 +3,7 @@
 pub(super) mod later_packages;
 pub(super) mod planners;
 mod reader;
+pub(super) mod undeclared;
 
 use super::bootstrap::Started;
 use super::compression::{Compression, Link};
@@ -15,9 +16,7 @@ use modules::change::Change;
 use modules::fast::HashMap;
 use modules::host::RollbackState;
 use modules::ledger::{Ledger, Run};
-use modules::wire::{
-    self, FromAgent, LockAnswer, PackageFiles, PendingHandler, PlanUse, Request, Response, RunIdentity, Step, ToAgent, Undeclared,
-};
+use modules::wire::{self, FromAgent, LockAnswer, PackageFiles, PendingHandler, PlanUse, Request, Response, RunIdentity, Step, ToAgent};
 use reader::{Reader, ended};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -64,6 +63,17 @@ pub(crate) struct Agent {
     frames: mpsc::Sender<Vec<u8>>,
     waiting: Arc<Mutex<Waiting>>,
     ended: watch::Receiver<bool>,
+    /// The names in its ledger, if they were asked for and nobody has taken them yet.
+    names: Mutex<Option<Reply>>,
+}
+
+/// The reply to a question that was sent.
+struct Reply(oneshot::Receiver<Result<FromAgent>>);
+
+impl Reply {
+    async fn awaited(self) -> Result<FromAgent> {
+        self.0.await.unwrap_or_else(|_| Err(gone()))
+    }
 }
 
 /// A request that waits for its response.
@@ -131,7 +141,7 @@ impl Agent {
             reader.read(stdout, said, ending).await;
             let _ = end.send(true);
         });
-        Ok(Agent { user, tree, owed, claimed, notices, link, frames, waiting, ended })
+        Ok(Agent { user, tree, owed, claimed, notices, link, frames, waiting, ended, names: Mutex::default() })
     }
 
     /// Returns true if the agent sees the same file system as this process, that is, runs on the controller.
@@ -257,15 +267,6 @@ impl Agent {
         let _ = self.send(&ToAgent::Stand(step)).await;
     }
 
-    /// Returns the resources in the ledger that would be left undeclared if the run ended now.
-    pub(crate) async fn undeclared(&self, host: &str, run: Run) -> Result<Undeclared> {
-        match self.question(&ToAgent::FindUndeclared(run)).await? {
-            FromAgent::Undeclared(Undeclared { damaged: Some(why), .. }) => Err(unknown(host, &why)),
-            FromAgent::Undeclared(said) => Ok(said),
-            _ => Err(gone()),
-        }
-    }
-
     /// Renames a project in the ledger, or removes it if `to` is `None`. Returns how many tasks it had.
     pub(crate) async fn rename_project(&self, project: String, to: Option<String>) -> Result<usize> {
         match self.question(&ToAgent::RenameProject { project, to }).await? {
@@ -316,8 +317,13 @@ impl Agent {
         }
     }
 
-    /// Sends a message other than a module request, and waits for the agent's reply. Replies are matched to questions by their order.
+    /// Sends a message other than a module request, and waits for the agent's reply.
     async fn question(&self, message: &ToAgent) -> Result<FromAgent> {
+        self.send_question(message).await?.awaited().await
+    }
+
+    /// Sends a message other than a module request. Replies are matched to questions by their order.
+    async fn send_question(&self, message: &ToAgent) -> Result<Reply> {
         let (reply, answer) = oneshot::channel();
         let frame = framed(message)?;
         // The order of the questions has to be that of the frames.
@@ -332,7 +338,7 @@ impl Agent {
             queue.push_back(reply);
             permit.send(frame);
         }
-        answer.await.unwrap_or_else(|_| Err(gone()))
+        Ok(Reply(answer))
     }
 
     /// Tells the agent not to start requests that were sent ahead of their turn.
@@ -408,8 +414,8 @@ fn gone() -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::Unreachable, "the agent has ended"))
 }
 
-fn lock(waiting: &Mutex<Waiting>) -> MutexGuard<'_, Waiting> {
-    waiting.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -87,10 +87,7 @@ impl Host {
     /// Has all live agents record that a run is over; `well` says that it succeeded on all hosts. Returns a message for each that could
     /// not.
     pub(crate) async fn close(&self, run: ledger::Run, well: bool) -> Vec<String> {
-        let mut agents: Vec<Arc<Agent>> = self.agents().values().filter_map(|slot| slot.present()).filter(|agent| agent.alive()).collect();
-        // Two ways to become the same user share an agent.
-        agents.sort_by_key(|agent| Arc::as_ptr(agent) as usize);
-        agents.dedup_by(|one, other| Arc::ptr_eq(one, other));
+        let agents = self.live_agents();
         let closed = futures::future::join_all(agents.iter().map(|agent| agent.close(run.clone(), well))).await;
         let trouble = closed.into_iter().filter_map(|closed| closed.unwrap_or_else(|error| Some(error.summary.clone())));
         trouble.map(|why| format!("{}: {why}", self.connection.host)).collect()
@@ -119,7 +116,7 @@ impl Host {
 
     /// Returns the resources in a user's ledger that would be left undeclared if the run ended now.
     pub(crate) async fn undeclared(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, run: ledger::Run) -> Result<Undeclared> {
-        self.agent(shared, self.other(user)).await?.undeclared(&self.connection.host, run).await
+        self.agent(shared, self.other(user)).await?.ask_undeclared(&self.connection.host, run).await.answer().await
     }
 
     /// Returns the ids of a project's runs that were interrupted on this host, as the agent of `user` sees them.
@@ -246,6 +243,15 @@ impl Host {
         self.agents().values().filter_map(|slot| slot.present()).collect()
     }
 
+    /// The agents that still respond, each of them once.
+    pub(super) fn live_agents(&self) -> Vec<Arc<Agent>> {
+        let mut agents: Vec<Arc<Agent>> = self.present().into_iter().filter(|agent| agent.alive()).collect();
+        // Two ways to become the same user share an agent.
+        agents.sort_by(|one, other| (&one.user, Arc::as_ptr(one)).cmp(&(&other.user, Arc::as_ptr(other))));
+        agents.dedup_by(|one, other| Arc::ptr_eq(one, other));
+        agents
+    }
+
     /// Ends the connection.
     pub(crate) async fn shut(&self) {
         if let Some(transport) = self.transport.present() {
@@ -340,7 +346,11 @@ impl Host {
         }
         let agent = Arc::new(started);
         let owed = match shared.claimant() {
-            Some(claimant) => claimant.take(&self.connection.host, &agent).await?,
+            Some(claimant) => {
+                let owed = claimant.take(&self.connection.host, &agent).await?;
+                agent.ask_names().await;
+                owed
+            }
             None => agent.owed.clone(),
         };
         if let Some((resumed, login)) = shared.resumed().zip(self.login_agent()) {

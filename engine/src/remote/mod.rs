@@ -18,6 +18,7 @@ pub(crate) use startup::escalation;
 use startup::{bootstrap, program};
 
 pub use agent::HostLedger;
+pub(crate) use agent::undeclared::PendingUndeclared;
 pub use contents::Contents;
 pub use run_lock::LockingRun;
 pub(crate) use run_lock::{ResumedRun, somebody};
@@ -29,6 +30,7 @@ pub use self::{HostLedger as Kept, LockingRun as Claimant, PendingResponse as As
 use crate::error::{Diagnostic, Result};
 use crate::transport::bus::Bus;
 use crate::transport::{Become, Connection, Transport};
+use agent::Agent;
 use agent::later_packages::LaterPackages;
 use host::Host;
 pub use host::PendingResponse;
@@ -328,6 +330,19 @@ impl Remotes {
         let own = run.hosts.iter().filter(|host| host.host == connection.host).cloned().collect();
         self.host(connection).undeclared(&self.shared, user, with_hosts(run, own)).await
     }
+    /// Asks every live agent of a host what `undeclared` asks one, and returns without waiting for the answers. `run` has this host alone.
+    pub(crate) async fn ask_undeclared(&self, host: &str, run: &ledger::Run) -> Vec<PendingUndeclared> {
+        futures::future::join_all(self.live_agents(host).iter().map(|agent| agent.ask_undeclared(host, run.clone()))).await
+    }
+    /// Takes the projects and hosts under which the ledgers of a host's live agents have tasks. Agents tell them when they have locked it,
+    /// so they are not known in a plan.
+    pub(crate) async fn take_ledger_names(&self, host: &str) -> Option<Vec<ledger::Name>> {
+        let mut names = Vec::new();
+        for agent in self.live_agents(host) {
+            names.extend(agent.take_names().await?);
+        }
+        Some(names)
+    }
     /// Renames a project in a user's ledger on a host, or removes it if `to` is `None`. Returns how many tasks it had.
     ///
     /// # Errors
@@ -354,6 +369,10 @@ impl Remotes {
         if let Some(bus) = self.bus() {
             bus.leave().await;
         }
+    }
+    fn live_agents(&self, host: &str) -> Vec<Arc<Agent>> {
+        let hosts = self.hosts().named(host).to_vec();
+        hosts.iter().flat_map(|host| host.live_agents()).collect()
     }
     fn host(&self, connection: &Connection) -> Arc<Host> {
         self.hosts().over(connection)

@@ -2,8 +2,11 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use modules::wire::{self, ToAgent};
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixListener;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::time::{Duration, UNIX_EPOCH};
 
 const SITE: &str = r#"- hosts: all
@@ -119,4 +122,69 @@ fn hosts_are_told_of_new_names() {
     let said = site.engine(1, &["project", "forget", "job-2/site.yaml"]);
     assert!(said.contains("no host knows a project job-2/site.yaml"), "{said}");
     assert_eq!(site.made(), ["page", "settings"]);
+}
+
+#[test]
+fn applies_tell_of_other_names_and_of_what_stays() {
+    let site = Site::new();
+    let shorter = &SITE[..SITE.find("    - name: Page").unwrap()];
+    site.clone("job-1", "", SITE);
+    site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
+
+    let hosts = std::fs::read_to_string(site.path("hosts")).unwrap();
+    std::fs::write(site.path("hosts"), hosts.replacen("web", "shop", 1)).unwrap();
+    let said = site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
+    assert!(said.contains("shop was known as web until") && said.contains("is taken over"), "{said}");
+
+    site.clone("job-1", "", shorter);
+    let said = site.engine(0, &["apply", "--yes", "job-1/site.yaml"]);
+    assert!(said.contains("1 resource is no longer declared and stays: file ") && !said.contains("was known as"), "{said}");
+
+    site.clone("job-2", "", shorter);
+    let said = site.engine(0, &["apply", "--yes", "job-2/site.yaml"]);
+    assert!(said.contains("engine project rename 'job-1/site.yaml' 'job-2/site.yaml'"), "{said}");
+}
+
+/// Carries one connection to an agent, and holds back the question for what is no longer declared until the next message comes. Returns
+/// that message, or `None` if the controller waits for the answer first.
+fn sent_behind_the_last_question(listener: &UnixListener, home: &Path) -> Option<ToAgent> {
+    let (mut controller, _) = listener.accept().unwrap();
+    let mut agent = Command::new(env!("CARGO_BIN_EXE_engine"));
+    agent.arg("agent").env("HOME", home).env("XDG_STATE_HOME", home.join("state"));
+    let mut agent = agent.stdin(Stdio::piped()).stdout(OwnedFd::from(controller.try_clone().unwrap())).spawn().unwrap();
+    let (mut input, mut behind) = (agent.stdin.take().unwrap(), None);
+    while let Ok(Some(message)) = wire::read_frame::<ToAgent>(&mut controller) {
+        let is_held = matches!(&message, ToAgent::FindUndeclared(run) if !run.hosts.is_empty());
+        if is_held {
+            controller.set_read_timeout(Some(wire::BEAT)).unwrap();
+            behind = wire::read_frame(&mut controller).ok().flatten();
+            controller.set_read_timeout(None).unwrap();
+        }
+        for message in [Some(&message), behind.as_ref().filter(|_| is_held)].into_iter().flatten() {
+            wire::write_frame(&mut input, message).unwrap();
+        }
+        if matches!(message, ToAgent::Stop) {
+            break;
+        }
+    }
+    drop(input);
+    agent.wait().unwrap();
+    behind
+}
+
+#[test]
+fn an_apply_ends_in_one_round_trip_beside_other_projects() {
+    let site = Site::new();
+    site.clone("mail", "https://example.org/team/mail", &SITE.replace("/settings", "/mail"));
+    site.engine(0, &["apply", "--yes", "mail/site.yaml"]);
+
+    let listener = UnixListener::bind(site.path("agent")).unwrap();
+    let hosts = std::fs::read_to_string(site.path("hosts")).unwrap();
+    std::fs::write(site.path("hosts"), hosts.replace("=local", &format!("=socket ansible_host={}", site.path("agent").display()))).unwrap();
+    site.clone("shop", "https://example.org/team/shop", SITE);
+    let home = site.0.path().to_owned();
+    let relay = std::thread::spawn(move || sent_behind_the_last_question(&listener, &home));
+    site.engine(0, &["apply", "--yes", "shop/site.yaml"]);
+    let behind = relay.join().unwrap();
+    assert!(matches!(behind, Some(ToAgent::Close { .. })), "{behind:?}");
 }

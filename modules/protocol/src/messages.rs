@@ -112,7 +112,8 @@ pub enum ToAgent {
     WouldShut,
     /// Put back what the run of this name has changed of who gets in.
     PutBack(String),
-    /// Tell what is no longer declared here, were this run over.
+    /// Tell what is no longer declared here, were this run over. For `Run::default()`, tell only all [`names`](Undeclared::names) under
+    /// which the ledger has tasks.
     FindUndeclared(Run),
     /// Write down that a saved plan is applied, which must not be done twice.
     UsePlan {
@@ -267,7 +268,7 @@ pub struct Earlier {
 }
 
 /// What a project no longer declares for a host, as one user keeps it there.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Undeclared {
     /// The user.
     pub user: String,

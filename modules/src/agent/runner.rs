@@ -8,6 +8,7 @@ use host::Host;
 use host::files::sync_directories;
 use host::rollback;
 use host::state::{applied_plans, journal, ledger_file, pending_handlers, run_lock, store};
+use protocol::ledger::Run;
 use protocol::messages::{FromAgent, QueuePosition, Request, Response, Status, ToAgent};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
@@ -145,6 +146,7 @@ pub(super) fn run_all(
                 let _ = applied_plans::finish(&plan);
                 continue;
             }
+            ToAgent::FindUndeclared(run) if run == Run::default() => Event::say(FromAgent::Undeclared(ledger_file::names(user))),
             ToAgent::FindUndeclared(run) => Event::say(FromAgent::Undeclared(ledger_file::undeclared(user, &run, log.declared(&run)))),
             ToAgent::RenameProject { project, to } => Event::say(FromAgent::ProjectRenamed(ledger_file::rename(&project, to.as_deref()))),
             ToAgent::Lock(claim) => {

@@ -2,7 +2,7 @@
 
 use crate::state::store;
 use protocol::change::{Action, Change};
-use protocol::ledger::{Ledger, Resource, Run, Seen, Task, Undone, VERSION};
+use protocol::ledger::{Known, Ledger, Name, Resource, Run, Seen, Task, Undone, VERSION};
 use protocol::messages::Undeclared;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
@@ -64,6 +64,21 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
     let of = |tasks: &[Task]| tasks.iter().flat_map(|task| &task.resources).filter(|r| r.made && is_there(r)).cloned().collect();
     let (left, doubtful) = (of(&tasks), of(&doubtful));
     Undeclared { user: user.to_owned(), tasks, others, managed, left, doubtful, known, names, roots: is_kept_by_root(), damaged }
+}
+
+/// Returns the projects and hosts under which the ledger has tasks, as the `names` of an answer that is otherwise empty.
+pub fn names(user: &str) -> Undeclared {
+    let mut names: Vec<Known> = Vec::new();
+    // Nothing is taken over from a ledger that cannot be read.
+    for Task { project, host, .. } in read().unwrap_or_default().tasks.into_iter().filter(|task| task.dropped.is_none()) {
+        let name = Name { project, host };
+        // The tasks of a name stand together, so that it is mostly the last one.
+        match names.iter_mut().rev().find(|known| known.name == name) {
+            Some(known) => known.tasks += 1,
+            None => names.push(Known { name, tasks: 1, same: 0, missing: 0, last: String::new() }),
+        }
+    }
+    Undeclared { user: user.to_owned(), names, ..Undeclared::default() }
 }
 
 /// Whether a resource that was made is still there, as far as a look at files tells.
