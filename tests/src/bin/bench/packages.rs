@@ -2,7 +2,7 @@
 //! beside the check mode of ansible-core.
 
 use super::Failure;
-use super::report::{Goal, Row, median, note};
+use super::report::{Cost, Goal, Row, median, note};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
@@ -11,6 +11,8 @@ use tests::program::built;
 
 /// How many packages tasks ask for; each needs one more.
 const COUNT: usize = 20;
+/// How often in each round both apt-get and the engine run. One install differs from the next by as much as the goal allows in all.
+const PAIRS: usize = 4;
 /// How many times as long as `apt-get` a plan and an apply may take.
 const PLAN: Goal = Goal::AtMost(2.0);
 const APPLY: Goal = Goal::AtMost(1.2);
@@ -32,12 +34,17 @@ for deb in *.deb; do dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(st
 echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.list
 apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 update"#;
 
+/// Takes the packages away, and brings apt's cache up to date with that: else whoever comes next would pay for it.
+const RESET: &str = r#"set -e; there=$(dpkg-query -W -f '${Package}\n' | sed -n '/^bench-/p')
+[ -z "$there" ] || dpkg --purge $there >/dev/null; apt-cache gencaches >/dev/null"#;
+
 /// Times plans and applies of the packages, by a loop, by a task each and by one task, against one `apt-get` and the `ansible-playbook` in `programs`.
 pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failure> {
     let hosts = Hosts::start_with(1, &["python3", "python3-apt"])?;
     copy_lists(&Hosts::start(1)?, &hosts)?;
     let folder = tempfile::tempdir()?;
     hosts.sh(0, &REPOSITORY.replace("COUNT", &COUNT.to_string()));
+    hosts.sh(0, RESET);
     let all: Vec<String> = (1..=COUNT).map(|number| format!("bench-{number}")).collect();
     let head = "- hosts: all\n  gather_facts: false\n  tasks:\n";
     let looped = format!("{head}    - apt: {{name: \"{{{{ item }}}}\"}}\n      loop: [{}]\n", all.join(", "));
@@ -66,34 +73,41 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
     for (what, text) in playbooks {
         let playbook = folder.path().join("site.yaml");
         std::fs::write(&playbook, text)?;
-        let mut taken: [[Vec<f64>; 2]; 4] = Default::default();
-        for _ in 0..rounds {
-            let commands =
-                [apt("install --simulate"), engine(&["plan"], &playbook), apt("install"), engine(&["apply", "--yes"], &playbook)];
-            for ((command, taken), step) in commands.into_iter().zip(&mut taken).zip(["simulate", "plan", "install", "apply"]) {
-                let (seconds, work) = run(&hosts, command, folder.path())?;
-                note(what, step, seconds);
-                taken[0].push(seconds);
-                taken[1].push(work);
-                if matches!(step, "install" | "apply") {
-                    hosts.sh(0, "dpkg --purge $(dpkg-query -W -f '${Package} ' 'bench-*') >/dev/null");
-                }
-            }
-        }
-        // Not between the others, so that both installs find the host in the same state.
-        let checks = (0..rounds).map(|_| run(&hosts, check(&playbook), folder.path()).map(|(seconds, _)| seconds));
+        let pairs = |names: [&str; 2], commands: &dyn Fn() -> [Command; 2]| {
+            (0..rounds * PAIRS)
+                .map(|number| pair(&hosts, (what, names), commands(), number % 2, folder.path()))
+                .collect::<Result<Vec<_>, _>>()
+        };
+        let plans = pairs(["simulate", "plan"], &|| [apt("install --simulate"), engine(&["plan"], &playbook)])?;
+        let applies = pairs(["install", "apply"], &|| [apt("install"), engine(&["apply", "--yes"], &playbook)])?;
+        let checks = (0..rounds).map(|_| run(&hosts, check(&playbook), folder.path()).map(|cost| cost.seconds));
         let checked = median(checks.collect::<Result<_, _>>()?);
-        let [simulate, plan, install, apply] = taken.map(|both| both.map(median));
-        let row = Row::new(format!("{COUNT} packages by {what}")).figure("plan", plan[0], "s", None);
-        let row = row.figure("of apt's simulation", plan[0] / simulate[0], "x", Some(PLAN));
-        let row = row.figure("by work", plan[1] / simulate[1], "x", Some(PLAN));
+        let own = |pairs: &[[Cost; 2]]| median(pairs.iter().map(|[_, own]| own.seconds).collect());
+        let by_time = |pairs: &[[Cost; 2]]| median(pairs.iter().map(|[apt, own]| own.seconds / apt.seconds).collect());
+        let by_work = |pairs: &[[Cost; 2]]| median(pairs.iter().map(|[apt, own]| own.worked / apt.worked).collect());
+        let row = Row::new(format!("{COUNT} packages by {what}")).figure("plan", own(&plans), "s", None);
+        let row = row.figure("of apt's simulation", by_time(&plans), "x", Some(PLAN));
+        let row = row.figure("plan by work", by_work(&plans), "x", Some(PLAN));
         // For one task, ansible-core asks apt only once too.
         let check = (what != "one task").then_some(CHECK);
-        let row = row.figure("ansible-core, of plan", checked / plan[0], "x", check).figure("apply", apply[0], "s", None);
-        let row = row.figure("of apt's", apply[0] / install[0], "x", Some(APPLY));
-        rows.push(row.figure("by work", apply[1] / install[1], "x", Some(APPLY)));
+        let row = row.figure("ansible-core, of plan", checked / own(&plans), "x", check).figure("apply", own(&applies), "s", None);
+        let row = row.figure("of apt's", by_time(&applies), "x", Some(APPLY));
+        rows.push(row.figure("apply by work", by_work(&applies), "x", Some(APPLY)));
     }
     Ok(rows)
+}
+
+/// Runs apt's command and the engine's right after each other, the one at `first` before the other, and each on a host in the same state.
+fn pair(hosts: &Hosts, (what, names): (&str, [&str; 2]), commands: [Command; 2], first: usize, home: &Path) -> Result<[Cost; 2], Failure> {
+    let mut costs = [Cost::default(); 2];
+    let mut turns: Vec<_> = commands.into_iter().zip(names).zip(&mut costs).collect();
+    turns.rotate_left(first);
+    for ((command, name), cost) in turns {
+        *cost = run(hosts, command, home)?;
+        note(what, name, cost.seconds);
+        hosts.sh(0, RESET);
+    }
+    Ok(costs)
 }
 
 /// Gives a host Debian's package lists, which only those without further packages have. Most of apt's time goes into reading them.
@@ -105,13 +119,13 @@ fn copy_lists(from: &Hosts, to: &Hosts) -> Result<(), Failure> {
     }
 }
 
-/// The seconds that pass, and those that processors work for it.
-fn run(hosts: &Hosts, mut command: Command, home: &Path) -> Result<(f64, f64), Failure> {
+/// What a command takes.
+fn run(hosts: &Hosts, mut command: Command, home: &Path) -> Result<Cost, Failure> {
     let (start, before) = (Instant::now(), hosts.worked());
     let output = command.env("HOME", home).stdin(Stdio::null()).output()?;
     if !output.status.success() {
         let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
         return Err(format!("{command:?} failed:\n{said}").into());
     }
-    Ok((start.elapsed().as_secs_f64(), (hosts.worked() - before).as_secs_f64()))
+    Ok(Cost { seconds: start.elapsed().as_secs_f64(), worked: (hosts.worked() - before).as_secs_f64() })
 }

@@ -55,6 +55,22 @@ impl Figure {
     }
 }
 
+/// What one run takes.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Cost {
+    pub(super) seconds: f64,
+    /// Seconds of processors, here and on the hosts: what a machine that is busy otherwise does not change.
+    pub(super) worked: f64,
+}
+
+impl Cost {
+    /// The median of each figure.
+    pub(super) fn median(costs: &[Cost]) -> Cost {
+        let of = |figure: fn(&Cost) -> f64| median(costs.iter().map(figure).collect());
+        Cost { seconds: of(|cost| cost.seconds), worked: of(|cost| cost.worked) }
+    }
+}
+
 /// The middle one of what several runs took.
 pub(super) fn median(mut values: Vec<f64>) -> f64 {
     values.sort_by(f64::total_cmp);

@@ -2,7 +2,7 @@
 
 use super::Failure;
 use super::peers::mitogen;
-use super::report::{Goal, Row, median, note};
+use super::report::{Cost, Goal, Row, note};
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Instant;
@@ -119,21 +119,6 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
             restless: |_| false,
         },
     ])
-}
-
-/// What one run takes.
-#[derive(Clone, Copy)]
-struct Cost {
-    seconds: f64,
-    /// Seconds of processors, here and on the hosts: what a machine that is busy otherwise does not change.
-    worked: f64,
-}
-
-impl Cost {
-    fn median(costs: &[Cost]) -> Cost {
-        let of = |figure: fn(&Cost) -> f64| median(costs.iter().map(figure).collect());
-        Cost { seconds: of(|cost| cost.seconds), worked: of(|cost| cost.worked) }
-    }
 }
 
 /// What one run takes, and what it says.
