@@ -78,6 +78,7 @@ pub(crate) fn undo(find: Find, asked: &Undo, host: &mut Host) -> Result<Vec<Reta
         |resource: &Resource, why: &str, given_up| kept.push(RetainedResource { resource: resource.clone(), why: why.into(), given_up });
     let way = way(name_of(find, &task.module));
     let mut made = Vec::new();
+    let unclear = if way == Way::Packages { host.packages().of_unclear_architecture(&task.resources) } else { Vec::new() };
     // What is to be absent was made by nobody.
     for resource in task.resources.iter().filter(|resource| !resource.absent) {
         let also =
@@ -92,6 +93,7 @@ pub(crate) fn undo(find: Find, asked: &Undo, host: &mut Host) -> Result<Vec<Reta
                 }
             }
             None if !resource.made => keep(resource, "it was there before", true),
+            None if unclear.contains(&resource) => keep(resource, "the ledger does not say for which architecture it was installed", true),
             None if way == Way::Packages && !asked.packages => keep(resource, "packages are removed with `--prune-packages`", false),
             None => made.push(resource),
         }

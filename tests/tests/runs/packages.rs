@@ -2,6 +2,8 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+#[path = "packages/architectures.rs"]
+mod architectures;
 #[path = "packages/plans.rs"]
 mod plans;
 

@@ -6,7 +6,6 @@ use super::others::{Program, bare};
 use super::together::{CameAlong, Together, Waiting};
 use super::{Manager, Packages, Step, Wanted};
 use crate::Output;
-use protocol::change::Action;
 use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap};
 
@@ -116,7 +115,7 @@ impl Packages<'_> {
                 _ => return Ok(false),
             }
         };
-        if found.iter().any(|row| row.action != Action::Create) || !rows.iter().all(|row| found.contains(row)) {
+        if !found.iter().all(Row::is_new_and_native) || !rows.iter().all(|row| found.contains(row)) {
             return Ok(false);
         }
         let (tasks, wanted): (Vec<Waiting>, Vec<Vec<String>>) = along.into_iter().unzip();
@@ -238,6 +237,7 @@ impl Packages<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use protocol::change::Action;
 
     #[test]
     fn each_task_has_what_its_packages_brought() {

@@ -44,6 +44,19 @@ pub(super) struct Row {
 /// Options that dnf 5 knows only behind the command that they are for (dnf5-changes-from-dnf4(7)); others take them there too.
 const OF_COMMAND: [&str; 7] = ["--allowerasing", "--best", "--nobest", "--downloadonly", "--downloaddir=", "--bugfix", "--security"];
 
+/// The architectures of packages that stand beside those of a 64-bit host under the same names.
+const FOREIGN: &[&str] = if cfg!(target_arch = "x86_64") { &["i686", "i586", "i386"] } else { &[] };
+
+/// Whether an architecture is not the host's own.
+pub(super) fn is_foreign(architecture: &str) -> bool {
+    FOREIGN.contains(&architecture)
+}
+
+/// Returns a package's name as plans and ledgers have it: with its architecture if that is not the host's own.
+fn label(name: &str, architecture: &str) -> String {
+    if is_foreign(architecture) { format!("{name}.{architecture}") } else { name.to_owned() }
+}
+
 /// Whether dnf has never fetched a package list.
 fn lacks_lists() -> bool {
     let all = std::fs::read_dir(cache_of_dnf()).into_iter().flatten().flatten();
@@ -108,6 +121,10 @@ impl Packages<'_> {
     /// Returns true if a package or capability is installed, or would be by this plan. Groups, `.rpm` files and version comparisons that
     /// the plan does not know count as missing, which leaves them to dnf.
     pub(super) fn has(&mut self, name: &str, options: &DnfOptions) -> Result<bool, ModuleError> {
+        // To rpm, a bare name means a package of any architecture.
+        if FOREIGN.iter().any(|architecture| self.planned(&label(name, architecture)).flatten().is_some()) {
+            return Ok(true);
+        }
         if let Some(planned) = self.planned(name) {
             return Ok(planned.is_some());
         }
@@ -156,8 +173,8 @@ impl Packages<'_> {
         }
         let before = self.versions(&planned, options)?;
         let step = |row: &Row| Step {
-            name: row.name.clone(),
-            before: before.get(&row.name).cloned(),
+            name: row.label(),
+            before: before.get(&row.label()).cloned(),
             after: (row.action != Action::Delete).then(|| row.version.clone()),
             unknown: false,
             ..Step::default()
@@ -177,8 +194,8 @@ impl Packages<'_> {
                 }
                 return Err(dnf_error(manager, &output, &names));
             }
-            let left = planned.iter().filter(|row| now.contains_key(&row.name) == (row.action == Action::Delete));
-            let left: Vec<String> = left.map(|row| row.name.clone()).collect();
+            let left = planned.iter().filter(|row| now.contains_key(&row.label()) == (row.action == Action::Delete));
+            let left: Vec<String> = left.map(Row::label).collect();
             if !left.is_empty() {
                 return Err(did_not_converge(&left, if verb == "install" { Wanted::Present } else { Wanted::Absent }));
             }
@@ -233,16 +250,19 @@ impl Packages<'_> {
 
     /// Whether an earlier task of the same plan would have done this already.
     fn already_planned(&mut self, row: &Row) -> bool {
-        self.is_planned(&row.name, (row.action != Action::Delete).then_some(&row.version))
+        self.is_planned(&row.label(), (row.action != Action::Delete).then_some(&row.version))
     }
 
-    /// The installed version of each package of a transaction.
+    /// The installed version of each package of a transaction, by its label.
     pub(super) fn versions(&mut self, rows: &[Row], options: &DnfOptions) -> Result<HashMap<String, String>, ModuleError> {
-        let format = "%{NAME} %|EPOCH?{%{EPOCH}:}:{}|%{VERSION}-%{RELEASE}\\n";
+        let format = "%{NAME} %{ARCH} %|EPOCH?{%{EPOCH}:}:{}|%{VERSION}-%{RELEASE}\\n";
         let words = ["-q", "--qf", format, "--"].into_iter().chain(rows.iter().map(|row| row.name.as_str()));
         let text = self.rpm(&words.collect::<Vec<_>>(), options)?.text();
-        // Others are said not to be installed, in more words than two.
-        let pair = |line: &str| line.split_once(' ').filter(|(_, version)| !version.contains(' ')).map(|(n, v)| (n.into(), v.into()));
+        let pair = |line: &str| {
+            // Others are said not to be installed, in more words than three.
+            let [name, architecture, version] = line.split(' ').collect::<Vec<_>>()[..] else { return None };
+            Some((label(name, architecture), version.to_owned()))
+        };
         Ok(text.lines().filter_map(pair).collect())
     }
 
@@ -322,6 +342,16 @@ impl Packages<'_> {
 }
 
 impl Row {
+    /// Returns its name as plans and ledgers have it.
+    fn label(&self) -> String {
+        label(&self.name, &self.arch)
+    }
+
+    /// Whether it may be installed along with other tasks' packages, which are told apart by their bare names.
+    pub(super) fn is_new_and_native(&self) -> bool {
+        self.action == Action::Create && !is_foreign(&self.arch)
+    }
+
     /// Returns `name-version.arch`, as rpm writes it.
     pub(super) fn full(&self) -> String {
         format!("{}-{}.{}", self.name, self.version, self.arch)
@@ -364,7 +394,7 @@ fn told(rows: &[Row], before: &HashMap<String, String>) -> Vec<String> {
     let mut installed: Vec<String> =
         rows.iter().filter(|row| row.action != Action::Delete).map(|row| format!("Installed: {}", row.full())).collect();
     let removed = |row: &Row| {
-        let version = before.get(&row.name)?;
+        let version = before.get(&row.label())?;
         Some(format!("Removed: {}-{version}.{}", row.name, row.arch))
     };
     let mut removed: Vec<String> = rows.iter().filter_map(removed).collect();

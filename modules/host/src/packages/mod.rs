@@ -103,7 +103,7 @@ pub enum Wanted {
 /// One package that a transaction touches.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Step {
-    /// The package.
+    /// The package; with its architecture if that is not the host's own: `libc6:i386`, `glibc.i686`.
     pub name: String,
     /// The version installed, if any.
     pub before: Option<String>,
@@ -183,7 +183,8 @@ impl Packages<'_> {
         let mut lists = manager.map(|manager| FileLists::of(manager.name(), foreseen.iter().map(|step| &*step.name)));
         let elsewhere = self.files_elsewhere(foreseen.iter().filter(is_new));
         for step in foreseen.iter().rev().filter(is_new) {
-            let mut package = Package::new(&step.name, step.homemade, dpkg::archive_in_cache(&step.name)).listed(lists.take());
+            let name = without_architecture(&step.name);
+            let mut package = Package::new(name, step.homemade, dpkg::archive_in_cache(name)).listed(lists.take());
             if let Some(found) = elsewhere.iter().find(|found| found.name == step.name) {
                 package = package.holding(found.paths.iter().map(PathBuf::from).collect());
             }
@@ -208,7 +209,7 @@ impl Packages<'_> {
 
     /// Fetches from other hosts of the run the file lists of those new packages that are `homemade` and have no cached archive here.
     fn files_elsewhere<'s>(&mut self, new: impl Iterator<Item = &'s Step>) -> Vec<PackageFiles> {
-        let asked = new.filter(|step| step.homemade && dpkg::archive_in_cache(&step.name).is_none());
+        let asked = new.filter(|step| step.homemade && dpkg::archive_in_cache(without_architecture(&step.name)).is_none());
         let names: Vec<String> = asked.map(|step| step.name.clone()).collect();
         if names.is_empty() { Vec::new() } else { self.host.blobs.package_files(names) }
     }
@@ -257,6 +258,12 @@ impl Packages<'_> {
     fn perform(&mut self, command: &Command, doing: &str) -> Result<Option<Output>, ModuleError> {
         self.host.perform(&command.clone().whole())?.map(|o| o.require(doing)).transpose()
     }
+}
+
+/// Returns the name of a package without the architecture that apt or dnf put behind it.
+pub(crate) fn without_architecture(name: &str) -> &str {
+    let of_dnf = || name.rsplit_once('.').filter(|(_, architecture)| dnf::is_foreign(architecture));
+    name.split_once(':').or_else(of_dnf).map_or(name, |(name, _)| name)
 }
 
 /// Whether the words that ask for a package, `nginx=1.22.1-9` or `nginx-1.24.0`, say which version of this one it is to be.

@@ -1,6 +1,7 @@
 //! Packages as tasks name them to apt: `nginx`, `nginx=1.22.*`, `nginx>=1.22`.
 
 use super::dpkg::Installed;
+use super::{Step, without_architecture};
 
 /// A package as a task names it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -49,6 +50,12 @@ impl Spec {
         }
     }
 
+    /// Returns the name that the package has among `steps`: apt takes that of another architecture where the host's own has none.
+    pub(super) fn name_among<'a>(&'a self, steps: &'a [Step]) -> &'a str {
+        let alike = steps.iter().map(|step| step.name.as_str()).filter(|name| without_architecture(name) == self.name);
+        alike.min_by_key(|name| name.len()).unwrap_or(&self.name)
+    }
+
     /// The version installed of the package that has this name.
     pub(super) fn installed(&self, installed: &Installed) -> Option<String> {
         installed.versions.get(&self.name).cloned()
@@ -57,8 +64,7 @@ impl Spec {
     /// Returns true if the spec has no version and is not installed itself, but an installed package provides its name. That suffices only
     /// if no real package of that name is available.
     pub(super) fn is_provided(&self, installed: &Installed) -> bool {
-        let name = self.name.split(':').next().unwrap_or_default();
-        self.version.is_none() && self.installed(installed).is_none() && installed.provided.contains(name)
+        self.version.is_none() && self.installed(installed).is_none() && installed.provided.contains(without_architecture(&self.name))
     }
 }
 

@@ -142,7 +142,10 @@ pub(super) fn decides(change: &Change) -> bool {
         "connection" => true,
         "parameter" => name.starts_with("net.ipv4.conf.") || name.starts_with("net.ipv6."),
         // It refuses what no rule lets in as soon as it is there, at least where it comes from Debian.
-        "package" => change.action == Action::Delete && PACKAGES.contains(&name) || creates && name == "firewalld",
+        "package" => {
+            change.action == Action::Delete && PACKAGES.contains(&crate::packages::without_architecture(name))
+                || creates && name == "firewalld"
+        }
         "user" => name == "root" || login().is_none_or(|login| login.user == name),
         // sshd and sudo may ask for it.
         "group" => !creates,

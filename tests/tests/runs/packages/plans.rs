@@ -24,9 +24,9 @@ echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.li
 apt-get -qq update"#;
 
 /// A host, and the folder that playbooks for it are in.
-struct Site {
-    hosts: Hosts,
-    folder: TempDir,
+pub(super) struct Site {
+    pub(super) hosts: Hosts,
+    pub(super) folder: TempDir,
 }
 
 impl Site {
@@ -39,19 +39,19 @@ impl Site {
     }
 
     /// With this host, on which the runs of `manager` are counted.
-    fn on(hosts: Hosts, manager: &str) -> Site {
+    pub(super) fn on(hosts: Hosts, manager: &str) -> Site {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
         count_runs(&hosts, 0, manager);
         Site { hosts, folder }
     }
 
-    fn engine(&self, words: &[&str]) -> String {
+    pub(super) fn engine(&self, words: &[&str]) -> String {
         Program::engine(words.iter().copied(), self.folder.path(), self.folder.path()).run().expect(0).out
     }
 
     /// Plans these plays into `plan.json`. Returns the packages that each task of the first one changes, and how often the manager was asked.
-    fn plan(&self, plays: &Value) -> (Vec<String>, usize) {
+    pub(super) fn plan(&self, plays: &Value) -> (Vec<String>, usize) {
         std::fs::write(self.folder.path().join("site.yaml"), plays.to_string()).unwrap();
         let plan = self.engine(&["plan", "-i", "hosts.yaml", "--format", "json", "--out", "plan.json"]);
         let by_task = packages_by_task(&plan, "node-0").into_iter().filter(|names| !names.is_empty());
@@ -59,11 +59,11 @@ impl Site {
     }
 }
 
-fn play(tasks: &[Value]) -> Value {
+pub(super) fn play(tasks: &[Value]) -> Value {
     json!({"hosts": "all", "gather_facts": false, "tasks": tasks})
 }
 
-fn install(name: &str) -> Value {
+pub(super) fn install(name: &str) -> Value {
     json!({"apt": {"name": name}})
 }
 

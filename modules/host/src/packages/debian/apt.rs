@@ -1,5 +1,6 @@
 //! Packages through apt and dpkg.
 
+mod architectures;
 mod package_file;
 mod transaction;
 mod upgrade;
@@ -113,7 +114,8 @@ impl Packages<'_> {
         lists_to_come: bool,
     ) -> Result<Option<Output>, ModuleError> {
         self.mend_dpkg(&options.dpkg_options, options.lock_timeout)?;
-        let specs = self.specs(names, wanted)?;
+        let mut specs = self.specs(names, wanted)?;
+        self.name_architectures(&mut specs, options)?;
         specs.iter().for_each(|spec| self.host.declare(KIND, &*spec.name, wanted == Wanted::Absent));
         let todo = self.todo(&specs, wanted, options)?;
         if wanted != Wanted::Absent {
@@ -132,7 +134,8 @@ impl Packages<'_> {
         let output = self.transaction(&words, options, &todo, names, lists_to_come)?;
         if output.is_some() && self.host.is_live() {
             let installed = self.dpkg()?;
-            let is_there = |s: &Spec| s.installed(&installed).is_some() || wanted != Wanted::Absent && s.is_provided(&installed);
+            let is_stood_for = |s: &Spec| s.is_provided(&installed) || installed.foreign.contains(&s.name);
+            let is_there = |s: &Spec| s.installed(&installed).is_some() || wanted != Wanted::Absent && is_stood_for(s);
             let held_back = |s: &&Spec| is_there(s) == (wanted == Wanted::Absent) && !options.only_upgrade;
             let left: Vec<String> = todo.iter().filter(held_back).map(|s| s.name.clone()).collect();
             if !left.is_empty() {
@@ -146,13 +149,18 @@ impl Packages<'_> {
     /// removal.
     fn specs(&mut self, names: &[String], wanted: Wanted) -> Result<Vec<Spec>, ModuleError> {
         let mut specs: Vec<Spec> = Vec::new();
+        let installed = self.dpkg()?;
         for spec in names.iter().map(|n| Spec::parse(n)) {
             if !spec.name.contains(['*', '?', '[']) {
-                specs.push(spec);
+                specs.push(Spec { name: installed.name_of(&spec.name).to_owned(), ..spec });
                 continue;
             }
             let known: Vec<String> = match wanted {
-                Wanted::Absent => self.dpkg()?.versions.keys().filter(|n| !n.contains(':')).cloned().collect(),
+                Wanted::Absent => {
+                    // Only a pattern with an architecture in it means packages of others.
+                    let is_meant = |name: &&String| installed.name_of(name) == *name && (spec.name.contains(':') || !name.contains(':'));
+                    installed.versions.keys().filter(is_meant).cloned().collect()
+                }
                 _ => {
                     let argv = ["apt-cache".to_string()].into_iter().chain(self.lists_of_apt()?).chain(["pkgnames".into()]);
                     self.host.query(&Command { environment: plain(), ..Command::new(argv) })?.text().lines().map(str::to_string).collect()
@@ -172,8 +180,8 @@ impl Packages<'_> {
     /// Which of the packages are not as wanted.
     fn todo(&mut self, specs: &[Spec], wanted: Wanted, options: &AptOptions) -> Result<Vec<Spec>, ModuleError> {
         let installed = self.dpkg()?;
-        // Earlier tasks of the plan may install a package that provides the name, or one of another architecture.
-        let is_open = |spec: &Spec| spec.name.contains(':') || spec.installed(&installed).is_none() && self.planned(&spec.name).is_none();
+        // Earlier tasks of the plan may install a package that provides the name.
+        let is_open = |spec: &Spec| spec.installed(&installed).is_none() && self.planned(&spec.name).is_none();
         let installed = if specs.iter().any(is_open) { self.expected()? } else { installed };
         let mut todo: Vec<Spec> = Vec::new();
         let mut asked = Vec::new();

@@ -1,8 +1,9 @@
 //! Reads /var/lib/dpkg/status and what apt-get prints.
 
+use super::control::field;
 use crate::packages::apt::STATUS;
 use crate::packages::repair::{JOURNAL, journal};
-use crate::packages::{Packages, Step};
+use crate::packages::{Packages, Step, without_architecture};
 use protocol::messages::PackageFiles;
 use protocol::outcome::{Failure, ModuleError};
 use std::collections::{HashMap, HashSet};
@@ -14,10 +15,14 @@ use std::time::SystemTime;
 /// States in which dpkg leaves a package whose installation was interrupted, or whose script failed (dpkg(1)).
 const UNFINISHED: [&str; 5] = [" half-installed", " unpacked", " half-configured", " triggers-awaited", " triggers-pending"];
 
-/// What dpkg knows.
+/// What dpkg knows. Packages have apt's names: `libc6` is of the host's own architecture or of `all`, and `libc6:i386` of another one.
 #[derive(Debug, Clone, Default)]
 pub(in crate::packages) struct Installed {
-    /// Version of each installed package; those of another architecture also as `name:arch`.
+    /// The host's own architecture, which is that of dpkg.
+    pub(super) native: Option<String>,
+    /// The names, without the architecture, of the packages of other architectures that it knows.
+    pub(in crate::packages) foreign: HashSet<String>,
+    /// Version of each installed package; those of the host's own architecture also as `name:arch`.
     pub(in crate::packages) versions: HashMap<String, String>,
     /// Names that installed packages provide.
     pub(in crate::packages) provided: HashSet<String>,
@@ -34,7 +39,9 @@ pub(in crate::packages) struct Installed {
 impl Installed {
     /// Reads dpkg's status file.
     pub(in crate::packages) fn parse(text: &str) -> Installed {
-        let mut found = Installed::default();
+        let is_dpkg = |paragraph: &&str| paragraph.starts_with("Package: dpkg\n") && !field(paragraph, "Status").ends_with(" config-files");
+        let native = text.split("\n\n").find(is_dpkg).map(|paragraph| field(paragraph, "Architecture"));
+        let mut found = Installed { native: native.filter(|native| !native.is_empty()), ..Installed::default() };
         text.split("\n\n").for_each(|paragraph| found.take(paragraph, false));
         found
     }
@@ -65,7 +72,14 @@ impl Installed {
 
     /// Returns the host's own architecture, which is that of dpkg.
     pub(in crate::packages) fn architecture(&self) -> Option<&str> {
-        self.versions.keys().find_map(|name| name.strip_prefix("dpkg:"))
+        self.native.as_deref()
+    }
+
+    /// Returns apt's name of a package that may be written with its architecture: without that, if it is the host's own.
+    pub(in crate::packages) fn name_of<'a>(&self, written: &'a str) -> &'a str {
+        let Some((name, architecture)) = written.split_once(':') else { return written };
+        let is_own = ["", "all", "any", "native"].contains(&architecture) || self.architecture().is_none_or(|own| own == architecture);
+        if is_own { name } else { written }
     }
 
     /// Whether a package is there, but not ready for use.
@@ -99,9 +113,14 @@ impl Installed {
                 };
                 *place = value.trim();
             }
+            let (bare, full) = (name, format!("{name}:{arch}"));
+            let name = found.name_of(&full);
+            if name != bare {
+                found.foreign.insert(bare.to_owned());
+            }
             if again {
                 found.versions.remove(name);
-                found.versions.remove(&format!("{name}:{arch}"));
+                found.versions.remove(&full);
                 found.configured.remove(name);
                 found.unfinished.retain(|(known, _)| known != name);
             }
@@ -118,12 +137,12 @@ impl Installed {
                 found.held.insert(name.to_string());
             }
             if !arch.is_empty() {
-                found.versions.insert(format!("{name}:{arch}"), version.to_string());
+                found.versions.insert(full.clone(), version.to_string());
             }
             found.versions.insert(name.to_string(), version.to_string());
             let provides: Vec<String> = provides.split(',').filter_map(|p| p.split_whitespace().next().map(str::to_string)).collect();
             found.provided.extend(provides.iter().cloned());
-            found.providers.extend((!provides.is_empty()).then(|| (format!("{name}:{arch}"), provides)));
+            found.providers.extend((!provides.is_empty()).then_some((full, provides)));
         }
     }
 }
@@ -169,14 +188,13 @@ pub(in crate::packages) fn parse_simulation(text: &str) -> Vec<Step> {
         let rest: Vec<&str> = words.collect();
         let before = rest.first().and_then(|w| w.strip_prefix('[')).map(|w| w.trim_end_matches(']').to_string());
         let after = rest.iter().find_map(|w| w.strip_prefix('(')).map(|v| v.trim_end_matches(')').to_string());
-        let name = name.split(':').next().unwrap_or(name).to_string();
         if steps.iter().any(|s| s.name == name) {
             continue;
         }
         // `(1.22.1-9 Debian:12.5/stable [amd64])`, but `(1.0 repo.example.org [all])`.
         let origin = rest.iter().skip_while(|word| !word.starts_with('(')).nth(1);
         let homemade = origin.is_some_and(|origin| !origin.contains([':', '/', '[']));
-        steps.push(Step { name, before, after: after.filter(|_| verb == "Inst"), unknown: false, homemade });
+        steps.push(Step { name: name.to_owned(), before, after: after.filter(|_| verb == "Inst"), unknown: false, homemade });
     }
     steps
 }
@@ -196,8 +214,9 @@ pub fn installed_files(names: &[String]) -> Vec<PackageFiles> {
     let list = |name: &String| {
         let of_architecture =
             || installed.versions.keys().find(|known| known.strip_prefix(name.as_str()).is_some_and(|rest| rest.starts_with(':')));
-        let read = |name: &String| std::fs::read(format!("{LISTS}/{name}.list")).ok();
-        let listed = read(name).or_else(|| read(of_architecture()?))?;
+        let read = |name: &str| std::fs::read(format!("{LISTS}/{name}.list")).ok();
+        // Only the lists of packages that may be there for several architectures are called by theirs.
+        let listed = read(name).or_else(|| read(of_architecture()?)).or_else(|| read(without_architecture(name)))?;
         Some(PackageFiles { name: name.clone(), paths: parse_installed(&String::from_utf8_lossy(&listed)) })
     };
     names.iter().filter(is_here).filter_map(list).collect()
@@ -263,6 +282,17 @@ mod tests {
         assert!(!found.versions.contains_key("curl") && !found.versions.contains_key("curl:amd64"));
         assert_eq!(found.unfinished, [("curl".to_string(), "8".to_string())]);
         assert_eq!(found.versions.get("gone").map(String::as_str), Some("2"));
+    }
+
+    #[test]
+    fn packages_of_other_architectures_have_names_of_their_own() {
+        let there = |name: &str, arch: &str| format!("Package: {name}\nStatus: hold ok installed\nArchitecture: {arch}\nVersion: 1\n\n");
+        let found = Installed::parse(&[there("a", "i386"), there("b", "all"), there("dpkg", "amd64"), there("e", "amd64")].concat());
+        assert_eq!(["a", "a:i386", "b", "e", "e:i386"].map(|name| found.has(name)), [false, true, true, true, false]);
+        assert!(found.held.contains("a:i386") && !found.held.contains("a"));
+        assert_eq!(["a:i386", "a:amd64", "a:any", "a"].map(|name| found.name_of(name)), ["a:i386", "a", "a", "a"]);
+        let steps = parse_simulation("Inst a (1 Debian:12/stable [amd64])\nInst a:i386 (1 Debian:12/stable [i386])\n");
+        assert_eq!(steps.iter().map(|step| step.name.as_str()).collect::<Vec<_>>(), ["a", "a:i386"]);
     }
 
     #[test]

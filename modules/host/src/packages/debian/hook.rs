@@ -17,14 +17,13 @@ const ONLY_STEPS: &str = "sed '1,/^$/d'";
 /// Turns the lines of the hook's protocol into those that `apt-get --simulate` prints. Each has the name, the old version with its
 /// architecture and kind of multiarch, a sign, the same of the new version, and what is done.
 fn as_simulated(told: &str, installed: &Installed) -> String {
-    let native = installed.architecture();
     let line = |line: &str| {
         let [name, old, old_arch, _, _, new, new_arch, _, action] = line.splitn(9, ' ').collect::<Vec<_>>()[..] else { return None };
+        let full = format!("{name}:{}", if new == "-" { old_arch } else { new_arch });
+        let name = installed.name_of(&full);
         // Of a package that left only its configuration, a simulation tells no version.
         let is_there = installed.versions.contains_key(name) || installed.is_unfinished(name);
         let old = if old == "-" || !is_there { String::new() } else { format!(" [{old}]") };
-        let arch = if new == "-" { old_arch } else { new_arch };
-        let name = if native.is_none_or(|native| [native, "all"].contains(&arch)) { name.to_owned() } else { format!("{name}:{arch}") };
         Some(match action {
             "**REMOVE**" => format!("Remv {name}{old}\n"),
             "**CONFIGURE**" => format!("Conf {name} ({new})\n"),

@@ -1,7 +1,8 @@
 //! Which packages apt keeps for their own sake, and which for others'.
 
 use super::control::Control;
-use super::planned::Planned;
+use super::dpkg::Installed;
+use super::planned::{Planned, name_in};
 use crate::Command;
 use crate::packages::apt::plain;
 use crate::packages::spec::Spec;
@@ -19,17 +20,9 @@ const AUTOMATIC: &str = "automatically";
 const MANUAL: &str = "manually";
 
 /// Returns the packages that apt's `extended_states` marks as automatically installed.
-fn automatic(states: &str) -> HashSet<&str> {
-    states
-        .split("\n\n")
-        .filter(|paragraph| paragraph.lines().any(|line| line.trim_end() == "Auto-Installed: 1"))
-        .filter_map(name_in)
-        .collect()
-}
-
-/// Returns the package that a paragraph of `extended_states` is about.
-fn name_in(paragraph: &str) -> Option<&str> {
-    paragraph.lines().find_map(|line| line.strip_prefix("Package:")).map(str::trim)
+fn automatic(states: &str, installed: &Installed) -> HashSet<String> {
+    let is_automatic = |paragraph: &&str| paragraph.lines().any(|line| line.trim_end() == "Auto-Installed: 1");
+    states.split("\n\n").filter(is_automatic).map(|paragraph| name_in(paragraph, installed)).collect()
 }
 
 impl Packages<'_> {
@@ -43,7 +36,7 @@ impl Packages<'_> {
         if self.host.is_live() {
             return Ok(());
         }
-        let named: Vec<&str> = todo.iter().filter_map(|spec| spec.name.split(':').next()).collect();
+        let named: Vec<&str> = todo.iter().map(|spec| spec.name_among(steps)).collect();
         // For a name that only stands for a package, apt takes that one as asked for.
         let provided: Vec<&&str> = named.iter().filter(|name| !steps.iter().any(|step| step.name == **name)).collect();
         let planned = if provided.is_empty() { Planned::new() } else { self.planned_packages()? };
@@ -65,15 +58,16 @@ impl Packages<'_> {
 
     /// Returns apt's `extended_states` after the earlier tasks of a plan; `None` if they mark nothing. Unless the status that apt is
     /// shown `is_complete`, nothing new counts as automatic: `autoremove` would take what a package needs that the status lacks.
-    pub(super) fn planned_marks(&mut self, is_complete: bool) -> Option<String> {
+    pub(super) fn planned_marks(&mut self, installed: &Installed, is_complete: bool) -> Option<String> {
         let marks: BTreeMap<String, Value> = self.planned_states(MARK).into_iter().collect();
         if marks.is_empty() {
             return None;
         }
         let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
-        let stay = states.split("\n\n").filter(|paragraph| name_in(paragraph).is_some_and(|name| !marks.contains_key(name)));
+        let stay =
+            states.split("\n\n").filter(|paragraph| !paragraph.trim().is_empty() && !marks.contains_key(&name_in(paragraph, installed)));
         let new = marks.iter().filter(|(_, mark)| is_complete && mark.as_str() == Some(AUTOMATIC));
-        let new = new.map(|(name, _)| format!("Package: {name}\nAuto-Installed: 1\n\n"));
+        let new = new.map(|(name, _)| format!("Package: {}\nAuto-Installed: 1\n\n", name.replace(':', "\nArchitecture: ")));
         Some(stay.map(|paragraph| format!("{}\n\n", paragraph.trim())).chain(new).collect())
     }
 
@@ -81,10 +75,11 @@ impl Packages<'_> {
     /// them.
     pub(in crate::packages) fn keep_asked(&mut self, specs: &[Spec]) -> Result<(), ModuleError> {
         let states = std::fs::read_to_string(EXTENDED_STATES).unwrap_or_default();
-        let (automatic, installed) = (automatic(&states), self.dpkg()?);
+        let installed = self.dpkg()?;
+        let automatic = automatic(&states, &installed);
         let is_automatic = |spec: &&Spec| match self.host.remembered(MARK, &spec.name) {
             Some(mark) => mark.as_str() == Some(AUTOMATIC),
-            None => spec.installed(&installed).is_some() && automatic.contains(spec.name.split(':').next().unwrap_or_default()),
+            None => spec.installed(&installed).is_some() && automatic.contains(&spec.name),
         };
         let names: Vec<String> = specs.iter().filter(is_automatic).map(|spec| spec.name.clone()).collect();
         for name in &names {
@@ -103,14 +98,13 @@ impl Packages<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::automatic;
+    use super::*;
 
     #[test]
     fn what_came_with_others() {
-        let states = "Package: a\nArchitecture: amd64\nAuto-Installed: 1\n\nPackage: b\nArchitecture: amd64\nAuto-Installed: 0\n\nPackage: c\nAuto-Installed: 1\n";
-        let mut found: Vec<&str> = automatic(states).into_iter().collect();
-        found.sort_unstable();
-        assert_eq!(found, ["a", "c"]);
-        assert!(automatic("").is_empty());
+        let states = "Package: a\nArchitecture: amd64\nAuto-Installed: 1\n\nPackage: b\nArchitecture: amd64\nAuto-Installed: 0\n\nPackage: c\nAuto-Installed: 1\n\nPackage: b\nArchitecture: i386\nAuto-Installed: 1\n";
+        let installed = Installed::parse("Package: dpkg\nArchitecture: amd64\n");
+        assert_eq!(automatic(states, &installed), ["a", "b:i386", "c"].map(String::from).into());
+        assert!(automatic("", &installed).is_empty());
     }
 }

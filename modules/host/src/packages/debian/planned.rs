@@ -32,11 +32,9 @@ pub(super) struct PlannedStatus {
     pub(super) options: Vec<String>,
 }
 
-/// Returns apt's name of the package in a paragraph: it has the architecture in it if that is not the host's own.
-fn name_in(paragraph: &str, native: Option<&str>) -> String {
-    let (name, architecture) = (field(paragraph, "Package"), field(paragraph, "Architecture"));
-    let is_foreign = !["", "all"].contains(&architecture.as_str()) && native.is_some_and(|native| native != architecture);
-    if is_foreign { format!("{name}:{architecture}") } else { name }
+/// Returns apt's name of the package in a paragraph, on a host that has the packages `installed`.
+pub(super) fn name_in(paragraph: &str, installed: &Installed) -> String {
+    installed.name_of(&format!("{}:{}", field(paragraph, "Package"), field(paragraph, "Architecture"))).to_owned()
 }
 
 /// Turns a paragraph of a package list into that of an installed package.
@@ -52,12 +50,12 @@ fn as_installed(paragraph: &str) -> String {
 }
 
 /// Returns the text `status` with the `planned` packages in place of its own, and with what dpkg is to do with packages by `selections`.
-fn amended(status: &str, planned: &Planned, selections: &HashMap<String, String>, native: Option<&str>) -> String {
+fn amended(status: &str, planned: &Planned, selections: &HashMap<String, String>, installed: &Installed) -> String {
     let own = status.split("\n\n").map(|paragraph| paragraph.trim_matches('\n')).filter(|paragraph| !paragraph.is_empty());
-    let stays = own.filter(|paragraph| !planned.contains_key(&name_in(paragraph, native)));
+    let stays = own.filter(|paragraph| !planned.contains_key(&name_in(paragraph, installed)));
     let mut text = String::with_capacity(status.len());
     for paragraph in stays.chain(planned.values().flatten().map(|paragraph| &**paragraph)) {
-        let selection = selections.get(&name_in(paragraph, native));
+        let selection = selections.get(&name_in(paragraph, installed));
         for line in paragraph.lines() {
             match selection.zip(line.strip_prefix("Status: ").and_then(|words| words.split_once(' '))) {
                 Some((selection, (_, state))) => text.extend(["Status: ", selection, " ", state, "\n"]),
@@ -94,7 +92,7 @@ impl Packages<'_> {
             let known = &mut self.host.of_plan.of::<Paragraphs>().0;
             known.extend(new.into_iter().map(|version| (version, None)));
             for paragraph in shown.split("\n\n") {
-                let version = format!("{}={}", name_in(paragraph, installed.architecture()), field(paragraph, "Version"));
+                let version = format!("{}={}", name_in(paragraph, &installed), field(paragraph, "Version"));
                 known.insert(version, Some(as_installed(paragraph).into()));
             }
         }
@@ -144,13 +142,13 @@ impl Packages<'_> {
     pub(super) fn planned_status(&mut self) -> Result<Option<PlannedStatus>, ModuleError> {
         let (installed, planned) = (self.dpkg()?, self.planned_packages()?);
         let is_complete = planned.len() == self.planned_states(RESOLVED).len();
-        let (selections, marks) = (self.planned_selections(), self.planned_marks(is_complete));
+        let (selections, marks) = (self.planned_selections(), self.planned_marks(&installed, is_complete));
         if planned.is_empty() && selections.is_empty() && marks.is_none() {
             return Ok(None);
         }
         let write = || {
             let folder = PrivateFolder::new().ok()?;
-            let status = amended(&String::from_utf8_lossy(&std::fs::read(STATUS).ok()?), &planned, &selections, installed.architecture());
+            let status = amended(&String::from_utf8_lossy(&std::fs::read(STATUS).ok()?), &planned, &selections, &installed);
             // apt would put the planned packages into the host's own cache. It makes one in memory just as fast.
             let mut options = vec!["-o".to_owned(), "Dir::Cache::pkgcache=".to_owned()];
             for (name, text) in [("status", status)].into_iter().chain(marks.map(|marks| ("extended_states", marks))) {
@@ -183,7 +181,7 @@ mod tests {
         let status = there.map(|(name, architecture)| one(name, architecture, 1, "install")).concat();
         let planned = [("lib".into(), Some(one("lib", "amd64", 2, "install").trim().into())), ("old".into(), None)].into();
         assert_eq!(
-            amended(&status, &planned, &[("kept".into(), "hold".into())].into(), Some("amd64")),
+            amended(&status, &planned, &[("kept".into(), "hold".into())].into(), &Installed::parse(&one("dpkg", "amd64", 1, "install"))),
             [one("lib", "i386", 1, "install"), one("kept", "all", 1, "hold"), one("lib", "amd64", 2, "install")].concat()
         );
     }

@@ -83,7 +83,9 @@ impl Packages<'_> {
         for task in self.take_waiting() {
             let new: Vec<String> = task.names.iter().filter(|name| !installed.has(name)).cloned().collect();
             count += new.len();
-            if count > MOST || !task.names.iter().all(|name| is_plain(name) && !installed.is_unfinished(name)) {
+            let may_join = |name: &String| is_plain(name) && !installed.is_unfinished(name);
+            // Such a name may mean the package of the other architecture, which is there.
+            if count > MOST || !task.names.iter().all(may_join) || new.iter().any(|name| installed.foreign.contains(name)) {
                 break;
             }
             candidates.push(Candidate { task, new });

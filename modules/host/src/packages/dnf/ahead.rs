@@ -7,7 +7,6 @@
 use super::{DnfOptions, Row, command, parse_table};
 use crate::packages::along::is_plain;
 use crate::packages::{Manager, Packages};
-use protocol::change::Action;
 use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -206,7 +205,7 @@ impl Packages<'_> {
             said = install(&found)?;
         }
         let rows = parse_table(&said);
-        if rows.is_empty() || rows.iter().any(|row| row.action != Action::Create) {
+        if rows.is_empty() || !rows.iter().all(Row::is_new_and_native) {
             return Ok(None);
         }
         let words: Vec<String> = [FORMAT.to_owned(), "--".to_owned()].into_iter().chain(rows.iter().map(Row::full)).collect();
@@ -253,6 +252,7 @@ impl Packages<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use protocol::change::Action;
 
     /// Packages as `NAME: what it provides besides; what it requires; what it recommends`, all of which come.
     fn resolved(packages: &[&str]) -> Resolved {

@@ -37,9 +37,10 @@ impl Packages<'_> {
         }
         self.mend_dpkg(&options.dpkg_options, options.lock_timeout)?;
         let path = file.to_string_lossy().into_owned();
-        let fields = self.host.query(&Command::new(["dpkg-deb", "--show", "--showformat=${Package} ${Version}", &path]))?;
+        let fields = self.host.query(&Command::new(["dpkg-deb", "--show", "--showformat=${Package}:${Architecture} ${Version}", &path]))?;
         let text = fields.require(&format!("cannot read the package file {path}"))?.text();
         let (name, version) = text.trim().split_once(' ').unwrap_or((text.trim(), ""));
+        let name = self.dpkg()?.name_of(name);
         let installed = self.dpkg()?.versions.get(name).cloned();
         let downgrade = options.flags.iter().any(|f| f == "--allow-downgrades");
         let enough = |has: &String| has == version || (!downgrade && crate::packages::others::compare(has, version).is_gt());

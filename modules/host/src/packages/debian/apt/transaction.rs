@@ -130,8 +130,8 @@ impl Packages<'_> {
     /// Otherwise returns the failure.
     fn tolerate_unrelated_failure(&mut self, verb: &str, output: Output, steps: &[Step], todo: &[Spec]) -> Result<Output, ModuleError> {
         let installed = self.dpkg()?;
-        let is_own = |name: &str| todo.iter().any(|spec| spec.name == name);
-        let own: Vec<&Step> = steps.iter().filter(|step| is_own(&step.name)).collect();
+        let names: Vec<&str> = todo.iter().map(|spec| spec.name_among(steps)).collect();
+        let own: Vec<&Step> = steps.iter().filter(|step| names.contains(&step.name.as_str())).collect();
         let is_done = |step: &&Step| installed.versions.get(&step.name) == step.after.as_ref();
         let others = failure::broken_packages(&output);
         if others.is_empty() || own.len() < todo.len() || !own.iter().all(is_done) {

@@ -1,0 +1,97 @@
+//! A package of another architecture is not the host's own one of the same name: not in plans, and not when packages are pruned.
+
+use super::RPM;
+use super::plans::{Site, install, play};
+use serde_json::{Value, json};
+use tests::Hosts;
+
+/// Three libraries for the host's architecture and for i386, and a game for i386 alone that needs the third.
+const DEBS: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"; dpkg --add-architecture i386
+make() { mkdir -p $1$2/DEBIAN; printf "Package: x-$1\nVersion: 1\nArchitecture: $2\nMaintainer: a <a@example.org>\n$3\nDescription: for a test\n" >$1$2/DEBIAN/control
+  dpkg-deb -b $1$2 /srv/repository/x-$1_1_$2.deb >/dev/null; }
+for arch in $(dpkg --print-architecture) i386; do for name in one two three; do make $name $arch 'Multi-Arch: same'; done; done
+make game i386 'Depends: x-three'
+cd /srv/repository
+for deb in *.deb; do dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(stat -c %s $deb)"; echo "SHA256: $(sha256sum $deb | cut -d' ' -f1)"; echo; done >Packages
+echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.list
+apt-get -qq update; apt-get -qq install x-one x-two:i386 >/dev/null"#;
+
+/// A library for x86-64 and for i686.
+const RPMS: &str = r#"set -e; mkdir -p /srv/rpms /etc/yum.repos.d; cd "$(mktemp -d)"
+printf 'Name: lib\nVersion: 1\nRelease: 1\nSummary: x\nLicense: x\n%%description\nx\n%%files\n' >lib.spec
+for arch in x86_64 i686; do rpmbuild -bb --quiet --target $arch --define "_rpmdir /srv/rpms" lib.spec >/dev/null 2>&1; done
+createrepo_c -q /srv/rpms
+printf '[own]\nname=own\nbaseurl=file:///srv/rpms\ngpgcheck=0\n' >/etc/yum.repos.d/own.repo; dnf -q makecache"#;
+
+fn with_debs() -> Option<Site> {
+    let hosts = Hosts::for_case(1, &[])?;
+    hosts.forget_debian(0);
+    hosts.sh(0, DEBS);
+    Some(Site::on(hosts, "apt-get"))
+}
+
+/// The installed packages, by apt's names.
+fn debs(site: &Site) -> String {
+    let listed = "dpkg-query -W -f '${Package}:${Architecture}\\n' 'x-*' | sed \"s/:$(dpkg --print-architecture)//\" | sort | xargs";
+    site.hosts.sh(0, listed).trim().to_owned()
+}
+
+/// Plans these tasks, and applies the saved plan. Returns the packages that each task changes.
+fn carry_out(site: &Site, tasks: &[Value]) -> Vec<String> {
+    let (planned, _) = site.plan(&json!([play(tasks)]));
+    site.engine(&["apply", "plan.json"]);
+    planned
+}
+
+/// Gives up all tasks, and removes their packages.
+fn prune(site: &Site) {
+    site.plan(&json!([play(&[json!({"ping": {}})])]));
+    site.engine(&["apply", "--yes", "-i", "hosts.yaml", "--prune", "--prune-packages", "--prune-max", "99"]);
+}
+
+#[test]
+fn apt_tells_architectures_apart() {
+    let Some(site) = with_debs() else { return };
+    let tasks = ["x-one:i386", "x-two", "x-game", "x-game", "x-three:native"].map(install);
+    assert_eq!(carry_out(&site, &tasks), ["x-one:i386", "x-two", "x-game:i386 x-three:i386", "x-three"]);
+    assert_eq!(debs(&site), "x-game:i386 x-one x-one:i386 x-three x-three:i386 x-two x-two:i386");
+    assert_eq!(site.plan(&json!([play(&tasks)])).0, [""; 0]);
+    prune(&site);
+    assert_eq!(debs(&site), "x-one x-two:i386");
+
+    let absent = |name: &str| json!({"apt": {"name": name, "state": "absent"}});
+    let file = json!({"apt": {"deb": "/srv/repository/x-one_1_i386.deb"}});
+    let tasks =
+        [absent("x-two,x-*:all"), install("x-game"), absent("x-game"), json!({"apt": {"autoremove": true}}), file, absent("x-t*:i386")];
+    assert_eq!(carry_out(&site, &tasks), ["x-game:i386 x-three:i386", "x-game:i386", "x-three:i386", "x-one:i386", "x-two:i386"]);
+    assert_eq!(debs(&site), "x-one x-one:i386");
+}
+
+#[test]
+fn a_ledger_without_architectures_does_not_cost_the_host_its_own_packages() {
+    let Some(site) = with_debs() else { return };
+    site.hosts.sh(0, "apt-get -qq install x-three >/dev/null");
+    carry_out(&site, &["x-one:i386", "x-game"].map(install));
+    // This is how 0.1.0 wrote them down.
+    let file = site.hosts.root(0).join("var/lib/engine/ledger.json");
+    let mut ledger: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
+    let package = |name: &str, made: bool| json!({"kind": "package", "name": name, "made": made});
+    ledger["tasks"][0]["resources"] = json!([package("x-one:i386", false), package("x-one", true)]);
+    ledger["tasks"][1]["resources"] = json!([package("x-game", true), package("x-three", true)]);
+    site.hosts.sh(0, &format!("cat >/var/lib/engine/ledger.json <<'END'\n{ledger}\nEND"));
+    prune(&site);
+    assert_eq!(debs(&site), "x-one x-one:i386 x-three x-three:i386 x-two:i386");
+}
+
+#[test]
+fn dnf_tells_architectures_apart() {
+    let Some(hosts) = Hosts::for_case(1, &RPM).filter(|_| cfg!(target_arch = "x86_64")) else { return };
+    hosts.sh(0, RPMS);
+    let site = Site::on(hosts, "dnf");
+    let dnf = |name: &str, state: &str| json!({"dnf": {"name": name, "state": state, "disable_gpg_check": true}});
+    let rpms = || site.hosts.sh(0, "rpm -qa --qf '%{NAME}.%{ARCH}\\n' | sort | xargs").trim().to_owned();
+    assert_eq!(carry_out(&site, &[dnf("lib", "present"), dnf("lib.i686", "present")]), ["lib", "lib.i686"]);
+    assert_eq!(rpms(), "lib.i686 lib.x86_64");
+    assert_eq!(carry_out(&site, &[dnf("lib.i686", "absent"), dnf("lib", "present")]), ["lib.i686"]);
+    assert_eq!(rpms(), "lib.x86_64");
+}
