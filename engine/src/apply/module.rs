@@ -132,7 +132,7 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
     let left_out = matches!(known.name, "script" | "unarchive" | "foreign") && matches!(response.status, WireStatus::Skipped);
     let mut done = performed(response, target.delegate);
     done.returns.extend(invocation.map(|told| ("invocation".into(), told)));
-    if !tells_invocation(ctx, scope) {
+    if done.returns.contains_key("invocation") && !tells_invocation(ctx, scope) {
         // Ansible's library for modules adds it.
         done.returns.shift_remove("invocation");
     }

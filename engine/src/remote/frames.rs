@@ -17,6 +17,10 @@ const JOINED: usize = 64 << 10;
 pub(super) async fn write(mut stdin: Box<dyn AsyncWrite + Send + Unpin>, mut frames: mpsc::Receiver<Vec<u8>>, link: Arc<Link>) {
     while let Some(mut frame) = frames.recv().await {
         let mut is_over = frame.is_empty();
+        if !is_over && frame.len() < JOINED {
+            // The tasks behind this one are about to send theirs: without a turn for them, each frame would take a write of its own.
+            tokio::task::yield_now().await;
+        }
         while !is_over
             && frame.len() < JOINED
             && let Ok(next) = frames.try_recv()

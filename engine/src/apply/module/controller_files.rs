@@ -37,8 +37,11 @@ pub(crate) fn leave_open(target: &Target, path: Option<&str>, what: &str) {
 pub(crate) struct CommandWords(String);
 
 impl CommandWords {
-    /// The arguments of a module, or nothing for a command that writes no files.
-    pub(crate) fn of(module: &str, args: &Map) -> Option<CommandWords> {
+    /// The arguments of a module, or nothing for a command that writes no files, and for a task that does not run on the controller.
+    pub(crate) fn of(target: &Target, module: &str, args: &Map) -> Option<CommandWords> {
+        if !is_here(target) {
+            return None;
+        }
         let is_command = matches!(module, "command" | "shell" | "raw");
         let leaves = !is_command || !modules::commands::left_by_task(module, args).is_nothing();
         leaves.then(|| CommandWords(Value::from(args.clone()).to_json().to_string()))

@@ -81,8 +81,26 @@ fn hmac_sha256(key: &[u8], text: &str) -> Vec<u8> {
 pub(crate) fn record(ctx: &TaskContext<'_>, module: &str, args: &Map, is_secret: bool) -> Option<Record> {
     let project = ctx.run.settings.project.clone().filter(|_| !ctx.name.handler)?;
     let secret = is_secret || args.values().any(Value::has_secret);
-    let said = Value::from(args.clone()).redacted().to_json().to_string();
-    let digest = Sha256::digest(format!("{module} {said}"));
-    let identity = digest.iter().take(16).map(|byte| format!("{byte:02x}")).collect();
+    let identity = identity(module, args);
     Some(Record { project, host: ctx.host.to_string(), name: ctx.name.name.clone(), place: ctx.name.place.clone(), identity, secret })
+}
+
+/// The digest by which ledgers know a task: of its module, and of its arguments as JSON without secrets.
+fn identity(module: &str, args: &Map) -> String {
+    let said: serde_json::Map<_, _> = args.iter().map(|(name, value)| (name.redacted().to_string(), value.redacted().to_json())).collect();
+    let said = serde_json::to_vec(&said).unwrap_or_default();
+    format!("{:.32x}", Sha256::new().chain_update(module).chain_update(" ").chain_update(said).finalize())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Ledgers on hosts hold these digests. This one is the beginning of what `sha256sum` says of
+    /// `copy {"dest":"/a","content":"(sensitive)"}`.
+    #[test]
+    fn a_task_keeps_its_identity() {
+        let args = Map::from_iter([("dest".into(), Value::str("/a")), ("content".into(), Value::str("x").into_secret())]);
+        assert_eq!(identity("copy", &args), "7ea96873c16419b7dac97b8e688449ca");
+    }
 }

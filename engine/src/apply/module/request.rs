@@ -69,7 +69,7 @@ pub(crate) async fn send_as(
     let secret = scope.hidden || has_secret_gaps || args.values().any(Value::has_secret);
     let guard = revert_after::wanted(ctx, scope)?;
     let looks = !live && ctx.task.changed_when.as_ref().is_some_and(|node| matches!(node.data(), Data::Bool(false)));
-    let words = if ctx.run.live || live || looks { None } else { controller_files::CommandWords::of(module, &args) };
+    let words = if ctx.run.live || live || looks { None } else { controller_files::CommandWords::of(target, module, &args) };
     let request = Box::new(Request {
         id: ctx.run.request_id(),
         module: module.to_string(),

@@ -40,7 +40,9 @@ pub(crate) fn variable(run: &Run, scope: &HostScope, name: &str) -> Result<Optio
 impl<'a> ConnectionOptions<'a> {
     /// The options of a task on its own host, or on the `target` that it is delegated to.
     pub(crate) fn new(run: &'a Run, own: &HostScope, target: &HostScope, context: &'a Context) -> ConnectionOptions<'a> {
-        ConnectionOptions { run, scope: target.as_told(), context, own: own.as_told() }
+        let scope = target.as_told();
+        let own = if std::ptr::eq(own, target) { scope.clone() } else { own.as_told() };
+        ConnectionOptions { run, scope, context, own }
     }
 
     /// Returns the value of the first of these connection variables that is set.

@@ -22,8 +22,7 @@ pub(crate) fn declarer(host: &str, name: &str, module: &str, place: &str) -> Str
     let file = std::path::Path::new(file).file_name().unwrap_or_default().to_string_lossy();
     let own = name.rsplit(" : ").next().unwrap_or(name);
     let line = if short_name(own) == short_name(module) { line } else { "" };
-    let digest = Sha256::digest(format!("{host}\n{name}\n{file}\n{line}"));
-    digest.iter().take(4).map(|byte| format!("{byte:02x}")).collect()
+    format!("{:.8x}", Sha256::digest([host, name, &file, line].join("\n")))
 }
 
 /// The ID and the start time of a run.
