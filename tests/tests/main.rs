@@ -82,13 +82,17 @@ fn every_file_has_its_line() {
     assert_eq!(missing, Vec::<&String>::new());
 }
 
-/// The names of the files with cases in a folder and those below it. What lies beside a `mod.rs` belongs to that one.
+/// The names of the files with cases in a folder and those below it. What lies beside a `mod.rs` belongs to that one, and
+/// a folder's file may have its line in the file of the folder's name.
 fn subjects(folder: &std::path::Path) -> Vec<String> {
     let is_rust = |path: &std::path::Path| path.extension().is_some_and(|end| end == "rs");
     let name = |path: &std::path::Path| path.file_stem().and_then(std::ffi::OsStr::to_str).map(str::to_owned);
     let paths = std::fs::read_dir(folder).expect("a folder of cases").flatten().map(|entry| entry.path());
     let found = paths.flat_map(|path| match path.is_dir() && !path.join("mod.rs").exists() {
-        true => subjects(&path),
+        true => {
+            let beside = std::fs::read_to_string(path.with_extension("rs")).unwrap_or_default();
+            subjects(&path).into_iter().filter(|name| !beside.contains(&format!("\nmod {name};\n"))).collect::<Vec<_>>()
+        }
         false => name(&path).into_iter().filter(|name| (path.is_dir() || is_rust(&path)) && name != "main").collect(),
     });
     found.collect()
