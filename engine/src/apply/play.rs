@@ -14,13 +14,14 @@ use crate::error::{Diagnostic, Result};
 use crate::event::Event;
 use crate::graph::dag::{Dag, Strategy};
 use crate::graph::dependencies::Dependencies;
-use crate::graph::scheduler::walk;
+use crate::graph::scheduler::{walk, walk_in_chains};
 use crate::graph::{Context, Step, dag};
 use crate::plan::Wave;
 use crate::playbook::Vars;
 use crate::template::Scope;
 use crate::vars::{HostScope, PlayInstance, lock};
 use crate::yaml::Node;
+use futures::FutureExt;
 use hosts::{batches, empty, order, pattern_text, refuse_unmatched, select};
 use modules::args::FromValue;
 use modules::value::Value;
@@ -156,7 +157,8 @@ async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) ->
     walking.spawn(async move {
         let mut dag = Dag::new();
         dag::append(&mut dag, &[(steps, inside.hosts())], None, &waiting_rules(&shared, &inside));
-        walk(&mut dag, spread, move |vertex, way| Box::pin(visit(shared.clone(), inside.clone(), vertex, way))).await;
+        let visit = move |vertex, way| visit(shared.clone(), inside.clone(), vertex, way).boxed();
+        if spread { walk_in_chains(dag, visit).await } else { walk(&mut dag, false, visit).await }
     });
     if let Some(Err(broken)) = walking.join_next().await {
         std::panic::resume_unwind(broken.into_panic());

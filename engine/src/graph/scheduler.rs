@@ -1,6 +1,9 @@
 //! Walks a graph in parallel: a node starts when all nodes that it waits for are over or have let it continue. This knows nothing of hosts
 //! or tasks.
 
+mod chains;
+
+pub(crate) use chains::walk_in_chains;
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt};
 use petgraph::Direction;
@@ -32,6 +35,8 @@ impl Continuation {
 
 /// Runs every node once, and as many at a time as are ready. With `spread` they run on all cores, or else they start in the order of their
 /// numbers. Returns when all nodes are over.
+///
+/// Plays on all cores go by `walk_in_chains` instead, which is faster, but has to own the graph and to share `run` among threads.
 pub async fn walk<N, E, F>(dag: &mut StableDiGraph<N, E>, spread: bool, mut run: F)
 where
     N: Clone + 'static,
@@ -55,13 +60,7 @@ where
                 None => break,
             },
         };
-        if waiting.made_way(node) {
-            continue;
-        }
-        if let Some(grow) = growth {
-            waiting.grow(dag, node, grow);
-        }
-        ready = waiting.after(dag, node);
+        ready = waiting.release(dag, node, growth);
     }
 }
 
@@ -99,6 +98,17 @@ struct Waiting {
 }
 
 impl Waiting {
+    /// Takes note that a node has ended or lets its successors start, and returns the nodes that start now, in order.
+    fn release<N, E>(&mut self, dag: &mut StableDiGraph<N, E>, node: NodeIndex, growth: Growth<N, E>) -> Vec<NodeIndex> {
+        if self.made_way(node) {
+            return Vec::new();
+        }
+        if let Some(grow) = growth {
+            self.grow(dag, node, grow);
+        }
+        self.after(dag, node)
+    }
+
     /// Returns true if a node has ended or has let its successors start.
     fn made_way(&self, node: NodeIndex) -> bool {
         self.free.get(node.index()).copied().unwrap_or(false)

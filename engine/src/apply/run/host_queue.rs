@@ -7,8 +7,10 @@ use crate::vars::{ExpectedEffects, PendingView, lock};
 use modules::fast::HashMap;
 use modules::wire::Request;
 use std::collections::VecDeque;
+use std::future::poll_fn;
 use std::sync::{Arc, Mutex, Weak};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use std::task::{Poll, Waker};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
 /// How many steps of a host may be in flight at a time.
 const MAX_IN_FLIGHT: usize = 32;
@@ -24,8 +26,8 @@ pub(crate) struct HostQueues(Mutex<HashMap<Arc<str>, Arc<HostQueue>>>);
 #[derive(Default)]
 struct HostQueue {
     state: Mutex<QueueState>,
-    /// The number of the last step that is over, as are all before it.
-    committed: watch::Sender<u64>,
+    /// Notified when the last step in flight is over.
+    drained: Notify,
     /// The permit that lets the host work, which its steps share.
     permit: tokio::sync::Mutex<Weak<OwnedSemaphorePermit>>,
 }
@@ -49,6 +51,8 @@ struct InFlight {
     /// What later steps may rely on; `None` until the step has said so, and they have to wait.
     effects: Option<Arc<ExpectedEffects>>,
     route: Option<Arc<Route>>,
+    /// Who waits for this step to be the oldest. Each step has its own, so that the end of one does not wake all behind it.
+    waiting: Vec<Waker>,
 }
 
 /// The place of one step in the queue of its host. Dropping it ends the step.
@@ -90,7 +94,7 @@ impl HostQueues {
         let mut state = lock(&queue.state);
         state.last += 1;
         let number = state.last;
-        state.in_flight.push_back(InFlight { number, effects: None, route: None });
+        state.in_flight.push_back(InFlight { number, effects: None, route: None, waiting: Vec::new() });
         drop(state);
         QueueSlot { queue, number, continuation, in_step }
     }
@@ -102,9 +106,14 @@ impl HostQueues {
             hosts.iter().filter_map(|host| all.get(host).cloned()).collect()
         };
         for queue in queues {
-            let mut committed = queue.committed.subscribe();
-            // The sender lives as long as the queue, so this cannot fail.
-            let _ = committed.wait_for(|_| lock(&queue.state).in_flight.is_empty()).await;
+            loop {
+                // Made before the look at the queue, so that no notice is missed.
+                let drained = queue.drained.notified();
+                if lock(&queue.state).in_flight.is_empty() {
+                    break;
+                }
+                drained.await;
+            }
         }
     }
 }
@@ -112,11 +121,16 @@ impl HostQueues {
 impl QueueSlot {
     /// Waits until all earlier steps of the host are over.
     pub(crate) async fn wait_for_earlier(&self) {
-        let is_next = |committed: &u64| *committed + 1 >= self.number;
-        // Most steps need not wait.
-        if !is_next(&self.queue.committed.borrow()) {
-            let _ = self.queue.committed.subscribe().wait_for(is_next).await;
-        }
+        poll_fn(|context| {
+            let mut state = lock(&self.queue.state);
+            // The oldest step waits for nothing.
+            let Some(own) = state.in_flight.iter_mut().skip(1).find(|step| step.number == self.number) else { return Poll::Ready(()) };
+            if !own.waiting.iter().any(|waker| waker.will_wake(context.waker())) {
+                own.waiting.push(context.waker().clone());
+            }
+            Poll::Pending
+        })
+        .await;
     }
 
     /// Returns the view of pending earlier steps against which this step is prepared. Waits for those steps unless `may_speculate` holds
@@ -202,12 +216,15 @@ impl QueueSlot {
 
 impl Drop for QueueSlot {
     fn drop(&mut self) {
-        let committed = {
+        let waiting = {
             let mut state = lock(&self.queue.state);
             state.in_flight.retain(|step| step.number != self.number);
-            state.in_flight.front().map_or(state.last, |oldest| oldest.number - 1)
+            state.in_flight.front_mut().map(|oldest| std::mem::take(&mut oldest.waiting))
         };
-        self.queue.committed.send_modify(|known| *known = committed.max(*known));
+        match waiting {
+            Some(waiting) => waiting.into_iter().for_each(Waker::wake),
+            None => self.queue.drained.notify_waiters(),
+        }
     }
 }
 
@@ -246,6 +263,22 @@ mod tests {
         assert!(second.wait_for_earlier().now_or_never().is_some());
         drop(second);
         assert!(queues.drain(&[host]).now_or_never().is_some());
+    }
+
+    #[tokio::test]
+    async fn who_waits_is_woken_in_whatever_order_steps_end() {
+        let (queues, host) = (Arc::new(HostQueues::default()), Arc::<str>::from("h"));
+        let [first, second, third] = [(); 3].map(|()| queues.push(&host, None, true));
+        // Items of a loop wait for the same step.
+        let waiting = tokio::spawn(async move { _ = tokio::join!(third.wait_for_earlier(), third.wait_for_earlier()) });
+        let draining = tokio::spawn(async move { queues.drain(&[host]).await });
+        tokio::task::yield_now().await;
+        drop(second);
+        tokio::task::yield_now().await;
+        assert!(!waiting.is_finished() && !draining.is_finished());
+        drop(first);
+        let both = tokio::time::timeout(std::time::Duration::from_secs(20), async { tokio::try_join!(waiting, draining) });
+        both.await.unwrap().unwrap();
     }
 
     #[tokio::test]
