@@ -172,14 +172,10 @@ impl HostMemory {
     /// Returns the fact that a top-level variable such as `ansible_hostname` refers to. Returns `None` if there is none or facts may not
     /// set that name.
     fn fact(&self, name: &str) -> Option<Value> {
-        if !facts::counts(name) {
-            return None;
-        }
         let plain = read(&self.plain);
-        if let Some(bare) = name.strip_prefix("ansible_").filter(|bare| !plain.contains(*bare)) {
-            return read(&self.facts).get(bare).cloned();
-        }
-        plain.contains(name).then(|| read(&self.facts).get(name).cloned()).flatten()
+        let key = name.strip_prefix("ansible_").filter(|bare| !plain.contains(*bare)).or_else(|| plain.contains(name).then_some(name))?;
+        // Most names are no facts, which is found out sooner than whether they may be.
+        read(&self.facts).get(key).filter(|_| facts::counts(name)).cloned()
     }
 }
 

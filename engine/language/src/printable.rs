@@ -95,7 +95,9 @@ pub fn original(shown: &str) -> String {
 /// Returns true if a quick check shows that the text needs no escaping; `breaks` allows line breaks.
 fn is_plain(text: &str, breaks: bool) -> bool {
     let plain = |b: u8| matches!(b, b' '..=b'~' | b'\t') || breaks && b == b'\n';
-    text.bytes().all(plain) && !text.contains(SIGN) && !text.contains("::") && !text.contains("##")
+    // Signs, and what runners obey, have one of these pairs.
+    let is_suspect = |pair: &[u8]| matches!(pair, b"u{" | b"::" | b"##");
+    text.bytes().all(plain) && !text.as_bytes().windows(2).any(is_suspect)
 }
 
 /// Appends a character, as a `\u{…}` escape if it is a control or invisible one; `before` is the preceding character.

@@ -127,7 +127,11 @@ pub fn at(path: &Path, file: bool) -> Found {
 
 /// Returns true if the plan changes something in a folder, or makes it.
 pub fn is_changed_below(folder: &Path) -> bool {
-    let (folder, planned) = (absolute_path(folder), read());
+    let planned = read();
+    if planned.paths.is_empty() {
+        return false;
+    }
+    let folder = absolute_path(folder);
     planned.paths.range(folder.clone()..).next().is_some_and(|(path, _)| path.starts_with(&folder))
 }
 

@@ -10,7 +10,9 @@ use modules::host::jobs::STARTER;
 use modules::ledger::Record;
 use modules::value::{Map, Value};
 use modules::wire::{Request, Response, Step};
+use serde::{Serialize, Serializer};
 use sha2::{Digest, Sha256};
+use std::borrow::Cow;
 
 /// Modules that only wait or look. A resumed run does them again.
 const NOT_KEPT: [&str; 2] = ["async_status", "wait_for"];
@@ -87,9 +89,32 @@ pub(crate) fn record(ctx: &TaskContext<'_>, module: &str, args: &Map, is_secret:
 
 /// The digest by which ledgers know a task: of its module, and of its arguments as JSON without secrets.
 fn identity(module: &str, args: &Map) -> String {
-    let said: serde_json::Map<_, _> = args.iter().map(|(name, value)| (name.redacted().to_string(), value.redacted().to_json())).collect();
-    let said = serde_json::to_vec(&said).unwrap_or_default();
-    format!("{:.32x}", Sha256::new().chain_update(module).chain_update(" ").chain_update(said).finalize())
+    let mut said = Vec::with_capacity(512);
+    said.extend(module.as_bytes());
+    said.push(b' ');
+    // Writing into memory cannot fail.
+    let _ = serde_json::Serializer::new(&mut said).collect_map(args.iter().map(|(name, value)| (text_of(name), Redacted(value))));
+    format!("{:.32x}", Sha256::digest(said))
+}
+
+/// The name of an argument, unless it is secret.
+fn text_of(name: &Value) -> Cow<'_, str> {
+    match name {
+        Value::Str(text) => Cow::Borrowed(text),
+        other => Cow::Owned(other.redacted().to_string()),
+    }
+}
+
+/// A value as JSON without its secrets. Texts, which most arguments are, are not copied for that.
+struct Redacted<'a>(&'a Value);
+
+impl Serialize for Redacted<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> std::result::Result<S::Ok, S::Error> {
+        match self.0 {
+            Value::Str(text) => serializer.serialize_str(text),
+            other => other.redacted().to_json().serialize(serializer),
+        }
+    }
 }
 
 #[cfg(test)]
@@ -102,5 +127,13 @@ mod tests {
     fn a_task_keeps_its_identity() {
         let args = Map::from_iter([("dest".into(), Value::str("/a")), ("content".into(), Value::str("x").into_secret())]);
         assert_eq!(identity("copy", &args), "7ea96873c16419b7dac97b8e688449ca");
+    }
+
+    /// Of `apt {"name":["a","(sensitive)"],"line":"\"é\n","force":true}`.
+    #[test]
+    fn lists_and_escapes_keep_theirs() {
+        let names = Value::list([Value::str("a"), Value::str("x").into_secret()]);
+        let args = Map::from_iter([("name".into(), names), ("line".into(), Value::str("\"é\n")), ("force".into(), Value::Bool(true))]);
+        assert_eq!(identity("apt", &args), "a3e001c78dfc830724d2fa8bbf17ec58");
     }
 }

@@ -23,7 +23,9 @@ const COMMAND_OPTIONS: &[&str] = &["creates", "removes", "chdir", "executable", 
 
 /// A module's name without its collection: `copy` of `ansible.builtin.copy`.
 pub fn short_name(name: &str) -> &str {
-    let Some((_, short)) = name.rsplit_once('.') else { return name };
+    // This runs dozens of times for each task and host, and names are too short for the set-up of `rsplit_once` to pay.
+    let Some(dot) = name.bytes().rposition(|byte| byte == b'.') else { return name };
+    let short = &name[dot + 1..];
     // A module of somebody else's collection is another one than this program's of the same name, and so is an action of a user's.
     let collection = |name: &str| registry::find(name).map(|module| module.collection);
     let own = collection(short);
