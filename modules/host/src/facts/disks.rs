@@ -1,5 +1,6 @@
 //! Facts about disks: block devices with their partitions, links and holders, and LVM.
 
+use super::sysfs::Device;
 use super::{Facts, line, put};
 use protocol::value::{Map, Value};
 use std::collections::BTreeMap;
@@ -13,8 +14,10 @@ const FOLDERS: [(&str, &str); 3] = [("ids", "/dev/disk/by-id"), ("uuids", "/dev/
 
 pub(super) fn gather(facts: &mut Facts) {
     let mut links: Links = FOLDERS.into_iter().map(|(kind, folder)| (kind, linked(Path::new(folder)))).collect();
-    links.insert("masters", masters());
-    put(facts, "devices", devices(&links));
+    let block = Device::at("/sys/block");
+    let names = block.names_in(".");
+    links.insert("masters", masters(&block, &names));
+    put(facts, "devices", devices(&block, &names, &links));
     let list = |names: &Vec<String>| Value::list(names.iter().map(Value::str));
     let by_kind = links.iter().map(|(kind, names)| (*kind, Value::map(names.iter().map(|(device, names)| (device, list(names))))));
     put(facts, "device_links", Value::map(by_kind));
@@ -33,21 +36,14 @@ fn linked(folder: &Path) -> BTreeMap<String, Vec<String>> {
 }
 
 /// Maps each block device to the RAID or device mapper devices that are built on it.
-fn masters() -> BTreeMap<String, Vec<String>> {
+fn masters(block: &Device, names: &[String]) -> BTreeMap<String, Vec<String>> {
     let mut found: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for master in names_in(Path::new("/sys/block")) {
-        for part in names_in(&Path::new("/sys/block").join(&master).join("slaves")) {
+    for master in names {
+        for part in block.names_in(&format!("{master}/slaves")) {
             found.entry(part).or_default().push(master.clone());
         }
     }
     found
-}
-
-fn names_in(folder: &Path) -> Vec<String> {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let mut names: Vec<String> = entries.map(|e| e.file_name().to_string_lossy().into_owned()).collect();
-    names.sort();
-    names
 }
 
 /// Returns a device's `links` fact: its IDs, labels, masters and UUIDs.
@@ -56,25 +52,23 @@ fn links_of(links: &Links, device: &str) -> Value {
     Value::map(["ids", "labels", "masters", "uuids"].map(|kind| (kind, Value::from(names(kind)))))
 }
 
-fn devices(links: &Links) -> Map {
-    let mut found = Map::default();
-    for name in names_in(Path::new("/sys/block")) {
-        let path = Path::new("/sys/block").join(&name);
-        let place = std::fs::read_link(&path).map(|p| p.to_string_lossy().into_owned()).unwrap_or_default();
-        // Devices that exist in memory only are no hardware, except those that hold files or disks of others.
-        let made_up = place.contains("virtual") && ["ram", "fd"].iter().any(|kind| name.starts_with(kind));
-        if made_up {
-            continue;
-        }
-        found.insert(Value::str(&name), described(&path, &name, links).into());
-    }
-    found
+fn devices(block: &Device, names: &[String], links: &Links) -> Map {
+    // Devices that exist in memory only are no hardware, except those that hold files or disks of others.
+    let is_made_up = |name: &str| {
+        let place = || std::fs::read_link(Path::new("/sys/block").join(name)).unwrap_or_default();
+        ["ram", "fd"].iter().any(|kind| name.starts_with(kind)) && place().to_string_lossy().contains("virtual")
+    };
+    names
+        .iter()
+        .filter(|name| !is_made_up(name))
+        .map(|name| (Value::str(name), described(&block.below(name), name, links).into()))
+        .collect()
 }
 
 /// Builds the entry of the `devices` fact for one block device from its sysfs folder.
-fn described(path: &Path, name: &str, links: &Links) -> Map {
-    let text = |file: &str| line(path.join(file));
-    let sectors = text("size").and_then(|s| s.parse::<u64>().ok()).unwrap_or(0);
+fn described(folder: &Device, name: &str, links: &Links) -> Map {
+    let text = |file: &str| folder.line(file);
+    let sectors: u64 = folder.number("size").unwrap_or(0);
     let mut device = Map::default();
     put(&mut device, "virtual", 1);
     put(&mut device, "links", links_of(links, name));
@@ -99,8 +93,8 @@ fn described(path: &Path, name: &str, links: &Links) -> Map {
     put(&mut device, "sectorsize", text("queue/logical_block_size"));
     put(&mut device, "size", human(sectors * 512));
     put(&mut device, "host", "");
-    put(&mut device, "holders", holders(path));
-    put(&mut device, "partitions", partitions(path, name, links));
+    put(&mut device, "holders", holders(folder));
+    put(&mut device, "partitions", partitions(folder, name, links));
     device
 }
 
@@ -110,29 +104,29 @@ fn scheduler(text: &str) -> &str {
 }
 
 /// What is built on a device: the names that the device mapper gives, else those of the kernel.
-fn holders(path: &Path) -> Vec<String> {
+fn holders(device: &Device) -> Vec<String> {
     let name = |holder: String| {
         let mapped = line(Path::new("/sys/block").join(&holder).join("dm/name"));
         mapped.filter(|_| holder.starts_with("dm-")).unwrap_or(holder)
     };
-    names_in(&path.join("holders")).into_iter().map(name).collect()
+    device.names_in("holders").into_iter().map(name).collect()
 }
 
-fn partitions(device: &Path, name: &str, links: &Links) -> Map {
-    let mut names = names_in(device);
-    names.retain(|n| n.starts_with(name) && device.join(n).join("partition").exists());
+fn partitions(device: &Device, name: &str, links: &Links) -> Map {
+    let mut names = device.names_in(".");
+    names.retain(|n| n.starts_with(name) && device.line(&format!("{n}/partition")).is_some());
     let uuids = |part: &str| links.get("uuids").and_then(|l| l.get(part)).and_then(|names| names.first()).cloned();
     let described = |part: String| {
-        let path = device.join(&part);
-        let number = |file: &str| line(path.join(file)).and_then(|s| s.parse::<u64>().ok()).unwrap_or(0);
+        let folder = device.below(&part);
+        let number = |file: &str| folder.number::<u64>(file).unwrap_or(0);
         let mut map = Map::default();
         put(&mut map, "links", links_of(links, &part));
         put(&mut map, "start", number("start").to_string());
         put(&mut map, "sectors", number("size"));
-        put(&mut map, "sectorsize", line(device.join("queue/logical_block_size")).and_then(|s| s.parse::<i64>().ok()));
+        put(&mut map, "sectorsize", device.number::<i64>("queue/logical_block_size"));
         put(&mut map, "size", human(number("size") * 512));
         put(&mut map, "uuid", uuids(&part));
-        put(&mut map, "holders", holders(&path));
+        put(&mut map, "holders", holders(&folder));
         (Value::str(&part), map.into())
     };
     names.into_iter().map(described).collect()
@@ -152,6 +146,36 @@ mod tests {
     #[test]
     fn sizes() {
         assert_eq!((human(1 << 30).as_str(), human(1536).as_str(), human(3).as_str()), ("1.00 GB", "1.50 KB", "3.00 Bytes"));
+    }
+
+    #[test]
+    fn a_disk_with_its_partitions_and_what_is_built_on_them() {
+        let folder = tempfile::tempdir().unwrap();
+        for (file, text) in [
+            ("sda/size", "4096\n"),
+            ("sda/queue/logical_block_size", "512\n"),
+            ("sda/device/model", "Disk  \n"),
+            ("sda/sda1/partition", "1\n"),
+            ("sda/sda1/start", "64\n"),
+            ("sda/sda1/size", "2048\n"),
+            ("sda/sda1/holders/md9", ""),
+            ("sda/sda_other/size", "1\n"),
+            ("md9/slaves/sda1", ""),
+        ] {
+            let path = folder.path().join(file);
+            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+            std::fs::write(path, text).unwrap();
+        }
+        let block = Device::at(folder.path());
+        let names = block.names_in(".");
+        let devices = devices(&block, &names, &Links::from([("masters", masters(&block, &names))]));
+        let told = |fact: &str| devices.get("sda").and_then(|disk| disk.get(fact)).map(Value::to_string).unwrap();
+        assert_eq!(["size", "model", "vendor"].map(told), ["2.00 MB", "Disk", "None"]);
+        assert_eq!(
+            told("partitions"),
+            "{'sda1': {'links': {'ids': [], 'labels': [], 'masters': ['md9'], 'uuids': []}, 'start': '64', 'sectors': 2048, \
+             'sectorsize': 512, 'size': '1.00 MB', 'uuid': None, 'holders': ['md9']}}"
+        );
     }
 
     #[test]

@@ -1,9 +1,9 @@
 //! Facts about processors, memory, mounts, disks and the machine.
 
-use super::{Facts, disks, line, mounted, put, read};
+use super::sysfs::Device;
+use super::{Facts, disks, mounted, put, read};
 use protocol::value::Value;
 use std::collections::{HashMap, HashSet};
-use std::path::Path;
 
 pub(super) fn gather(facts: &mut Facts) {
     let allowed = std::thread::available_parallelism().map_or(1, usize::from);
@@ -89,6 +89,7 @@ fn memory(facts: &mut Facts, meminfo: &str) {
 
 /// Adds the DMI facts (BIOS, board, chassis, product), with `NA` for those that cannot be read.
 fn dmi_facts(facts: &mut Facts) {
+    let dmi = Device::at("/sys/class/dmi/id");
     for (name, file) in [
         ("bios_date", "bios_date"),
         ("bios_vendor", "bios_vendor"),
@@ -108,9 +109,9 @@ fn dmi_facts(facts: &mut Facts) {
         ("product_version", "product_version"),
         ("system_vendor", "sys_vendor"),
     ] {
-        put(facts, name, line(Path::new("/sys/class/dmi/id").join(file)).unwrap_or_else(|| "NA".into()));
+        put(facts, name, dmi.line(file).unwrap_or_else(|| "NA".into()));
     }
-    put(facts, "form_factor", line(Path::new("/sys/class/dmi/id/chassis_type")).map_or("NA", |number| form_factor(&number)));
+    put(facts, "form_factor", dmi.line("chassis_type").map_or("NA", |number| form_factor(&number)));
 }
 
 /// Returns the name of a chassis type, by its number in SMBIOS (DMTF DSP0134, "System Enclosure or Chassis Types").

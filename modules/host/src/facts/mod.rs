@@ -9,6 +9,7 @@ pub mod mounted;
 mod network;
 mod platform;
 mod python;
+mod sysfs;
 mod virtualization;
 
 use super::Host;
@@ -16,6 +17,8 @@ pub use choice::Choice;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 pub use python::DISCOVERED;
+use std::fs::File;
+use std::io::Read;
 use std::path::Path;
 
 /// A group of facts that is gathered together.
@@ -177,14 +180,22 @@ fn put(facts: &mut Facts, name: &str, value: impl Into<Value>) {
     facts.insert(Value::str(name), value.into());
 }
 
+/// Reads an open file to its end as text.
+fn text_of(file: File) -> Option<String> {
+    let mut bytes = Vec::with_capacity(4096);
+    // A plain `File` would first ask for its size, which the kernel's own files do not know.
+    file.take(u64::MAX).read_to_end(&mut bytes).ok()?;
+    Some(String::from_utf8(bytes).unwrap_or_else(|invalid| String::from_utf8_lossy(invalid.as_bytes()).into_owned()))
+}
+
 /// Reads a file as text; one that cannot be read is empty.
 fn read(path: impl AsRef<Path>) -> String {
-    std::fs::read(path).map(|b| String::from_utf8_lossy(&b).into_owned()).unwrap_or_default()
+    File::open(path).ok().and_then(text_of).unwrap_or_default()
 }
 
 /// Returns a file's trimmed text, or `None` if it is unreadable or empty.
 fn line(path: impl AsRef<Path>) -> Option<String> {
-    std::fs::read(path).ok().map(|b| String::from_utf8_lossy(&b).trim().to_string()).filter(|t| !t.is_empty())
+    Some(read(path).trim().to_owned()).filter(|text| !text.is_empty())
 }
 
 impl Host {

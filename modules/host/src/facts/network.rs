@@ -1,6 +1,7 @@
 //! Facts about interfaces, addresses and routes, from the kernel's netlink and /sys/class/net.
 
-use super::{Facts, line, put, read};
+use super::sysfs::Device;
+use super::{Facts, put, read};
 use crate::calls::ask_network;
 use protocol::value::{Map, Value};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -79,15 +80,10 @@ fn local_ranges(routes: &str) -> Vec<String> {
     found
 }
 
-fn index_of(name: &str) -> Option<u32> {
-    line(format!("/sys/class/net/{name}/ifindex"))?.parse().ok()
-}
-
-fn kind_of(name: &str) -> &'static str {
-    let folder = Path::new("/sys/class/net").join(name);
-    match line(folder.join("type")).as_deref() {
-        _ if folder.join("bridge").is_dir() => "bridge",
-        _ if folder.join("bonding").is_dir() => "bonding",
+fn kind_of(device: &Device) -> &'static str {
+    match device.line("type").as_deref() {
+        _ if device.below("bridge").exists() => "bridge",
+        _ if device.below("bonding").exists() => "bonding",
         Some("1") => "ether",
         Some("32") => "infiniband",
         Some("512") => "ppp",
@@ -99,28 +95,27 @@ fn kind_of(name: &str) -> &'static str {
 
 fn interface(name: &str, addresses: &[Address]) -> Map {
     let folder = Path::new("/sys/class/net").join(name);
+    let device = Device::at(&folder);
+    let kind = kind_of(&device);
     let mut map = Map::default();
     put(&mut map, "device", name);
-    if let Some(mac) = line(folder.join("address")).filter(|m| m != "00:00:00:00:00:00") {
+    if let Some(mac) = device.line("address").filter(|m| m != "00:00:00:00:00:00") {
         put(&mut map, "macaddress", mac);
     }
-    put(&mut map, "mtu", line(folder.join("mtu")).and_then(|m| m.parse::<i64>().ok()));
-    put(&mut map, "active", line(folder.join("operstate")).is_some_and(|s| s != "down"));
-    put(&mut map, "type", kind_of(name));
-    let entries = std::fs::read_dir(folder.join("brif")).into_iter().flatten().flatten();
-    let mut members: Vec<String> = entries.map(|e| e.file_name().to_string_lossy().into_owned()).collect();
-    members.sort();
-    if kind_of(name) == "bridge" {
-        put(&mut map, "interfaces", members);
-        put(&mut map, "id", line(folder.join("bridge/bridge_id")).unwrap_or_default());
-        put(&mut map, "stp", line(folder.join("bridge/stp_state")).as_deref() == Some("1"));
+    put(&mut map, "mtu", device.number::<i64>("mtu"));
+    put(&mut map, "active", device.line("operstate").is_some_and(|s| s != "down"));
+    put(&mut map, "type", kind);
+    if kind == "bridge" {
+        put(&mut map, "interfaces", device.names_in("brif"));
+        put(&mut map, "id", device.line("bridge/bridge_id").unwrap_or_default());
+        put(&mut map, "stp", device.line("bridge/stp_state").as_deref() == Some("1"));
     }
-    if let Ok(device) = std::fs::read_link(folder.join("device")) {
-        put(&mut map, "pciid", device.file_name().unwrap_or_default().to_string_lossy().into_owned());
+    if let Ok(card) = std::fs::read_link(folder.join("device")) {
+        put(&mut map, "pciid", card.file_name().unwrap_or_default().to_string_lossy().into_owned());
     }
-    let flags = line(folder.join("flags")).and_then(|f| u32::from_str_radix(f.trim_start_matches("0x"), 16).ok()).unwrap_or(0);
+    let flags = device.line("flags").and_then(|f| u32::from_str_radix(f.trim_start_matches("0x"), 16).ok()).unwrap_or(0);
     put(&mut map, "promisc", flags & 0x100 != 0);
-    if let Some(speed) = line(folder.join("speed")).and_then(|s| s.parse::<i64>().ok()) {
+    if let Some(speed) = device.number::<i64>("speed") {
         put(&mut map, "speed", speed);
     }
     if let Some(module) =
@@ -128,7 +123,7 @@ fn interface(name: &str, addresses: &[Address]) -> Map {
     {
         put(&mut map, "module", module);
     }
-    let index = index_of(name);
+    let index = device.number("ifindex");
     let own: Vec<&Address> = addresses.iter().filter(|a| Some(a.index) == index).collect();
     let v4: Vec<Map> = own.iter().filter_map(|a| ipv4(a)).collect();
     if let Some((first, rest)) = v4.split_first() {
@@ -173,8 +168,8 @@ fn ipv6(address: &Address) -> Map {
 
 /// Builds the `default_ipv4` or `default_ipv6` fact from a default route and its interface's address.
 fn default_fact(route: &Route, addresses: &[Address]) -> Map {
-    let folder = Path::new("/sys/class/net").join(&route.interface);
-    let index = index_of(&route.interface);
+    let device = Device::at(Path::new("/sys/class/net").join(&route.interface));
+    let index = device.number("ifindex");
     let mut map = Map::default();
     put(&mut map, "gateway", route.gateway.to_string());
     put(&mut map, "interface", route.interface.as_str());
@@ -182,9 +177,9 @@ fn default_fact(route: &Route, addresses: &[Address]) -> Map {
     if let Some(own) = addresses.iter().find(fits) {
         map.extend(ipv4(own).unwrap_or_else(|| ipv6(own)));
     }
-    put(&mut map, "macaddress", line(folder.join("address")));
-    put(&mut map, "mtu", line(folder.join("mtu")).and_then(|m| m.parse::<i64>().ok()));
-    put(&mut map, "type", kind_of(&route.interface));
+    put(&mut map, "macaddress", device.line("address"));
+    put(&mut map, "mtu", device.number::<i64>("mtu"));
+    put(&mut map, "type", kind_of(&device));
     if route.gateway.is_ipv4() {
         put(&mut map, "alias", route.interface.as_str());
     }

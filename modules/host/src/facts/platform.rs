@@ -195,11 +195,23 @@ fn full_name(nodename: &str, hosts: &str) -> String {
     if nodename.contains('.') {
         return nodename.to_string();
     }
-    let mut entries = hosts.lines().map(|l| l.split('#').next().unwrap_or_default().split_whitespace().skip(1).collect::<Vec<_>>());
-    // As a resolver does, only the first line that names it counts.
-    let names = entries.find(|names| names.contains(&nodename)).unwrap_or_default();
-    let full = names.into_iter().find(|name| name.contains('.') && !name.starts_with("localhost"));
+    let full = names_beside(nodename, hosts).into_iter().find(|name| name.contains('.') && !name.starts_with("localhost"));
     full.map_or_else(|| nodename.to_string(), str::to_owned)
+}
+
+/// The names of a line of /etc/hosts. As for a resolver, only the first line counts that has `name`.
+fn names_beside<'a>(name: &str, hosts: &'a str) -> Vec<&'a str> {
+    let mut entries = hosts.lines().map(|l| l.split('#').next().unwrap_or_default().split_whitespace().skip(1).collect::<Vec<_>>());
+    entries.find(|names| names.contains(&name)).unwrap_or_default()
+}
+
+/// Returns true if /etc/hosts has the name, and the resolver reads that file first and is content with it (nsswitch.conf(5)).
+fn ends_at_hosts_file(name: &str, hosts: &str, nsswitch: &str) -> bool {
+    let listed = nsswitch.lines().find_map(|line| line.split('#').next()?.trim_start().strip_prefix("hosts:"));
+    let mut sources = listed.unwrap_or_default().split_whitespace();
+    sources.next() == Some("files")
+        && !sources.next().is_some_and(|action| action.starts_with('['))
+        && !names_beside(name, hosts).is_empty()
 }
 
 /// Reads /etc/os-release.
@@ -306,9 +318,13 @@ fn lsb(facts: &mut Facts, release: &HashMap<String, String>) {
 }
 
 impl Host {
-    /// Sets the `fqdn` and `domain` facts from the host's resolver (`getent hosts`, so also DNS) if the `fqdn` found so far has no dot.
+    /// Sets the `fqdn` and `domain` facts from the host's resolver (`getent hosts`, so also DNS) if the `fqdn` found so far has no dot and
+    /// the resolver would look further than /etc/hosts.
     pub(super) fn resolved_name(&mut self, facts: &mut Facts) {
         let Some(name) = facts.get("fqdn").and_then(Value::as_str).filter(|name| !name.is_empty() && !name.contains('.')) else { return };
+        if ends_at_hosts_file(name, &read("/etc/hosts"), &read("/etc/nsswitch.conf")) {
+            return;
+        }
         let output = self.query(&Command { timeout: Some(RESOLVER), ..Command::new(["getent", "hosts", name]) });
         let text = output.ok().filter(crate::Output::success).map(|output| output.text()).unwrap_or_default();
         let mut names = text.split_whitespace().skip(1);

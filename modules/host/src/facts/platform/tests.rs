@@ -42,6 +42,16 @@ fn names_and_parameters() {
 }
 
 #[test]
+fn the_resolver_is_asked_unless_it_would_end_at_the_hosts_file() {
+    let hosts = "127.0.0.1 localhost\n10.0.0.1 a # b\n";
+    assert!(ends_at_hosts_file("a", hosts, "# hosts: dns\nhosts:  files mdns4_minimal [NOTFOUND=return] dns\n"));
+    assert!(!ends_at_hosts_file("b", hosts, "hosts: files dns\n"));
+    for nsswitch in ["hosts: dns files\n", "hosts: files [SUCCESS=continue] dns\n", ""] {
+        assert!(!ends_at_hosts_file("a", hosts, nsswitch), "{nsswitch}");
+    }
+}
+
+#[test]
 fn architectures() {
     let table = [
         (("x86_64", "64"), ("x86_64", Some("x86_64"))),
