@@ -191,22 +191,22 @@ impl<'a> Names<'a> {
         {
             return Ok(name);
         }
-        let found = self.local(kind, |account| account.id == id)?;
+        let found = self.local(kind, |line| line.split(':').nth(2).and_then(|field| field.parse().ok()) == Some(id))?;
         let found = if found.is_some() { found } else { self.remote(kind, &text)? };
         Ok(found.map_or(text, |account| account.name))
     }
 
     /// Finds an account by name in the local files and then, unless the name is a number, through `getent`.
     fn find(&mut self, kind: Kind, name: &str) -> Result<Option<Account>, ModuleError> {
-        let found = self.local(kind, |account| account.name == name)?;
+        let found = self.local(kind, |line| line.split(':').next() == Some(name))?;
         if found.is_some() || name.parse::<u32>().is_ok() { Ok(found) } else { self.remote(kind, name) }
     }
 
-    /// Returns the first account in `/etc/passwd` or `/etc/group` that `is` accepts.
-    fn local(&mut self, kind: Kind, is: impl Fn(&Account) -> bool) -> Result<Option<Account>, ModuleError> {
+    /// Returns the first account in `/etc/passwd` or `/etc/group` whose line `is` accepts.
+    fn local(&mut self, kind: Kind, is: impl Fn(&str) -> bool) -> Result<Option<Account>, ModuleError> {
         let path = Path::new("/etc").join(kind.database());
         let text = self.host.files().read_now(&path)?.unwrap_or_default();
-        Ok(String::from_utf8_lossy(&text).lines().filter_map(|line| kind.parse(line)).find(is))
+        Ok(String::from_utf8_lossy(&text).lines().filter(|line| is(line)).find_map(|line| kind.parse(line)))
     }
 
     /// Asks the host's name service, if it has more than files.

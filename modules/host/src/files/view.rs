@@ -81,18 +81,22 @@ impl Files<'_> {
     pub(crate) fn read_now(&mut self, path: &Path) -> Result<Option<Vec<u8>>, ModuleError> {
         let at = self.resolve(path, true)?;
         match self.look(&at)? {
-            Some(stat) => self.content_of(path, &stat).map(|content| Some(content.into_vec())),
+            Some(stat) => self.content_at(path, &at, &stat).map(|content| Some(content.into_vec())),
             None => Ok(None),
         }
     }
 
     fn content_of(&mut self, path: &Path, stat: &Stat) -> Result<LargeContent, ModuleError> {
+        self.content_at(path, &self.resolve(path, true)?, stat)
+    }
+
+    /// The content of the file `at`, which is `path` without links on the way.
+    fn content_at(&mut self, path: &Path, at: &Path, stat: &Stat) -> Result<LargeContent, ModuleError> {
         require_file(path, stat)?;
-        let at = self.resolve(path, true)?;
-        if let Some(known) = self.known_part(&at)? {
+        if let Some(known) = self.known_part(at)? {
             return Ok(known);
         }
-        match self.planned(&at) {
+        match self.planned(at) {
             Some(NodeKind::File(bytes)) => return Ok(bytes.clone()),
             Some(NodeKind::Sent { hash, size }) => {
                 let (hash, size) = (hash.clone(), *size);
@@ -101,8 +105,8 @@ impl Files<'_> {
             _ => {}
         }
         let content = match stat.size <= HELD as u64 {
-            true => self.host.kept.of::<Seen>().read(&at).map(LargeContent::from),
-            false => system::open(&at).and_then(LargeContent::read),
+            true => self.host.kept.of::<Seen>().read(at).map(LargeContent::from),
+            false => system::open(at).and_then(LargeContent::read),
         };
         content.map_err(|e| failed("read", path, &e))
     }

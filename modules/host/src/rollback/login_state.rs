@@ -99,7 +99,7 @@ impl LoginState {
         let account = |name: &str| Some((name.to_owned(), host.keep_account(name).ok()??));
         let accounts = match databases == last.databases {
             true => last.accounts.clone(),
-            false => [entrance.user, "root"].into_iter().filter_map(account).collect(),
+            false => [entrance.user].into_iter().filter(|user| *user != "root").chain(["root"]).filter_map(account).collect(),
         };
         LoginState { paths, accounts, databases, listens: listens(entrance.port), rules: rules() }
     }

@@ -1,6 +1,5 @@
 //! Reads /var/lib/dpkg/status and what apt-get prints.
 
-use super::control::field;
 use crate::packages::apt::STATUS;
 use crate::packages::repair::{JOURNAL, journal};
 use crate::packages::{Packages, Step, without_architecture};
@@ -36,20 +35,57 @@ pub(in crate::packages) struct Installed {
     pub(in crate::packages) unfinished: Vec<(String, String)>,
 }
 
+/// The fields that matter of one paragraph in dpkg's status file.
+#[derive(Default)]
+struct Record<'a> {
+    name: &'a str,
+    status: &'a str,
+    version: &'a str,
+    arch: &'a str,
+    provides: &'a str,
+}
+
+impl Record<'_> {
+    /// Reads all paragraphs that name a package.
+    fn all(text: &str) -> Vec<Record<'_>> {
+        let (mut all, mut record) = (Vec::new(), Record::default());
+        for line in text.lines().chain([""]) {
+            // Most lines are of other fields, which their first letter tells sooner than a search for the colon.
+            let (field, place) = match line.as_bytes() {
+                [] => {
+                    all.extend(Some(std::mem::take(&mut record)).filter(|record| !record.name.is_empty()));
+                    continue;
+                }
+                [b'P', b'a', ..] => ("Package:", &mut record.name),
+                [b'P', ..] => ("Provides:", &mut record.provides),
+                [b'S', ..] => ("Status:", &mut record.status),
+                [b'V', ..] => ("Version:", &mut record.version),
+                [b'A', ..] => ("Architecture:", &mut record.arch),
+                _ => continue,
+            };
+            if let Some(value) = line.strip_prefix(field) {
+                *place = value.trim();
+            }
+        }
+        all
+    }
+}
+
 impl Installed {
     /// Reads dpkg's status file.
     pub(in crate::packages) fn parse(text: &str) -> Installed {
-        let is_dpkg = |paragraph: &&str| paragraph.starts_with("Package: dpkg\n") && !field(paragraph, "Status").ends_with(" config-files");
-        let native = text.split("\n\n").find(is_dpkg).map(|paragraph| field(paragraph, "Architecture"));
-        let mut found = Installed { native: native.filter(|native| !native.is_empty()), ..Installed::default() };
-        text.split("\n\n").for_each(|paragraph| found.take(paragraph, false));
+        let records = Record::all(text);
+        let dpkg = records.iter().find(|record| record.name == "dpkg" && !record.status.ends_with(" config-files"));
+        let native = dpkg.map(|dpkg| dpkg.arch.to_owned()).filter(|native| !native.is_empty());
+        let mut found = Installed { native, ..Installed::default() };
+        records.into_iter().for_each(|record| found.take(record, false));
         found
     }
 
     /// Applies the entries of dpkg's journal, which an interrupted dpkg had not yet written to its status file.
     pub(in crate::packages) fn amend(&mut self, journal: &str) {
         let paragraphs = journal.split("\nPackage: ").map(|rest| format!("Package: {}", rest.trim_start_matches("Package: ")));
-        paragraphs.for_each(|paragraph| self.take(&paragraph, true));
+        paragraphs.for_each(|paragraph| Record::all(&paragraph).into_iter().for_each(|record| self.take(record, true)));
     }
 
     /// Returns what dpkg knows once these packages, each by apt's name, have such a paragraph, or are gone.
@@ -61,7 +97,7 @@ impl Installed {
         after.unfinished.retain(|(name, _)| !names.contains(name));
         after.providers.retain(|(name, _)| !names.contains(name));
         after.provided = after.providers.iter().flat_map(|(_, provided)| provided.clone()).collect();
-        changes.filter_map(|(_, paragraph)| paragraph).for_each(|paragraph| after.take(paragraph, false));
+        changes.filter_map(|(_, paragraph)| paragraph).flat_map(Record::all).for_each(|record| after.take(record, false));
         after
     }
 
@@ -96,54 +132,38 @@ impl Installed {
             .collect()
     }
 
-    /// Records one package's paragraph of dpkg's status file. With `again`, it replaces what was recorded of that package.
-    fn take(&mut self, paragraph: &str, again: bool) {
-        {
-            let found = self;
-            let [mut name, mut status, mut version, mut arch, mut provides] = [""; 5];
-            for line in paragraph.lines().filter(|line| !line.starts_with(' ')) {
-                let Some((field, value)) = line.split_once(':') else { continue };
-                let place = match field {
-                    "Package" => &mut name,
-                    "Status" => &mut status,
-                    "Version" => &mut version,
-                    "Architecture" => &mut arch,
-                    "Provides" => &mut provides,
-                    _ => continue,
-                };
-                *place = value.trim();
-            }
-            let (bare, full) = (name, format!("{name}:{arch}"));
-            let name = found.name_of(&full);
-            if name != bare {
-                found.foreign.insert(bare.to_owned());
-            }
-            if again {
-                found.versions.remove(name);
-                found.versions.remove(&full);
-                found.configured.remove(name);
-                found.unfinished.retain(|(known, _)| known != name);
-            }
-            if status.ends_with(" config-files") {
-                found.configured.insert(name.to_string());
-            }
-            if UNFINISHED.iter().any(|state| status.ends_with(state)) {
-                found.unfinished.push((name.to_string(), version.to_string()));
-            }
-            if !status.ends_with(" installed") {
-                return;
-            }
-            if status.starts_with("hold ") {
-                found.held.insert(name.to_string());
-            }
-            if !arch.is_empty() {
-                found.versions.insert(full.clone(), version.to_string());
-            }
-            found.versions.insert(name.to_string(), version.to_string());
-            let provides: Vec<String> = provides.split(',').filter_map(|p| p.split_whitespace().next().map(str::to_string)).collect();
-            found.provided.extend(provides.iter().cloned());
-            found.providers.extend((!provides.is_empty()).then_some((full, provides)));
+    /// Takes note of one package. With `again`, it replaces what was noted of that package.
+    fn take(&mut self, Record { name, status, version, arch, provides }: Record<'_>, again: bool) {
+        let (bare, full) = (name, format!("{name}:{arch}"));
+        let name = self.name_of(&full);
+        if name != bare {
+            self.foreign.insert(bare.to_owned());
         }
+        if again {
+            self.versions.remove(name);
+            self.versions.remove(&full);
+            self.configured.remove(name);
+            self.unfinished.retain(|(known, _)| known != name);
+        }
+        if status.ends_with(" config-files") {
+            self.configured.insert(name.to_string());
+        }
+        if UNFINISHED.iter().any(|state| status.ends_with(state)) {
+            self.unfinished.push((name.to_string(), version.to_string()));
+        }
+        if !status.ends_with(" installed") {
+            return;
+        }
+        if status.starts_with("hold ") {
+            self.held.insert(name.to_string());
+        }
+        if !arch.is_empty() {
+            self.versions.insert(full.clone(), version.to_string());
+        }
+        self.versions.insert(name.to_string(), version.to_string());
+        let provides: Vec<String> = provides.split(',').filter_map(|p| p.split_whitespace().next().map(str::to_string)).collect();
+        self.provided.extend(provides.iter().cloned());
+        self.providers.extend((!provides.is_empty()).then_some((full, provides)));
     }
 }
 
@@ -166,7 +186,8 @@ impl Packages<'_> {
         }
         let text =
             std::fs::read(STATUS).map_err(|e| Failure::new(format!("cannot read {STATUS}: {e}")).hint("is this a Debian-like host?"))?;
-        let mut installed = Installed::parse(&String::from_utf8_lossy(&text));
+        // Checking text is many times faster than mending it, which hardly any file needs.
+        let mut installed = Installed::parse(&str::from_utf8(&text).map_or_else(|_| String::from_utf8_lossy(&text), Into::into));
         let journal = journal();
         installed.amend(&journal);
         let installed = Arc::new(installed);

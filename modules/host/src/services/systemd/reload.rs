@@ -10,7 +10,7 @@ use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, Stat, statat};
 use std::ffi::CStr;
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -157,36 +157,44 @@ impl Look {
     /// Whether a folder, and all below it, was last changed before the time; links are followed.
     fn is_older(&mut self, folder: &Path) -> bool {
         let Ok(opened) = open(CWD, folder) else { return false };
-        rustix::fs::fstat(&opened).is_ok_and(|own| changed(&own) < self.time) && self.holds_older(&opened, 0)
+        rustix::fs::fstat(&opened).is_ok_and(|own| changed(&own) < self.time) && self.holds_older(opened, 0)
     }
 
     /// Returns true if everything in an open folder, recursively, was last changed before `self.time`.
-    fn holds_older(&mut self, folder: &OwnedFd, depth: u32) -> bool {
-        let Ok(entries) = Dir::read_from(folder) else { return false };
-        let names = entries.filter(|entry| !entry.as_ref().is_ok_and(|entry| [c".", c".."].contains(&entry.file_name())));
-        names.into_iter().all(|entry| entry.is_ok_and(|entry| self.is_entry_older(folder, entry.file_name(), depth + 1)))
+    fn holds_older(&mut self, folder: OwnedFd, depth: u32) -> bool {
+        let Ok(mut listing) = Dir::new(folder) else { return false };
+        let entries = listing.by_ref().filter(|entry| !entry.as_ref().is_ok_and(|entry| [c".", c".."].contains(&entry.file_name())));
+        let (Ok(entries), Ok(folder)) = (entries.take(self.left + 1).collect::<Result<Vec<_>, _>>(), listing.fd()) else { return false };
+        entries.iter().all(|entry| self.is_entry_older(folder, entry.file_name(), depth + 1))
     }
 
-    /// Returns true if the entry `name`, its link target and all below it were last changed before `self.time`; false too if the search
-    /// limits are hit. It takes an open folder so that paths are not resolved from the root each time.
-    fn is_entry_older(&mut self, folder: &OwnedFd, name: &CStr, depth: u32) -> bool {
-        let Ok(own) = statat(folder, name, AtFlags::SYMLINK_NOFOLLOW) else { return true };
-        if self.left == 0 || depth > 12 || changed(&own) >= self.time {
+    /// Returns true if an entry of a folder, or what it leads to, and all below it were last changed before `self.time`; false too if the
+    /// search limits are hit. It takes an open folder so that paths are not resolved from the root each time.
+    ///
+    /// A link's own time is not looked at: it cannot be changed, only replaced, which changes its folder.
+    fn is_entry_older(&mut self, folder: BorrowedFd<'_>, name: &CStr, depth: u32) -> bool {
+        if self.left == 0 || depth > 12 {
             return false;
         }
         self.left -= 1;
-        let is_link = FileType::from_raw_mode(own.st_mode) == FileType::Symlink;
-        let target = if is_link { statat(folder, name, AtFlags::empty()) } else { Ok(own) };
         // A link to nowhere, or to /dev/null, says all it has to say itself.
-        let Ok(target) = target else { return true };
+        let Ok(target) = statat(folder, name, AtFlags::empty()) else { return true };
         match FileType::from_raw_mode(target.st_mode) {
             _ if device_of(&target) == self.shown => true,
             FileType::Directory if self.aside.contains(&(device_of(&target), target.st_ino)) => true,
+            FileType::Directory if holds_only_names(name.to_bytes()) => changed(&target) < self.time,
             FileType::RegularFile => changed(&target) < self.time,
-            FileType::Directory => changed(&target) < self.time && open(folder, name).is_ok_and(|opened| self.holds_older(&opened, depth)),
+            FileType::Directory => changed(&target) < self.time && open(folder, name).is_ok_and(|opened| self.holds_older(opened, depth)),
             _ => true,
         }
     }
+}
+
+/// Returns true for a folder of links of which only the names are read, so that its own time tells all: the dependencies of a unit
+/// (systemd.unit(5)), and the scripts of a runlevel (systemd-sysv-generator(8)).
+fn holds_only_names(folder: &[u8]) -> bool {
+    let is_runlevel = matches!(folder, [b'r', b'c', b'0'..=b'6' | b'S', b'.', b'd']);
+    is_runlevel || [".wants", ".requires", ".upholds"].iter().any(|ending| folder.ends_with(ending.as_bytes()))
 }
 
 fn open(folder: impl AsFd, name: impl rustix::path::Arg) -> rustix::io::Result<OwnedFd> {
@@ -241,6 +249,20 @@ mod tests {
         pause();
         std::fs::remove_file(units.join("c.service")).unwrap();
         assert!(!unchanged(start), "something is gone");
+        pause();
+        let start = now();
+        assert!(unchanged(start - TICK));
+        pause();
+        std::os::unix::fs::symlink("/dev/null", dir.path().join("new")).unwrap();
+        std::fs::rename(dir.path().join("new"), units.join("a.service.d/masked.conf")).unwrap();
+        assert!(!unchanged(start), "a link to something old has come");
+        std::fs::create_dir(units.join("b.target.wants")).unwrap();
+        pause();
+        let start = now();
+        assert!(unchanged(start - TICK));
+        pause();
+        std::os::unix::fs::symlink("../a.service", units.join("b.target.wants/a.service")).unwrap();
+        assert!(!unchanged(start), "a unit is enabled");
     }
 
     #[test]
