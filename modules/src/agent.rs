@@ -10,6 +10,7 @@ mod core_modules;
 pub(crate) mod disturb;
 mod ending;
 mod handover;
+mod output;
 mod panics;
 mod runner;
 pub mod undo;
@@ -26,6 +27,7 @@ use host::processes::command::{Children, scope};
 use host::rollback;
 use host::state::{leftovers, pending_handlers, run_lock, store};
 use host::{Blobs, Host};
+use output::{Output, Unbuffered};
 use protocol::messages;
 use protocol::messages::{FULL_AGENT, FromAgent, LockAnswer, RunIdentity, ToAgent};
 use protocol::outcome::Failure;
@@ -49,7 +51,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 pub fn main(claim: Option<&str>) -> ExitCode {
     scope::allow();
     ending::listen();
-    ended(serve(claim.and_then(RunIdentity::of_word), io::stdin(), io::stdout()))
+    ended(serve(claim.and_then(RunIdentity::of_word), io::stdin(), Unbuffered))
 }
 
 /// Runs the core agent, which is [`main`] with only the most used modules. When another one is asked for, the full agent is fetched and
@@ -60,7 +62,7 @@ pub fn main_of_core(claim: Option<&str>) -> ExitCode {
     let start = Start::Core(claim.and_then(RunIdentity::of_word));
     // Without a buffer: what was read ahead would be lost to the full agent.
     let input = io::stdin().as_fd().try_clone_to_owned().map(File::from);
-    ended(input.and_then(|input| serve_modules(CORE, start, input, io::stdout(), panics::END_ALL)))
+    ended(input.and_then(|input| serve_modules(CORE, start, input, Unbuffered, panics::END_ALL)))
 }
 
 /// Runs the full agent in a process that was the core agent, resuming from the state that it left in the file descriptor `descriptor`.
@@ -68,7 +70,7 @@ pub fn take_over(descriptor: &str) -> ExitCode {
     scope::allow();
     let handover = Handover::read(descriptor);
     ending::listen();
-    let serve = |handover| serve_modules(FULL, Start::After(Box::new(handover)), io::stdin(), io::stdout(), panics::END_ALL);
+    let serve = |handover| serve_modules(FULL, Start::After(Box::new(handover)), io::stdin(), Unbuffered, panics::END_ALL);
     ended(handover.and_then(serve))
 }
 
@@ -157,7 +159,7 @@ fn serve_modules(
         }
     });
     let runner = thread::spawn(move || run_all((find, full), host, (&user, progress), &jobs, &to_main, &held));
-    let end = answer_all(&mut output, &events, &children);
+    let end = answer_all(&mut Output::new(output), &events, &children);
     if children.end() {
         // Half of it would be worse than none: what came of it is written down for the next run, which waits until then.
         run_lock::finish();
@@ -208,7 +210,9 @@ enum Event {
     Panicked(String),
     /// To be told to `engine`.
     Say(Box<FromAgent>),
-    /// The same, for one who waits until it is written: more would only take memory.
+    /// The same for a module's response that may wait a moment for the next one.
+    SaySoon(Box<FromAgent>),
+    /// As `Say`, for one who waits until it is written: more would only take memory.
     SayNow(Box<FromAgent>, SyncSender<()>),
     /// The full agent has arrived, and is to take the place of this one.
     HandOver(Successor, Box<Handover>),
@@ -312,11 +316,13 @@ pub fn work_off(input: impl Read) -> io::Result<()> {
 
 /// Writes the other threads' messages to the controller until the agent stops, loses the connection or hands over. Fails if a module panics
 /// or overruns its timeout by `PATIENCE`.
-fn answer_all(output: &mut impl Write, events: &Receiver<Event>, children: &Children) -> io::Result<()> {
+fn answer_all(output: &mut Output<impl Write>, events: &Receiver<Event>, children: &Children) -> io::Result<()> {
     let mut running: Option<AtWork> = None;
     loop {
-        let event = match running.as_ref().and_then(|at_work| Some((at_work.limit?, at_work.since))) {
-            Some((limit, since)) => events.recv_timeout((limit + PATIENCE).saturating_sub(since.elapsed())),
+        let due = output.due().map(|due| due.saturating_duration_since(Instant::now()));
+        let overrun = || running.as_ref().and_then(|at_work| Some((at_work.limit? + PATIENCE).saturating_sub(at_work.since.elapsed())));
+        let event = match due.or_else(overrun) {
+            Some(left) => events.recv_timeout(left),
             None => events.recv().map_err(|_| RecvTimeoutError::Disconnected),
         };
         match event {
@@ -325,15 +331,23 @@ fn answer_all(output: &mut impl Write, events: &Receiver<Event>, children: &Chil
                 if matches!(*message, FromAgent::Done(_)) {
                     running = None;
                 }
-                say(output, *message)?;
+                output.say(*message)?;
             }
+            Ok(Event::SaySoon(response)) => {
+                running = None;
+                output.say_soon(*response)?;
+            }
+            Err(RecvTimeoutError::Timeout) if due.is_some() => output.flush()?,
             Ok(Event::SayNow(message, written)) => {
-                say(output, *message)?;
+                output.say(*message)?;
                 // Nobody waits any more where the module has ended.
                 let _ = written.send(());
             }
-            Ok(Event::HandOver(successor, handover)) => return Err(successor.start(&handover)),
-            Ok(Event::Stopped) => return Ok(()),
+            Ok(Event::HandOver(successor, handover)) => {
+                output.flush()?;
+                return Err(successor.start(&handover));
+            }
+            Ok(Event::Stopped) => return output.flush(),
             Ok(Event::Lost(error)) => {
                 if !ending::is_told() {
                     rollback::access::left();
@@ -361,26 +375,10 @@ fn answer_all(output: &mut impl Write, events: &Receiver<Event>, children: &Chil
 }
 
 /// Tells the controller that the agent is ending and that the request `id` has failed; for a module that cannot be stopped otherwise.
-fn give_up(output: &mut impl Write, id: u64, why: Failure) -> io::Result<()> {
+fn give_up(output: &mut Output<impl Write>, id: u64, why: Failure) -> io::Result<()> {
     // First of all, so that nobody asks this agent for what comes next.
-    say(output, FromAgent::BreaksOff)?;
-    say(output, FromAgent::Done(failed(id, why, Vec::new())))
-}
-
-/// Writes a message as a frame. A module's response that is too large is replaced by a failure that says so.
-fn say(output: &mut impl Write, message: FromAgent) -> io::Result<()> {
-    match (messages::encode(&message), message) {
-        (Ok(frame), _) => output.write_all(&frame).and_then(|()| output.flush()),
-        (Err(error), FromAgent::Done(response)) if error.kind() == io::ErrorKind::InvalidData => {
-            let failure = Failure::new(format!("the module's answer is too large to send: {error}"))
-                .hint("what was changed stays changed; let the command write its output to a file instead");
-            let (id, changes) = (response.id, response.changes);
-            messages::encode(&FromAgent::Done(failed(id, failure.clone(), changes)))
-                .or_else(|_| messages::encode(&FromAgent::Done(failed(id, failure, Vec::new()))))
-                .and_then(|frame| output.write_all(&frame).and_then(|()| output.flush()))
-        }
-        (Err(error), _) => Err(error),
-    }
+    output.say(FromAgent::BreaksOff)?;
+    output.say(FromAgent::Done(failed(id, why, Vec::new())))
 }
 
 /// Keeps the C library's name service to plain files and DNS. Call it first thing in `main`, before any thread or lookup:

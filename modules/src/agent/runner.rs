@@ -33,6 +33,16 @@ fn is_refused(request: &Request, failed: Option<QueuePosition>, held: &AtomicBoo
     request.turn.is_some_and(|turn| turn.ahead && (unforeseen(turn) || held.load(Ordering::Relaxed)))
 }
 
+/// Modules that only work on files. They are over within moments, and leave the connection alone.
+const OF_FILES: [&str; 6] = ["blockinfile", "copy", "file", "lineinfile", "replace", "stat"];
+
+/// Whether a response may wait for that of the `next` job. Changes and failures are told at once. So is all before a task that may cut the
+/// connection, or else `engine` would blame the earlier task.
+pub(super) fn may_wait(response: &Response, live: bool, next: Option<&ToAgent>) -> bool {
+    let is_harmless = matches!(next, Some(ToAgent::Run(next)) if !next.live || OF_FILES.contains(&next.module.as_str()));
+    is_harmless && matches!(response.status, Status::Done) && (!live || response.changes.is_empty())
+}
+
 /// Does what arrives, in order, until the connection ends or the full agent takes over. `full` is how a core agent gets that one.
 pub(super) fn run_all(
     (find, full): (Find, Option<FullAgent>),
@@ -91,7 +101,7 @@ pub(super) fn run_all(
             ToAgent::Run(request) => {
                 let limit = (request.timeout > 0).then(|| Duration::from_secs(request.timeout));
                 let _ = events.send(Event::Began(AtWork { id: request.id, module: request.module.clone(), limit, since: Instant::now() }));
-                let turn = request.turn;
+                let (turn, live) = (request.turn, request.live);
                 if let Some(folder) = &request.folder {
                     // Another user may not be allowed in: they stay where they are.
                     let _ = std::env::set_current_dir(folder);
@@ -115,7 +125,11 @@ pub(super) fn run_all(
                     }
                     failed = turn.or(failed);
                 }
-                Event::say(FromAgent::Done(response))
+                waiting.extend(jobs.try_iter());
+                match may_wait(&response, live, waiting.front()) {
+                    true => Event::SaySoon(Box::new(FromAgent::Done(response))),
+                    false => Event::say(FromAgent::Done(response)),
+                }
             }
             ToAgent::Close { run, well } => {
                 let (seen, undone) = (log.declared(&run), std::mem::take(&mut log.undone));

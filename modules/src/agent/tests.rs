@@ -35,6 +35,10 @@ fn find(name: &str) -> Option<&'static Module> {
             let line = args.get("line").map(Value::to_string).unwrap_or_default();
             Ok(Outcome::new().with("said", host.execute(&Command::new(["sh", "-c", &line]))?.map(|o| o.text())))
         }),
+        module("look", |args, host| {
+            host.query(&Command::new(["sh", "-c", &args.get("line").map(Value::to_string).unwrap_or_default()]))?;
+            Ok(Outcome::new())
+        }),
         module("put", |args, host| {
             let text = |name: &str| args.get(name).map(Value::to_string).unwrap_or_default();
             let desired = Desired { entry: Some(Entry::File(Content::Blob(text("hash")))), ..Desired::default() };
@@ -126,6 +130,66 @@ impl Engine {
         self.tell(&ToAgent::Stop);
         self.agent.join().expect("no panic").expect("a clean end");
     }
+}
+
+#[test]
+fn answers_that_follow_each_other_leave_in_one_write() {
+    struct Writes(Vec<Vec<u8>>);
+    impl Write for Writes {
+        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+            self.0.push(bytes.to_vec());
+            Ok(bytes.len())
+        }
+        fn flush(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+    let done = |id| Box::new(FromAgent::Done(Response { id, ..Response::default() }));
+    let (to_main, events) = channel();
+    for event in [Event::SaySoon(done(1)), Event::SaySoon(done(2)), Event::Say(done(3)), Event::SaySoon(done(4)), Event::Stopped] {
+        to_main.send(event).expect("sent");
+    }
+    let mut writes = Writes(Vec::new());
+    answer_all(&mut Output::new(&mut writes), &events, &Children::default()).expect("a clean end");
+    let frames = |ids: &[u64]| ids.iter().flat_map(|id| messages::encode(&done(*id)).expect("a frame")).collect::<Vec<u8>>();
+    assert_eq!(writes.0, [frames(&[1, 2, 3]), frames(&[4])]);
+}
+
+#[test]
+fn no_answer_waits_that_tells_of_a_change_or_comes_before_a_program() {
+    let next = |module: &str, live| ToAgent::Run(Box::new(Request { module: module.into(), live, ..Request::default() }));
+    let (quiet, file) = (Response::default(), next("file", true));
+    let change = protocol::change::Change::new(protocol::change::Action::Create, "file", "/a");
+    let changed = Response { changes: vec![change], ..Response::default() };
+    assert!(runner::may_wait(&quiet, true, Some(&file)) && runner::may_wait(&changed, false, Some(&next("shell", false))));
+    for (response, next) in [
+        (&changed, Some(&file)),
+        (&failed(1, Failure::new("no"), Vec::new()), Some(&file)),
+        (&quiet, Some(&next("shell", true))),
+        (&quiet, Some(&ToAgent::Stop)),
+        (&quiet, None),
+    ] {
+        assert!(!runner::may_wait(response, true, next), "{response:?} {next:?}");
+    }
+}
+
+#[test]
+fn an_answer_does_not_wait_for_a_slow_task_behind_it() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let [sent, heard] = ["sent", "heard"].map(|name| folder.path().join(name));
+    let awaiting = |file: &Path| format!("until [ -e {} ]; do sleep 0.01; done", file.display());
+    let mut engine = Engine::start();
+    // The first task keeps the agent busy until the others have arrived.
+    engine.ask("sh", &[("line", &awaiting(&sent))], true, 20);
+    engine.ask("echo", &[("word", "quick")], true, 0);
+    // Modules of a plan may be slow, too.
+    engine.ask("look", &[("line", &awaiting(&heard))], false, 20);
+    std::fs::write(&sent, "").expect("written");
+    engine.done();
+    assert_eq!(engine.done().returns.get("word"), Some(&Value::str("quick")));
+    std::fs::write(&heard, "").expect("written");
+    assert!(matches!(engine.done().status, Status::Done));
+    engine.stop();
 }
 
 #[test]
