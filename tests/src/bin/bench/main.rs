@@ -1,6 +1,7 @@
 //! Times engine, ansible-core, mitogen and pyinfra at the same work on the same fresh hosts, and prints the ratios.
 
 mod connections;
+mod earlier;
 mod fleet;
 mod folders;
 mod install;
@@ -43,6 +44,11 @@ struct Cli {
 enum Other {
     /// Reach a fresh host over a slow link: what has to arrive before the first task runs
     Contact,
+    /// Time the usual tasks and a plan for 1,500 hosts: against an earlier build of engine
+    Earlier {
+        /// That build
+        program: PathBuf,
+    },
     /// Read a large inventory, and half of it: against ansible-inventory
     Inventory {
         /// How many hosts
@@ -127,6 +133,7 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
     let rows = match &cli.other {
         None => usual::measure(cli.hosts, cli.rounds, &cli.against, &peers::installed()?),
         Some(Other::Contact) => contact::measure(cli.rounds),
+        Some(Other::Earlier { program }) => earlier::measure(program, cli.rounds),
         Some(Other::Inventory { hosts, program }) => {
             let program = program.clone().map_or_else(|| peers::installed().map(|programs| programs.join("ansible-inventory")), Ok)?;
             inventory::measure(*hosts, &program, cli.rounds)

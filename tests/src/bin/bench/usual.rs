@@ -15,6 +15,9 @@ const LEAST: &str = "ssh host true";
 /// The same work as a shell script, written for it alone.
 const BY_HAND: &str = "by hand";
 
+/// What the peers need on the hosts.
+pub(super) const PYTHON: [&str; 2] = ["python3", "python3-apt"];
+
 /// How long an apply without changes may take, in times of `ssh host true`.
 const OF_SSH: [(&str, f64); 2] = [(OWN, 0.3), ("engine, anew", 1.25)];
 
@@ -23,7 +26,7 @@ const OF_OWN: [(&str, [f64; 2]); 4] =
     [("ansible-core", [10.0, 40.0]), ("mitogen", [3.0, 15.0]), ("pyinfra", [2.0, 4.0]), (BY_HAND, [0.8, 2.0])];
 
 /// One of the programs: its name, and how it is started in `benchmark/`.
-struct Contender {
+pub(super) struct Contender {
     name: &'static str,
     line: Vec<String>,
     env: Vec<(&'static str, String)>,
@@ -33,8 +36,7 @@ struct Contender {
 
 /// Applies the same work twice by each program, in turn; of several rounds the median counts.
 pub(super) fn measure(count: usize, rounds: usize, against: &[String], programs: &Path) -> Result<Vec<Row>, Failure> {
-    // The peers need Python on the hosts.
-    let hosts = Hosts::start_with(count, &["python3", "python3-apt"])?;
+    let hosts = Hosts::start_with(count, &PYTHON)?;
     let home = hosts.folder().join("home");
     std::fs::create_dir_all(&home)?;
     let mut contenders = contenders(&hosts, programs)?;
@@ -45,11 +47,7 @@ pub(super) fn measure(count: usize, rounds: usize, against: &[String], programs:
         for (contender, costs) in contenders.iter().zip(&mut costs) {
             hosts.reset()?;
             for (again, costs) in costs.iter_mut().enumerate() {
-                let (cost, said) = time(contender, &hosts, &home)?;
-                // Speed by leaving something undone does not count.
-                if again == 1 && (contender.restless)(&said) {
-                    return Err(format!("{} still changes something when it runs again:\n{said}", contender.name).into());
-                }
+                let cost = time(contender, &hosts, &home, again == 1)?;
                 note(["first apply", "again"][again], contender.name, cost.seconds);
                 costs.push(cost);
             }
@@ -76,6 +74,16 @@ pub(super) fn measure(count: usize, rounds: usize, against: &[String], programs:
     Ok(contenders.iter().zip(&medians).map(row).collect())
 }
 
+/// A build of the program with the connections that it has kept, and connecting anew.
+pub(super) fn engines(hosts: &Hosts, engine: &Path) -> [Contender; 2] {
+    let inventory = hosts.folder().join("inventory.yaml");
+    let own = [&engine.to_string_lossy(), "apply", "--yes", "-i", &inventory.to_string_lossy(), "site.yaml"].map(str::to_owned);
+    // Without their sockets, the connections that stand are not found.
+    let anew = ["sh", "-c", "rm -rf ~/.cache/engine/ssh; exec \"$@\"", "sh"].map(str::to_owned);
+    let contender = |name, line| Contender { name, line, env: Vec::new(), restless: |said| !said.contains("no changes") };
+    [contender(OWN, own.to_vec()), contender("engine, anew", [&anew[..], &own].concat())]
+}
+
 fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure> {
     let inventory = hosts.folder().join("inventory.yaml");
     let shown = |path: &Path| path.to_string_lossy().into_owned();
@@ -92,16 +100,10 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
         let last = hosts.count() - 1;
         format!("for i in $(seq 0 {last}); do ssh -F {} -o ControlPath=none node-$i {command} || echo failed & done; wait", shown(&config))
     };
-    let own: Vec<String> = line(shown(&built("engine")), &["apply", "--yes", "-i", &shown(&inventory), "site.yaml"]);
+    let [own, anew] = engines(hosts, &built("engine"));
     Ok(vec![
-        Contender { name: OWN, line: own.clone(), env: Vec::new(), restless: |said| !said.contains("no changes") },
-        Contender {
-            name: "engine, anew",
-            // Without their sockets, the connections that stand are not found.
-            line: line("sh".into(), &["-c", &format!("rm -rf ~/.cache/engine/ssh; exec {}", own.join(" "))]),
-            env: Vec::new(),
-            restless: |said| !said.contains("no changes"),
-        },
+        own,
+        anew,
         // The least that anything over ssh can take, and the least that this work can.
         Contender { name: LEAST, line: line("sh".into(), &["-c", &each("true")]), env: Vec::new(), restless: |said| !said.is_empty() },
         Contender {
@@ -121,8 +123,8 @@ fn contenders(hosts: &Hosts, programs: &Path) -> Result<Vec<Contender>, Failure>
     ])
 }
 
-/// What one run takes, and what it says.
-fn time(contender: &Contender, hosts: &Hosts, home: &Path) -> Result<(Cost, String), Failure> {
+/// What one run takes. With `again`, it has to find nothing to change.
+pub(super) fn time(contender: &Contender, hosts: &Hosts, home: &Path, again: bool) -> Result<Cost, Failure> {
     let mut command = hosts.counted(&contender.line[0]);
     command.args(&contender.line[1..]).current_dir(repository().join("tests/benchmark")).env("HOME", home).stdin(Stdio::null());
     command.env("ANSIBLE_PIPELINING", "True").env("ANSIBLE_PYTHON_INTERPRETER", "/usr/bin/python3");
@@ -131,8 +133,12 @@ fn time(contender: &Contender, hosts: &Hosts, home: &Path) -> Result<(Cost, Stri
     let output = command.output()?;
     let cost = Cost { seconds: start.elapsed().as_secs_f64(), worked: hosts.worked().saturating_sub(before).as_secs_f64() };
     let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
-    if output.status.success() {
-        return Ok((cost, said));
+    if !output.status.success() {
+        return Err(format!("{} failed:\n{said}", contender.name).into());
     }
-    Err(format!("{} failed:\n{said}", contender.name).into())
+    // Speed by leaving something undone does not count.
+    if again && (contender.restless)(&said) {
+        return Err(format!("{} still changes something when it runs again:\n{said}", contender.name).into());
+    }
+    Ok(cost)
 }

@@ -39,7 +39,7 @@ pub(crate) fn measure(hosts: usize) -> Result<Vec<Row>, Failure> {
     let (mut rows, mut first) = (Vec::new(), None);
     for count in [(hosts / 100).max(10), (hosts / 10).max(10), hosts] {
         inventories::write(folder.path(), count)?;
-        let (seconds, memory) = plan(folder.path())?;
+        let (seconds, memory) = plan(&built("engine"), folder.path())?;
         let each = seconds * 1000.0 / count as f64;
         let growth = each / *first.get_or_insert(each);
         // What every run takes, however few hosts there are, is not what is measured.
@@ -56,7 +56,8 @@ pub(crate) fn measure(hosts: usize) -> Result<Vec<Row>, Failure> {
     Ok(rows)
 }
 
-fn playbook(folder: &Path) -> std::io::Result<()> {
+/// Writes the playbook and its template.
+pub(crate) fn playbook(folder: &Path) -> std::io::Result<()> {
     let mut text = String::from("- hosts: all\n  gather_facts: false\n  tasks:\n");
     for number in 0..TASKS {
         let kind = KINDS[number % KINDS.len()].replace("NUMBER", &number.to_string());
@@ -68,10 +69,10 @@ fn playbook(folder: &Path) -> std::io::Result<()> {
 }
 
 /// Seconds that a plan takes, and the KiB of memory that it has at most.
-fn plan(folder: &Path) -> Result<(f64, f64), Failure> {
+pub(crate) fn plan(engine: &Path, folder: &Path) -> Result<(f64, f64), Failure> {
     let said = folder.join("time");
     let mut command = Command::new("/usr/bin/time");
-    command.args(["-f", "%M", "-o"]).arg(&said).arg(built("engine"));
+    command.args(["-f", "%M", "-o"]).arg(&said).arg(engine);
     command.args(["plan", "-c", "socket", "-i", "hosts.yaml", "site.yaml", "-e"]);
     command.arg(format!("ansible_host={}/fleet", folder.display())).current_dir(folder).env("HOME", folder).stdin(Stdio::null());
     let started = Instant::now();
