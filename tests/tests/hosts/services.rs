@@ -107,3 +107,22 @@ fn ports_of_a_zone() {
     assert_eq!(ports("open"), "8080/tcp 8081/tcp\n8081/tcp\n");
     assert_eq!(ports("closed"), "8080/tcp\n\n");
 }
+
+#[test]
+fn systemd_is_asked_over_the_system_bus_which_is_not_started_for_that() {
+    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let site = Site::new(&hosts, SERVICE);
+    site.apply(&[]);
+    hosts.sh(
+        0,
+        "systemd-run -q --unit watch -p StandardOutput=file:/root/calls dbus-monitor --system; \
+         timeout 20 sh -c 'until grep -qs NameLost /root/calls; do sleep 0.05; done'; systemctl stop app",
+    );
+    site.apply(&[]);
+    assert_eq!(hosts.sh(0, "systemctl is-active app").trim(), "active");
+    hosts.sh(0, "timeout 20 sh -c 'until grep -q UnitFileState /root/calls; do sleep 0.05; done'");
+    // Its socket stays, by which the first client would start it.
+    hosts.sh(0, "systemctl stop watch app dbus.service; systemctl is-active dbus.socket");
+    site.apply(&[]);
+    assert_eq!(hosts.sh(0, "systemctl is-active app dbus.service || :").split_whitespace().collect::<Vec<_>>(), ["active", "inactive"]);
+}

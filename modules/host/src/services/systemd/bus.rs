@@ -1,45 +1,69 @@
-//! Asks systemd for single properties at the socket that it keeps for root, in the protocol of D-Bus: a hundredth of what a run of
-//! `systemctl` takes, which has systemd tell all that it knows.
+//! Asks systemd for single properties, in the protocol of the D-Bus Specification: a fraction of what a run of `systemctl` takes, which has
+//! systemd tell all that it knows.
+//!
+//! The way over the system bus is the faster one, since systemd sets up all its interfaces anew for each connection to its own socket. That
+//! one serves where the bus does not.
 
 use super::Unit;
 use std::io::{self, Read, Write};
 use std::os::unix::net::UnixStream;
+use std::path::Path;
 use std::time::Duration;
 
-const SOCKET: &str = "/run/systemd/private";
+/// The socket that systemd keeps for root.
+const PRIVATE: &str = "/run/systemd/private";
+const SYSTEM_BUS: &str = "/run/dbus/system_bus_socket";
+/// Links that systemd keeps while the bus runs. Without one, connecting would start the bus, or reach that of a container's host.
+const BUS_RUNS: [&str; 2] = ["/run/systemd/units/invocation:dbus.service", "/run/systemd/units/invocation:dbus-broker.service"];
 /// The manager's own object.
 pub(super) const MANAGER: &str = "/org/freedesktop/systemd1";
 /// Longer than systemd takes where a host is busy.
 const PATIENCE: Duration = Duration::from_secs(5);
+/// A bus that takes longer is left aside.
+const PATIENCE_WITH_BUS: Duration = Duration::from_secs(1);
 /// More than any property holds.
 const MOST: usize = 1 << 20;
 /// Kinds of messages.
 const RETURN: u8 = 2;
 const ERROR: u8 = 3;
+/// The flag that keeps a bus from starting whom a message is for.
+const NO_AUTO_START: u8 = 2;
 
-/// Reads the named properties of a systemd D-Bus object through the manager's private socket.
+/// Reads the named properties of a systemd D-Bus object; those that it does not have are empty.
 ///
 /// # Errors
 /// For other users than root, and where no systemd runs.
 pub(super) fn ask(object: &str, interface: &str, names: &[&str]) -> io::Result<Unit> {
-    let mut bus = Bus::greet(UnixStream::connect(SOCKET)?)?;
-    let mut told = Unit::default();
-    for name in names {
-        told.properties.insert((*name).to_string(), bus.property(object, interface, name)?);
-    }
-    Ok(told)
+    let has_bus = rustix::process::geteuid().is_root() && BUS_RUNS.iter().any(|link| Path::new(link).is_symlink());
+    ask_at(has_bus.then_some(Path::new(SYSTEM_BUS)), Path::new(PRIVATE), (object, interface), names)
 }
 
-/// A connection to the system's manager.
+/// Asks over the system `bus`, if there is one and it tells all; else at systemd's `private` socket.
+fn ask_at(bus: Option<&Path>, private: &Path, (object, interface): (&str, &str), names: &[&str]) -> io::Result<Unit> {
+    let over_bus = |socket| {
+        let mut bus = Bus::greet(UnixStream::connect(socket).ok()?, PATIENCE_WITH_BUS).ok()?;
+        bus.call(&hello()).ok()??;
+        // An error may be the bus's own, such as that systemd has left it, and says nothing of the property then.
+        names.iter().map(|name| Some(((*name).to_owned(), bus.property(object, interface, name).ok()??))).collect()
+    };
+    if let Some(properties) = bus.and_then(over_bus) {
+        return Ok(Unit { properties });
+    }
+    let mut manager = Bus::greet(UnixStream::connect(private)?, PATIENCE)?;
+    let properties = names.iter().map(|name| Ok(((*name).to_owned(), manager.property(object, interface, name)?.unwrap_or_default())));
+    Ok(Unit { properties: properties.collect::<io::Result<_>>()? })
+}
+
+/// A connection to the system's manager, or to the bus that leads there.
 struct Bus {
     stream: UnixStream,
 }
 
 impl Bus {
     /// Authenticates on a new D-Bus connection as the effective user.
-    fn greet(mut stream: UnixStream) -> io::Result<Bus> {
-        stream.set_read_timeout(Some(PATIENCE))?;
-        stream.set_write_timeout(Some(PATIENCE))?;
+    fn greet(mut stream: UnixStream, patience: Duration) -> io::Result<Bus> {
+        stream.set_read_timeout(Some(patience))?;
+        stream.set_write_timeout(Some(patience))?;
         let user = rustix::process::geteuid().as_raw().to_string();
         let user: String = user.bytes().map(|digit| format!("{digit:02x}")).collect();
         stream.write_all(format!("\0AUTH EXTERNAL {user}\r\nBEGIN\r\n").as_bytes())?;
@@ -52,11 +76,16 @@ impl Bus {
         if said.starts_with(b"OK") { Ok(Bus { stream }) } else { Err(io::Error::other("systemd refuses the connection")) }
     }
 
-    /// A property as `systemctl show` would print it, as far as texts, numbers, switches and lists of texts go; empty where the object does
-    /// not have it.
-    fn property(&mut self, object: &str, interface: &str, name: &str) -> io::Result<String> {
-        let interface = format!("org.freedesktop.systemd1.{interface}");
-        self.stream.write_all(&call(object, &interface, name))?;
+    /// A property as `systemctl show` would print it, as far as texts, numbers, switches and lists of texts go; `None` where the answer
+    /// is an error.
+    fn property(&mut self, object: &str, interface: &str, name: &str) -> io::Result<Option<String>> {
+        let body = self.call(&get(object, &format!("org.freedesktop.systemd1.{interface}"), name))?;
+        body.map(|body| text(&body).ok_or_else(|| io::Error::other("systemd's answer cannot be read"))).transpose()
+    }
+
+    /// Sends a call and returns the body of its answer; `None` for an error.
+    fn call(&mut self, message: &[u8]) -> io::Result<Option<Vec<u8>>> {
+        self.stream.write_all(message)?;
         loop {
             let mut head = [0; 16];
             self.stream.read_exact(&mut head)?;
@@ -68,8 +97,8 @@ impl Bus {
             let mut rest = vec![0; fields + body];
             self.stream.read_exact(&mut rest)?;
             match head[1] {
-                RETURN => return text(&rest[fields..]).ok_or_else(|| io::Error::other("systemd's answer cannot be read")),
-                ERROR => return Ok(String::new()),
+                RETURN => return Ok(Some(rest.split_off(fields))),
+                ERROR => return Ok(None),
                 // What it tells everybody.
                 _ => {}
             }
@@ -87,25 +116,29 @@ pub(super) fn unit(name: &str) -> String {
     format!("{MANAGER}/unit/{}", escaped.collect::<String>())
 }
 
-/// Encodes the D-Bus message that calls `Properties.Get` for one property.
-fn call(object: &str, interface: &str, name: &str) -> Vec<u8> {
+/// Encodes the call that a bus expects before any other.
+fn hello() -> Vec<u8> {
+    call("org.freedesktop.DBus", "/org/freedesktop/DBus", ("org.freedesktop.DBus", "Hello"), &[])
+}
+
+/// Encodes the call of `Properties.Get` for one property.
+fn get(object: &str, interface: &str, name: &str) -> Vec<u8> {
+    call("org.freedesktop.systemd1", object, ("org.freedesktop.DBus.Properties", "Get"), &[interface, name])
+}
+
+/// Encodes the call of a method whose arguments are texts.
+fn call(destination: &str, object: &str, (interface, method): (&str, &str), arguments: &[&str]) -> Vec<u8> {
     let mut fields = Vec::new();
-    for (code, kind, value) in [
-        (1, "o", object),
-        (2, "s", "org.freedesktop.DBus.Properties"),
-        (3, "s", "Get"),
-        (6, "s", "org.freedesktop.systemd1"),
-        (8, "g", "ss"),
-    ] {
+    let kinds = "s".repeat(arguments.len());
+    for (code, kind, value) in [(1, "o", object), (2, "s", interface), (3, "s", method), (6, "s", destination), (8, "g", &kinds)] {
         pad(&mut fields, 8);
         fields.push(code);
         signature(&mut fields, kind);
         if kind == "g" { signature(&mut fields, value) } else { string(&mut fields, value) }
     }
     let mut body = Vec::new();
-    string(&mut body, interface);
-    string(&mut body, name);
-    let mut message = vec![b'l', 1, 0, 1];
+    arguments.iter().for_each(|argument| string(&mut body, argument));
+    let mut message = vec![b'l', 1, NO_AUTO_START, 1];
     for number in [body.len(), 1, fields.len()] {
         message.extend((number as u32).to_le_bytes());
     }
@@ -185,32 +218,57 @@ mod tests {
         message
     }
 
+    /// Takes one connection at a socket, and gives these answers to its calls, each after a signal.
+    fn serve(socket: &Path, answers: Vec<(u8, Vec<u8>)>) -> std::thread::JoinHandle<()> {
+        let listener = std::os::unix::net::UnixListener::bind(socket).unwrap();
+        std::thread::spawn(move || {
+            let (mut stream, mut heard) = (listener.accept().unwrap().0, [0; 512]);
+            let greeting = stream.read(&mut heard).unwrap();
+            assert!(heard[..greeting].starts_with(b"\0AUTH EXTERNAL 3"), "{heard:?}");
+            stream.write_all(b"OK 0123\r\n").unwrap();
+            for (kind, body) in answers {
+                let length = stream.read(&mut heard).unwrap();
+                assert!(heard[..length].starts_with(b"l\x01"), "a call");
+                stream.write_all(&[answer(4, b"a signal"), answer(kind, &body)].concat()).unwrap();
+            }
+        })
+    }
+
+    fn word(text: &str) -> (u8, Vec<u8>) {
+        let mut body = vec![1, b's', 0];
+        string(&mut body, text);
+        (RETURN, body)
+    }
+
     #[test]
     fn properties_are_asked_one_by_one() {
-        let (own, mut systemd) = UnixStream::pair().unwrap();
-        let told = std::thread::spawn(move || {
-            let mut heard = [0; 512];
-            let greeting = systemd.read(&mut heard).unwrap();
-            assert!(heard[..greeting].starts_with(b"\0AUTH EXTERNAL 3"), "{heard:?}");
-            systemd.write_all(b"OK 0123\r\n").unwrap();
-            let mut list = vec![2, b'a', b's', 0];
-            list.extend(19u32.to_le_bytes());
-            string(&mut list, "/a");
-            string(&mut list, "/run/b");
-            let (mut number, mut word) = (vec![1, b't', 0, 0, 0, 0, 0, 0], vec![1, b's', 0]);
-            number.extend(7u64.to_le_bytes());
-            string(&mut word, "active");
-            for (kind, body) in [(RETURN, word), (RETURN, number), (ERROR, vec![]), (RETURN, list)] {
-                let length = systemd.read(&mut heard).unwrap();
-                assert!(heard[..length].starts_with(b"l\x01"), "a call");
-                systemd.write_all(&answer(4, b"a signal")).unwrap();
-                systemd.write_all(&answer(kind, &body)).unwrap();
-            }
-        });
-        let mut bus = Bus::greet(own).unwrap();
-        let mut ask = |name| bus.property(&unit("a.service"), "Unit", name).unwrap();
-        assert_eq!([ask("ActiveState"), ask("Number"), ask("None"), ask("List")], ["active", "7", "", "/a /run/b"]);
-        told.join().unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        let private = folder.path().join("private");
+        let mut list = vec![2, b'a', b's', 0];
+        list.extend(19u32.to_le_bytes());
+        string(&mut list, "/a");
+        string(&mut list, "/run/b");
+        let number = [[1, b't', 0, 0, 0, 0, 0, 0], 7u64.to_le_bytes()].concat();
+        let systemd = serve(&private, vec![word("active"), (RETURN, number), (ERROR, vec![]), (RETURN, list)]);
+        let told = ask_at(None, &private, (&unit("a.service"), "Unit"), &["ActiveState", "Number", "None", "List"]).unwrap();
+        assert_eq!(told.properties.values().collect::<Vec<_>>(), ["active", "7", "", "/a /run/b"]);
+        systemd.join().unwrap();
+    }
+
+    #[test]
+    fn the_bus_counts_only_if_it_tells_all() {
+        for (answers, expected) in [
+            (vec![word(":1.7"), word("a"), word("b")], ["a", "b"]),
+            (vec![word(":1.7"), word("a"), (ERROR, vec![])], ["A", "B"]),
+            (vec![word(":1.7")], ["A", "B"]),
+            (vec![(ERROR, vec![])], ["A", "B"]),
+        ] {
+            let folder = tempfile::tempdir().unwrap();
+            let [bus, private] = ["bus", "private"].map(|name| folder.path().join(name));
+            let _servers = (serve(&bus, answers), serve(&private, vec![word("A"), word("B")]));
+            let told = ask_at(Some(&bus), &private, (MANAGER, "Manager"), &["One", "Two"]).unwrap();
+            assert_eq!(told.properties.values().collect::<Vec<_>>(), expected);
+        }
     }
 
     #[test]
@@ -221,7 +279,7 @@ mod tests {
 
     #[test]
     fn calls_are_aligned() {
-        let message = call("/o", "i", "n");
+        let message = get("/o", "i", "n");
         let fields = u32::from_le_bytes(message[12..16].try_into().unwrap()) as usize;
         let body = u32::from_le_bytes(message[4..8].try_into().unwrap()) as usize;
         assert_eq!(message.len(), 16 + fields.next_multiple_of(8) + body);
