@@ -1,8 +1,8 @@
 - id: engine-check
   name: engine check
-  description: Finds what is wrong with playbooks and roles, without any host. `args` names them; site.yaml unless given.
+  description: Check playbooks and roles for errors, without connecting to hosts. List them in `args`; the default is site.yaml.
   entry: engine check
-  # The program that is installed on this machine.
+  # Uses the engine binary installed on this machine.
   language: system
   files: \.(ya?ml|j2)$
   pass_filenames: false

@@ -1,31 +1,31 @@
 name: engine
-description: Plans Ansible playbooks and shows the plan as a comment on the pull request, or applies a plan that was reviewed
+description: Plan Ansible playbooks and post the plan as a pull request comment, or apply a reviewed plan
 inputs:
   command:
-    description: "`plan` or `apply`"
+    description: "Command to run: `plan` or `apply`"
     default: plan
   inventory:
-    description: The inventory to plan for
+    description: Inventory to use for `plan`
     default: hosts.yaml
   playbook:
-    description: The playbook to plan; site.yaml unless given
+    description: Playbook to use for `plan`; defaults to site.yaml
     default: ""
   arguments:
-    description: More options for `engine plan` or `engine apply`, as a shell reads them
+    description: Additional arguments for `engine plan` or `engine apply`. Bash evaluates them, so never pass untrusted input
     default: ""
   plan:
-    description: The file that the plan is saved in, and applied from
+    description: Plan file that `plan` writes and `apply` reads
     default: plan.json
   comment:
-    description: "`false` leaves the comment out"
+    description: Whether to post the plan as a pull request comment (`true` or `false`)
     default: "true"
   token:
-    description: What may comment on the pull request
+    description: GitHub token with permission to comment on the pull request
     default: ${{ github.token }}
 runs:
   using: composite
   steps:
-    # Where a step before has installed the program, that one is used.
+    # Skips the download if an earlier step already installed engine.
     - name: Install
       shell: bash
       env:

@@ -24,28 +24,28 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 const SUMMARY: &str = "Plans and applies Ansible playbooks without Python";
 const LICENCE: &str = env!("CARGO_PKG_LICENSE");
 
-/// Makes packages of a finished program.
+/// Build release packages from a compiled `engine` binary.
 #[derive(Parser)]
 struct Options {
-    /// The program, built for the target
+    /// Binary to package, built for the target
     #[arg(long)]
     program: PathBuf,
-    /// What the program was built for, as Rust calls it
+    /// Rust target triple of the binary
     #[arg(long)]
     target: String,
-    /// A program of the same version that runs here, which writes pages and completions [default: the program]
+    /// Binary of the same version that runs on this machine, used to generate man pages and completions [default: the `--program` binary]
     #[arg(long)]
     speaker: Option<PathBuf>,
-    /// Seconds since 1970 that everything in the packages is dated
+    /// Unix timestamp for all files in the packages
     #[arg(long, env = "SOURCE_DATE_EPOCH")]
     date: u32,
-    /// Where the packages will be found on the web
+    /// Base URL where the packages will be published
     #[arg(long)]
     address: String,
-    /// The file system below the program in the container image, as a tar archive: it should have ssh
+    /// Tar archive of the container image's base file system, which should include ssh
     #[arg(long)]
     base: Option<PathBuf>,
-    /// The folder for the packages
+    /// Output directory
     #[arg(long)]
     into: PathBuf,
 }

@@ -28,53 +28,55 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::signal::unix::{SignalKind, signal};
 
-/// What `--help` shows below the options.
+/// Examples that `--help` prints after the options.
 const EXAMPLES: &str = "\
 Examples:
-  engine apply -i hosts.yaml               show what site.yaml would change, ask, and change it
-  engine apply -i hosts.yaml --yes         in scripts: without a question
-  engine apply plan.json                   exactly what `engine plan --out plan.json` showed
-  engine apply -i hosts.yaml --resume      go on where the last apply broke off";
+  engine apply -i hosts.yaml            Plan site.yaml, ask for confirmation, then apply
+  engine apply -i hosts.yaml --yes      Apply without confirmation, for scripts
+  engine apply plan.json                Apply a plan saved by `engine plan --out plan.json`
+  engine apply -i hosts.yaml --resume   Resume the last interrupted apply";
 
-/// Show what would change, ask, and change it.
+/// Plan changes, ask for confirmation, and apply them.
 ///
-/// With a saved plan (`engine plan --out FILE`) in place of playbooks, exactly what it says is changed: where a file or a
-/// host is not as it was, nothing is.
+/// If there is no terminal to prompt on, changes are applied without confirmation, as with `--yes`.
+///
+/// To apply exactly what was reviewed, pass a saved plan (`engine plan --out FILE`) instead of playbooks. If an input file has changed
+/// since the plan was saved, nothing is applied. A host that no longer matches the plan is left unchanged.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct Apply {
-    /// Change nothing: the same as `engine plan`
+    /// Show the plan without applying it, like `engine plan`; for a saved plan, only check that it is not stale
     #[arg(short = 'C', long)]
     check: bool,
-    /// Show what changed as diffs
+    /// Show diffs of the applied changes
     #[arg(short = 'D', long)]
     diff: bool,
-    /// Write what became of it as a page for browsers, with a timeline
+    /// Write an HTML report of the run, including a timeline
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
-    /// Do not ask, and do not plan first; where there is no terminal, nobody is asked either
+    /// Apply immediately, without showing a plan or asking for confirmation (implied if there is no terminal)
     #[arg(short = 'y', long, overrides_with = "yes")]
     yes: bool,
-    /// Go on where the last apply of these playbooks broke off: what was done is looked at, and not done again
+    /// Resume the last interrupted apply of these playbooks; completed tasks are checked but not repeated
     #[arg(long)]
     resume: bool,
-    /// Go on with this run of a controller that is gone: `engine serve` says so
+    /// Take over this run from a controller that has died (used by `engine serve`)
     #[arg(long, value_name = "RUN", hide = true, overrides_with = "take_over")]
     take_over: Option<String>,
-    /// How many seconds to wait for a host that another apply is changing
+    /// Seconds to wait for a host that is locked by another apply
     #[arg(long, value_name = "SECONDS", default_value_t = super::setup::session::LOCK_TIMEOUT)]
     lock_timeout: u64,
-    #[command(flatten, next_help_heading = "Hosts and vaults")]
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
-    #[command(flatten, next_help_heading = "What to look at")]
+    #[command(flatten, next_help_heading = "Targeting options")]
     target: TargetOptions,
-    #[command(flatten, next_help_heading = "Playbook")]
+    #[command(flatten, next_help_heading = "Playbook options")]
     playbook: PlaybookOptions,
-    #[command(flatten, next_help_heading = "Login")]
+    #[command(flatten, next_help_heading = "Connection options")]
     connection: ConnectionOptions,
-    #[command(flatten, next_help_heading = "What is no longer declared")]
+    #[command(flatten, next_help_heading = "Pruning options")]
     prune: PruneOptions,
-    #[command(flatten, next_help_heading = "Time")]
+    #[command(flatten, next_help_heading = "Profiling options")]
     profile: ProfileOptions,
     /// Whether this is a part of another command.
     #[arg(skip)]

@@ -10,34 +10,35 @@ use crate::report::output::tell;
 use crate::transport::bus::{BusAddress, BusFolder, Reach, WorkerOptions, checked_name, permissions, serve};
 use std::path::PathBuf;
 
-/// Reach hosts for controllers that use a message bus.
+/// Run a worker that connects to hosts on behalf of controllers.
 ///
-/// Connects outward to a NATS server, and logs in to hosts by ssh when a trusted controller asks for it: with the keys, the agent and the
-/// configuration of ssh that are here. `engine apply --bus URL` then needs no way to these hosts.
+/// The worker opens an outbound connection to a NATS server. When a trusted controller requests it, the worker logs in to hosts using this
+/// machine's SSH keys, agent and configuration. A controller that runs `engine apply --bus URL` therefore needs no direct network access to
+/// those hosts.
 #[derive(Debug, clap::Args)]
 pub(super) struct Worker {
     #[command(flatten)]
     place: Place,
-    /// The site whose hosts it reaches: those with this `engine_site`; without it, hosts that name none
+    /// Serve hosts whose `engine_site` variable has this value [default: hosts without a site]
     #[arg(long, value_name = "SITE")]
     site: Option<String>,
 }
 
-/// Where on the bus a machine is.
+/// Options for connecting to the message bus.
 #[derive(Debug, clap::Args)]
 pub(super) struct Place {
-    /// The NATS server: `nats://bus.example.org:4222`; several of a cluster are separated by commas
+    /// NATS server URL, such as `nats://bus.example.org:4222`; separate the servers of a cluster with commas
     #[arg(long = "bus", value_name = "URL", env = "ENGINE_BUS", hide_env_values = true)]
     pub(super) servers: String,
-    /// Folder with this machine's key and the controllers that it trusts
-    #[arg(long = "bus-folder", value_name = "FOLDER", env = "ENGINE_BUS_FOLDER")]
+    /// Directory containing this machine's bus key and its list of trusted controllers [default: ~/.config/engine/bus]
+    #[arg(long = "bus-folder", value_name = "DIR", env = "ENGINE_BUS_FOLDER")]
     pub(super) folder: Option<PathBuf>,
-    /// Its name on the bus, by which controllers know its key (this machine's host name unless set)
+    /// Name on the bus, which controllers use to look up this machine's key [default: this machine's hostname]
     #[arg(long, value_name = "NAME")]
     pub(super) name: Option<String>,
 }
 
-/// Set up trust between controllers and workers.
+/// Set up keys and permissions for the message bus.
 #[derive(Debug, clap::Args)]
 pub(super) struct Bus {
     #[command(subcommand)]
@@ -46,16 +47,16 @@ pub(super) struct Bus {
 
 #[derive(Debug, clap::Subcommand)]
 enum What {
-    /// Print the line by which others trust this machine; makes its key where there is none
+    /// Print this machine's name and public key for other machines' trust lists, generating a key if needed
     Key {
-        /// Folder with the key
-        #[arg(long = "bus-folder", value_name = "FOLDER", env = "ENGINE_BUS_FOLDER")]
+        /// Directory containing the key [default: ~/.config/engine/bus]
+        #[arg(long = "bus-folder", value_name = "DIR", env = "ENGINE_BUS_FOLDER")]
         folder: Option<PathBuf>,
-        /// The name in that line (this machine's host name unless set)
+        /// Name to print with the key [default: this machine's hostname]
         #[arg(long, value_name = "NAME")]
         name: Option<String>,
     },
-    /// Print what a NATS server has to allow controllers and workers, as its configuration has it
+    /// Print the permissions that controllers and workers need, as NATS server configuration
     Permissions,
 }
 

@@ -15,7 +15,10 @@ mod verify;
 use super::exit::Done;
 pub(super) use requirements::{Install, places};
 
-/// Install, list, make and publish roles and collections, as `ansible-galaxy` does
+/// Manage roles and collections, like `ansible-galaxy`.
+///
+/// Subcommands used without `role` or `collection` apply to roles, except that `install -r FILE` installs both the roles and the
+/// collections in the file.
 #[derive(Debug, clap::Args)]
 pub(super) struct Galaxy {
     #[command(subcommand)]
@@ -24,58 +27,58 @@ pub(super) struct Galaxy {
 
 #[derive(Debug, clap::Subcommand)]
 enum Command {
-    /// Collections
+    /// Manage collections
     Collection {
         #[command(subcommand)]
         command: CollectionCommand,
     },
-    /// Roles
+    /// Manage roles
     Role {
         #[command(subcommand)]
         command: RoleCommand,
     },
-    /// Without a word for the kind, roles are meant; `install -r` takes both out of a file.
+    /// Role subcommands without the `role` prefix; `install -r` then also installs collections.
     #[command(flatten)]
     Plain(RoleCommand),
 }
 
 #[derive(Debug, clap::Subcommand)]
 enum CollectionCommand {
-    /// Install collections by name, address, file or folder, or those of a file of requirements
+    /// Install collections by name, or from a URL, archive, directory or requirements file
     Install(install::Collections),
     /// List installed collections
     List(list::Collections),
-    /// Make the folder of a new collection
+    /// Create the directory structure for a new collection
     Init(init::Collection),
-    /// Build the archive of a collection from its sources
+    /// Build a collection archive from its source directory
     Build(build::Build),
-    /// Publish an archive to a Galaxy server
+    /// Upload a collection archive to a Galaxy server
     Publish(publish::Publish),
-    /// Compare installed collections with those of their server
+    /// Check installed collections for files that differ from the server's copy
     Verify(verify::Verify),
-    /// Download archives with their dependencies, for machines that reach no server
+    /// Download collections and their dependencies for offline installation
     Download(download::Download),
 }
 
 #[derive(Debug, clap::Subcommand)]
 enum RoleCommand {
-    /// Install roles by name, address or file, or those of a file of requirements
+    /// Install roles by name, or from a URL, archive or requirements file
     Install(install::Roles),
     /// List installed roles
     List(list::Roles),
-    /// Make the folder of a new role
+    /// Create the directory structure for a new role
     Init(init::Role),
-    /// Remove installed roles
+    /// Delete installed roles from this machine
     Remove(list::Remove),
-    /// Remove a role from a Galaxy server; its repository stays as it is
+    /// Delete a role from a Galaxy server; its GitHub repository is not affected
     Delete(server_roles::Delete),
-    /// Look for roles on a Galaxy server
+    /// Search a Galaxy server for roles
     Search(search::SearchRoles),
-    /// Tell what is known of roles, here and on a Galaxy server
+    /// Show details of roles, from the installed copy and from a Galaxy server
     Info(search::Info),
-    /// Have a Galaxy server import a role from a repository of GitHub
+    /// Import a role from a GitHub repository into a Galaxy server
     Import(search::Import),
-    /// Have a Galaxy server hear of builds elsewhere, such as Travis CI's, and import a role after them
+    /// Manage integrations that make a Galaxy server import a role after a CI build, such as on Travis CI
     Setup(server_roles::Setup),
 }
 

@@ -31,18 +31,18 @@ use std::process::ExitCode;
 
 const EXIT_CODES: &str = "\
 Exit codes:
-  0    done, or nothing to do
-  1    wrong usage or input
-  2    changes are pending (`plan --detailed-exitcode`), or hosts drifted (`drift`)
-  3    a task failed
-  4    a host could not be reached
-  5    the saved plan no longer fits
-  130  interrupted";
+  0    Success, or nothing to do
+  1    Invalid usage or input
+  2    Changes are pending (`plan --detailed-exitcode`), or hosts have drifted (`drift`)
+  3    A task failed
+  4    A host was unreachable
+  5    The saved plan is stale
+  130  Interrupted, or the confirmation prompt was declined";
 
-/// Makes a fleet of Linux hosts match what YAML files declare.
+/// Plan and apply configuration changes on Linux hosts.
 ///
-/// Reads Ansible's inventories and playbooks, shows exactly what would change, then changes that and nothing else.
-/// Hosts need a shell and sshd, no Python.
+/// Reads Ansible inventories and playbooks, shows exactly what would change, and applies only those changes. Hosts need a shell and sshd;
+/// Python is not required.
 #[derive(Debug, Parser)]
 #[command(name = "engine", version, max_term_width = 100, arg_required_else_help = true, after_long_help = EXIT_CODES)]
 struct Cli {
@@ -50,78 +50,59 @@ struct Cli {
     command: Command,
 }
 
+// Each command's help is the doc comment of its arguments struct. A doc comment on the variant would replace it, long description included.
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Show what would change, host by host, and change nothing
     Plan(plan::Plan),
-    /// Show what would change, ask, and change it
     Apply(apply::Apply),
-    /// Run a command, or one task of any module, on hosts at once
     Run(adhoc::RunTask),
-    /// Show a saved plan
     Show(saved::Show),
-    /// Show where hosts are not as they were told to be, without any playbook
     Drift(drift::Drift),
-    /// Show what was applied to hosts, when and by whom
     History(history::History),
-    /// Tell hosts that a project has another name, or is gone
     Project(project::Project),
-    /// Test playbooks on hosts that may be disturbed
     Test(test::Test),
-    /// Find what is wrong with playbooks and roles, without any host
     Check(check::Check),
-    /// Draw the graph of a playbook's tasks
     Graph(graph::Graph),
-    /// Show hosts, groups and their variables
     Inventory(inventory::Show),
-    /// Show the facts of hosts
     Facts(facts::Facts),
-    /// List the modules, or show one's reference
     Modules(modules::Modules),
-    /// Install the roles and collections that a project asks for
     Install(galaxy::Install),
-    /// Install, list, make and publish roles and collections, as `ansible-galaxy` does
     Galaxy(galaxy::Galaxy),
-    /// Print JSON Schemas of playbooks and inventories, for editors
     Schema(schema::Schema),
-    /// Encrypt and decrypt files and values
     Vault(vault::Vault),
-    /// Reach hosts for controllers that use a message bus
     Worker(bus::Worker),
-    /// Have hosts connect to a message bus by themselves
     Enroll(bus::enroll::Enroll),
-    /// Set up trust between controllers and workers
     Bus(bus::Bus),
-    /// Do commands on a schedule, and tell Prometheus how they end
     Serve(serve::Serve),
-    /// Print a shell's completions
+    /// Print a shell completion script
     Completions {
-        /// The shell
+        /// Shell to generate the script for
         shell: clap_complete::Shell,
     },
-    /// Write the manual pages of all commands into a folder, for packages
+    /// Generate man pages for all commands, for packaging
     #[command(hide = true)]
     Man {
-        /// The folder
+        /// Output directory
         folder: std::path::PathBuf,
     },
-    /// Serve modules over standard input and output (what runs on hosts)
+    /// Run the host-side agent, which executes modules and communicates over stdin and stdout
     #[command(hide = true)]
     Agent {
-        /// Do one task and end
+        /// Run a single task and exit
         #[arg(long, conflicts_with = "claim")]
         job: bool,
-        /// Keep other runs from changing the host: the run that does so
+        /// Lock the host against other runs, on behalf of the run with this encoded identity
         #[arg(long)]
         claim: Option<String>,
-        /// Serve on a message bus instead, as a host that connects outward: where a NATS server is. No variable says it, since agents that
-        /// others start would read it too
+        /// Connect to this NATS server and receive tasks over the message bus instead of stdin
+        ///
+        /// This option has no environment variable, because agents started by other processes would inherit it.
         #[arg(long, value_name = "URL", conflicts_with_all = ["job", "claim"])]
         bus: Option<String>,
-        /// Folder with this machine's key and the controllers that it trusts
-        #[arg(long, value_name = "FOLDER", requires = "bus")]
+        /// Directory containing this machine's bus key and its list of trusted controllers [default: ~/.config/engine/bus]
+        #[arg(long, value_name = "DIR", requires = "bus")]
         bus_folder: Option<PathBuf>,
-        /// Its name on the bus (this machine's host name unless set)
+        /// Name of this agent on the bus [default: this machine's hostname]
         #[arg(long, requires = "bus")]
         name: Option<String>,
     },

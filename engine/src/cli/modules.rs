@@ -13,19 +13,19 @@ use ::modules::registry::{MODULES, find};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-/// List the modules, or show one's reference.
+/// List the built-in modules, or show a module's documentation.
 #[derive(Debug, clap::Args)]
 pub(super) struct Modules {
-    /// The module whose reference to show; without it, all are listed
+    /// Module to show; omit to list all modules
     #[arg(value_name = "NAME")]
     name: Option<String>,
-    /// Print as JSON
+    /// Shorthand for `--format json`
     #[arg(long)]
     json: bool,
-    /// How the reference is written
+    /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text, conflicts_with = "json")]
     format: Format,
-    /// Write a page for each module into this folder, in the format given
+    /// Write one file per module to this directory, in the selected format
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
 }

@@ -19,64 +19,64 @@ use crate::transport::quote;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// What `--help` shows below the options.
+/// Examples that `--help` prints after the options.
 const EXAMPLES: &str = "\
 Examples:
-  engine plan -i hosts.yaml                          what site.yaml would change
-  engine plan -i hosts.yaml web.yaml --limit web-1   another playbook, one host
-  engine plan -i hosts.yaml --out plan.json          to review it, then: engine apply plan.json";
+  engine plan -i hosts.yaml                          Show what site.yaml would change
+  engine plan -i hosts.yaml web.yaml --limit web-1   Plan another playbook for one host
+  engine plan -i hosts.yaml --out plan.json          Save the plan for `engine apply plan.json`";
 
-/// Show what would change, host by host, and change nothing.
+/// Show what would change on each host, without changing anything.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct Plan {
-    /// Exit with 2 when changes are pending, 0 when there are none
+    /// Exit with code 2 if changes are pending, and 0 if there are none
     #[arg(long)]
     detailed_exitcode: bool,
-    /// Show the lines around those that change, too, and packages that others need
+    /// Also show context lines in diffs, and packages installed as dependencies
     #[arg(short = 'D', long)]
     diff: bool,
-    /// Save the plan, to apply exactly this: `engine apply FILE`
+    /// Save the plan to a file; `engine apply FILE` then applies exactly this plan
     #[arg(short = 'o', long, value_name = "FILE")]
     out: Option<PathBuf>,
-    #[command(flatten, next_help_heading = "Hosts and vaults")]
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
-    #[command(flatten, next_help_heading = "What to look at")]
+    #[command(flatten, next_help_heading = "Targeting options")]
     target: TargetOptions,
-    #[command(flatten, next_help_heading = "Playbook")]
+    #[command(flatten, next_help_heading = "Playbook options")]
     playbook: PlaybookOptions,
-    #[command(flatten, next_help_heading = "Login")]
+    #[command(flatten, next_help_heading = "Connection options")]
     connection: ConnectionOptions,
-    #[command(flatten, next_help_heading = "Output")]
+    #[command(flatten, next_help_heading = "Output options")]
     show: ShowOptions,
-    #[command(flatten, next_help_heading = "What is no longer declared")]
+    #[command(flatten, next_help_heading = "Pruning options")]
     prune: PruneOptions,
-    #[command(flatten, next_help_heading = "Time")]
+    #[command(flatten, next_help_heading = "Profiling options")]
     profile: ProfileOptions,
 }
 
-/// How a plan is shown.
+/// Output options for plans.
 #[derive(Debug, clap::Args, Clone)]
 pub(super) struct ShowOptions {
-    /// How to show the plan
+    /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
-    /// The most bytes that `markdown` may take; what does not fit is counted (comments are often limited to 65,536)
+    /// Maximum size of `markdown` output; omitted entries are counted (pull request comments are often limited to 65,536 bytes)
     #[arg(long, value_name = "BYTES", default_value_t = 65_000)]
     max_bytes: usize,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Format {
-    /// For terminals.
+    /// Human-readable text
     Text,
-    /// What `--out` saves.
+    /// JSON, in the same format that `--out` saves
     Json,
-    /// For comments on pull requests.
+    /// Markdown, for pull request comments
     Markdown,
-    /// JUnit XML, for the reports of CI systems.
+    /// JUnit XML, for CI test reports
     Junit,
-    /// A page for browsers that holds all it needs.
+    /// A self-contained HTML page
     Html,
 }
 

@@ -21,13 +21,13 @@ use std::sync::Arc;
 /// Show a saved plan.
 #[derive(Debug, clap::Args)]
 pub(super) struct Show {
-    /// What `engine plan --out` wrote
+    /// Plan file written by `engine plan --out`
     #[arg(value_name = "PLAN")]
     path: PathBuf,
-    /// Name every package, also those that come since others need them
+    /// Also show context lines in diffs, and packages installed as dependencies
     #[arg(short = 'v', long = "verbose")]
     verbose: bool,
-    #[command(flatten, next_help_heading = "Output")]
+    #[command(flatten, next_help_heading = "Output options")]
     show: ShowOptions,
 }
 

@@ -22,27 +22,29 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
-/// Do commands on a schedule, and tell Prometheus how they end.
+/// Run jobs on a schedule and export Prometheus metrics.
 ///
-/// A file lists jobs: commands of this program, such as `drift` or `ansible-pull`, folders with saved plans that were approved, and runs whose
-/// controllers have died. What they print is printed here, after the name of the job. No job begins anew while it still runs. When this program
-/// is told to end, what runs comes to its end first.
+/// Jobs are defined in a YAML file. A job runs a command such as `drift` or `ansible-pull`, applies approved plans from a directory, or
+/// takes over runs whose controller has died. Each line of output is prefixed with the job's name.
+///
+/// A scheduled run is skipped if the job's previous run is still in progress. On SIGTERM or Ctrl-C, running jobs finish before the server
+/// exits.
 #[derive(Debug, clap::Args)]
 pub(super) struct Serve {
-    /// The file with the jobs; commands run in its folder
+    /// File that defines the jobs; commands run in the file's directory
     #[arg(value_name = "FILE", default_value = "serve.yaml")]
     file: PathBuf,
-    /// Where to tell figures, at `/metrics`; `off` tells none
+    /// Address to serve Prometheus metrics on, at `/metrics`; `off` disables them
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:9469")]
     listen: String,
-    /// Do each job once, one after the other, and end with the highest of their exit codes
+    /// Run each job once, in order, and exit with the highest exit code
     #[arg(long)]
     once: bool,
-    /// Reach hosts over this message bus, in all jobs: a NATS server such as `nats://bus.example.org:4222`
+    /// NATS server through which all jobs reach hosts, such as `nats://bus.example.org:4222`
     #[arg(long, value_name = "URL", env = "ENGINE_BUS", hide_env_values = true)]
     bus: Option<String>,
-    /// Folder with this machine's key for the bus, and those that it trusts
-    #[arg(long, value_name = "FOLDER", env = "ENGINE_BUS_FOLDER")]
+    /// Directory containing this machine's bus key and its trust lists [default: ~/.config/engine/bus]
+    #[arg(long, value_name = "DIR", env = "ENGINE_BUS_FOLDER")]
     bus_folder: Option<PathBuf>,
 }
 

@@ -18,24 +18,26 @@ use crate::report::terminal::Terminal;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Test playbooks on hosts that may be disturbed
+/// Test playbooks on disposable hosts (destructive).
 ///
-/// Applies them; a plan must then be empty. Changes, stops and removes things that the hosts' ledgers say are managed, which `engine drift`
-/// must name and the next apply must mend. At last removes what was made. Exits with 3 where any of it does not hold. Not for hosts
-/// that anybody needs.
+/// Applies the playbooks and checks that a new plan is empty. Then modifies, stops and deletes managed resources, and checks that
+/// `engine drift` reports them and that another apply repairs them. Finally, removes the resources that the playbooks created. Exits with
+/// code 3 if any step fails.
+///
+/// This command deliberately breaks things. Never run it on hosts that are in use.
 #[derive(Debug, clap::Args)]
 pub(super) struct Test {
-    /// Do not ask
+    /// Skip the confirmation prompt (required if there is no terminal)
     #[arg(short = 'y', long)]
     yes: bool,
-    /// Leave on the hosts what was applied
+    /// Skip the final removal step and leave the applied resources on the hosts
     #[arg(long)]
     keep: bool,
-    #[command(flatten, next_help_heading = "Hosts and vaults")]
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
-    #[command(flatten, next_help_heading = "Playbook")]
+    #[command(flatten, next_help_heading = "Playbook options")]
     playbook: PlaybookOptions,
-    #[command(flatten, next_help_heading = "Login")]
+    #[command(flatten, next_help_heading = "Connection options")]
     connection: ConnectionOptions,
 }
 

@@ -22,7 +22,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Encrypt and decrypt files and values.
+/// Encrypt and decrypt files and values in the Ansible Vault format.
 #[derive(Debug, clap::Args)]
 pub(super) struct Vault {
     #[command(subcommand)]
@@ -33,17 +33,17 @@ pub(super) struct Vault {
 enum Command {
     /// Encrypt files in place
     Encrypt(encrypt::Encrypt),
-    /// Decrypt files in place
+    /// Decrypt files in place, leaving the plaintext on disk
     Decrypt(decrypt::Decrypt),
-    /// Make an encrypted file with an editor
+    /// Write a new encrypted file in your editor (`$VISUAL`, `$EDITOR` or vi)
     Create(create::Create),
-    /// Change an encrypted file with an editor
+    /// Open encrypted files in your editor (`$VISUAL`, `$EDITOR` or vi)
     Edit(edit::Edit),
-    /// Print encrypted files decrypted
+    /// Print the decrypted contents of files
     View(view::View),
-    /// Change the password of encrypted files
+    /// Re-encrypt files with a new password
     Rekey(rekey::Rekey),
-    /// Encrypt values, to be pasted into YAML
+    /// Encrypt individual values for pasting into YAML
     #[command(alias = "encrypt_string")]
     EncryptString(encrypt_string::EncryptString),
 }
@@ -62,12 +62,12 @@ impl Vault {
     }
 }
 
-/// Passwords, and which of them encrypts.
+/// Vault passwords, and the vault ID to encrypt with.
 #[derive(Debug, clap::Args)]
 struct Sealing {
     #[command(flatten)]
     vault: VaultOptions,
-    /// Encrypt for this vault id
+    /// Vault ID to encrypt with; required if several passwords are available
     #[arg(long, value_name = "ID")]
     encrypt_vault_id: Option<String>,
 }

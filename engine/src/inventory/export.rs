@@ -10,14 +10,14 @@ use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
 use std::sync::Arc;
 
-/// For which program.
+/// The tool that an inventory is exported for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Format {
-    /// ssh and what reads its configuration: `Include` the file there
+    /// OpenSSH client configuration, to load with `Include`
     SshConfig,
-    /// Terraform and OpenTofu: the variable `hosts`, for `-var-file`
+    /// A `hosts` variable for Terraform or OpenTofu, to load with `-var-file`
     Terraform,
-    /// Prometheus: targets for `file_sd_configs`
+    /// Prometheus targets, to load with `file_sd_configs`
     Prometheus,
 }
 

@@ -10,13 +10,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::process::{Command, ExitCode};
 
-/// Modules' arguments, beside Ansible's documentation of them.
+/// Compare module arguments with Ansible's documentation.
 #[derive(Parser)]
 struct Cli {
-    /// The program `ansible-doc` of an installation that has the collections
+    /// `ansible-doc` executable of an installation that includes the collections
     #[arg(long, default_value = "ansible-doc")]
     ansible_doc: PathBuf,
-    /// Only these modules
+    /// Modules to check [default: all]
     modules: Vec<String>,
 }
 

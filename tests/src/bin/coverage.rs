@@ -11,12 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
-/// Share of tasks whose module, and whose every argument, engine has.
+/// Report the share of tasks whose module and arguments engine supports natively.
 #[derive(Parser)]
 struct Cli {
-    /// A table of usage (`usage.md`), or a folder of repositories
+    /// Usage table (`usage.md`) or directory of repositories
     input: PathBuf,
-    /// Fail where the share of native tasks is below this, in percent
+    /// Fail if the percentage of natively supported tasks is below this value
     #[arg(long)]
     at_least: Option<f64>,
 }

@@ -4,7 +4,7 @@ use clap::{Parser, Subcommand};
 use std::process::{Command, ExitCode};
 use tests::Hosts;
 
-/// Real test hosts, by hand.
+/// Manage test hosts for manual testing.
 #[derive(Parser)]
 struct Cli {
     #[command(subcommand)]
@@ -13,23 +13,23 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Boot hosts, leave them running, print their inventory
+    /// Boot hosts, leave them running and print their inventory
     Up {
-        /// How many
+        /// Number of hosts
         count: usize,
-        /// Debian packages to have on them
+        /// Debian packages to install on the hosts (comma-separated)
         #[arg(long, value_delimiter = ',')]
         packages: Vec<String>,
     },
-    /// Enter a host, or run a line on it
+    /// Open a shell on a host, or run a command on it
     Ssh {
-        /// Which, from 0
+        /// Index of the host, starting at 0
         host: usize,
-        /// What to run
+        /// Command to run
         #[arg(trailing_var_arg = true)]
         line: Vec<String>,
     },
-    /// Print where the running hosts' inventories are
+    /// Print the paths of the running hosts' inventories
     Inventory,
     /// Remove all hosts that `up` left running
     Down,

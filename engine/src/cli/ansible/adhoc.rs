@@ -18,81 +18,85 @@ use serde_json::{Value as Json, json};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Where the task runs, and how.
+/// Options shared by the commands that run ad hoc tasks.
 #[derive(Debug, Clone, clap::Args)]
 pub(super) struct Where {
     #[command(flatten)]
     pub(super) hosts: InventoryOptions,
     #[command(flatten)]
     pub(super) connection: ConnectionOptions,
-    /// Which hosts
+    /// Host pattern, such as `web` or `web:&production`
     #[arg(value_name = "PATTERN")]
     pub(super) pattern: String,
-    /// Extra variables: name=value, YAML or JSON, or @FILE
+    /// Set extra variables from `name=value` pairs, inline YAML or JSON, or `@FILE` (repeatable)
     #[arg(short = 'e', long = "extra-vars", value_name = "VARS")]
     extra_vars: Vec<String>,
-    /// Change nothing
+    /// Report what would change without changing anything (check mode)
     #[arg(short = 'C', long)]
     pub(super) check: bool,
-    /// Show what changes in files
+    /// Show diffs of changed files
     #[arg(short = 'D', long)]
     pub(super) diff: bool,
-    /// A line a host
+    /// Print each host's result on a single line
     #[arg(short = 'o', long)]
     one_line: bool,
-    /// List the hosts, and do nothing
+    /// List the matching hosts without running anything
     #[arg(long)]
     pub(super) list_hosts: bool,
-    /// Seconds after which the task has failed
+    /// Fail the task if it runs longer than this many seconds
     #[arg(long, value_name = "SECONDS")]
     task_timeout: Option<u64>,
 }
 
-/// Run a command, or one task of any module, on hosts at once
+/// Run an ad hoc command or module on hosts.
 ///
-/// One word is a line for the hosts' shell, several are a command and its arguments:
-/// `engine run web 'df -h | tail -1'`, `engine run web systemctl restart nginx`. With `--module` the words are that
-/// module's arguments: `engine run web -b -m apt name=nginx state=present`.
+/// The task runs immediately, without a plan or a confirmation prompt.
+///
+/// A single argument is run by the host's shell: `engine run web 'df -h | tail -1'`
+///
+/// Several arguments are run as a command, without a shell: `engine run web systemctl restart nginx`
+///
+/// With `--module`, the arguments are passed to the module: `engine run web -b -m apt name=nginx state=present`
 #[derive(Debug, clap::Args)]
 pub(crate) struct RunTask {
     #[command(flatten)]
     at: Where,
-    /// The module, instead of a command
+    /// Run this module instead of a command
     #[arg(short = 'm', long, value_name = "MODULE")]
     module: Option<String>,
-    /// The command, or the module's arguments, in one text, as `ansible` takes them
+    /// The command or module arguments as a single string, as with `ansible -a`
     #[arg(short = 'a', long, value_name = "ARGS", allow_hyphen_values = true, conflicts_with = "words")]
     args: Option<String>,
-    /// The command, or the module's arguments as name=value
-    #[arg(value_name = "WORD", trailing_var_arg = true, allow_hyphen_values = true)]
+    /// Command to run, or module arguments as `name=value` pairs
+    #[arg(value_name = "ARG", trailing_var_arg = true, allow_hyphen_values = true)]
     words: Vec<String>,
 }
 
-/// Runs one task on hosts, with the options and exit codes of `ansible`.
+/// Run a single task on hosts, with the options and exit codes of `ansible`.
 #[derive(Debug, Parser)]
 #[command(name = "ansible", version = super::VERSION, max_term_width = 100)]
 pub(crate) struct AdHoc {
     #[command(flatten)]
     at: Where,
-    /// The module, `command` unless the configuration says otherwise
+    /// Module to run [default: the `module_name` setting, or `command`]
     #[arg(short = 'm', long = "module-name", value_name = "MODULE")]
     module: Option<String>,
-    /// Its arguments: name=value words, or a dictionary in JSON
+    /// Module arguments, as `name=value` pairs or a JSON object
     #[arg(short = 'a', long = "args", value_name = "ARGS", default_value = "", allow_hyphen_values = true)]
     args: String,
-    /// The folder that stands for a playbook's
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the current directory]
+    #[arg(long, value_name = "DIR")]
     playbook_dir: Option<PathBuf>,
-    /// Run in the background, for so many seconds at most
+    /// Run the task asynchronously, with this time limit in seconds
     #[arg(short = 'B', long, value_name = "SECONDS")]
     background: Option<u64>,
-    /// Seconds between looks at what runs in the background
+    /// Seconds between status checks of a `--background` task
     #[arg(short = 'P', long, value_name = "SECONDS", default_value = "15")]
     poll: u64,
-    /// Write each host's result into a file of this folder
-    #[arg(short = 't', long, value_name = "FOLDER")]
+    /// Save each host's result to its own file in this directory
+    #[arg(short = 't', long, value_name = "DIR")]
     tree: Option<PathBuf>,
-    /// Forget the facts that earlier runs kept
+    /// Discard the inventory hosts' cached facts before running
     #[arg(long)]
     flush_cache: bool,
 }

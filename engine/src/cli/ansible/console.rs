@@ -11,27 +11,33 @@ use clap::{CommandFactory, FromArgMatches, Parser};
 use std::io::{BufRead, IsTerminal};
 use std::path::PathBuf;
 
-/// Runs tasks that are typed line by line, with the options of `ansible-console`.
+/// Run tasks interactively, with the options of `ansible-console`.
 #[derive(Debug, Parser)]
 #[command(name = "ansible-console", version = super::VERSION, max_term_width = 100, after_help = HELP)]
 pub(crate) struct ConsoleProgram {
     #[command(flatten)]
     at: Where,
-    /// The folder that stands for a playbook's
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the current directory]
+    #[arg(long, value_name = "DIR")]
     playbook_dir: Option<PathBuf>,
 }
 
 const HELP: &str = "\
-Each line is a module with its arguments, or a command:
-  !LINE, shell LINE      a line for the hosts' shell
-  cd PATTERN             other hosts; without a pattern all
-  list [groups]          which hosts these are
-  become [yes|no]        as another user or not; become_user, become_method and remote_user say as whom and how
-  check, diff [yes|no]   change nothing, show changes in files
-  forks, timeout N       as the options of these names
-  help [MODULE]          this, or a module's page
-  exit                   so does Ctrl-D
+Enter a module name followed by its arguments, or one of these commands:
+  !COMMAND, shell COMMAND   Run a shell command on the selected hosts
+  cd [PATTERN]              Select the hosts that match a pattern (default: all)
+  list [groups]             List the selected hosts, or the inventory's groups
+  become [yes|no]           Set or toggle privilege escalation
+  become_user USER          Set the user to become
+  become_method METHOD      Set the privilege escalation method
+  remote_user USER          Set the user to log in as
+  check [yes|no]            Set or toggle check mode
+  diff [yes|no]             Set or toggle diffs of changed files
+  forks N                   Set the number of hosts to work on in parallel
+  timeout SECONDS           Set the connection timeout
+  verbosity N               Set the verbosity level
+  help [MODULE]             Show this help, or a module's documentation
+  exit                      Leave the console (or press Ctrl-D)
 ";
 
 /// Parses the command line of `ansible-console`, whose pattern defaults to `all`.

@@ -22,47 +22,47 @@ use serde_json::{Map, Value as Json, json};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-/// Shows documentation, with the options of `ansible-doc`.
+/// Show documentation for modules, plugins and roles, with the options of `ansible-doc`.
 #[derive(Debug, Parser)]
 #[command(name = "ansible-doc", version = super::VERSION, max_term_width = 100)]
 pub(crate) struct DocProgram {
-    /// Modules, plugins or roles; with `--list`, a namespace, a collection, or a word to look for
+    /// Modules, plugins or roles to show; with `--list`, namespaces, collections or search terms to filter by
     #[arg(value_name = "NAME")]
     names: Vec<String>,
-    /// Of what
+    /// Type of item to show or list
     #[arg(short = 't', long = "type", value_name = "TYPE", default_value = "module", value_parser = KINDS)]
     kind: String,
-    /// List what there is, with a line on each
+    /// List the available items with a one-line summary of each
     #[arg(short = 'l', long)]
     list: bool,
-    /// List what there is, with the files
+    /// List the available items with their source files
     #[arg(short = 'F', long = "list_files", alias = "list-files", conflicts_with = "list")]
     files: bool,
-    /// Show what a playbook needs to use it
+    /// Print a usage snippet to paste into a playbook
     #[arg(short = 's', long)]
     snippet: bool,
-    /// Print JSON
+    /// Print the output as JSON
     #[arg(short = 'j', long)]
     json: bool,
-    /// Print all there is as JSON
+    /// Print the documentation of all plugins as JSON
     #[arg(long, hide = true)]
     metadata_dump: bool,
-    /// Accepted: what cannot be read stands in the output
+    /// Accepted for compatibility with Ansible; read errors are always included in the output
     #[arg(long, hide = true)]
     no_fail_on_errors: bool,
-    /// Folders of roles, separated by colons
-    #[arg(short = 'r', long = "roles-path", value_name = "FOLDERS")]
+    /// Directories to search for roles, separated by colons (repeatable)
+    #[arg(short = 'r', long = "roles-path", value_name = "DIRS")]
     roles: Vec<String>,
-    /// Only this entry point of roles
+    /// Show only this entry point of a role
     #[arg(short = 'e', long, value_name = "NAME")]
     entry_point: Option<String>,
-    /// Folders of more modules, separated by colons
-    #[arg(short = 'M', long = "module-path", value_name = "FOLDERS")]
+    /// Additional directories to search for modules, separated by colons (repeatable)
+    #[arg(short = 'M', long = "module-path", value_name = "DIRS")]
     module_path: Vec<String>,
-    /// The folder that stands for a playbook's
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the current directory]
+    #[arg(long, value_name = "DIR")]
     playbook_dir: Option<PathBuf>,
-    /// Accepted
+    /// Accepted for compatibility with Ansible; has no effect
     #[arg(short = 'v', long = "verbose", action = clap::ArgAction::Count)]
     verbose: u8,
 }

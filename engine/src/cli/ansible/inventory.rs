@@ -11,46 +11,48 @@ use serde_json::{Value as Json, json};
 use std::collections::HashSet;
 use std::path::PathBuf;
 
-/// Shows an inventory, with the options of `ansible-inventory`.
+/// Show an inventory, with the options of `ansible-inventory`.
+///
+/// Exactly one of `--list`, `--host` and `--graph` is required.
 #[derive(Debug, Parser)]
 #[command(name = "ansible-inventory", version = super::VERSION, max_term_width = 100)]
 pub(crate) struct Listing {
     #[command(flatten)]
     hosts: InventoryOptions,
-    /// All hosts and groups, as an inventory script prints them
+    /// Print all hosts and groups, in the JSON format of inventory scripts
     #[arg(long)]
     list: bool,
-    /// The variables of one host
+    /// Print one host's variables
     #[arg(long, value_name = "HOST")]
     host: Option<String>,
-    /// The groups as a tree
+    /// Print the groups as a tree
     #[arg(long)]
     graph: bool,
-    /// The group that the tree starts from
+    /// Group at the root of the `--graph` tree [default: all]
     #[arg(value_name = "GROUP")]
     group: Option<String>,
-    /// YAML instead of JSON
+    /// Print YAML instead of JSON
     #[arg(short = 'y', long = "yaml")]
     yaml: bool,
-    /// Variables in the tree too
+    /// Include variables in the `--graph` tree
     #[arg(long)]
     vars: bool,
-    /// Variables where they were given, not merged for each host
+    /// Show variables on the group or host that defines them, instead of merging them for each host
     #[arg(long)]
     export: bool,
-    /// File to write
+    /// Write to this file instead of stdout
     #[arg(long = "output", value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Extra variables, for inventories that are computed
+    /// Extra variables for inventory plugins: `name=value` pairs, inline YAML or JSON, or `@FILE` (repeatable)
     #[arg(short = 'e', long = "extra-vars", value_name = "VARS")]
     extra_vars: Vec<String>,
-    /// The folder that stands for a playbook's
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory to treat as the playbook directory [default: the `playbook_dir` setting, or the current directory]
+    #[arg(long, value_name = "DIR")]
     playbook_dir: Option<PathBuf>,
-    /// Forget the facts that earlier runs kept
+    /// Accepted for compatibility with Ansible; has no effect
     #[arg(long)]
     flush_cache: bool,
-    /// Say more
+    /// Accepted for compatibility with Ansible; has no effect
     #[arg(short = 'v', long = "verbose", action = clap::ArgAction::Count)]
     verbose: u8,
 }

@@ -16,7 +16,9 @@ use clap::Parser;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-/// Runs Ansible playbooks, with the options and exit codes of `ansible-playbook`.
+/// Run playbooks, with the options and exit codes of `ansible-playbook`.
+///
+/// At least one playbook is required.
 #[derive(Debug, Parser)]
 #[command(name = "ansible-playbook", version = super::VERSION, max_term_width = 100)]
 pub(super) struct Options {
@@ -26,28 +28,28 @@ pub(super) struct Options {
     pub(super) playbook: PlaybookOptions,
     #[command(flatten)]
     pub(super) connection: ConnectionOptions,
-    /// Change nothing; show what would change
+    /// Report what would change without changing anything (check mode)
     #[arg(short = 'C', long)]
     pub(super) check: bool,
-    /// Show what changes in files
+    /// Show diffs of changed files
     #[arg(short = 'D', long)]
     pub(super) diff: bool,
-    /// Only check that the playbooks can be read
+    /// Check the playbooks' syntax without running them
     #[arg(long)]
     pub(super) syntax_check: bool,
-    /// List the hosts that plays select
+    /// List the hosts that each play targets, without running any tasks
     #[arg(long)]
     pub(super) list_hosts: bool,
-    /// List the tasks that would run
+    /// List the selected tasks without running them
     #[arg(long)]
     pub(super) list_tasks: bool,
-    /// List the tags there are
+    /// List the tags of the selected tasks without running them
     #[arg(long)]
     pub(super) list_tags: bool,
-    /// Forget the facts that earlier runs kept
+    /// Discard the inventory hosts' cached facts before running
     #[arg(long)]
     pub(super) flush_cache: bool,
-    /// Ask before each task whether it is to run
+    /// Ask for confirmation before each task
     #[arg(long)]
     pub(super) step: bool,
 }

@@ -8,24 +8,27 @@ use clap::Parser;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-/// `ansible-vault`.
+/// Encrypt and decrypt files and values, with the options of `ansible-vault`.
 #[derive(Debug, Parser)]
 #[command(name = "ansible-vault", version = VERSION, max_term_width = 100)]
 struct VaultProgram {
     #[command(flatten)]
     vault: vault::Vault,
-    /// Accepted
+    /// Accepted for compatibility with Ansible; has no effect
     #[arg(short = 'v', long = "verbose", action = clap::ArgAction::Count, global = true)]
     verbose: u8,
 }
 
-/// `ansible-galaxy`.
+/// Manage roles and collections, with the options of `ansible-galaxy`.
+///
+/// Subcommands used without `role` or `collection` apply to roles, except that `install -r FILE` installs both the roles and the
+/// collections in the file.
 #[derive(Debug, Parser)]
 #[command(name = "ansible-galaxy", version = VERSION, max_term_width = 100)]
 struct GalaxyProgram {
     #[command(flatten)]
     galaxy: galaxy::Galaxy,
-    /// Accepted
+    /// Accepted for compatibility with Ansible; has no effect
     #[arg(short = 'v', long = "verbose", action = clap::ArgAction::Count, global = true)]
     verbose: u8,
 }

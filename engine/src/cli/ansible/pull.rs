@@ -10,7 +10,10 @@ use language::collections::installed::home;
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
 
-/// Gets playbooks from a repository and applies them to this machine, with the options and exit codes of `ansible-pull`.
+/// Check out a repository and run its playbooks on this machine, with the options and exit codes of `ansible-pull`.
+///
+/// Playbook paths are relative to the checkout. If no playbook is given, the command runs `HOSTNAME.yml` (trying the fully qualified name,
+/// then the short name) or else `local.yml`.
 #[derive(Debug, Parser)]
 #[command(name = "ansible-pull", version = super::VERSION, max_term_width = 100)]
 pub(crate) struct PullProgram {
@@ -20,55 +23,55 @@ pub(crate) struct PullProgram {
     playbook: PlaybookOptions,
     #[command(flatten)]
     connection: ConnectionOptions,
-    /// Where the repository is
+    /// URL of the repository (required)
     #[arg(short = 'U', long, value_name = "URL")]
     url: Option<String>,
-    /// The folder that it is checked out to; else one in `~/.ansible/pull`
-    #[arg(short = 'd', long = "directory", value_name = "FOLDER")]
+    /// Directory to check out into [default: ~/.ansible/pull/HOSTNAME]
+    #[arg(short = 'd', long = "directory", value_name = "DIR")]
     folder: Option<PathBuf>,
-    /// The branch, tag or commit
+    /// Branch, tag or commit to check out
     #[arg(short = 'C', long, value_name = "VERSION")]
     checkout: Option<String>,
-    /// The module that gets it
+    /// Version control module to check out with
     #[arg(short = 'm', long, value_name = "MODULE", default_value = "git", value_parser = ["git", "subversion", "hg", "bzr"])]
     module_name: String,
-    /// Apply nothing where the repository has nothing new
+    /// Skip the playbooks if the checkout did not change
     #[arg(short = 'o', long)]
     only_if_changed: bool,
-    /// Wait first, for a random time of up to so many seconds
+    /// Wait a random time of up to this many seconds before starting
     #[arg(short = 's', long, value_name = "SECONDS")]
     sleep: Option<u64>,
-    /// Apply the playbook even if the repository could not be had
+    /// Run the playbooks even if the checkout fails (dangerous: they also run if `--verify-commit` rejects the commit)
     #[arg(short = 'f', long)]
     force: bool,
-    /// Get the whole history, not only the last commit
+    /// Fetch the full history instead of only the latest commit (git only)
     #[arg(long)]
     full: bool,
-    /// Trust the key of the repository's host if it is not known
+    /// Disable SSH host key checking for the repository's server (insecure; git only)
     #[arg(long)]
     accept_host_key: bool,
-    /// Apply only what is signed with a key that is trusted here
+    /// Fail the checkout unless it has a valid signature from a trusted key (git only)
     #[arg(long)]
     verify_commit: bool,
-    /// Give up what was changed in the checkout
+    /// Discard local changes in the checkout
     #[arg(long)]
     clean: bool,
-    /// Take submodules at the tip of the branch that they track
+    /// Update submodules to the tip of the branch they track (git only)
     #[arg(long)]
     track_subs: bool,
-    /// Remove the checkout afterwards
+    /// Delete the whole checkout directory after running the playbooks
     #[arg(long)]
     purge: bool,
-    /// Change nothing; show what would change
+    /// Run the playbooks in check mode; the checkout is still updated
     #[arg(long)]
     check: bool,
-    /// Show what changes in files
+    /// Show diffs of changed files
     #[arg(long)]
     diff: bool,
-    /// List the hosts that plays select
+    /// List the hosts that each play targets, without running any tasks
     #[arg(long)]
     list_hosts: bool,
-    /// Forget the facts that earlier runs kept
+    /// Discard the inventory hosts' cached facts before running
     #[arg(long)]
     flush_cache: bool,
 }

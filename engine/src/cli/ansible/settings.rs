@@ -14,62 +14,62 @@ use std::path::{Path, PathBuf};
 /// The settings of ansible-core, a line each: name, type, places in files, environment variables, and the default as JSON.
 const SETTINGS: &str = include_str!("settings.tsv");
 
-/// Shows settings, with the options of `ansible-config`.
+/// Inspect Ansible configuration settings, with the options of `ansible-config`.
 #[derive(Debug, Parser)]
 #[command(name = "ansible-config", version = super::VERSION, max_term_width = 100)]
 pub(crate) struct ConfigProgram {
     #[command(subcommand)]
     command: Command,
-    /// Accepted
+    /// Accepted for compatibility with Ansible; has no effect
     #[arg(short = 'v', long = "verbose", action = clap::ArgAction::Count, global = true)]
     verbose: u8,
 }
 
 #[derive(Debug, clap::Args)]
 struct File {
-    /// Another configuration file
+    /// Read this configuration file instead of the default one
     #[arg(short = 'c', long = "config", value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Accepted: settings of plugins are not shown
+    /// Accepted for compatibility with Ansible; plugin settings are never shown
     #[arg(short = 't', long = "type", value_name = "TYPE")]
     kind: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// All settings with their values, and where these come from
+    /// Show the current value and origin of each setting
     Dump {
         #[command(flatten)]
         file: File,
-        /// Only those that somebody set
+        /// Show only settings that are set in the configuration file or the environment
         #[arg(long, visible_alias = "changed-only")]
         only_changed: bool,
-        /// How to show them
+        /// Output format
         #[arg(short = 'f', long, value_enum, default_value_t = Format::Display)]
         format: Format,
     },
-    /// All settings with their types, defaults, and names in files and in the environment
+    /// List all settings with their types, defaults, configuration keys and environment variables
     List {
         #[command(flatten)]
         file: File,
-        /// How to show them
+        /// Output format; `display` prints JSON
         #[arg(short = 'f', long, value_enum, default_value_t = Format::Yaml)]
         format: Format,
     },
-    /// The configuration file as it is
+    /// Print the configuration file
     View {
         #[command(flatten)]
         file: File,
     },
-    /// A configuration file with all settings at their defaults
+    /// Print a configuration file with every setting at its default
     Init {
         #[command(flatten)]
         file: File,
-        /// With each setting in a comment
+        /// Comment out every setting
         #[arg(long)]
         disabled: bool,
     },
-    /// Whether a configuration file says only what is known
+    /// Check the configuration for unknown keys and invalid values
     Validate {
         #[command(flatten)]
         file: File,

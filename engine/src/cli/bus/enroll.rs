@@ -11,30 +11,32 @@ use std::path::PathBuf;
 
 const PLAYBOOK: &str = include_str!("enroll.yaml");
 
-/// Have hosts connect to a message bus by themselves.
+/// Install an agent that connects hosts directly to a message bus.
 ///
-/// Installs this program on them, with a key and a service of systemd, over the connection that there is now. From then on,
-/// `ansible_connection: bus` reaches them: they need neither sshd nor an open port. Shows what it would change, and asks.
+/// Uses the existing connection to install the `engine` binary, a key and a systemd service on each host. After that, set
+/// `ansible_connection: bus` to reach the hosts; they no longer need sshd or an open port.
+///
+/// Shows the planned changes and asks for confirmation first, unless `--yes` is given or there is no terminal.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Enroll {
-    /// Which hosts
+    /// Host pattern, such as `web` or `web:&production`
     #[arg(value_name = "PATTERN")]
     pattern: String,
-    /// The address at which the hosts reach the NATS server: `nats://bus.example.org:4222`
+    /// NATS server URL for the hosts to connect to, such as `nats://bus.example.org:4222`
     #[arg(long = "to", value_name = "URL")]
     servers: String,
-    /// The program to install, for hosts with another processor
+    /// `engine` binary to install, for hosts with a different CPU architecture [default: the running binary]
     #[arg(long, value_name = "FILE", requires = "architecture")]
     program: Option<PathBuf>,
-    /// The processor that it is for, as `uname -m` says it
+    /// CPU architecture of that binary, as printed by `uname -m`
     #[arg(long, value_name = "NAME")]
     architecture: Option<String>,
-    /// Do not ask
+    /// Skip the confirmation prompt
     #[arg(short = 'y', long)]
     yes: bool,
-    #[command(flatten, next_help_heading = "Hosts and vaults")]
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
-    #[command(flatten, next_help_heading = "Login")]
+    #[command(flatten, next_help_heading = "Connection options")]
     connection: ConnectionOptions,
 }
 

@@ -9,13 +9,13 @@ use std::path::PathBuf;
 /// `ansible-galaxy collection build`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Build {
-    /// Folders of collections; the current one unless given
-    #[arg(value_name = "FOLDER")]
+    /// Collection source directories [default: the current directory]
+    #[arg(value_name = "DIR")]
     folders: Vec<PathBuf>,
-    /// Where the archives go
-    #[arg(long, value_name = "FOLDER", default_value = ".")]
+    /// Output directory for the archives
+    #[arg(long, value_name = "DIR", default_value = ".")]
     output_path: PathBuf,
-    /// Replace an archive that is there
+    /// Overwrite an existing archive
     #[arg(short = 'f', long)]
     force: bool,
 }

@@ -12,25 +12,25 @@ use std::path::PathBuf;
 /// `ansible-galaxy collection download`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Download {
-    /// Collections: `namespace.name` with `:RANGE`, an address, a file or a folder
+    /// Collections, each given as `namespace.name[:VERSION_RANGE]`, a URL, an archive or a directory
     #[arg(value_name = "COLLECTION", conflicts_with = "file")]
     names: Vec<String>,
-    /// A file of requirements
+    /// Read the list from a requirements file
     #[arg(short = 'r', long = "requirements-file", value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Where the archives go, with a `requirements.yml` that installs them there
-    #[arg(short = 'p', long, value_name = "FOLDER", default_value = "./collections")]
+    /// Output directory for the archives and a `requirements.yml` that installs them
+    #[arg(short = 'p', long, value_name = "DIR", default_value = "./collections")]
     download_path: PathBuf,
-    /// Leave out dependencies
+    /// Skip dependencies
     #[arg(short = 'n', long)]
     no_deps: bool,
-    /// Take previews too
+    /// Allow pre-release versions
     #[arg(long)]
     pre: bool,
-    /// Accepted: answers of servers are not kept
+    /// Accepted for compatibility with Ansible; server responses are never cached
     #[arg(long)]
     no_cache: bool,
-    /// Accepted
+    /// Accepted for compatibility with Ansible; has no effect
     #[arg(long)]
     clear_response_cache: bool,
     #[command(flatten)]

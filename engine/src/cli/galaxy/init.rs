@@ -10,13 +10,13 @@ use std::path::{Path, PathBuf};
 /// `ansible-galaxy role init`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Role {
-    /// The role's name, which is that of its folder
+    /// Name of the role, also used as its directory name
     #[arg(value_name = "NAME")]
     name: String,
-    /// The folder that the role is to be a copy of; its `*.j2` are filled in
-    #[arg(long, value_name = "FOLDER")]
+    /// Template directory to copy; its `*.j2` files are rendered
+    #[arg(long, value_name = "DIR")]
     role_skeleton: Option<PathBuf>,
-    /// What a skeleton's templates find in `role_type`
+    /// Value of the `role_type` variable in skeleton templates
     #[arg(long = "type", value_name = "TYPE", default_value = "default")]
     kind: String,
     #[command(flatten)]
@@ -26,29 +26,29 @@ pub(super) struct Role {
 /// `ansible-galaxy collection init`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Collection {
-    /// The collection's name: `namespace.name`
+    /// Name of the collection, as `namespace.name`
     #[arg(value_name = "NAME")]
     name: String,
-    /// The folder that the collection is to be a copy of; its `*.j2` are filled in
-    #[arg(long, value_name = "FOLDER")]
+    /// Template directory to copy; its `*.j2` files are rendered
+    #[arg(long, value_name = "DIR")]
     collection_skeleton: Option<PathBuf>,
     #[command(flatten)]
     place: Place,
 }
 
-/// Where it goes.
+/// Options shared by `role init` and `collection init`.
 #[derive(Debug, clap::Args)]
 struct Place {
-    /// The folder to make it in
-    #[arg(long, value_name = "FOLDER", default_value = ".")]
+    /// Parent directory of the new role or collection
+    #[arg(long, value_name = "DIR", default_value = ".")]
     init_path: PathBuf,
-    /// Write into a folder that is there
+    /// Write into an existing directory, overwriting files with the same names
     #[arg(short = 'f', long)]
     force: bool,
-    /// Accepted: no server is asked
+    /// Accepted for compatibility with Ansible; this command never contacts a server
     #[arg(long)]
     offline: bool,
-    /// Variables for the templates of a skeleton: name=value, YAML or JSON, or @FILE
+    /// Variables for skeleton templates: `name=value` pairs, inline YAML or JSON, or `@FILE` (repeatable)
     #[arg(short = 'e', long = "extra-vars", value_name = "VARS")]
     extra_vars: Vec<String>,
 }

@@ -13,19 +13,19 @@ use crate::report::output::tell;
 use crate::report::paint::Paint;
 use std::path::{Path, PathBuf};
 
-/// What both kinds have.
+/// Options shared by `role install` and `collection install`.
 #[derive(Debug, Clone, clap::Args)]
 struct Common {
-    /// Install again what is there
+    /// Reinstall even if already installed, overwriting local edits
     #[arg(short = 'f', long)]
     force: bool,
-    /// The same, with dependencies
+    /// Same as `--force`, which also reinstalls dependencies
     #[arg(long, conflicts_with = "no_deps")]
     force_with_deps: bool,
-    /// Leave out dependencies
+    /// Skip dependencies
     #[arg(short = 'n', long)]
     no_deps: bool,
-    /// Go on with the others where one cannot be installed
+    /// Continue with the remaining roles or collections if one fails to install
     #[arg(short = 'i', long)]
     ignore_errors: bool,
     #[command(flatten)]
@@ -35,16 +35,16 @@ struct Common {
 /// `ansible-galaxy role install`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Roles {
-    /// Roles: `namespace.name`, an address or a file, each with `,VERSION` and `,NAME` if need be
+    /// Roles, each given as `namespace.name`, a URL or an archive, optionally followed by `,VERSION` and `,NAME`
     #[arg(value_name = "ROLE", conflicts_with = "file")]
     names: Vec<String>,
-    /// A file of requirements
+    /// Read the list from a requirements file
     #[arg(short = 'r', long = "role-file", alias = "requirements-file", value_name = "FILE")]
     file: Option<PathBuf>,
-    /// The folder for roles; with it, collections in the file are left out
-    #[arg(short = 'p', long, value_name = "FOLDER")]
+    /// Directory to install roles into; collections in the requirements file are then skipped
+    #[arg(short = 'p', long, value_name = "DIR")]
     roles_path: Option<PathBuf>,
-    /// Accepted: what a repository does not archive is not installed
+    /// Accepted for compatibility with Ansible; version control metadata is never installed
     #[arg(short = 'g', long)]
     keep_scm_meta: bool,
     #[command(flatten)]
@@ -54,32 +54,32 @@ pub(super) struct Roles {
 /// `ansible-galaxy collection install`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Collections {
-    /// Collections: `namespace.name` with `:RANGE`, an address, a file or a folder
+    /// Collections, each given as `namespace.name[:VERSION_RANGE]`, a URL, an archive or a directory
     #[arg(value_name = "COLLECTION", conflicts_with = "file")]
     names: Vec<String>,
-    /// A file of requirements
+    /// Read the list from a requirements file
     #[arg(short = 'r', long = "requirements-file", value_name = "FILE")]
     file: Option<PathBuf>,
-    /// The folder for collections
-    #[arg(short = 'p', long, value_name = "FOLDER")]
+    /// Directory to install collections into
+    #[arg(short = 'p', long, value_name = "DIR")]
     collections_path: Option<PathBuf>,
-    /// Take previews too
+    /// Allow pre-release versions
     #[arg(long)]
     pre: bool,
-    /// Look for newer versions than those installed
+    /// Upgrade installed collections to the newest allowed versions
     #[arg(short = 'U', long)]
     upgrade: bool,
-    /// Ask no server: files and folders only
+    /// Do not contact Galaxy servers, for example when installing from local archives or directories
     #[arg(long)]
     offline: bool,
-    /// Accepted: answers of servers are not kept
+    /// Accepted for compatibility with Ansible; server responses are never cached
     #[arg(long)]
     no_cache: bool,
-    /// Accepted
+    /// Accepted for compatibility with Ansible; has no effect
     #[arg(long)]
     clear_response_cache: bool,
-    /// Where another signature of the collection is; may be given several times
-    #[arg(long = "signature", value_name = "ADDRESS")]
+    /// URL of an additional signature to verify the collection with (repeatable)
+    #[arg(long = "signature", value_name = "URL")]
     more_signatures: Vec<String>,
     #[command(flatten)]
     signatures: SignatureOptions,

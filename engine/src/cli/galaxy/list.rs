@@ -14,46 +14,46 @@ use std::path::PathBuf;
 /// `ansible-galaxy collection list`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Collections {
-    /// Only this one
+    /// Show only this collection
     #[arg(value_name = "COLLECTION")]
     name: Option<String>,
-    /// Folders to search besides the configured ones; may be given several times
-    #[arg(short = 'p', long, value_name = "FOLDERS")]
+    /// Directories to search before the configured ones, separated by colons (repeatable)
+    #[arg(short = 'p', long, value_name = "DIRS")]
     collections_path: Vec<String>,
-    /// How the list is written
+    /// Output format
     #[arg(long, value_enum, default_value = "human")]
     format: Format,
 }
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 enum Format {
-    /// A table a folder
+    /// One table per directory
     Human,
-    /// For programs
+    /// JSON
     Json,
-    /// For programs and people
+    /// YAML
     Yaml,
 }
 
 /// `ansible-galaxy role list`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Roles {
-    /// Only this one
+    /// Show only this role
     #[arg(value_name = "ROLE")]
     name: Option<String>,
-    /// The folder to look into, instead of the configured ones
-    #[arg(short = 'p', long, value_name = "FOLDER")]
+    /// Directory to search for roles, instead of the configured ones
+    #[arg(short = 'p', long, value_name = "DIR")]
     roles_path: Option<PathBuf>,
 }
 
 /// `ansible-galaxy role remove`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Remove {
-    /// The roles
+    /// Roles to delete
     #[arg(value_name = "ROLE", required = true)]
     names: Vec<String>,
-    /// The folder that they are in, instead of the configured ones
-    #[arg(short = 'p', long, value_name = "FOLDER")]
+    /// Directory to search for roles, instead of the configured ones
+    #[arg(short = 'p', long, value_name = "DIR")]
     roles_path: Option<PathBuf>,
 }
 

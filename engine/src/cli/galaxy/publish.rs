@@ -13,13 +13,13 @@ use std::time::Duration;
 /// `ansible-galaxy collection publish`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Publish {
-    /// The archive, as `collection build` makes it
+    /// Archive created by `collection build`
     #[arg(value_name = "ARCHIVE")]
     archive: PathBuf,
-    /// Do not wait until the server has looked at it
+    /// Exit after the upload, without waiting for the server to import the collection
     #[arg(long)]
     no_wait: bool,
-    /// Seconds to wait for that; 0 is without end
+    /// Seconds to wait for the import; 0 waits indefinitely
     #[arg(long, value_name = "SECONDS", default_value = "0")]
     import_timeout: u64,
     #[command(flatten)]

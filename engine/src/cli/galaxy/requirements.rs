@@ -21,34 +21,34 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// Install the roles and collections of `requirements.yml`
+/// Install the roles and collections listed in `requirements.yml`.
 ///
-/// What is installed is written to `requirements.lock` beside it. Commit that file: everybody then installs the same, until
-/// `--upgrade` looks for newer versions.
+/// The installed versions are recorded in `requirements.lock`, next to the requirements file. Commit the lock file so that everyone
+/// installs the same versions, and use `--upgrade` to update them.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Install {
-    /// Files of requirements; unless given, `requirements.yml` here and in `roles` and `collections`
+    /// Requirements file to read (repeatable) [default: `requirements.yml` in the current directory, `roles/` and `collections/`]
     #[arg(short = 'r', long = "requirements", value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Install exactly what the lock file says, and fail where it does not say all: for CI
+    /// Install exactly the locked versions, and fail if the lock file is missing or incomplete (for CI)
     #[arg(long, conflicts_with = "upgrade")]
     locked: bool,
-    /// Look for newer versions than those in the lock file
+    /// Upgrade to the newest allowed versions and update the lock file
     #[arg(short = 'U', long)]
     upgrade: bool,
-    /// Change nothing; show what would be installed
+    /// Show what would be installed, without installing it
     #[arg(short = 'C', long)]
     check: bool,
-    /// Install everything again, also over what was edited
+    /// Reinstall everything, overwriting local edits
     #[arg(short = 'f', long)]
     force: bool,
-    /// The folder for roles, instead of the configured one
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory to install roles into, instead of the configured one
+    #[arg(long, value_name = "DIR")]
     roles_path: Option<PathBuf>,
-    /// The folder for collections, instead of the configured one
-    #[arg(long, value_name = "FOLDER")]
+    /// Directory to install collections into, instead of the configured one
+    #[arg(long, value_name = "DIR")]
     collections_path: Option<PathBuf>,
-    /// Take previews too
+    /// Allow pre-release versions
     #[arg(long)]
     pre: bool,
     #[command(flatten)]
@@ -57,19 +57,19 @@ pub(crate) struct Install {
     signatures: SignatureOptions,
 }
 
-/// Which Galaxy server is asked, and how.
+/// Options for connecting to a Galaxy server.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub(crate) struct ServerOptions {
-    /// The Galaxy server: a name of `server_list` in `ansible.cfg`, or an address
+    /// Galaxy server to use: a URL, or a name from `server_list` in `ansible.cfg`
     #[arg(short = 's', long, value_name = "SERVER")]
     server: Option<String>,
-    /// A token for the server
+    /// API token for the Galaxy server
     #[arg(long, alias = "api-key", value_name = "TOKEN")]
     token: Option<String>,
-    /// Take the certificates of servers as they are
+    /// Do not verify TLS certificates (insecure)
     #[arg(short = 'c', long)]
     ignore_certs: bool,
-    /// Seconds that a server may take for an answer
+    /// Seconds to wait for a server response [default: 60]
     #[arg(long, value_name = "SECONDS")]
     timeout: Option<u64>,
 }
@@ -88,19 +88,21 @@ impl ServerOptions {
     }
 }
 
-/// Which signatures collections must have.
+/// Options for verifying collection signatures.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub(crate) struct SignatureOptions {
-    /// The keyring of GnuPG whose keys are trusted for collections
+    /// GnuPG keyring of trusted signing keys; signatures are verified only if a keyring is set
     #[arg(long, value_name = "FILE")]
     keyring: Option<PathBuf>,
-    /// Check no signatures
+    /// Do not verify collection signatures (insecure)
     #[arg(long)]
     disable_gpg_verify: bool,
-    /// How many signatures must be good: a number or `all`; with `+` in front, there must be one
+    /// Number of valid signatures required, or `all` [default: 1]
+    ///
+    /// A collection with no signatures is accepted unless the value starts with `+`, as in `+1` or `+all`.
     #[arg(long, value_name = "COUNT", allow_hyphen_values = true)]
     required_valid_signature_count: Option<String>,
-    /// A fault of gpg that does not count, such as EXPKEYSIG; may be given several times
+    /// GnuPG error status to ignore when verifying signatures, such as EXPKEYSIG (repeatable)
     #[arg(long = "ignore-signature-status-code", alias = "ignore-signature-status-codes", value_name = "CODE")]
     ignored: Vec<String>,
 }

@@ -20,16 +20,16 @@ use std::time::Duration;
 /// `ansible-galaxy role search`.
 #[derive(Debug, clap::Args)]
 pub(super) struct SearchRoles {
-    /// Words to look for
-    #[arg(value_name = "WORD")]
+    /// Search terms
+    #[arg(value_name = "TERM")]
     words: Vec<String>,
-    /// Only of this author
+    /// Show only roles by this author
     #[arg(long, value_name = "NAME")]
     author: Option<String>,
-    /// Only for these platforms, separated by commas
+    /// Show only roles for these platforms (comma-separated)
     #[arg(long, value_name = "NAMES")]
     platforms: Option<String>,
-    /// Only with these tags, separated by commas
+    /// Show only roles with these tags (comma-separated)
     #[arg(long, value_name = "TAGS")]
     galaxy_tags: Option<String>,
     #[command(flatten)]
@@ -39,14 +39,14 @@ pub(super) struct SearchRoles {
 /// `ansible-galaxy role info`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Info {
-    /// The roles
+    /// Roles to show
     #[arg(value_name = "ROLE", required = true)]
     names: Vec<String>,
-    /// Tell only what is installed, and ask no server
+    /// Show only details of the installed copy, without contacting a server
     #[arg(long)]
     offline: bool,
-    /// The folder that they are in, instead of the configured ones
-    #[arg(short = 'p', long, value_name = "FOLDER")]
+    /// Directory to search for roles, instead of the configured ones
+    #[arg(short = 'p', long, value_name = "DIR")]
     roles_path: Option<PathBuf>,
     #[command(flatten)]
     servers: ServerOptions,
@@ -55,22 +55,22 @@ pub(super) struct Info {
 /// `ansible-galaxy role import`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Import {
-    /// The user or organisation on GitHub
+    /// GitHub user or organisation that owns the repository
     #[arg(value_name = "USER")]
     user: String,
-    /// The repository
+    /// Name of the GitHub repository
     #[arg(value_name = "REPOSITORY")]
     repository: String,
-    /// Do not wait until the server is done
+    /// Exit without waiting for the import to finish
     #[arg(long)]
     no_wait: bool,
-    /// The branch, unless it is the repository's default
+    /// Branch to import [default: the repository's default branch]
     #[arg(long, value_name = "NAME")]
     branch: Option<String>,
-    /// The role's name, unless it is the repository's
+    /// Name to give the role [default: the repository's name]
     #[arg(long, value_name = "NAME")]
     role_name: Option<String>,
-    /// Tell how the last import went, and begin none
+    /// Show the status of the last import instead of starting a new one
     #[arg(long)]
     status: bool,
     #[command(flatten)]

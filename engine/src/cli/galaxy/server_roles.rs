@@ -11,26 +11,26 @@ use std::fmt::Write;
 /// `ansible-galaxy role setup`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Setup {
-    /// What tells the server of builds: `github` or `travis`
+    /// Service that notifies the server of builds: `github` or `travis`
     #[arg(value_name = "SOURCE")]
     source: Option<String>,
-    /// The user or organisation on GitHub
+    /// GitHub user or organisation that owns the repository
     #[arg(value_name = "USER")]
     user: Option<String>,
-    /// The repository
+    /// Name of the GitHub repository
     #[arg(value_name = "REPOSITORY")]
     repository: Option<String>,
-    /// What the source proves itself with
+    /// Secret that the service authenticates with
     #[arg(value_name = "SECRET")]
     secret: Option<String>,
-    /// List what is set up
+    /// List the existing integrations
     #[arg(long)]
     list: bool,
-    /// Remove what has this number in the list
+    /// Remove the integration with this ID, as shown by `--list`
     #[arg(long, value_name = "NUMBER")]
     remove: Option<u64>,
-    /// Accepted
-    #[arg(short = 'p', long, value_name = "FOLDER", hide = true)]
+    /// Accepted for compatibility with Ansible; has no effect
+    #[arg(short = 'p', long, value_name = "DIR", hide = true)]
     roles_path: Option<std::path::PathBuf>,
     #[command(flatten)]
     servers: ServerOptions,
@@ -39,10 +39,10 @@ pub(super) struct Setup {
 /// `ansible-galaxy role delete`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Delete {
-    /// The user or organisation on GitHub
+    /// GitHub user or organisation that owns the repository
     #[arg(value_name = "USER")]
     user: String,
-    /// The repository
+    /// Name of the GitHub repository
     #[arg(value_name = "REPOSITORY")]
     repository: String,
     #[command(flatten)]

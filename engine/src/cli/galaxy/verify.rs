@@ -18,19 +18,19 @@ use std::path::{Path, PathBuf};
 /// `ansible-galaxy collection verify`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Verify {
-    /// Installed collections: `namespace.name`
+    /// Installed collections to verify, as `namespace.name`
     #[arg(value_name = "COLLECTION", conflicts_with = "file")]
     names: Vec<String>,
-    /// A file of requirements that names them
+    /// Verify the collections listed in a requirements file
     #[arg(short = 'r', long = "requirements-file", value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Folders to search besides the configured ones; may be given several times
-    #[arg(short = 'p', long, value_name = "FOLDERS")]
+    /// Directories to search before the configured ones, separated by colons (repeatable)
+    #[arg(short = 'p', long, value_name = "DIRS")]
     collections_path: Vec<String>,
-    /// Ask no server: compare files with the collection's own list
+    /// Check files against the collection's own manifest instead of contacting a server
     #[arg(long)]
     offline: bool,
-    /// Go on with the others where one cannot be compared
+    /// Continue with the remaining collections if one cannot be verified
     #[arg(short = 'i', long)]
     ignore_errors: bool,
     #[command(flatten)]

@@ -17,27 +17,29 @@ use crate::vars::extra_vars;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
-/// Find what is wrong with playbooks and roles, without any host: syntax, modules and their arguments, handlers, roles,
-/// files, and, with an inventory, variables that nothing defines.
+/// Check playbooks and roles for errors, without connecting to hosts.
+///
+/// Checks syntax, modules and their arguments, and references to handlers, roles and files. If an inventory is given, also reports
+/// undefined variables.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Check {
-    /// Playbooks, files of tasks, folders of roles; `site.yaml` unless given
+    /// Playbooks, task files or role directories to check [default: site.yaml]
     paths: Vec<PathBuf>,
-    /// Variables that will be given: `name=value`, YAML, JSON, or `@FILE`
+    /// Extra variables to treat as defined: `name=value` pairs, inline YAML or JSON, or `@FILE` (repeatable)
     #[arg(short = 'e', long, value_name = "VARS")]
     extra_vars: Vec<String>,
-    /// How findings are written
+    /// Output format
     #[arg(long, value_enum, default_value = "text")]
     format: Format,
-    #[command(flatten, next_help_heading = "Hosts and vaults")]
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
 }
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
 enum Format {
-    /// For people
+    /// Human-readable text
     Text,
-    /// For programs: a list of findings with path, line and column
+    /// JSON listing each finding with its path, line and column
     Json,
 }
 

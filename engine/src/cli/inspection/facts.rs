@@ -9,18 +9,18 @@ use crate::report::live::Live;
 use crate::report::output::{print_json, tell};
 use std::sync::{Arc, Mutex};
 
-/// Show the facts of hosts.
+/// Gather facts from hosts and print them as JSON.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Facts {
-    /// Which hosts
+    /// Host pattern, such as `web` or `web:&production`
     #[arg(value_name = "PATTERN", default_value = "all")]
     pattern: String,
-    /// Only facts whose names match, e.g. `ansible_memtotal_mb` or `ansible_*_mb`
+    /// Show only facts whose names match, such as `ansible_memtotal_mb` or `ansible_*_mb` (repeatable)
     #[arg(long, value_name = "GLOB")]
     filter: Vec<String>,
-    #[command(flatten, next_help_heading = "Hosts and vaults")]
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
-    #[command(flatten, next_help_heading = "Login")]
+    #[command(flatten, next_help_heading = "Connection options")]
     connection: ConnectionOptions,
 }
 

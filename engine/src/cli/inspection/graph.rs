@@ -10,18 +10,18 @@ use crate::report::output::print;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Draw the graph of a playbook's tasks.
+/// Draw a playbook's task graph.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Graph {
-    /// Language of the drawing; without it, what the output file's ending says, or DOT
+    /// Output format [default: inferred from the output file's extension, otherwise dot]
     #[arg(long, value_enum)]
     format: Option<Format>,
-    /// File to write, instead of standard output
+    /// Write to this file instead of stdout
     #[arg(short = 'o', long, value_name = "FILE")]
     output: Option<PathBuf>,
-    #[command(flatten, next_help_heading = "Hosts and vaults")]
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
-    #[command(flatten, next_help_heading = "Playbook")]
+    #[command(flatten, next_help_heading = "Playbook options")]
     playbook: PlaybookOptions,
 }
 

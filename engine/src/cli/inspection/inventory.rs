@@ -8,25 +8,25 @@ use crate::inventory::{Format, View};
 use crate::report::output::{print, print_json, tell};
 use std::path::PathBuf;
 
-/// Show hosts, groups and their variables.
+/// Show the inventory's hosts, groups and variables.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Show {
-    /// Everything as JSON (the default)
+    /// Print the whole inventory as JSON (the default)
     #[arg(long, conflicts_with_all = ["host", "graph"])]
     list: bool,
-    /// The variables of one host as JSON
+    /// Print one host's variables as JSON
     #[arg(long, value_name = "HOST", conflicts_with = "graph")]
     host: Option<String>,
-    /// The groups as a tree
+    /// Print the groups as a tree
     #[arg(long)]
     graph: bool,
-    /// The hosts for another program: its own format instead of JSON
+    /// Export the hosts in another tool's format
     #[arg(long, value_enum, conflicts_with_all = ["list", "host", "graph"])]
     format: Option<Format>,
-    /// The folder whose `group_vars` and `host_vars` playbooks would see; without it the current one
-    #[arg(long, value_name = "FOLDER")]
+    /// Also load `group_vars` and `host_vars` from this directory [default: the `playbook_dir` setting, or the current directory]
+    #[arg(long, value_name = "DIR")]
     playbook_dir: Option<PathBuf>,
-    #[command(flatten, next_help_heading = "Hosts and vaults")]
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
 }
 

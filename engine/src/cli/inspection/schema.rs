@@ -5,10 +5,10 @@ use crate::error::EXIT_DONE;
 use crate::playbook::schema;
 use crate::report::output::print;
 
-/// Print the JSON Schema of playbooks, files of tasks, or inventories, for editors that complete and check YAML.
+/// Print a JSON Schema for YAML completion and validation in editors.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Schema {
-    /// Of what
+    /// Kind of file that the schema describes
     #[arg(value_enum, default_value = "playbook")]
     of: Of,
 }
@@ -17,9 +17,9 @@ pub(in crate::cli) struct Schema {
 enum Of {
     /// Playbooks
     Playbook,
-    /// Files of tasks and handlers
+    /// Task and handler files
     Tasks,
-    /// Inventories in YAML
+    /// YAML inventories
     Inventory,
 }
 

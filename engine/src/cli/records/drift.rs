@@ -16,39 +16,43 @@ use modules::change::Named;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Show where hosts are not as they were told to be, without any playbook.
+/// Detect changes made to hosts since the last apply.
 ///
-/// Hosts write down what `engine apply` declares on them. Each of these declarations is planned again, and what differs is shown as
-/// what would mend it: from what was found to what was declared, with the run that last set it. The arguments of
-/// tasks with secrets are not written down, so that only a plan of their playbook tells of them. Exits with 2 when anything drifted.
+/// No playbook is needed: each host keeps a record of the resources that `engine apply` declared on it. This command plans those
+/// declarations again and shows each difference as the change that would correct it, from the current state to the declared state, along
+/// with the run that last set the resource.
+///
+/// Arguments of tasks that contain secrets or large files are not recorded. To check those tasks, run `engine plan` with their playbook.
+///
+/// Exits with code 2 if any resource has drifted.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Drift {
-    /// Which hosts
+    /// Host pattern, such as `web` or `web:&production`
     #[arg(value_name = "PATTERN", default_value = "all")]
     pattern: String,
-    /// Only what this project declared
+    /// Check only resources declared by this project
     #[arg(long, value_name = "NAME")]
     project: Option<String>,
-    /// Leave out resources of a kind, by name, e.g. `file /etc/motd`; `*` and `?` stand for any letters
+    /// Ignore resources by kind and name, such as `file /etc/motd`; `*` and `?` are wildcards (repeatable)
     #[arg(long, value_name = "KIND NAME")]
     ignore: Vec<Named>,
-    /// A file with such rules, one a line; lines that begin with # are comments
+    /// Read `--ignore` rules from a file, one per line; lines starting with `#` are comments
     #[arg(long, value_name = "FILE")]
     ignore_file: Option<PathBuf>,
-    /// How to show it
+    /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
-    #[command(flatten, next_help_heading = "Hosts and vaults")]
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
-    #[command(flatten, next_help_heading = "Login")]
+    #[command(flatten, next_help_heading = "Connection options")]
     connection: ConnectionOptions,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Format {
-    /// For people.
+    /// Human-readable text
     Text,
-    /// For programs: tasks with their hosts and changes, as in a saved plan.
+    /// JSON listing tasks with their hosts and changes, as in a saved plan
     Json,
 }
 

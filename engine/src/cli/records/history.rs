@@ -15,21 +15,21 @@ use modules::ledger::{HostRun, Run};
 use std::fmt::Write;
 use std::sync::Arc;
 
-/// Show what was applied to hosts, when and by whom.
+/// Show past runs on each host, with their time and user.
 ///
-/// Hosts write down the last 100 runs that changed something or failed. Each is shown with the project, how many tasks changed something or failed, and whether it did
-/// all that the project declares (no limit, no tags, no failure).
+/// Each host records the last 100 runs that changed something or failed. The history shows each run's project, its numbers of changed and
+/// failed tasks, and whether it applied the whole project (no limit, no tags and no failures).
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct History {
-    /// Which hosts
+    /// Host pattern, such as `web` or `web:&production`
     #[arg(value_name = "PATTERN", default_value = "all")]
     pattern: String,
-    /// Print JSON
+    /// Print the output as JSON
     #[arg(long)]
     json: bool,
-    #[command(flatten, next_help_heading = "Hosts and vaults")]
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
-    #[command(flatten, next_help_heading = "Login")]
+    #[command(flatten, next_help_heading = "Connection options")]
     connection: ConnectionOptions,
 }
 

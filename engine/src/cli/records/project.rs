@@ -9,9 +9,10 @@ use crate::report::live::Live;
 use crate::report::output::print;
 use std::sync::Arc;
 
-/// Tell hosts that a project has another name, or is gone.
+/// Rename or forget a project in the hosts' records.
 ///
-/// Hosts know by a project's name what it made there (`engine history` shows the names). What is there stays as it is.
+/// Hosts record each managed resource under the name of the project that declared it; `engine history` shows these names. These commands
+/// change only the records, not the resources.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Project {
     #[command(subcommand)]
@@ -20,20 +21,20 @@ pub(in crate::cli) struct Project {
 
 #[derive(Debug, clap::Subcommand)]
 enum What {
-    /// What is known of a project is known under another name from now on
+    /// Move a project's records to a new name
     Rename {
-        /// The project, as hosts call it
+        /// Project name, as shown by `engine history`
         #[arg(value_name = "OLD")]
         project: String,
-        /// Its new name: what `--project` says, or the name that `engine history` shows of a later run
+        /// New name: the value you pass to `--project`, or the name that `engine history` shows for a later run
         #[arg(value_name = "NEW")]
         to: String,
         #[command(flatten)]
         at: Where,
     },
-    /// Nothing is known of a project any more; what it made stays, and is nobody's
+    /// Delete a project's records; its resources stay on the hosts but are no longer managed
     Forget {
-        /// The project, as hosts call it
+        /// Project name, as shown by `engine history`
         #[arg(value_name = "PROJECT")]
         project: String,
         #[command(flatten)]
@@ -43,9 +44,9 @@ enum What {
 
 #[derive(Debug, clap::Args)]
 struct Where {
-    #[command(flatten, next_help_heading = "Hosts and vaults")]
+    #[command(flatten, next_help_heading = "Inventory and vault options")]
     hosts: InventoryOptions,
-    #[command(flatten, next_help_heading = "Login")]
+    #[command(flatten, next_help_heading = "Connection options")]
     connection: ConnectionOptions,
 }
 

@@ -10,33 +10,33 @@ use clap::Args;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Which hosts.
+/// Options that select the inventory and its hosts.
 #[derive(Debug, Args, Clone)]
 pub(crate) struct InventoryOptions {
-    /// Inventory: a file, a folder, a script, the folder of a Vagrantfile, or a comma list of hosts; may be given several times
+    /// Inventory source: a file, directory, script, directory with a Vagrantfile, or comma-separated list of hosts (repeatable)
     #[arg(short = 'i', long = "inventory", alias = "inventory-file", value_name = "INVENTORY")]
     pub(crate) inventory: Vec<String>,
-    /// Only these hosts: a pattern, or @FILE
+    /// Restrict the command to hosts that match a pattern or are listed in `@FILE`
     #[arg(short = 'l', long = "limit", alias = "subset", value_name = "PATTERN")]
     pub(crate) limit: Option<String>,
-    /// What opens encrypted files and values.
+    /// Vault passwords for encrypted files and values.
     #[command(flatten)]
     pub(crate) vault: VaultOptions,
-    /// Whether inventories that cannot be read are left out, as Ansible's programs do.
+    /// Whether unreadable inventories are skipped, as Ansible does.
     #[arg(skip)]
     pub(crate) lenient: bool,
 }
 
-/// Passwords of encrypted files and values.
+/// Options that supply vault passwords.
 #[derive(Debug, Args, Clone, Default)]
 pub(crate) struct VaultOptions {
-    /// Vault password: a file that holds it, or a program that prints it; may be given several times
+    /// Read a vault password from a file, or from its output if the file is executable (repeatable)
     #[arg(long = "vault-password-file", alias = "vault-pass-file", value_name = "FILE")]
     pub(crate) password_files: Vec<String>,
-    /// Vault id and its password: a file, a program, or `prompt`; may be given several times
+    /// Vault ID and the source of its password: a file, an executable or `prompt` (repeatable)
     #[arg(long = "vault-id", value_name = "[ID@]SOURCE")]
     pub(crate) ids: Vec<String>,
-    /// Ask for the vault password
+    /// Prompt for the vault password
     #[arg(short = 'J', long = "ask-vault-pass", alias = "ask-vault-password")]
     pub(crate) ask: bool,
 }
@@ -73,120 +73,132 @@ impl VaultOptions {
     }
 }
 
-/// What to run.
+/// Options that select playbooks and tasks.
 #[derive(Debug, Args, Clone, Default)]
 pub(crate) struct PlaybookOptions {
-    /// Playbooks, in order; without any, `site.yaml` here or beside the inventory
+    /// Playbooks to run, in order
+    ///
+    /// If none is given, `engine` commands look for `site.yaml` or `site.yml` in the current directory, then next to the inventory.
     #[arg(value_name = "PLAYBOOK")]
     pub(crate) playbooks: Vec<PathBuf>,
-    /// Extra variables: name=value, YAML or JSON, or @FILE
+    /// Set extra variables from `name=value` pairs, inline YAML or JSON, or `@FILE` (repeatable)
     #[arg(short = 'e', long = "extra-vars", value_name = "VARS")]
     pub(crate) extra_vars: Vec<String>,
-    /// Only tasks with one of these tags
+    /// Run only tasks that have one of these tags (comma-separated)
     #[arg(short = 't', long = "tags", value_name = "TAGS", value_delimiter = ',')]
     pub(crate) tags: Vec<String>,
-    /// No tasks with one of these tags
+    /// Skip tasks that have one of these tags (comma-separated)
     #[arg(long = "skip-tags", value_name = "TAGS", value_delimiter = ',')]
     pub(crate) skip_tags: Vec<String>,
-    /// Leave out what stands before the task of this name (`*` and `?` stand for any letters)
+    /// Skip all tasks before the one with this name; `*` and `?` are wildcards
     #[arg(long, value_name = "TASK")]
     pub(crate) start_at_task: Option<String>,
-    /// Run handlers even if a task failed
+    /// Run notified handlers even on hosts where a task failed
     #[arg(long)]
     pub(crate) force_handlers: bool,
-    /// What hosts call the project whose playbooks these are; else what `.engine-project` in its repository says, or the repository's address,
-    /// with the playbook: `github.com/org/shop/site.yaml`
+    /// Project name under which hosts record this run
+    ///
+    /// The default is the name in the repository's `.engine-project` file, or else the repository's remote URL or directory name, followed
+    /// by the playbook: `github.com/org/shop/site.yaml`. The `ansible-*` commands record nothing on hosts.
     #[arg(long, value_name = "NAME", env = "ENGINE_PROJECT")]
     pub(crate) project: Option<String>,
-    /// Variables that are secrets: nothing shows what they hold, nor what is made of them; separated by commas
+    /// Treat these variables as secrets: redact their values, and values derived from them, in all output (comma-separated)
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub(crate) sensitive: Vec<String>,
 }
 
-/// How hosts are reached.
+/// Connection and privilege escalation options.
 #[derive(Debug, Args, Clone, Default)]
 pub(crate) struct ConnectionOptions {
-    /// User to log in as
+    /// Remote user to log in as
     #[arg(short = 'u', long = "user", value_name = "USER")]
     pub(crate) user: Option<String>,
-    /// Become another user on the hosts (root unless said otherwise)
+    /// Run tasks as another user: root, unless `--become-user` is set
     #[arg(short = 'b', long = "become")]
     pub(crate) becomes: bool,
-    /// User to become
+    /// User to run tasks as with `--become` [default: root]
     #[arg(long, value_name = "USER")]
     pub(crate) become_user: Option<String>,
-    /// How to become it: sudo, su or doas
+    /// Privilege escalation method: sudo, su or doas [default: sudo]
     #[arg(long, value_name = "METHOD")]
     pub(crate) become_method: Option<String>,
-    /// Ask for the password that logging in needs
+    /// Prompt for the login password
     #[arg(short = 'k', long = "ask-pass")]
     pub(crate) ask_pass: bool,
-    /// File that holds the password that logging in needs
+    /// Read the login password from a file
     #[arg(long, alias = "conn-pass-file", value_name = "FILE")]
     pub(crate) connection_password_file: Option<PathBuf>,
-    /// Ask for the password that becoming needs
+    /// Prompt for the privilege escalation password
     #[arg(short = 'K', long = "ask-become-pass")]
     pub(crate) ask_become_pass: bool,
-    /// File that holds the password that becoming needs
+    /// Read the privilege escalation password from a file
     #[arg(long, alias = "become-pass-file", value_name = "FILE")]
     pub(crate) become_password_file: Option<PathBuf>,
-    /// Private key to log in with
+    /// SSH private key to log in with
     #[arg(long = "private-key", alias = "key-file", value_name = "FILE")]
     pub(crate) private_key: Option<String>,
-    /// Connection: ssh or local
-    #[arg(short = 'c', long = "connection", value_name = "KIND")]
+    /// Connection type: ssh, local, socket, bus, docker, podman, kubectl, lxc, lxd, incus or chroot [default: ssh]
+    #[arg(short = 'c', long = "connection", value_name = "TYPE")]
     pub(crate) connection: Option<String>,
-    /// Where a NATS server is, over whose bus workers reach the hosts: `nats://bus.example.org:4222`
+    /// Reach hosts through workers connected to this NATS server, such as `nats://bus.example.org:4222`
     #[arg(long, value_name = "URL", env = "ENGINE_BUS", hide_env_values = true)]
     pub(crate) bus: Option<String>,
-    /// Folder with this machine's key for the bus and the workers that it trusts
-    #[arg(long, value_name = "FOLDER", env = "ENGINE_BUS_FOLDER")]
+    /// Directory containing this machine's bus key and its list of trusted workers [default: ~/.config/engine/bus]
+    #[arg(long, value_name = "DIR", env = "ENGINE_BUS_FOLDER")]
     pub(crate) bus_folder: Option<PathBuf>,
-    /// More arguments for ssh
+    /// Additional arguments for `ssh`
     #[arg(long, value_name = "ARGS", allow_hyphen_values = true)]
     pub(crate) ssh_common_args: Option<String>,
-    /// More arguments for ssh, after all others
+    /// Additional arguments for `ssh`, placed after `--ssh-common-args`
     #[arg(long, value_name = "ARGS", allow_hyphen_values = true)]
     pub(crate) ssh_extra_args: Option<String>,
-    /// Accepted; files travel over the one connection of ssh
+    /// Accepted for compatibility with Ansible; files are transferred over the existing SSH connection
     #[arg(long, value_name = "ARGS", allow_hyphen_values = true, hide = true)]
     pub(crate) scp_extra_args: Option<String>,
-    /// Accepted; files travel over the one connection of ssh
+    /// Accepted for compatibility with Ansible; files are transferred over the existing SSH connection
     #[arg(long, value_name = "ARGS", allow_hyphen_values = true, hide = true)]
     pub(crate) sftp_extra_args: Option<String>,
-    /// Folders of more modules, separated by colons
-    #[arg(short = 'M', long = "module-path", value_name = "FOLDERS")]
+    /// Additional directories to search for modules, separated by colons (repeatable)
+    #[arg(short = 'M', long = "module-path", value_name = "DIRS")]
     pub(crate) module_path: Vec<String>,
-    /// Seconds to wait for a connection
+    /// Connection timeout in seconds [default: 10]
     #[arg(short = 'T', long = "timeout", value_name = "SECONDS")]
     pub(crate) timeout: Option<u64>,
-    /// How many hosts act at a time
+    /// Maximum number of hosts to work on in parallel [default: 50]
     #[arg(short = 'f', long = "forks", value_name = "N")]
     pub(crate) forks: Option<usize>,
-    /// Say more: -v changes, -vv results
+    /// Print more detail: -v lists every task and its changes, -vv adds return values
     #[arg(short = 'v', long = "verbose", action = clap::ArgAction::Count)]
     pub(crate) verbose: u8,
 }
 
-/// What of hosts a run is for.
+/// Options that restrict a run to specific hosts or resources.
 #[derive(Debug, Args, Clone, Default)]
 pub(crate) struct TargetOptions {
-    /// Only this host, or only this resource of it, with the directory it stands in and the handlers it notifies: `web-1:/etc/motd`,
-    /// `web-1:unit nginx.service`; may be given several times
+    /// Restrict the run to a host, or to one resource on a host (repeatable)
+    ///
+    /// Targeting a resource also includes its parent directory and the handlers it notifies. Examples: `web-1:/etc/motd`,
+    /// `web-1:unit nginx.service`.
     #[arg(long, value_name = "HOST[:RESOURCE]", conflicts_with = "limit")]
     pub(crate) target: Vec<String>,
 }
 
-/// Whether what a project no longer declares goes.
+/// Options for removing resources that a project no longer declares.
 #[derive(Debug, Args, Clone, Default)]
 pub(crate) struct PruneOptions {
-    /// Remove what this project made on the hosts and no longer declares; what was changed since is kept and named
+    /// Delete resources that this project created but no longer declares
+    ///
+    /// Resources that were modified after the project applied them are kept and reported. Cannot be combined with `--limit`, `--target`,
+    /// `--tags`, `--skip-tags` or `--start-at-task`.
     #[arg(long)]
     prune: bool,
-    /// How many resources of a host may go; otherwise 10, and no more than a third of them
+    /// Maximum number of resources to delete per host
+    ///
+    /// By default the limit is a third of the host's managed resources, but at least 3 and at most 10. If a host exceeds the limit, nothing
+    /// is pruned on it and the host fails.
     #[arg(long, value_name = "N", requires = "prune")]
     prune_max: Option<usize>,
-    /// Remove packages too
+    /// Also uninstall packages when pruning
     #[arg(long, requires = "prune")]
     prune_packages: bool,
 }
@@ -208,10 +220,10 @@ impl PruneOptions {
     }
 }
 
-/// Whether to tell where the time went.
+/// Profiling options.
 #[derive(Debug, Args, Clone, Default)]
 pub(crate) struct ProfileOptions {
-    /// Tell where the time went, on standard error; with a file, write a trace there that trace viewers of browsers open
+    /// Print a timing profile to stderr, or with `=FILE` write a trace file for a browser's trace viewer
     #[arg(long, value_name = "FILE", num_args = 0..=1, require_equals = true)]
     profile: Option<Option<PathBuf>>,
 }

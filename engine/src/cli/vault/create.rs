@@ -6,12 +6,12 @@ use crate::error::{Diagnostic, EXIT_DONE};
 use crate::vault::seal;
 use std::path::PathBuf;
 
-/// Make an encrypted file with an editor.
+/// Arguments of `engine vault create`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Create {
     #[command(flatten)]
     sealing: Sealing,
-    /// The file
+    /// File to create; it must not already exist
     file: PathBuf,
 }
 

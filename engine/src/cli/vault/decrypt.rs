@@ -6,14 +6,14 @@ use crate::cli::setup::options::VaultOptions;
 use crate::error::EXIT_DONE;
 use std::path::PathBuf;
 
-/// Decrypt files in place.
+/// Arguments of `engine vault decrypt`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Decrypt {
     #[command(flatten)]
     vault: VaultOptions,
-    /// Files; without any or with `-`, standard input to standard output
+    /// Files to decrypt; `-` or no argument reads stdin and writes to stdout
     files: Vec<PathBuf>,
-    /// File to write instead, or `-` for standard output
+    /// Write to this file instead of replacing the input; `-` is stdout. Accepts only one input file
     #[arg(long, value_name = "FILE")]
     output: Option<PathBuf>,
 }

@@ -8,15 +8,15 @@ use crate::error::EXIT_DONE;
 use crate::vault::{DEFAULT_ID, Secret, Vault, seal};
 use std::path::PathBuf;
 
-/// Change encrypted files with an editor.
+/// Arguments of `engine vault edit`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Edit {
     #[command(flatten)]
     vault: VaultOptions,
-    /// Encrypt for this vault id; without it, for the one that the file has
+    /// Vault ID to re-encrypt with [default: the `vault_encrypt_identity` setting, or the file's current ID]
     #[arg(long, value_name = "ID")]
     encrypt_vault_id: Option<String>,
-    /// Files
+    /// Encrypted files to edit
     #[arg(required = true)]
     files: Vec<PathBuf>,
 }

@@ -6,14 +6,14 @@ use crate::error::{Diagnostic, EXIT_DONE};
 use crate::vault::{is_encrypted, seal};
 use std::path::PathBuf;
 
-/// Encrypt files in place.
+/// Arguments of `engine vault encrypt`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Encrypt {
     #[command(flatten)]
     sealing: Sealing,
-    /// Files; without any or with `-`, standard input to standard output
+    /// Files to encrypt; `-` or no argument reads stdin and writes to stdout
     files: Vec<PathBuf>,
-    /// File to write instead, or `-` for standard output
+    /// Write to this file instead of replacing the input; `-` is stdout. Accepts only one input file
     #[arg(long, value_name = "FILE")]
     output: Option<PathBuf>,
 }

@@ -7,23 +7,25 @@ use crate::error::{Diagnostic, EXIT_DONE, Result};
 use crate::vault::{Secret, seal};
 use std::path::{Path, PathBuf};
 
-/// Encrypt values, to be pasted into YAML.
+/// Arguments of `engine vault encrypt-string`.
 #[derive(Debug, clap::Args)]
 pub(super) struct EncryptString {
     #[command(flatten)]
     sealing: Sealing,
-    /// Values; `-` reads standard input
+    /// Values to encrypt; `-` reads a value from stdin
+    ///
+    /// Arguments are visible in shell history and process lists, so prefer `--prompt` or stdin for real secrets.
     values: Vec<String>,
-    /// The variable's name; may be given several times, in the order of the values
+    /// Variable name to print with a value; repeat to name several values in order
     #[arg(short, long, value_name = "NAME")]
     name: Vec<String>,
-    /// The name of the variable whose value is standard input
+    /// Read a value from stdin and print it with this variable name
     #[arg(long, value_name = "NAME")]
     stdin_name: Option<String>,
-    /// Ask for a value
+    /// Prompt for a value to encrypt
     #[arg(short, long)]
     prompt: bool,
-    /// File to write instead of standard output
+    /// Write to this file instead of stdout
     #[arg(long, value_name = "FILE")]
     output: Option<PathBuf>,
 }

@@ -8,18 +8,18 @@ use crate::error::{Diagnostic, EXIT_DONE};
 use crate::vault::{DEFAULT_ID, Secret, Wanted, collect, seal};
 use std::path::PathBuf;
 
-/// Change the password of encrypted files.
+/// Arguments of `engine vault rekey`.
 #[derive(Debug, clap::Args)]
 pub(super) struct Rekey {
     #[command(flatten)]
     vault: VaultOptions,
-    /// The new vault id and its password
+    /// New vault ID and the source of its password: a file, an executable or `prompt`
     #[arg(long, value_name = "[ID@]SOURCE")]
     new_vault_id: Option<String>,
-    /// The new password: a file that holds it, or a program that prints it
+    /// Read the new password from a file, or from its output if the file is executable
     #[arg(long, value_name = "FILE", conflicts_with = "new_vault_id")]
     new_vault_password_file: Option<String>,
-    /// Files
+    /// Encrypted files to re-encrypt
     #[arg(required = true)]
     files: Vec<PathBuf>,
 }

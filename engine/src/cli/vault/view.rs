@@ -6,12 +6,12 @@ use crate::cli::setup::options::VaultOptions;
 use crate::error::EXIT_DONE;
 use std::path::{Path, PathBuf};
 
-/// Print encrypted files decrypted.
+/// Arguments of `engine vault view`.
 #[derive(Debug, clap::Args)]
 pub(super) struct View {
     #[command(flatten)]
     vault: VaultOptions,
-    /// Files; without any or with `-`, standard input
+    /// Encrypted files to print; `-` or no argument reads stdin
     files: Vec<PathBuf>,
 }
 

@@ -20,106 +20,107 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-/// Times engine, ansible-core, mitogen and pyinfra at the same work.
+/// Benchmark engine against ansible-core, Mitogen and pyinfra on the same workloads.
 #[derive(Parser)]
 struct Cli {
-    /// How many hosts
+    /// Number of hosts
     #[arg(long, default_value_t = 4)]
     hosts: usize,
-    /// How often, by turns; the median of each counts
+    /// Number of rounds; the tools run alternately and the median is reported
     #[arg(long, default_value_t = 3, global = true)]
     rounds: usize,
-    /// Also write the figures into this file
+    /// Also write the results to this file as JSON
     #[arg(long, value_name = "FILE", global = true)]
     json: Option<PathBuf>,
-    /// Only these of the programs beside engine, as the table names them
+    /// Compare engine only with these tools, named as in the results table (comma-separated)
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     against: Vec<String>,
     #[command(subcommand)]
     other: Option<Other>,
 }
 
-/// Something else than playbooks.
+/// Benchmarks other than the default playbook benchmark.
 #[derive(clap::Subcommand)]
 enum Other {
-    /// Reach a fresh host over a slow link: what has to arrive before the first task runs
+    /// Measure the first connection to a new host over a slow link, up to the first task
     Contact,
-    /// Time the usual tasks and a plan for 1,500 hosts: against an earlier build of engine
+    /// Compare with an earlier build of engine, on the standard tasks and a plan for 1,500 hosts
     Earlier {
-        /// That build
+        /// Binary of the earlier build
         program: PathBuf,
     },
-    /// Read a large inventory, and half of it: against ansible-inventory
+    /// Time loading a large inventory and half of it, compared with ansible-inventory
     Inventory {
-        /// How many hosts
+        /// Number of hosts
         #[arg(long, default_value_t = 10_000)]
         hosts: usize,
-        /// Of ansible-inventory, instead of one that is installed
+        /// `ansible-inventory` executable to use instead of the installed one
         #[arg(long, value_name = "FILE")]
         program: Option<PathBuf>,
     },
-    /// Copy folders of very many small files to one host: whether time and memory grow no faster than the files
+    /// Copy directories of many small files to one host, to check that time and memory scale linearly
     Folders {
-        /// How many files the largest one has
+        /// Number of files in the largest directory
         #[arg(long, default_value_t = 200_000)]
         files: usize,
     },
-    /// Install roles and collections from a Galaxy server on this machine: against ansible-galaxy
+    /// Time installing roles and collections from a local Galaxy server, compared with ansible-galaxy
     Install {
-        /// How many of each
+        /// Number of roles, and of collections
         #[arg(long, default_value_t = 15)]
         count: usize,
     },
-    /// Count the round trips of the usual tasks, over a link with a delay: against mitogen
+    /// Count the standard tasks' round trips over a link with added latency, compared with Mitogen
     Link {
-        /// The delay of a round trip, in milliseconds
+        /// Round-trip latency in milliseconds
         #[arg(long, default_value_t = 200)]
         delay: u64,
     },
-    /// Do much of one kind on one host (files by a loop, a directory, a large file, skipped tasks, includes): against ansible-core and mitogen
+    /// Time bulk workloads on one host (a file loop, a directory, a large file, skipped tasks, includes), compared with ansible-core and
+    /// Mitogen
     Loads {
-        /// Only this part of the work, so that the peers come to an end; 1 for all of it
+        /// Divide each workload's size by this number so that the other tools finish; 1 runs the full size
         #[arg(long, default_value_t = 10)]
         part: usize,
     },
-    /// Plan for many names that all mean the same few hosts: against as many runs of `ssh host true`
+    /// Time a plan for many aliases of a few hosts, compared with one `ssh host true` per alias
     Names {
-        /// How many names
+        /// Number of aliases
         #[arg(long, default_value_t = 200)]
         names: usize,
     },
-    /// Plan and install twenty new packages, by a loop and by a task each: against one `apt-get`, and ansible-core
+    /// Time planning and installing 20 new packages, in a loop and as separate tasks, compared with one `apt-get` call and ansible-core
     Packages,
-    /// Plan and apply well-known roles on a host that has them already: against ansible-core and mitogen
+    /// Time planning and applying popular roles on an already configured host, compared with ansible-core and Mitogen
     Roles {
-        /// How the names of their playbooks in `tests/roles` begin
+        /// Name prefixes of playbooks in `tests/roles`
         #[arg(required = true)]
         names: Vec<String>,
     },
-    /// Plan a hundred tasks for many hosts, and for a hundredth of them
+    /// Time a plan of 100 tasks for many hosts, and for 1% of them
     Scale {
-        /// How many hosts
+        /// Number of hosts
         #[arg(long, default_value_t = 10_000)]
         hosts: usize,
     },
-    /// Apply over a bus what is applied over ssh, and plan for very many hosts behind workers
+    /// Compare an apply over the message bus with one over SSH, and time a plan for many hosts behind workers
     Workers {
-        /// How many hosts that only answer
+        /// Number of simulated hosts
         #[arg(long, default_value_t = 10_000)]
         hosts: usize,
-        /// How many workers they are behind: each has four files open for a host, which systems limit
+        /// Number of workers; each needs four file descriptors per host, so the open file limit applies
         #[arg(long, default_value_t = 4)]
         workers: usize,
     },
-    /// Be the hosts that `scale` plans for, at a socket
+    /// Simulate the hosts of the `scale` benchmark on a socket
     #[command(hide = true)]
     Fleet {
         socket: PathBuf,
-        /// As the masters of `ssh` that lead to them
+        /// Simulate the hosts' SSH control masters
         #[arg(long)]
         logins: bool,
     },
-    /// Carry a connection of ssh (ProxyCommand), and hold every piece for so many microseconds
+    /// Relay an SSH connection as a ProxyCommand, delaying each chunk by HOLD microseconds
     #[command(hide = true)]
     Relay { host: String, port: u16, hold: u64, bits_per_second: Option<f64> },
 }

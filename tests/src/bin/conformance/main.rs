@@ -81,31 +81,33 @@ const CANARIES: [(&str, &str, bool); 5] = [
     ("module", "no_such_module: {}", false),
 ];
 
-/// Runs integration targets of Ansible with engine.
+/// Run Ansible's integration test targets with engine.
 #[derive(Parser)]
 struct Cli {
-    /// Some of the targets, written as in the list; any of the distributions may be named, those of collections like
-    /// `community.general.ufw+ufw+iptables`: target, and Debian packages that its host has besides the usual ones
+    /// Targets to run, in the syntax of the target list [default: the listed targets]
+    ///
+    /// Any target in the source distributions can be named. For a collection target, append the extra Debian packages that its host needs:
+    /// `community.general.ufw+ufw+iptables`.
     targets: Vec<String>,
-    /// Show the end of what each failing target says
+    /// Show the end of each failing target's output
     #[arg(long)]
     show: bool,
-    /// Go on after failures, and list each assertion that does not hold
+    /// Continue after failures and list every failed assertion
     #[arg(long)]
     all: bool,
-    /// Run Ansible itself instead, to see what of a collection's target cannot work on these hosts
+    /// Run Ansible instead of engine, to find the parts of a collection target that cannot work on these hosts
     #[arg(long)]
     peer: bool,
-    /// As if hosts were other machines: tasks begin ahead of each other, so that what reads files that its host has just written fails
+    /// Treat hosts as remote machines: tasks are pipelined, so a task that reads a file just written on its host fails
     #[arg(long)]
     far: bool,
-    /// Fail only where less than this share of the targets ends as listed, in percent: machines differ in what they let targets do
+    /// Minimum percentage of targets that must have their listed result; machines differ in what they allow targets to do
     #[arg(long, default_value_t = 100)]
     at_least: usize,
-    /// Begin no other target after this many minutes, and say how many did not run
+    /// Start no more targets after this many minutes, and report how many were skipped
     #[arg(long)]
     minutes: Option<u64>,
-    /// Only this part of the list, such as `2/4`: every fourth target, from the second on
+    /// Run one shard of the list; `2/4` runs every fourth target, starting with the second
     #[arg(long, value_name = "PART/PARTS", value_parser = Part::read)]
     part: Option<Part>,
 }

@@ -47,15 +47,15 @@ const ROLES: [&str; 2] = ["python3", "python3-apt"];
 /// What only one of the two leaves behind: its own files; and crontabs, whose first lines say when they were installed.
 const OWN: [&str; 6] = ["/.ansible", "/.cache", "/.local", "/.rpmdb", "/var/lib/engine", "/var/spool/cron/crontabs/"];
 
-/// Compares what ansible-core and engine make of hosts.
+/// Run the same tasks with ansible-core and engine, and compare the results.
 #[derive(Parser)]
 struct Cli {
-    /// Playbooks of `tests/differential` and tables of `tests/differential/modules`, by the start of their names; all unless given
+    /// Name prefixes of playbooks in `tests/differential` and tables in `tests/differential/modules` [default: all]
     names: Vec<String>,
-    /// Asks ansible-core again where its answers to a table are at hand
+    /// Run ansible-core again even if its results for a table are cached
     #[arg(long)]
     fresh: bool,
-    /// Runs the roles of `tests/roles` instead
+    /// Run the roles in `tests/roles` instead
     #[arg(long)]
     roles: bool,
 }

@@ -15,10 +15,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use ways::{Ways, in_table, in_unit_test};
 
-/// Modules' arguments that no test gives them, and ways in which modules are not tried.
+/// List module arguments that no test uses, and modules that are tested neither as a non-root user nor with a symlink in their path.
 #[derive(Parser)]
 struct Cli {
-    /// Only these modules
+    /// Modules to check [default: all]
     modules: Vec<String>,
 }
 

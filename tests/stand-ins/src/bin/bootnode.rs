@@ -10,17 +10,17 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-/// As geth's guide uses it.
+/// The options that geth's guide uses.
 #[derive(Parser)]
 #[command(name = "bootnode", about = "A stand-in for geth's bootnode")]
 struct Cli {
-    /// Make a key and write it there
+    /// Generate a node key and write it to this file
     #[arg(long, value_name = "FILE", required_unless_present = "nodekey")]
     genkey: Option<PathBuf>,
-    /// Read this key
+    /// Read the node key from this file
     #[arg(long, value_name = "FILE")]
     nodekey: Option<PathBuf>,
-    /// Print the id of that key
+    /// Print the node ID for the key
     #[arg(long, requires = "nodekey")]
     writeaddress: bool,
 }

@@ -33,7 +33,7 @@ enum Error {
 #[derive(Parser)]
 #[command(name = "geth", version, about = "A stand-in for GoQuorum's geth with Raft")]
 struct Cli {
-    /// Where the node lives
+    /// Data directory of the node
     #[arg(long, global = true, default_value = ".")]
     datadir: PathBuf,
     #[command(flatten)]
@@ -44,45 +44,45 @@ struct Cli {
 
 #[derive(Args)]
 struct Options {
-    /// Agree by Raft
+    /// Use Raft consensus
     #[arg(long)]
     raft: bool,
-    /// Where members agree
+    /// Port for Raft traffic
     #[arg(long, default_value_t = 50400)]
     raftport: u16,
-    /// Join a cluster that has given this node this id
+    /// Join an existing cluster with the Raft ID it assigned to this node
     #[arg(long)]
     raftjoinexisting: Option<u16>,
     /// Milliseconds between blocks
     #[arg(long, default_value_t = 50)]
     raftblocktime: u64,
-    /// Where peers connect
+    /// Port for peer connections
     #[arg(long, default_value_t = 30303)]
     port: u16,
-    /// Answer JSON-RPC
+    /// Serve JSON-RPC over HTTP
     #[arg(long)]
     http: bool,
     #[arg(long = "http.addr", default_value = "127.0.0.1")]
     http_addr: String,
     #[arg(long = "http.port", default_value_t = 8545)]
     http_port: u16,
-    /// Accepted; all are answered
+    /// Ignored; all APIs are enabled
     #[arg(long = "http.api")]
     _http_api: Option<String>,
-    /// Accepted; there is no discovery
+    /// Ignored; peer discovery is not implemented
     #[arg(long = "nodiscover")]
     _nodiscover: bool,
-    /// Accepted; the genesis tells networks apart
+    /// Ignored; the genesis block identifies the network
     #[arg(long = "networkid")]
     _networkid: Option<u64>,
-    /// Accepted
+    /// Ignored
     #[arg(long = "syncmode")]
     _syncmode: Option<String>,
 }
 
 #[derive(Subcommand)]
 enum Command {
-    /// Write the first block
+    /// Write the genesis block
     Init { genesis: PathBuf },
 }
 

@@ -20,26 +20,26 @@ use std::thread;
 use std::time::Duration;
 use zookeeper::{Session, Trouble};
 
-/// As Jubatus' programs take them.
+/// The options of the Jubatus programs.
 #[derive(Parser)]
 #[command(about = "A stand-in for a program of Jubatus", version)]
 struct Options {
-    /// The ensemble: HOST:PORT,HOST:PORT; a server without it stands alone
+    /// ZooKeeper ensemble, as HOST:PORT,HOST:PORT; without it the server runs standalone
     #[arg(short, long, default_value = "")]
     zookeeper: String,
-    /// The cluster's name
+    /// Cluster name
     #[arg(short, long, default_value = "")]
     name: String,
-    /// Where it listens
+    /// Port to listen on
     #[arg(short = 'p', long = "rpc-port", default_value_t = 9199)]
     rpc_port: u16,
-    /// The address it listens at and is known by
+    /// Address to listen on and advertise
     #[arg(short = 'b', long = "listen_addr", default_value = "127.0.0.1")]
     listen_addr: IpAddr,
-    /// Where models are saved
+    /// Directory for saved models
     #[arg(short, long, default_value = "/tmp")]
     datadir: PathBuf,
-    /// The configuration of a server that stands alone
+    /// Configuration file for a standalone server
     #[arg(short = 'f', long)]
     configpath: Option<PathBuf>,
 }

@@ -34,7 +34,7 @@ enum Error {
     Address(String),
 }
 
-/// Loom's commands, as its guide uses them.
+/// The commands that Loom's guide uses.
 #[derive(Parser)]
 #[command(name = "loom", version, about = "A stand-in for Loom DAppChain's node", disable_help_subcommand = true)]
 struct Cli {
@@ -44,30 +44,30 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Make this node's keys and both genesis files
+    /// Generate this node's keys and both genesis files
     Init {
-        /// Where the node lives
+        /// Data directory of the node
         #[arg(long, default_value = ".")]
         home: PathBuf,
-        /// Make them anew, over what is there
+        /// Overwrite existing keys and genesis files
         #[arg(short, long)]
         force: bool,
     },
-    /// Print the id by which peers know this node
+    /// Print this node's peer ID
     Nodekey {
-        /// Where the node lives
+        /// Data directory of the node
         #[arg(long, default_value = ".")]
         home: PathBuf,
     },
     /// Run the node
     Run {
-        /// Where the node lives
+        /// Data directory of the node
         #[arg(long, default_value = ".")]
         home: PathBuf,
-        /// Peers to stay connected to, as tcp://ID@HOST:PORT, comma-separated
+        /// Peers to stay connected to, as `tcp://ID@HOST:PORT` (comma-separated)
         #[arg(long, value_delimiter = ',')]
         persistent_peers: Vec<String>,
-        /// The same, as old builds take them
+        /// Same as `--persistent-peers`, in the positional form that old builds use
         #[arg(value_delimiter = ',', conflicts_with = "persistent_peers")]
         peers: Vec<String>,
     },
