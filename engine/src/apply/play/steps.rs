@@ -73,7 +73,8 @@ impl Batch {
         match &step.kind {
             StepKind::Flush(_) => {}
             StepKind::BlockEnd(block) => {
-                slot.release_next(ExpectedEffects::default());
+                // The next step must not start early. The block may pass on a failure here, and the agent would not refuse later requests,
+                // since it has run `always` after that failure or has never seen it (`assert`, `failed_when`).
                 slot.wait_for_earlier().await;
                 run.progress.end_block(host, block, &step.context.sections);
                 self.note_gone(run, host);
