@@ -11,6 +11,7 @@ use crate::files::file_cache::FileCache;
 use crate::source::{Place, Source};
 use envelope::Envelope;
 pub use password::{Ask, Wanted, collect};
+use protocol::byte_text;
 pub use redaction::{REDACTED, Redaction};
 use std::collections::{BTreeSet, HashMap};
 use std::fmt;
@@ -148,15 +149,12 @@ impl Vault {
         text.parse::<Envelope>().ok()?.id
     }
 
-    /// Decrypts to UTF-8 text, and remembers the plaintext for redaction.
+    /// Decrypts to a string, which may hold binary data, and remembers the plaintext for redaction.
     ///
     /// # Errors
-    /// As for [`Vault::open`], and what is not text.
+    /// As for [`Vault::open`].
     pub fn text(&self, text: &str, place: &Place) -> Result<Arc<str>> {
-        let plain = self.open(text, place)?;
-        let plain =
-            std::str::from_utf8(&plain).map_err(|_| Box::new(Diagnostic::input("what this decrypts to is not UTF-8 text").at(place)))?;
-        let plain: Arc<str> = plain.into();
+        let plain: Arc<str> = byte_text::lossless(&self.open(text, place)?).into();
         self.remember(plain.clone());
         locked(&self.sealed).entry(plain.clone()).or_insert_with(|| text.into());
         Ok(plain)

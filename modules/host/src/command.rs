@@ -269,7 +269,9 @@ fn start(command: &Command, around: &Surroundings<'_>, terminal: Option<&OwnedFd
     }
     process.env("PATH", search_path(std::env::var_os("PATH").unwrap_or_default()));
     process.envs(run_lock::surroundings());
-    process.envs(around.environment.iter().chain(&command.environment).map(|(k, v)| (k, v)));
+    process.envs(
+        around.environment.iter().chain(&command.environment).map(|(k, v)| (k, OsString::from_vec(protocol::byte_text::restored(v)))),
+    );
     if let Some(cwd) = &command.cwd {
         process.current_dir(cwd);
     }

@@ -1,4 +1,6 @@
-//! Bytes that may be no text, as text that can be edited, shown and turned back.
+//! Strings that carry arbitrary bytes, like Python's `surrogateescape`: a byte that is not UTF-8 is held as a private-use character.
+//!
+//! All strings of a playbook have this form. Use [`lossless`] where bytes become a value, and [`restored`] where a value becomes bytes.
 
 /// Where bytes that are not UTF-8 stand as characters: the last of the private ones, which no text uses.
 const STRAY: u32 = 0x10_ff00;
@@ -25,6 +27,16 @@ pub fn lossless(bytes: &[u8]) -> String {
         stray(chunk.invalid(), &mut out);
     }
     out
+}
+
+/// Converts text from a source file, so that the private-use characters that it really contains are not mistaken for bytes.
+pub fn escaped(text: String) -> String {
+    if may_have_strays(&text) { lossless(text.as_bytes()) } else { text }
+}
+
+/// Returns the lone surrogate by which Python represents the byte that `c` stands for, or `None` if `c` is an ordinary character.
+pub fn surrogate(c: char) -> Option<u16> {
+    stray_byte(c).map(|byte| 0xdc00 + u16::from(byte))
 }
 
 /// The byte that a character of [`lossless`] stands for, if it is one that is no text.

@@ -1,5 +1,6 @@
 //! The values that playbooks, templates, modules and results exchange: Python's data, plus *unknown* and *secret*.
 
+mod big_integer;
 mod json;
 mod python;
 mod serialization;
@@ -230,6 +231,7 @@ impl Value {
     /// The name of the value's type in messages: `string`, `list`, …
     pub fn type_name(&self) -> &'static str {
         match self.reveal() {
+            big if big.as_big_integer().is_some() => "integer",
             Value::Null => "null",
             Value::Bool(_) => "boolean",
             Value::Int(_) => "integer",
@@ -242,12 +244,12 @@ impl Value {
         }
     }
 
-    /// From JSON text; whole numbers beyond 64 bits become texts of their digits.
+    /// Parses JSON text. Integers of any size stay exact.
     ///
     /// # Errors
     /// If it is no JSON.
     pub fn parse_json(text: &str) -> Result<Value, serde_json::Error> {
-        json(text).map(|json| Value::from_json(&json))
+        json::parse(text)
     }
 
     /// From JSON; numbers beyond 64 bits become floats.
@@ -256,7 +258,10 @@ impl Value {
         match json {
             J::Null => Value::Null,
             J::Bool(b) => Value::Bool(*b),
-            J::Number(n) => n.as_i64().map(Value::Int).unwrap_or_else(|| Value::Float(n.as_f64().unwrap_or(f64::NAN))),
+            J::Number(n) => {
+                let integer = n.as_i64().map(Value::Int).or_else(|| n.as_u64().map(Value::from));
+                integer.unwrap_or_else(|| Value::Float(n.as_f64().unwrap_or(f64::NAN)))
+            }
             J::String(s) => Value::str(s),
             J::Array(a) => Value::list(a.iter().map(Value::from_json)),
             J::Object(o) => Value::map(o.iter().map(|(k, v)| (k, Value::from_json(v)))),
@@ -271,7 +276,10 @@ impl Value {
             Value::Bool(b) => J::Bool(*b),
             Value::Int(i) => J::from(*i),
             Value::Float(f) => serde_json::Number::from_f64(*f).map_or(J::Null, J::Number),
-            Value::Str(s) => J::String(s.to_string()),
+            Value::Str(s) => match self.as_big_integer().and_then(|digits| digits.parse::<u64>().ok()) {
+                Some(unsigned) => J::from(unsigned),
+                None => J::String(s.to_string()),
+            },
             Value::List(l) => J::Array(l.iter().map(Value::to_json).collect()),
             Value::Map(m) => J::Object(m.iter().map(|(k, v)| (k.to_string(), v.to_json())).collect()),
             Value::Unknown(_) => J::String(GAP.into()),
@@ -285,6 +293,7 @@ impl PartialEq for Value {
     fn eq(&self, other: &Value) -> bool {
         match (self.reveal(), other.reveal()) {
             (Value::Null, Value::Null) => true,
+            (Value::Int(a), Value::Int(b)) => a == b,
             (Value::Str(a), Value::Str(b)) => a == b,
             (Value::List(a), Value::List(b)) => a == b,
             (Value::Map(a), Value::Map(b)) => a == b,
@@ -308,7 +317,8 @@ impl Value {
             (Value::Bool(a), Value::Bool(b)) => a == b,
             (Value::Int(a), Value::Int(b)) => a == b,
             (Value::Float(a), Value::Float(b)) => a.to_bits() == b.to_bits(),
-            (Value::Str(a), Value::Str(b)) | (Value::Unknown(a), Value::Unknown(b)) => a == b,
+            (Value::Str(a), Value::Str(b)) => a == b && self.as_big_integer() == other.as_big_integer(),
+            (Value::Unknown(a), Value::Unknown(b)) => a == b,
             (Value::List(a), Value::List(b)) => {
                 Arc::ptr_eq(a, b) || a.len() == b.len() && a.iter().zip(b.iter()).all(|(a, b)| a.is_identical(b))
             }
@@ -375,7 +385,7 @@ impl From<u32> for Value {
 }
 impl From<u64> for Value {
     fn from(i: u64) -> Value {
-        i64::try_from(i).map_or(Value::Float(i as f64), Value::Int)
+        i64::try_from(i).map_or_else(|_| Value::integer(&i.to_string()).unwrap_or_default(), Value::Int)
     }
 }
 impl From<usize> for Value {

@@ -215,7 +215,7 @@ fn expand_variables(word: &str, host: &Host) -> String {
 /// Returns the bytes for stdin; `add_newline` appends a newline unless the text ends with one.
 pub(crate) fn input(text: Option<&str>, add_newline: bool) -> Option<Vec<u8>> {
     text.map(|t| {
-        let mut bytes = t.as_bytes().to_vec();
+        let mut bytes = encoding::restored(t);
         if add_newline && !t.ends_with('\n') {
             bytes.push(b'\n');
         }
@@ -298,7 +298,7 @@ fn could_not_start(halt: ModuleError, cmd: &Value) -> ModuleError {
 /// Returns the return values `stdout` and `stderr`, without trailing newlines if `strip`. The receiver derives their `_lines`.
 pub(crate) fn texts(output: &Output, strip: bool) -> Map {
     let mut returns = Map::default();
-    for (name, text) in [("stdout", output.text()), ("stderr", output.errors())] {
+    for (name, text) in [("stdout", encoding::lossless(&output.stdout)), ("stderr", encoding::lossless(&output.stderr))] {
         let text = if strip { text.trim_end_matches(['\r', '\n']) } else { &text };
         returns.insert(Value::str(name), text.into());
     }

@@ -3,6 +3,7 @@
 use host::Host;
 use host::files::{Content, Desired, FileKind, Mode};
 use host::formats::python_regex::{Flags, Pattern};
+use protocol::byte_text;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
@@ -112,7 +113,7 @@ fn append(out: &mut Vec<u8>, fragment: &[u8], delimiter: Option<&str>) {
     if let Some(delimiter) = delimiter {
         // As in Ansible, `\n` and its like in a delimiter are escapes.
         let text = delimiter.replace("\\n", "\n").replace("\\t", "\t");
-        out.extend_from_slice(text.as_bytes());
+        out.extend(byte_text::restored(&text));
         end_line(out);
     }
     out.extend_from_slice(fragment);

@@ -6,6 +6,7 @@ use host::Host;
 use host::files::{Content, Desired, Entry, FileKind, Flags, Mode};
 use host::formats::digest;
 use protocol::arguments::{FromValue, Kind};
+use protocol::byte_text;
 use protocol::change::Change;
 use protocol::listing::Listing;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -162,7 +163,7 @@ fn content_bytes(content: &Value) -> Result<Vec<u8>, ModuleError> {
             written.map_err(|e| ModuleError::failed(format!("`content` cannot be written as JSON: {e}")))?;
             Ok(text)
         }
-        v => Ok(v.to_string().into_bytes()),
+        v => Ok(byte_text::restored(&v.to_string())),
     }
 }
 

@@ -8,6 +8,7 @@ use host::clients::http::{Redirects, Request, Response, without_password};
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, Desired, FileKind};
 use host::formats::digest;
+use protocol::byte_text;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
@@ -231,7 +232,7 @@ fn body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
         (BodyFormat::Raw, body @ (Value::Map(_) | Value::List(_))) => {
             (Some(body.revealed().to_json().to_string().into_bytes()), Some("application/json".into()))
         }
-        (BodyFormat::Raw, body) => (Some(body.to_string().into_bytes()), None),
+        (BodyFormat::Raw, body) => (Some(byte_text::restored(&body.to_string())), None),
     })
 }
 
@@ -281,14 +282,14 @@ fn multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
         let mut head = format!("Content-Type: {}\r\n", clean(&text("mime_type").unwrap_or_else(|| "text/plain".to_string())));
         head += &format!("Content-Disposition: form-data; name=\"{}\"", clean(&name.to_string()));
         let content = match part.reveal() {
-            Value::Str(plain) => plain.as_bytes().to_vec(),
+            Value::Str(plain) => byte_text::restored(plain),
             Value::Map(_) => {
                 let path = text("filename");
                 if let Some(path) = &path {
                     head += &format!("; filename=\"{}\"", clean(path.rsplit('/').next().unwrap_or_default()));
                 }
                 match (text("content"), path) {
-                    (Some(content), _) => content.into_bytes(),
+                    (Some(content), _) => byte_text::restored(&content),
                     (None, Some(path)) => {
                         let file = file_of(part, &path, host)?;
                         let (encoding, file) = encoded(file, text("multipart_encoding").as_deref());
@@ -356,7 +357,7 @@ fn response_outcome(args: &Args, answer: &Response, began: Instant) -> Outcome {
         outcome = outcome.with("json", json);
     }
     if args.return_content {
-        outcome = outcome.with("content", String::from_utf8_lossy(&answer.body).into_owned());
+        outcome = outcome.with("content", byte_text::lossless(&answer.body));
     }
     let redirected = answer.url.trim_end_matches('/') != without_password(&args.url).trim_end_matches('/');
     let jar = cookies(answer);

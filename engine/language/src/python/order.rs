@@ -1,11 +1,15 @@
 //! The order of values, as Python has it.
 
 use modules::value::Value;
+use num_bigint::BigInt;
+use num_traits::FromPrimitive;
 use std::cmp::Ordering;
 
 /// Compares values as Python does. Those that Python would not compare are ordered by their text.
 pub(crate) fn order(a: &Value, b: &Value) -> Ordering {
     match (a, b) {
+        (Value::Int(a), Value::Int(b)) => a.cmp(b),
+        _ if let Some(ordering) = order_with_big_integer(a, b) => ordering,
         (Value::Str(a), Value::Str(b)) => a.cmp(b),
         (Value::List(a), Value::List(b)) => {
             let first = a.iter().zip(b.iter()).map(|(x, y)| order(x, y)).find(|o| o.is_ne());
@@ -16,6 +20,18 @@ pub(crate) fn order(a: &Value, b: &Value) -> Ordering {
             (Some(x), Some(y)) => x.total_cmp(&y),
             _ => a.to_string().cmp(&b.to_string()),
         },
+    }
+}
+
+/// Compares two numbers of which at least one is an integer beyond 64 bits. Returns `None` for any other pair.
+fn order_with_big_integer(a: &Value, b: &Value) -> Option<Ordering> {
+    let big = |value: &Value| value.as_big_integer()?.parse::<BigInt>().ok();
+    let small = |value: &Value| BigInt::from_f64(number(value)?.clamp(f64::MIN, f64::MAX));
+    match (big(a), big(b)) {
+        (Some(a), Some(b)) => Some(a.cmp(&b)),
+        (Some(a), None) => Some(a.cmp(&b.as_int().map(BigInt::from).or_else(|| small(b))?)),
+        (None, Some(_)) => order_with_big_integer(b, a).map(Ordering::reverse),
+        (None, None) => None,
     }
 }
 

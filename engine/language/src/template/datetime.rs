@@ -2,6 +2,7 @@
 
 pub(crate) mod moment;
 
+use crate::template::values::integers;
 use minijinja::value::{DynObject, Object, ObjectRepr};
 use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
 use moment::{Moment, Zone};
@@ -34,11 +35,14 @@ pub(crate) fn written_for<T>(filter: &str, f: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Parses a plain YAML scalar that is a date, a timestamp or an integer beyond 64 bits. An invalid date, or an integer beyond 128 bits,
-/// stays a string.
+/// Parses a plain YAML scalar that is a date, a timestamp or an integer beyond 64 bits. An invalid date stays a string.
 pub(crate) fn exact(text: &str) -> JinjaValue {
-    if let Ok(number) = text.replace('_', "").parse::<i128>() {
-        return JinjaValue::from(number);
+    let digits = text.replace('_', "");
+    // YAML 1.1 writes octal with a leading zero.
+    let is_octal =
+        digits.trim_start_matches(['+', '-']).strip_prefix('0').is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
+    if let Some(Ok(integer)) = integers::parse(&digits, if is_octal { 8 } else { 0 }).map(integers::to_jinja) {
+        return integer;
     }
     if let Some((moment, _)) = Moment::parse(text, "%Y-%m-%d") {
         return JinjaValue::from_object(DateTime { moment, offset: None, is_date: true });

@@ -190,6 +190,12 @@ fn add_functions(environment: &mut Environment<'static>) {
     environment.add_function(rewrite::POWER, operator(operators::power));
     environment.add_function(rewrite::MODULO, operator(operators::modulo));
     environment.add_function(rewrite::CONCATENATE, operator(operators::concatenate));
+    let ordering =
+        |holds: fn(std::cmp::Ordering) -> bool| move |left: JinjaValue, right: JinjaValue| operators::compare(&left, &right).map(holds);
+    environment.add_function(rewrite::LESS, ordering(std::cmp::Ordering::is_lt));
+    environment.add_function(rewrite::LESS_OR_EQUAL, ordering(std::cmp::Ordering::is_le));
+    environment.add_function(rewrite::GREATER, ordering(std::cmp::Ordering::is_gt));
+    environment.add_function(rewrite::GREATER_OR_EQUAL, ordering(std::cmp::Ordering::is_ge));
     environment.add_function(rewrite::ITEMS, containers::items);
     environment.add_function(rewrite::VARIADIC, macros::variadic);
     environment.add_function(rewrite::IMPORTED, imported);

@@ -8,10 +8,14 @@ use super::values::call_arguments::{Call, float};
 use super::values::convert::argument;
 use super::values::errors::{of_plugin, refuse};
 use super::values::undefined::gap;
-use super::values::{frame, taint};
+use super::values::{frame, integers, taint};
+use crate::python::order::order;
 use minijinja::value::{Rest, ValueKind, ValueOrKwargs};
 use minijinja::{Environment, Error, ErrorKind, Value as JinjaValue};
 use modules::value::Value;
+use num_bigint::BigInt;
+use num_integer::Integer;
+use num_traits::Zero;
 use std::cmp::Ordering;
 use std::path::PathBuf;
 
@@ -23,20 +27,24 @@ const TESTS: &[(&str, Test)] = &[
     ("mapping", |c| Ok(c.value.kind() == ValueKind::Map)),
     ("sequence", |c| Ok(matches!(c.value.kind(), ValueKind::Seq | ValueKind::Iterable | ValueKind::Map | ValueKind::String))),
     ("iterable", |c| Ok(matches!(c.value.kind(), ValueKind::Seq | ValueKind::Iterable | ValueKind::Map | ValueKind::String))),
-    ("number", |c| Ok(matches!(c.value.kind(), ValueKind::Number | ValueKind::Bool))),
-    ("integer", |c| Ok(c.value.is_integer())),
+    ("number", |c| Ok(integers::is_number(&c.value))),
+    ("integer", |c| Ok(integers::is_integer(&c.value))),
     ("float", |c| Ok(c.value.kind() == ValueKind::Number && !c.value.is_integer())),
     ("boolean", |c| Ok(c.value.kind() == ValueKind::Bool)),
-    ("callable", |c| Ok(c.value.kind() == ValueKind::Plain)),
+    ("callable", |c| Ok(c.value.kind() == ValueKind::Plain && !integers::is_integer(&c.value))),
     ("true", |c| Ok(c.value.kind() == ValueKind::Bool && c.value.is_true())),
     ("false", |c| Ok(c.value.kind() == ValueKind::Bool && !c.value.is_true())),
     ("truthy", |c| truthy(c)),
     ("falsy", |c| truthy(c).map(|t| !t)),
-    ("odd", |c| whole(c).map(|i| i % 2 != 0)),
-    ("even", |c| whole(c).map(|i| i % 2 == 0)),
+    ("odd", |c| whole(c).map(|i| i.is_odd())),
+    ("even", |c| whole(c).map(|i| i.is_even())),
     ("divisibleby", |c| {
-        let by = c.int(0, "num")?.filter(|n| *n != 0).ok_or_else(|| refuse("division by zero"))?;
-        whole(c).map(|i| i % by == 0)
+        let by = match integers::from_data(&c.needs(0, "num")?) {
+            Some(by) => Some(by),
+            None => c.int(0, "num")?.map(BigInt::from),
+        };
+        let by = by.filter(|by| !by.is_zero()).ok_or_else(|| refuse("division by zero"))?;
+        whole(c).map(|i| i.is_multiple_of(&by))
     }),
     ("lower", |c| text(c).map(|t| t == t.to_lowercase() && t != t.to_uppercase())),
     ("upper", |c| text(c).map(|t| t == t.to_uppercase() && t != t.to_lowercase())),
@@ -154,8 +162,10 @@ fn text(call: &Call) -> Result<String, Error> {
 }
 
 /// Returns the tested value as an integer; fails if it is none.
-fn whole(call: &Call) -> Result<i64, Error> {
-    call.value.as_i64().ok_or_else(|| refuse("a whole number is needed here"))
+fn whole(call: &Call) -> Result<BigInt, Error> {
+    integers::from_jinja(&call.value)
+        .or_else(|| call.value.as_i64().map(BigInt::from))
+        .ok_or_else(|| refuse("a whole number is needed here"))
 }
 
 fn items(value: &Value) -> Result<Vec<Value>, Error> {
@@ -184,13 +194,12 @@ fn equal(call: &Call) -> Result<bool, Error> {
 /// Compares the tested value with the argument; fails unless both are strings or both are numbers.
 fn compared(call: &Call) -> Result<Ordering, Error> {
     let (a, b) = (argument(&call.value)?, call.needs(0, "other")?);
-    match (&a, &b) {
-        (Value::Str(a), Value::Str(b)) => Ok(a.cmp(b)),
-        (Value::Str(_), _) | (_, Value::Str(_)) => Err(refuse(format!("a {} and a {} cannot be ordered", a.type_name(), b.type_name()))),
-        _ => match (float(&a), float(&b)) {
-            (Some(x), Some(y)) => Ok(x.total_cmp(&y)),
-            _ => Err(refuse(format!("a {} and a {} cannot be ordered", a.type_name(), b.type_name()))),
-        },
+    let is_number = |value: &Value| matches!(value.python_type(), "int" | "float" | "bool");
+    let is_string = |value: &Value| value.python_type() == "str";
+    if is_number(&a) && is_number(&b) || is_string(&a) && is_string(&b) {
+        Ok(order(&a, &b))
+    } else {
+        Err(refuse(format!("a {} and a {} cannot be ordered", a.type_name(), b.type_name())))
     }
 }
 

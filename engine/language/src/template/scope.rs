@@ -36,6 +36,10 @@ pub trait Scope: Send + Sync {
     fn module(&self) -> Option<&str> {
         None
     }
+    /// Returns why this scope's variables are incomplete. Reading any of them through `hostvars` then fails with this error.
+    fn error(&self) -> Option<Box<crate::diagnostic::Diagnostic>> {
+        None
+    }
     /// Returns true if what `name` means here is a secret.
     fn is_secret(&self, _name: &str) -> bool {
         false

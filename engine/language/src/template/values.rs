@@ -6,6 +6,7 @@ pub(crate) mod convert;
 pub(crate) mod errors;
 pub(crate) mod frame;
 pub(crate) mod group;
+pub(crate) mod integers;
 pub(crate) mod lazy_value;
 pub(crate) mod limits;
 mod location;

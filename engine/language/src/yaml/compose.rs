@@ -7,6 +7,7 @@ use crate::source::{Place, Source};
 use crate::yaml::{Data, Documents, Node};
 use indexmap::IndexMap;
 use libyaml_safer::{Event, EventData, Mark, Parser, ScalarStyle};
+use protocol::byte_text;
 use std::borrow::Cow;
 use std::collections::HashMap;
 
@@ -259,6 +260,7 @@ fn tagged(node: Node, tag: Option<&str>, allowed: &[&str], place: &Place) -> Res
 }
 
 fn scalar(place: Place, tag: Option<&str>, text: String, style: ScalarStyle) -> Result<Node> {
+    let text = byte_text::escaped(text);
     let data = match tag {
         None if style == ScalarStyle::Plain => resolve(&text),
         None | Some("!") => Data::Str(text.into()),
@@ -289,14 +291,13 @@ fn converted(kind: &str, text: &str, place: &Place) -> Result<Data> {
     }
 }
 
-/// Decodes a `!!binary` scalar from base64 to text, replacing invalid UTF-8.
+/// Decodes a `!!binary` scalar from base64.
 fn binary(text: &str, place: &Place) -> Result<String> {
     use base64::Engine;
     let compact: String = text.split_whitespace().collect();
     let refuse = |why: String| Box::new(Diagnostic::input("cannot read this `!!binary` value").at(place).label(why));
     let bytes = base64::engine::general_purpose::STANDARD.decode(compact).map_err(|e| refuse(e.to_string()))?;
-    // Values are text; what is none keeps what can be kept of it.
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+    Ok(byte_text::lossless(&bytes))
 }
 
 /// Puts what `<<: value` brings in before what is there: later pairs win, and of all merged dictionaries the first does.

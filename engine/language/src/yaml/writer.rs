@@ -206,7 +206,9 @@ impl Writer<'_> {
             Value::Float(f) if f.is_nan() => ".nan".into(),
             Value::Float(f) if f.is_infinite() => if *f > 0.0 { ".inf" } else { "-.inf" }.into(),
             Value::Float(f) => exponent(&python_float(*f)),
-            Value::Str(s) => return self.text(s, indent.max(if indent == 0 { self.layout.indent } else { 0 }), key, flow),
+            Value::Str(s) if value.as_big_integer().is_none() => {
+                return self.text(s, indent.max(if indent == 0 { self.layout.indent } else { 0 }), key, flow);
+            }
             other => other.to_string(),
         };
         self.put(&text);
@@ -347,7 +349,7 @@ fn write_canonical(value: &Value, depth: usize, out: &mut String) {
     match value {
         Value::Null => out.push_str(&scalar("null", "null")),
         Value::Bool(b) => out.push_str(&scalar("bool", &b.to_string())),
-        Value::Int(i) => out.push_str(&scalar("int", &i.to_string())),
+        _ if value.python_type() == "int" => out.push_str(&scalar("int", &value.to_string())),
         Value::Float(f) => out.push_str(&scalar("float", &exponent(&python_float(*f)))),
         Value::List(items) => {
             out.push_str("!!seq [\n");

@@ -50,7 +50,7 @@ pub(crate) async fn raw(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) ->
     let output = done.inspect_err(|error| ctx.run.check_lost(&target.connection.host, error))?;
     ctx.run.note_raw(&target.connection, target.user.as_ref(), &line);
     returns.insert("rc".into(), output.code.into());
-    returns.insert("stdout".into(), output.text().into());
+    returns.insert("stdout".into(), protocol::byte_text::lossless(&output.stdout).into());
     returns.insert("stderr".into(), output.errors().into());
     covered.map(&mut returns);
     let done = ActionResult { changed: Changed::Yes, changes: vec![change], delegate: target.delegate, ..ActionResult::ok(returns) };

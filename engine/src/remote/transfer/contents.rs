@@ -4,6 +4,7 @@ use crate::error::{Diagnostic, Kind, Result};
 use crate::source::Unchanged;
 use modules::host::digest::{self, Naming};
 use modules::wire::{SMALL, SmallBlob};
+use protocol::byte_text;
 use std::collections::{HashMap, VecDeque};
 use std::fs::File;
 use std::io::{self, Read};
@@ -45,7 +46,7 @@ impl Contents {
         if let Some((_, hash)) = texts().iter().find(|(known, _)| Arc::ptr_eq(known, text)) {
             return hash.clone();
         }
-        let hash = self.keep(text.as_bytes().to_vec());
+        let hash = self.keep(byte_text::restored(text));
         let mut texts = texts();
         texts.push_front((text.clone(), hash.clone()));
         texts.truncate(TEXTS);

@@ -1,5 +1,6 @@
 //! JSON whose numbers no machine word holds, such as those of keys and certificates.
 
+use super::Value;
 use std::borrow::Cow;
 
 /// Reads JSON text; whole numbers beyond 64 bits become texts of their digits.
@@ -7,14 +8,36 @@ use std::borrow::Cow;
 /// # Errors
 /// If it is no JSON.
 pub fn json(text: &str) -> Result<serde_json::Value, serde_json::Error> {
-    serde_json::from_str(&without_giants(text))
+    serde_json::from_str(&without_giants(text, ""))
+}
+
+/// Prefixes the digits of a big integer while it passes through the JSON parser as a string.
+const INTEGER_TAG: &str = "\0integer";
+const INTEGER_TAG_AS_JSON: &str = "\\u0000integer";
+
+/// Parses JSON text into a value in which integers of any size are integers.
+pub(super) fn parse(text: &str) -> Result<Value, serde_json::Error> {
+    let tagged = without_giants(text, INTEGER_TAG_AS_JSON);
+    let value = Value::from_json(&serde_json::from_str(&tagged)?);
+    Ok(if tagged.len() == text.len() { value } else { restore_integers(&value) })
+}
+
+fn restore_integers(value: &Value) -> Value {
+    match value {
+        Value::Str(text) => {
+            text.strip_prefix(INTEGER_TAG).map_or_else(|| value.clone(), |digits| Value::integer(digits).unwrap_or(digits.into()))
+        }
+        Value::List(items) => Value::list(items.iter().map(restore_integers)),
+        Value::Map(map) => map.iter().map(|(key, item)| (key.clone(), restore_integers(item))).collect::<super::Map>().into(),
+        other => other.clone(),
+    }
 }
 
 /// More digits than any number of 64 bits has for sure.
 const SAFE: usize = 18;
 
-/// The text with quotes around whole numbers beyond 64 bits: as floats they would be other ones, or none.
-fn without_giants(text: &str) -> Cow<'_, str> {
+/// Rewrites each integer beyond 64 bits as a string of `prefix` and its digits. The JSON parser would round it to a float.
+fn without_giants<'t>(text: &'t str, prefix: &str) -> Cow<'t, str> {
     let bytes = text.as_bytes();
     let (mut out, mut copied, mut at) = (String::new(), 0, 0);
     while at < bytes.len() {
@@ -28,7 +51,7 @@ fn without_giants(text: &str) -> Cow<'_, str> {
             let number = &text[at..at + length];
             if length > SAFE && number.bytes().all(|b| b == b'-' || b.is_ascii_digit()) && number.parse::<i64>().is_err() {
                 out += &text[copied..at];
-                out += &format!("\"{number}\"");
+                out += &format!("\"{prefix}{number}\"");
                 copied = at + length;
             }
             at += length - 1;
@@ -55,7 +78,7 @@ mod tests {
             ),
             ("99999999999999999999", "\"99999999999999999999\""),
         ] {
-            assert_eq!(without_giants(text), wanted);
+            assert_eq!(without_giants(text, ""), wanted);
         }
     }
 }

@@ -36,6 +36,7 @@ impl Value {
     /// The name of its type in Python; what is not known or secret counts as text.
     pub fn python_type(&self) -> &'static str {
         match self {
+            big if big.as_big_integer().is_some() => "int",
             Value::Null => "NoneType",
             Value::Bool(_) => "bool",
             Value::Int(_) => "int",
@@ -52,6 +53,7 @@ impl Value {
             Value::Bool(b) => f.write_str(if *b { "True" } else { "False" }),
             Value::Int(i) => write!(f, "{i}"),
             Value::Float(x) => f.write_str(&python_float(*x)),
+            Value::Str(digits) if self.as_big_integer().is_some() => f.write_str(digits),
             Value::Str(s) => f.write_str(&python_quoted(s)),
             Value::List(l) => {
                 f.write_str("[")?;
@@ -106,6 +108,7 @@ pub fn python_quoted(text: &str) -> String {
     out.push(quote);
     for c in text.chars() {
         match c {
+            c if let Some(surrogate) = crate::byte_text::surrogate(c) => out.push_str(&format!("\\u{surrogate:04x}")),
             '\n' => out.push_str("\\n"),
             '\r' => out.push_str("\\r"),
             '\t' => out.push_str("\\t"),

@@ -12,6 +12,8 @@ const UNKNOWN: &str = "\0unknown";
 const SECRET: &str = "\0secret";
 /// The key of what may be shown of a secret; it stands before that.
 const SHOWN: &str = "\0shown";
+/// The key that marks the digits of an integer beyond 64 bits.
+const INTEGER: &str = "\0integer";
 
 impl Serialize for Value {
     fn serialize<S: Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
@@ -20,6 +22,11 @@ impl Serialize for Value {
             Value::Bool(b) => s.serialize_bool(*b),
             Value::Int(i) => s.serialize_i64(*i),
             Value::Float(f) => s.serialize_f64(*f),
+            Value::Str(digits) if !s.is_human_readable() && self.as_big_integer().is_some() => {
+                let mut map = s.serialize_map(Some(1))?;
+                map.serialize_entry(INTEGER, digits.as_ref())?;
+                map.end()
+            }
             Value::Str(t) => s.serialize_str(t),
             Value::List(l) => {
                 let mut seq = s.serialize_seq(Some(l.len()))?;
@@ -87,7 +94,7 @@ impl<'de> Deserialize<'de> for Value {
                 Ok(Value::str(s))
             }
             fn visit_bytes<E: de::Error>(self, b: &[u8]) -> Result<Value, E> {
-                Ok(Value::str(String::from_utf8_lossy(b)))
+                Ok(Value::str(crate::byte_text::lossless(b)))
             }
             fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Value, A::Error> {
                 let mut items = Vec::new();
@@ -101,6 +108,7 @@ impl<'de> Deserialize<'de> for Value {
                 while let Some((k, v)) = access.next_entry::<Value, Value>()? {
                     match k.as_str() {
                         Some(UNKNOWN) => return Ok(Value::unknown(v.as_str().unwrap_or_default())),
+                        Some(INTEGER) => return Ok(v.as_str().and_then(Value::integer).unwrap_or(v)),
                         Some(SHOWN) => shown = Some(v),
                         Some(SECRET) => {
                             return Ok(match shown.as_ref().and_then(Value::as_str) {

@@ -4,6 +4,7 @@ use super::environment;
 use crate::{arguments, module};
 use host::Host;
 use host::clients::docker::{Call, escaped, streams};
+use protocol::byte_text;
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -56,7 +57,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let engine = args.engine(host)?;
     let stdin = args.stdin.as_ref().map(|text| {
         let end = if args.stdin_add_newline { "\n" } else { "" };
-        format!("{text}{end}").into_bytes()
+        byte_text::restored(&format!("{text}{end}"))
     });
     let env = args.env.as_ref().map(environment).transpose()?.unwrap_or_default();
     let env: Vec<String> = env.iter().map(|(name, value)| format!("{name}={value}")).collect();

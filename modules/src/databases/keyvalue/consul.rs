@@ -8,6 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use host::Host;
 use host::clients::docker::escaped;
 use host::clients::http::{Request, Response};
+use protocol::byte_text;
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -63,7 +64,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let there = match host.remembered("consul key", &args.key) {
         Some(Value::Null) => Vec::new(),
-        Some(known) => vec![serde_json::json!({"Key": args.key, "Value": STANDARD.encode(known.to_string())})],
+        Some(known) => vec![serde_json::json!({"Key": args.key, "Value": STANDARD.encode(byte_text::restored(&known.to_string()))})],
         None => read(args, host)?,
     };
     let outcome = Outcome::new().with("key", args.key.as_str());
@@ -124,7 +125,7 @@ fn converge_key(args: &Args, there: &[Json], host: &mut Host, outcome: Outcome) 
 /// Returns an entry's `Value`, decoded from Base64.
 fn text(one: &Json) -> String {
     let bytes = one["Value"].as_str().and_then(|coded| STANDARD.decode(coded).ok()).unwrap_or_default();
-    String::from_utf8_lossy(&bytes).into_owned()
+    byte_text::lossless(&bytes)
 }
 
 /// Converts an entry to a return value, with its `Value` decoded from Base64.
@@ -178,7 +179,7 @@ fn write(args: &Args, method: &str, put: Option<(&String, Option<&str>)>, host: 
         ("acquire", session.filter(|_| args.state == State::Acquire)),
         ("release", session.filter(|_| args.state == State::Release)),
     ];
-    let body = put.map(|(value, _)| value.clone().into_bytes());
+    let body = put.map(|(value, _)| byte_text::restored(value));
     let Some(answer) = host.tell(&Request { body, ..request(args, method, &more) })? else { return Ok(()) };
     match (answer.status, String::from_utf8_lossy(&answer.body).trim()) {
         (Some(200), "false") => Err(Failure::new(format!("Consul did not write {}: somebody else changed or locked it", args.key)).into()),

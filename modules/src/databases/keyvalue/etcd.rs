@@ -7,6 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use host::Host;
 use host::clients::http::{Request, Response};
+use protocol::byte_text;
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use serde_json::{Value as Json, json};
@@ -74,7 +75,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.make_so(change, wanted.clone().into(), |host| {
         let key = STANDARD.encode(&args.key);
         let request = match &wanted {
-            Some(value) => post(args, token.as_deref(), "kv/put", &json!({"key": key, "value": STANDARD.encode(value)})),
+            Some(value) => {
+                post(args, token.as_deref(), "kv/put", &json!({"key": key, "value": STANDARD.encode(byte_text::restored(value))}))
+            }
             None => post(args, token.as_deref(), "kv/deleterange", &json!({"key": key})),
         };
         match host.tell(&request)? {
@@ -128,7 +131,7 @@ fn read(args: &Args, token: Option<&str>, host: &mut Host) -> Result<Option<Stri
     let json = parse_response(&answer, &format!("etcd cannot read {}", args.key)).map_err(|failure| host.premature(failure))?;
     // A value that is empty is left out.
     let found = json["kvs"].as_array().and_then(|all| all.first()).map(|one| one["value"].as_str().unwrap_or_default().to_string());
-    Ok(found.map(|coded| String::from_utf8_lossy(&STANDARD.decode(coded).unwrap_or_default()).into_owned()))
+    Ok(found.map(|coded| byte_text::lossless(&STANDARD.decode(coded).unwrap_or_default())))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use crate::{arguments, choices, module};
 use host::Host;
 use host::clients::zookeeper::{Node, Session};
 use host::processes::wait::Patience;
+use protocol::byte_text;
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -78,11 +79,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (Some(Operation::Wait), _) => wait(args, path, session, host).map(|node| with_node(outcome, &node)),
         (None, state) => {
             let there = session.read(path)?;
-            let now = there.as_ref().map(|node| String::from_utf8_lossy(&node.data).into_owned());
+            let now = there.as_ref().map(|node| byte_text::lossless(&node.data));
             settle(args, path, state == Some(State::Present), now, host, |wanted, there| match (wanted, there) {
                 (None, _) => session.remove(path, args.recursive),
-                (Some(value), false) => session.create(path, value.as_bytes()),
-                (Some(value), true) => session.write(path, value.as_bytes()),
+                (Some(value), false) => session.create(path, &byte_text::restored(value)),
+                (Some(value), true) => session.write(path, &byte_text::restored(value)),
             })?;
             Ok(if state == Some(State::Present) { outcome.with("value", args.value.clone()) } else { outcome })
         }
@@ -142,7 +143,7 @@ fn missing(path: &str) -> Failure {
 /// Adds the node's `value` and `stat` to the return values.
 fn with_node(outcome: Outcome, node: &Node) -> Outcome {
     let stat = Value::map(node.stat.iter().map(|(name, number)| (name, Value::Int(*number))));
-    outcome.with("value", String::from_utf8_lossy(&node.data).into_owned()).with("stat", stat)
+    outcome.with("value", byte_text::lossless(&node.data)).with("stat", stat)
 }
 
 fn servers(hosts: &str) -> Result<Vec<(String, u16)>, ModuleError> {

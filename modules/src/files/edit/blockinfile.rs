@@ -78,8 +78,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state == State::Absent || args.block.is_empty() {
         host.in_words(|| format!("without the block between {:?} and its end", args.marker.replace("{mark}", &args.marker_begin)));
     }
-    let own = Args { block: stored.among(&args.block), marker: stored.among(&args.marker), ..args.clone() };
-    let after = apply_block(&own, before.as_deref().unwrap_or_default())?;
+    let after = apply_block(args, before.as_deref().unwrap_or_default())?;
     let message = match &before {
         Some(before) if *before == after => "",
         None => "File created",
@@ -229,9 +228,10 @@ mod tests {
         bench.write("f", b"caf\xe9\n");
         bench.law(&MODULE, json!({"path": "/scratch/f", "block": "th\u{e9}", "encoding": "latin-1", "marker": "# {mark}"}));
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"caf\xe9\n# BEGIN\nth\xe9\n# END\n");
-        // Characters that stand for bytes elsewhere are only text here.
-        bench.law(&MODULE, json!({"path": "/scratch/h", "create": true, "block": "\u{10ffe9}", "marker": "# {mark}"}));
-        assert_eq!(bench.read("h").as_deref(), Some("# BEGIN\n\u{10ffe9}\n# END\n"));
+        // Both raw bytes and the private-use characters that stand for them survive.
+        let block = protocol::byte_text::lossless(b"\xe9 \xf4\x8f\xbf\xa9");
+        bench.law(&MODULE, json!({"path": "/scratch/h", "create": true, "block": block, "marker": "# {mark}"}));
+        assert_eq!(std::fs::read(bench.path("h")).unwrap(), b"# BEGIN\n\xe9 \xf4\x8f\xbf\xa9\n# END\n");
         for (encoding, expected) in
             [("cp273", &b"\x7b\x40\xc2\xc5\xc7\xc9\xd5\x25\x81\x25\x7b\x40\xc5\xd5\xc4\x25"[..]), ("utf-16-be", b"\0#")]
         {

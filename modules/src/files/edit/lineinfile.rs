@@ -158,11 +158,6 @@ impl<'a> EncodedText<'a> {
         Ok(EncodedText { stored, text, shown, encoding })
     }
 
-    /// Converts text from the task's arguments to the representation used for the file's text, so that the two can be compared and joined.
-    pub(crate) fn among(&self, given: &str) -> String {
-        if encoding::is_utf8(self.encoding) { encoding::lossless(given.as_bytes()) } else { given.to_owned() }
-    }
-
     /// Encodes the edited text in the file's encoding; returns the original bytes if the text is unchanged.
     pub(crate) fn bytes(&self, after: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         match &self.stored {

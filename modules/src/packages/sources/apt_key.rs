@@ -5,6 +5,7 @@ use host::files::content::large_content::LargeContent;
 use host::files::{Content, Desired, Entry, Mode};
 use host::formats::openpgp::{Key, armored, keys, plain_id};
 use host::{Command, Host};
+use protocol::byte_text;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
@@ -188,7 +189,7 @@ fn write(host: &mut Host, ring: &Path, packets: Vec<u8>) -> Result<(), ModuleErr
 /// Returns the key material from `data`, `file`, `url` or `keyserver`.
 fn source(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     if let Some(data) = &args.data {
-        return Ok(data.clone().into_bytes());
+        return Ok(byte_text::restored(data));
     }
     if let Some(file) = &args.file {
         return host.files().read(file)?.ok_or_else(|| ModuleError::failed(format!("there is no file {} on the host", file.display())));

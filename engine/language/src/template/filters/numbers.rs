@@ -1,18 +1,22 @@
 //! Filters on numbers and truth values.
 
-use crate::template::values::call_arguments::{Call, DataFilter, float, int};
+use crate::template::values::call_arguments::{Call, DataFilter, float};
 use crate::template::values::convert::list_of;
 use crate::template::values::errors::refuse;
+use crate::template::values::integers;
 use minijinja::Error;
 use modules::value::Value;
+use num_bigint::BigInt;
+use num_integer::Integer;
+use num_traits::Signed;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("int", to_int),
     ("float", to_float),
     ("bool", to_bool),
-    ("abs", |v, _| match v {
-        Value::Int(i) => Ok(Value::Int(i.abs())),
-        other => number(other).map(|f| Value::Float(f.abs())),
+    ("abs", |v, _| match integers::from_data(v) {
+        Some(integer) => integers::to_data(integer.abs()),
+        None => number(v).map(|f| Value::Float(f.abs())),
     }),
     ("round", round),
     ("sum", sum),
@@ -37,36 +41,30 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 /// Converts a value to `f64`; fails for strings, even numeric ones, and for what is no number.
 fn number(value: &Value) -> Result<f64, Error> {
     match value {
-        Value::Str(_) => Err(refuse(format!("a number is needed here, not the text {value}"))),
+        Value::Str(_) if value.as_big_integer().is_none() => Err(refuse(format!("a number is needed here, not the text {value}"))),
         other => float(other).ok_or_else(|| refuse(format!("a number is needed here, not {}", other.type_name()))),
     }
 }
 
 /// Converts a value to `f64` as `number` does, with an error that names the filter.
 fn only_number(filter: &str, value: &Value) -> Result<f64, Error> {
-    let number = (!matches!(value, Value::Str(_))).then(|| float(value)).flatten();
-    number.ok_or_else(|| refuse(format!("{filter}() can only be used on numbers, not {}", value.python_type())))
+    number(value).map_err(|_| refuse(format!("{filter}() can only be used on numbers, not {}", value.python_type())))
 }
 
+/// Jinja's `int`: a string that is not an integer in `base` is tried as a float before `default` applies.
 fn to_int(value: &Value, call: &Call) -> Result<Value, Error> {
-    let other = call.data(0, "default")?.unwrap_or(Value::Int(0));
-    let base = u32::try_from(call.int(1, "base")?.unwrap_or(10)).ok().filter(|b| (2..=36).contains(b)).unwrap_or(10);
-    Ok(match value {
-        Value::Str(text) => {
-            let text = text.trim().replace('_', "");
-            let digits = match base {
-                16 => text.trim_start_matches("0x").trim_start_matches("0X"),
-                8 => text.trim_start_matches("0o").trim_start_matches("0O"),
-                2 => text.trim_start_matches("0b").trim_start_matches("0B"),
-                _ => text.as_str(),
-            };
-            match i64::from_str_radix(digits, base) {
-                Ok(i) => Value::Int(i),
-                Err(_) => text.parse::<f64>().ok().filter(|f| base == 10 && f.is_finite()).map_or(other, |f| Value::Int(f as i64)),
-            }
+    let default = call.data(0, "default")?.unwrap_or(Value::Int(0));
+    let base = u32::try_from(call.int(1, "base")?.unwrap_or(10)).unwrap_or(10);
+    let integer = match value {
+        Value::Int(_) => return Ok(value.clone()),
+        Value::Float(float) => integers::from_float(*float),
+        Value::Str(text) if value.as_big_integer().is_none() => {
+            let as_float = || text.split('_').all(|part| !part.is_empty()).then(|| text.trim().replace('_', "").parse().ok()).flatten();
+            integers::try_parse(text, base)?.or_else(|| as_float().and_then(integers::from_float))
         }
-        v => int(v).map_or(other, Value::Int),
-    })
+        other => integers::from_data(other),
+    };
+    integer.map_or(Ok(default), integers::to_data)
 }
 
 fn to_float(value: &Value, call: &Call) -> Result<Value, Error> {
@@ -84,8 +82,8 @@ fn to_bool(value: &Value, _: &Call) -> Result<Value, Error> {
 
 fn round(value: &Value, call: &Call) -> Result<Value, Error> {
     let digits = i32::try_from(call.int(0, "precision")?.unwrap_or(0)).unwrap_or(0);
-    if let (Value::Int(whole), None | Some("common")) = (value, call.text(1, "method")?.as_deref()) {
-        return Ok(Value::Int(if digits >= 0 { *whole } else { tens(*whole, digits.unsigned_abs()) }));
+    if let (Some(whole), None | Some("common")) = (integers::from_data(value), call.text(1, "method")?.as_deref()) {
+        return integers::to_data(if digits >= 0 { whole } else { tens(&whole, digits.unsigned_abs()) });
     }
     let x = number(value)?;
     let scale = 10f64.powi(digits);
@@ -98,11 +96,15 @@ fn round(value: &Value, call: &Call) -> Result<Value, Error> {
 }
 
 /// Rounds to a power of ten, ties to even.
-fn tens(whole: i64, digits: u32) -> i64 {
-    let Some(unit) = 10i64.checked_pow(digits) else { return 0 };
-    let (down, rest) = (whole.div_euclid(unit), whole.rem_euclid(unit));
-    let up = rest * 2 > unit || (rest * 2 == unit && down % 2 != 0);
-    (down + i64::from(up)) * unit
+fn tens(whole: &BigInt, digits: u32) -> BigInt {
+    if u64::from(digits) > whole.bits() {
+        return BigInt::ZERO;
+    }
+    let unit = BigInt::from(10).pow(digits);
+    let (down, rest) = whole.div_mod_floor(&unit);
+    let twice = rest * 2;
+    let up = twice > unit || (twice == unit && down.is_odd());
+    (down + u8::from(up)) * unit
 }
 
 /// Rounds the exact decimal value, ties to even, as Python's `round()`.
@@ -121,7 +123,7 @@ fn sum(value: &Value, call: &Call) -> Result<Value, Error> {
         });
         let part = part.ok_or_else(|| refuse("an item to sum lacks the attribute"))?;
         total = match (&total, part) {
-            (Value::Int(a), Value::Int(b)) => a.checked_add(*b).map_or(Value::Float(*a as f64 + *b as f64), Value::Int),
+            (a, b) if let (Some(a), Some(b)) = (integers::from_data(a), integers::from_data(b)) => integers::to_data(a + b)?,
             (Value::List(a), Value::List(b)) => Value::list(a.iter().chain(b.iter()).cloned()),
             (a, b) => Value::Float(number(a)? + number(b)?),
         };
@@ -165,5 +167,5 @@ fn human_to_bytes(value: &Value, call: &Call) -> Result<Value, Error> {
     };
     let letter = unit.to_uppercase().chars().next().filter(|c| *c != 'B').map(String::from).unwrap_or_default();
     let power = UNITS.iter().position(|u| *u == letter).ok_or_else(|| refuse(format!("{unit} is no unit of size")))?;
-    Ok(Value::Int((size * 1024f64.powi(power as i32)).round() as i64))
+    integers::to_data(integers::from_float((size * 1024f64.powi(power as i32)).round()).ok_or_else(integers::too_large)?)
 }

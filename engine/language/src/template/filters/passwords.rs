@@ -11,6 +11,7 @@ use base64::Engine;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig};
 use minijinja::Error;
 use modules::value::Value;
+use protocol::byte_text;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("password_hash", |v, c| {
     let scheme = Scheme::named(&c.text(0, "hashtype")?.unwrap_or_else(|| "sha512".into()))?;
@@ -106,7 +107,7 @@ fn bcrypt(password: &str, salt: &str, rounds: u32, ident: &str) -> Result<String
     }
     let decoded = BCRYPT.decode(salt).ok().and_then(|bytes| <[u8; 16]>::try_from(bytes).ok());
     let salt = decoded.ok_or_else(|| refuse("the salt is not 22 characters of bcrypt's base64"))?;
-    let mut secret = password.as_bytes().to_vec();
+    let mut secret = byte_text::restored(password);
     secret.push(0);
     secret.truncate(72);
     let hash = bcrypt::bcrypt(rounds, salt, &secret);

@@ -9,6 +9,7 @@ use crate::template::values::errors::refuse;
 use crate::template::values::limits;
 use minijinja::value::{Rest, Tuple, ValueKind, ValueOrKwargs, from_args};
 use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
+use protocol::byte_text;
 
 /// Calls a Python method of a string, list or dictionary; it is MiniJinja's callback for unknown methods.
 pub(crate) fn call(state: &mut State<'_, '_>, value: &JinjaValue, method: &str, args: &[JinjaValue]) -> Result<JinjaValue, Error> {
@@ -108,7 +109,7 @@ fn text_method(text: &str, method: &str, args: &[JinjaValue]) -> Result<Option<J
             let (suffix,): (String,) = from_args(args)?;
             JinjaValue::from(text.strip_suffix(suffix.as_str()).unwrap_or(text))
         }
-        "encode" => JinjaValue::from_bytes(text.as_bytes().to_vec()),
+        "encode" => JinjaValue::from_bytes(byte_text::restored(text)),
         "decode" => JinjaValue::from(text),
         "index" => {
             let (wanted,): (String,) = from_args(args)?;

@@ -1,38 +1,27 @@
-//! Python's operators: `+`, `-`, `*`, `/`, `//`, `%`, `**` and `~`, with Python's types, results and refusals.
+//! Python's operators: `+`, `-`, `*`, `/`, `//`, `%`, `**`, `~` and ordering, with Python's types, results and refusals.
 
 use crate::template::datetime;
 use crate::template::filters::text::printf::percent;
 use crate::template::values::containers::{List, list};
 use crate::template::values::convert::{argument, python_type, text_of};
 use crate::template::values::errors::refuse;
+use crate::template::values::integers::{self, is_number};
 use crate::template::values::limits;
 use minijinja::value::{Tuple, ValueKind};
-use minijinja::{Error, Value as JinjaValue};
+use minijinja::{Error, ErrorKind, Value as JinjaValue};
+use num_bigint::BigInt;
+use num_integer::Integer;
+use num_traits::{Signed, ToPrimitive, Zero};
+use std::cmp::Ordering;
 
 /// Two operands as numbers.
 enum Numbers {
-    Whole(i128, i128),
+    Whole(BigInt, BigInt),
     Float(f64, f64),
 }
 
-fn is_number(value: &JinjaValue) -> bool {
-    matches!(value.kind(), ValueKind::Number | ValueKind::Bool)
-}
-
 fn float_of(value: &JinjaValue) -> Result<f64, Error> {
-    match value.kind() {
-        ValueKind::Bool => Ok(f64::from(u8::from(value.is_true()))),
-        _ => f64::try_from(value.clone()),
-    }
-}
-
-/// Returns an integer or boolean as `i128`; `None` for all else.
-fn whole_of(value: &JinjaValue) -> Option<i128> {
-    match value.kind() {
-        ValueKind::Bool => Some(value.is_true().into()),
-        ValueKind::Number if value.is_integer() => i128::try_from(value.clone()).ok(),
-        _ => None,
-    }
+    integers::from_jinja(value).map_or_else(|| f64::try_from(value.clone()), |integer| integers::to_float(&integer))
 }
 
 /// Returns both operands as integers, or as floats if either is one; `None` unless both are numbers or booleans.
@@ -40,7 +29,7 @@ fn numbers(left: &JinjaValue, right: &JinjaValue) -> Result<Option<Numbers>, Err
     if !is_number(left) || !is_number(right) {
         return Ok(None);
     }
-    Ok(Some(match (whole_of(left), whole_of(right)) {
+    Ok(Some(match (integers::from_jinja(left), integers::from_jinja(right)) {
         (Some(x), Some(y)) => Numbers::Whole(x, y),
         _ => Numbers::Float(float_of(left)?, float_of(right)?),
     }))
@@ -59,12 +48,6 @@ fn needed(left: &JinjaValue, right: &JinjaValue) -> Result<(), Error> {
 fn unsupported(operator: &str, left: &JinjaValue, right: &JinjaValue) -> Error {
     let (left, right) = (python_type(left), python_type(right));
     refuse(format!("unsupported operand type(s) for {operator}: '{left}' and '{right}'"))
-}
-
-/// Converts the result of checked integer arithmetic to a value; `None` becomes the error that the number is too large.
-fn integer_result(result: Option<i128>) -> Result<JinjaValue, Error> {
-    let result = result.ok_or_else(|| refuse("the number is too large"))?;
-    Ok(i64::try_from(result).map_or_else(|_| JinjaValue::from(result), JinjaValue::from))
 }
 
 fn is_list(value: &JinjaValue) -> bool {
@@ -88,7 +71,7 @@ fn lists_joined(left: &JinjaValue, right: &JinjaValue) -> Result<JinjaValue, Err
 /// Does `+` for numbers, texts, lists, tuples, and for moments and the time between them.
 pub(crate) fn add(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numbers(&left, &right)? {
-        Some(Numbers::Whole(x, y)) => return integer_result(x.checked_add(y)),
+        Some(Numbers::Whole(x, y)) => return integers::to_jinja(x + y),
         Some(Numbers::Float(x, y)) => return Ok(JinjaValue::from(x + y)),
         None => {}
     }
@@ -120,7 +103,7 @@ pub(crate) fn subtract(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
         return Ok(result);
     }
     match numbers(&left, &right)? {
-        Some(Numbers::Whole(x, y)) => integer_result(x.checked_sub(y)),
+        Some(Numbers::Whole(x, y)) => integers::to_jinja(x - y),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x - y)),
         None => {
             needed(&left, &right)?;
@@ -132,7 +115,7 @@ pub(crate) fn subtract(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
 /// Does `*` for numbers, and repeats a text or list.
 pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numbers(&left, &right)? {
-        Some(Numbers::Whole(x, y)) => return integer_result(x.checked_mul(y)),
+        Some(Numbers::Whole(x, y)) => return integers::to_jinja(x * y),
         Some(Numbers::Float(x, y)) => return Ok(JinjaValue::from(x * y)),
         None => {}
     }
@@ -144,13 +127,13 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
         (true, true) => return Err(refuse(format!("can't multiply sequence by non-int of type '{}'", python_type(&right)))),
         (false, false) => return Err(unsupported("*", &left, &right)),
     };
-    let Some(times) = whole_of(times) else {
+    let Some(times) = integers::from_jinja(times) else {
         return Err(match is_number(times) {
             true => refuse(format!("can't multiply sequence by non-int of type '{}'", python_type(times))),
             false => unsupported("*", &left, &right),
         });
     };
-    let times = usize::try_from(times.max(0)).unwrap_or(usize::MAX);
+    let times = if times.is_negative() { 0 } else { times.to_usize().unwrap_or(usize::MAX) };
     if let Some(text) = sequence.as_str() {
         return limits::repeated(text, times).map(JinjaValue::from);
     }
@@ -163,8 +146,8 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
 /// Does `/`, whose result is always a float.
 pub(crate) fn divide(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numbers(&left, &right)? {
-        Some(Numbers::Whole(_, 0)) => Err(refuse("division by zero")),
-        Some(Numbers::Whole(x, y)) => Ok(JinjaValue::from(x as f64 / y as f64)),
+        Some(Numbers::Whole(_, y)) if y.is_zero() => Err(refuse("division by zero")),
+        Some(Numbers::Whole(x, y)) => quotient(&x, &y).map(JinjaValue::from),
         Some(Numbers::Float(_, 0.0)) => Err(refuse("float division by zero")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x / y)),
         None => {
@@ -174,15 +157,26 @@ pub(crate) fn divide(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, 
     }
 }
 
+/// Returns the float nearest to `x / y`. Converting the operands first would round twice, and overflow for large ones.
+fn quotient(x: &BigInt, y: &BigInt) -> Result<f64, Error> {
+    // Scaled to 64 bits, of which the last is set if the division has a remainder, the quotient rounds as the exact one does.
+    let shift = 64 + y.bits().cast_signed() - x.bits().cast_signed();
+    let (scaled, remainder) = (x.abs() << shift.max(0)).div_rem(&(y.abs() << (-shift).max(0)));
+    let scaled = integers::to_float(&(scaled | BigInt::from(u8::from(!remainder.is_zero()))))?;
+    // In two steps, since the whole factor may be outside the range of floats while the result is not.
+    let exponent = i32::try_from(-shift).map_err(|_| integers::too_large())?;
+    let magnitude = scaled * 2f64.powi(exponent / 2) * 2f64.powi(exponent - exponent / 2);
+    if magnitude.is_infinite() {
+        return Err(refuse("integer division result too large for a float"));
+    }
+    Ok(if x.is_negative() == y.is_negative() { magnitude } else { -magnitude })
+}
+
 /// Does `//`: rounds the quotient down.
 pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numbers(&left, &right)? {
-        Some(Numbers::Whole(_, 0)) => Err(refuse("integer division or modulo by zero")),
-        Some(Numbers::Whole(x, y)) => {
-            let rest = x.checked_rem(y).unwrap_or(0);
-            let quotient = x.checked_div(y);
-            integer_result(if rest != 0 && (rest < 0) != (y < 0) { quotient.map(|q| q - 1) } else { quotient })
-        }
+        Some(Numbers::Whole(_, y)) if y.is_zero() => Err(refuse("integer division or modulo by zero")),
+        Some(Numbers::Whole(x, y)) => integers::to_jinja(x.div_floor(&y)),
         Some(Numbers::Float(_, 0.0)) => Err(refuse("float floor division by zero")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from((x / y).floor())),
         None => {
@@ -195,9 +189,13 @@ pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<Jinj
 /// Does `**`.
 pub(crate) fn power(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numbers(&left, &right)? {
-        Some(Numbers::Whole(x, y)) if y >= 0 => integer_result(u32::try_from(y).ok().and_then(|y| x.checked_pow(y))),
-        Some(Numbers::Whole(0, _)) => Err(refuse("0.0 cannot be raised to a negative power")),
-        Some(Numbers::Whole(x, y)) => Ok(JinjaValue::from((x as f64).powf(y as f64))),
+        Some(Numbers::Whole(x, y)) if !y.is_negative() => {
+            // The size is checked first, because computing an oversized result may take all memory.
+            let fits = |exponent: &u32| x.bits().saturating_sub(1) * u64::from(*exponent) <= integers::MAX_BITS;
+            integers::to_jinja(x.pow(y.to_u32().filter(fits).ok_or_else(integers::too_large)?))
+        }
+        Some(Numbers::Whole(x, _)) if x.is_zero() => Err(refuse("0.0 cannot be raised to a negative power")),
+        Some(Numbers::Whole(x, y)) => Ok(JinjaValue::from(integers::to_float(&x)?.powf(integers::to_float(&y)?))),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x.powf(y))),
         None => {
             needed(&left, &right)?;
@@ -213,8 +211,8 @@ pub(crate) fn modulo(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, 
         return percent(pattern, &args).map(JinjaValue::from);
     }
     match numbers(&left, &right)? {
-        Some(Numbers::Whole(_, 0)) => Err(refuse("integer modulo by zero")),
-        Some(Numbers::Whole(x, y)) => integer_result(Some(x.checked_rem(y).map_or(0, |rest| (rest + y) % y))),
+        Some(Numbers::Whole(_, y)) if y.is_zero() => Err(refuse("integer modulo by zero")),
+        Some(Numbers::Whole(x, y)) => integers::to_jinja(x.mod_floor(&y)),
         Some(Numbers::Float(_, 0.0)) => Err(refuse("float modulo")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x - y * (x / y).floor())),
         None => {
@@ -222,6 +220,19 @@ pub(crate) fn modulo(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, 
             Err(unsupported("%", &left, &right))
         }
     }
+}
+
+/// Orders the operands of `<`, `<=`, `>` and `>=`. MiniJinja alone would order every integer beyond 128 bits above all other numbers.
+pub(crate) fn compare(left: &JinjaValue, right: &JinjaValue) -> Result<Ordering, Error> {
+    if left.is_undefined() || right.is_undefined() {
+        return Err(ErrorKind::UndefinedError.into());
+    }
+    let has_big_integer = integers::as_big(left).or(integers::as_big(right)).is_some();
+    Ok(match if has_big_integer { numbers(left, right)? } else { None } {
+        Some(Numbers::Whole(x, y)) => x.cmp(&y),
+        Some(Numbers::Float(x, y)) => x.total_cmp(&y),
+        None => left.cmp(right),
+    })
 }
 
 /// Does `~`: joins the texts of both.

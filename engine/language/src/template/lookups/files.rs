@@ -13,6 +13,7 @@ use crate::template::values::errors::{from_diagnostic, refuse};
 use crate::template::values::{lazy_value, taint};
 use minijinja::Error;
 use modules::value::Value;
+use protocol::byte_text;
 use std::path::{Path, PathBuf};
 
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
@@ -56,7 +57,7 @@ fn found(found: Found) -> Result<Option<PathBuf>, Error> {
 /// Finds a file on the search path for `kind`, and returns its path and its text, decrypted if it is vaulted.
 pub(crate) fn contents(request: &Request<'_>, name: &str, kind: &str) -> Result<(PathBuf, String), Error> {
     let (path, bytes) = bytes(request, name, kind)?;
-    Ok((path, String::from_utf8_lossy(&bytes).into_owned()))
+    Ok((path, byte_text::lossless(&bytes)))
 }
 
 /// Finds a file on the search path for `kind`, and returns its path and its bytes, decrypted if it is vaulted. Secret content makes the
@@ -67,7 +68,7 @@ pub(crate) fn bytes(request: &Request<'_>, name: &str, kind: &str) -> Result<(Pa
     let plain = request.frame.engine().vault().content(&path, &bytes).map_err(|d| from_diagnostic(*d))?;
     let planned_secret = matches!(planned::content(&path), Ok(Some((_, true))));
     if let Some(secret) = plain.as_deref().or(planned_secret.then_some(bytes.as_slice())) {
-        let text = Value::str(String::from_utf8_lossy(secret));
+        let text = Value::str(byte_text::lossless(secret));
         taint::used_secret(&lazy_value::LazyValue::Data(text));
     }
     Ok((path, plain.map_or(bytes, |plain| plain.to_vec())))

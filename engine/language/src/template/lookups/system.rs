@@ -8,6 +8,7 @@ use crate::template::values::errors::{from_diagnostic, refuse};
 use minijinja::Error;
 use modules::args::FromValue;
 use modules::value::Value;
+use protocol::byte_text;
 use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Output, Stdio};
@@ -82,7 +83,7 @@ fn piped(request: &Request<'_>, command: &str) -> Result<String, Error> {
             words.trim_end()
         )));
     }
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    Ok(byte_text::lossless(&output.stdout))
 }
 
 /// Ends a process and all that it started, unless a line comes before the end of the input.

@@ -6,6 +6,7 @@ use crate::template::values::errors::refuse;
 use minijinja::Error;
 use modules::host::web;
 use modules::value::Value;
+use protocol::byte_text;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for address in request.texts() {
         let body = fetched(request, &address)?;
-        let text = String::from_utf8_lossy(&body);
+        let text = byte_text::lossless(&body);
         match whole {
             true => out.push(Value::str(&text)),
             false => out.extend(text.lines().map(Value::str)),

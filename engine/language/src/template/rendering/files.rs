@@ -12,6 +12,7 @@ use crate::template::values::taint;
 use minijinja::value::ValueKind;
 use minijinja::{Error, Value as JinjaValue};
 use modules::value::Value;
+use protocol::byte_text;
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
@@ -54,7 +55,7 @@ pub(crate) fn find(name: &str, parent: &str) -> Option<(PathBuf, String)> {
             taint::mark_secret();
         }
         let (_, body, _) = Syntax::of(source.text()).ok()?;
-        Some((path, without_last_break(body).to_owned()))
+        Some((path, byte_text::escaped(without_last_break(body).to_owned())))
     })
 }
 
@@ -70,6 +71,7 @@ pub(super) fn body_of<'t>(text: &'t str, options: &[(&str, String)]) -> std::res
         true => Cow::Owned(body.replace("\r\n", "\n").replace('\r', "\n").replace('\n', &syntax.newline)),
         false => Cow::Borrowed(body),
     };
+    let body = if body.is_ascii() { body } else { Cow::Owned(byte_text::escaped(body.into_owned())) };
     Ok((syntax, body, lines))
 }
 

@@ -158,6 +158,10 @@ pub(super) fn start(e: &Expr<'_>) -> usize {
         Expr::Call(c) => own.min(start(&c.expr)),
         Expr::Filter(f) => f.expr.as_ref().map_or(own, |x| own.min(start(x))),
         Expr::Test(t) => own.min(start(&t.expr)),
+        // The parser starts a comparison at the token before it.
+        Expr::BinOp(b) if matches!(b.op, ast::BinOpKind::Lt | ast::BinOpKind::Lte | ast::BinOpKind::Gt | ast::BinOpKind::Gte) => {
+            start(&b.left)
+        }
         Expr::BinOp(b) => own.min(start(&b.left)),
         Expr::Compare(c) => own.min(start(&c.expr)),
         Expr::IfExpr(i) => own.min(start(&i.true_expr)),
@@ -175,8 +179,8 @@ pub(crate) fn short(name: &str) -> &str {
 }
 
 fn is_operator(token: &Token<'_>) -> bool {
-    use Token::{Div, FloorDiv, Minus, Mod, Mul, Plus, Pow, Tilde};
-    matches!(token, Plus | Minus | Mul | Div | FloorDiv | Mod | Pow | Tilde)
+    use Token::{Div, FloorDiv, Gt, Gte, Lt, Lte, Minus, Mod, Mul, Plus, Pow, Tilde};
+    matches!(token, Plus | Minus | Mul | Div | FloorDiv | Mod | Pow | Tilde | Lt | Lte | Gt | Gte)
 }
 
 impl Rewriter<'_> {
@@ -330,7 +334,7 @@ impl Rewriter<'_> {
         }
     }
 
-    /// Rewrites an arithmetic or `~` operation between these offsets as a call of the function with Python's semantics.
+    /// Rewrites an arithmetic, ordering or `~` operation between these offsets as a call of the function with Python's semantics.
     fn operator(&mut self, b: &ast::BinOp<'_>, from: usize, to: usize) {
         let function = match b.op {
             ast::BinOpKind::Add => Some(ADD),
@@ -341,6 +345,10 @@ impl Rewriter<'_> {
             ast::BinOpKind::Pow => Some(POWER),
             ast::BinOpKind::Rem => Some(MODULO),
             ast::BinOpKind::Concat => Some(CONCATENATE),
+            ast::BinOpKind::Lt => Some(LESS),
+            ast::BinOpKind::Lte => Some(LESS_OR_EQUAL),
+            ast::BinOpKind::Gt => Some(GREATER),
+            ast::BinOpKind::Gte => Some(GREATER_OR_EQUAL),
             _ => None,
         };
         if let Some(function) = function {

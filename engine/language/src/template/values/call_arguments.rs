@@ -145,7 +145,7 @@ pub(crate) fn int(value: &Value) -> Option<i64> {
     match value {
         Value::Int(i) => Some(*i),
         Value::Bool(b) => Some((*b).into()),
-        Value::Float(f) => Some(*f as i64),
+        Value::Float(f) => num_traits::ToPrimitive::to_i64(f),
         Value::Str(s) => s.trim().parse().ok(),
         _ => None,
     }

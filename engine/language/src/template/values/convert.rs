@@ -5,17 +5,23 @@ use super::containers::{self, Dict, List};
 use super::errors::refuse;
 use super::lazy_value::LazyValue;
 use super::undefined::ChainableUndefined;
-use super::{frame, group, limits, taint};
+use super::{frame, group, integers, limits, taint};
 use crate::template::datetime;
 use crate::template::scope::omit::is_omitted;
 use minijinja::value::ValueKind;
 use minijinja::{Error, ErrorKind, Value as JinjaValue};
 use modules::value::{Map, Value, python_float, python_quoted};
+use protocol::byte_text;
 use std::cell::Cell;
 use std::sync::Arc;
 
 /// Returns data for a template; containers are new objects.
 pub(crate) fn to_jinja(value: Value) -> JinjaValue {
+    if value.as_big_integer().is_some()
+        && let Some(Ok(integer)) = integers::from_data(&value).map(integers::to_jinja)
+    {
+        return integer;
+    }
     match value {
         Value::Null => JinjaValue::from(()),
         Value::Bool(b) => JinjaValue::from(b),
@@ -32,7 +38,7 @@ pub(crate) fn python_type(value: &JinjaValue) -> &'static str {
     match value.kind() {
         ValueKind::None => "NoneType",
         ValueKind::Bool => "bool",
-        ValueKind::Number if value.is_integer() => "int",
+        _ if integers::is_integer(value) => "int",
         ValueKind::Number => "float",
         ValueKind::String => "str",
         ValueKind::Bytes => "bytes",
@@ -48,14 +54,12 @@ fn undefined() -> Error {
     Error::from(ErrorKind::UndefinedError)
 }
 
-/// Converts a template's number to data; an integer beyond 64 bits becomes a string.
-fn number(value: &JinjaValue) -> Value {
-    match value.as_i64() {
-        Some(i) if value.is_integer() => Value::Int(i),
-        // Beyond 64 bits no other type keeps every digit.
-        None if value.is_integer() => Value::from(value.to_string()),
-        _ => Value::Float(f64::try_from(value.clone()).unwrap_or(f64::NAN)),
+/// Converts a template's number to data.
+fn number(value: &JinjaValue) -> Result<Value, Error> {
+    if let Some(small) = value.as_i64().filter(|_| value.is_integer()) {
+        return Ok(Value::Int(small));
     }
+    integers::from_jinja(value).map_or_else(|| f64::try_from(value.clone()).map(Value::Float), integers::to_data)
 }
 
 /// Returns what a template computed, as data. Unknown and secret entries of containers stay what they are.
@@ -64,9 +68,10 @@ pub(crate) fn data(value: &JinjaValue) -> Result<Value, Error> {
         ValueKind::Undefined => return Err(undefined()),
         ValueKind::None => Value::Null,
         ValueKind::Bool => Value::Bool(value.is_true()),
-        ValueKind::Number => number(value),
+        ValueKind::Number => number(value)?,
+        ValueKind::Plain if integers::is_integer(value) => number(value)?,
         ValueKind::String => Value::str(value.as_str().unwrap_or_default()),
-        ValueKind::Bytes => Value::str(String::from_utf8_lossy(value.as_bytes().unwrap_or_default())),
+        ValueKind::Bytes => Value::str(byte_text::lossless(value.as_bytes().unwrap_or_default())),
         ValueKind::Invalid => return Err(invalid(value)),
         _ => return container(value),
     })
@@ -190,7 +195,7 @@ pub(crate) fn text_of(value: &JinjaValue) -> Result<String, Error> {
         // Within a text nothing stands for it.
         _ if is_omitted(value) => Ok(String::new()),
         ValueKind::String => Ok(value.as_str().unwrap_or_default().to_owned()),
-        ValueKind::Bytes => Ok(String::from_utf8_lossy(value.as_bytes().unwrap_or_default()).into_owned()),
+        ValueKind::Bytes => Ok(byte_text::lossless(value.as_bytes().unwrap_or_default())),
         _ => {
             let mut out = String::new();
             write(value, true, &mut out)?;
@@ -210,7 +215,7 @@ fn write(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error
         ValueKind::Number if value.is_integer() => out.push_str(&value.to_string()),
         ValueKind::Number => out.push_str(&python_float(f64::try_from(value.clone())?)),
         ValueKind::String => out.push_str(&python_quoted(value.as_str().unwrap_or_default())),
-        ValueKind::Bytes => out.push_str(&python_quoted(&String::from_utf8_lossy(value.as_bytes().unwrap_or_default()))),
+        ValueKind::Bytes => out.push_str(&python_quoted(&byte_text::lossless(value.as_bytes().unwrap_or_default()))),
         ValueKind::Map => counted(|| write_map(value, tuples, out))?,
         _ if (value.is_tuple() && tuples) || group::is_group(value) => {
             counted(|| write_items(value, tuples, out, '('))?;

@@ -148,6 +148,12 @@ impl Frame {
     pub(crate) fn lookup(self: &Arc<Self>, name: &str) -> Option<JinjaValue> {
         let slot = match self.cached(name) {
             Some(slot) => slot,
+            None if self.is_host()
+                && let Some(error) = self.scope.error() =>
+            {
+                cache::do_not_store();
+                LazyValue::Failed(error.into())
+            }
             None => {
                 let Some(binding) = cache::lookup(&self.scope, self.is_host(), name) else {
                     let is_variable = !rewrite::is_own(name) && !FUNCTIONS.contains(&name);

@@ -16,7 +16,10 @@ pub(crate) fn plain(node: &Node) -> Value {
         Data::Int(i) => Value::Int(*i),
         Data::Float(f) => Value::Float(*f),
         Data::Str(s) | Data::Vault(s) => Value::Str(s.clone()),
-        Data::Exact(s) => Value::from(datetime::exact(s).to_string()),
+        Data::Exact(s) => {
+            let text = datetime::exact(s).to_string();
+            Value::integer(&text).unwrap_or_else(|| Value::from(text))
+        }
         Data::Unsafe(inner) => plain(inner),
         Data::List(items) => Value::list(items.iter().map(plain)),
         Data::Map(pairs) => Value::Map(Arc::new(pairs.iter().map(|(k, v)| (plain(k), plain(v))).collect())),

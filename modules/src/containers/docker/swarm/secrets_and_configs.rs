@@ -5,6 +5,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use host::Host;
 use host::clients::docker::{Call, Engine, escaped};
+use protocol::byte_text;
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
@@ -176,7 +177,7 @@ fn content(wanted: &Wanted<'_>, host: &mut Host) -> Result<Option<Vec<u8>>, Modu
             let bytes = STANDARD.decode(text.split_whitespace().collect::<String>());
             bytes.map(Some).map_err(|e| ModuleError::failed(format!("data is not Base64: {e}")))
         }
-        (Some(text), None) => Ok(Some(text.as_bytes().to_vec())),
+        (Some(text), None) => Ok(Some(byte_text::restored(text))),
         (None, Some(path)) => {
             let read = host.files().read(path)?;
             read.map(Some).ok_or_else(|| Failure::new(format!("Error while reading {}: there is no such file", path.display())).into())

@@ -7,6 +7,7 @@ use crate::template::values::call_arguments::{Call, ValueFilter};
 use crate::template::values::containers::list;
 use crate::template::values::convert::argument;
 use crate::template::values::errors::refuse;
+use crate::template::values::integers;
 use minijinja::value::ValueKind;
 use minijinja::{Error, Value as JinjaValue};
 use modules::value::Value;
@@ -25,10 +26,10 @@ pub(crate) struct PythonRandom {
 impl PythonRandom {
     /// Starts from a seed: a number counts as it is, anything else by its text and the text's SHA-512.
     pub(crate) fn seeded(seed: &Value) -> PythonRandom {
-        let mut bytes = match seed {
-            Value::Int(i) => i.unsigned_abs().to_be_bytes().to_vec(),
-            other => {
-                let text = other.to_string();
+        let mut bytes = match integers::from_data(seed) {
+            Some(integer) => integer.magnitude().to_bytes_be(),
+            None => {
+                let text = seed.to_string();
                 [text.as_bytes(), &Sha512::digest(text.as_bytes())].concat()
             }
         };

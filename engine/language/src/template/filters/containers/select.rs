@@ -187,7 +187,7 @@ fn filtered(state: &mut State<'_, '_>, call: &Call, wanted: bool, by_attribute: 
 /// Lowercases a string unless `case_sensitive`; other values stay as they are.
 fn case_folded(value: Value, case_sensitive: bool) -> Value {
     match value {
-        Value::Str(s) if !case_sensitive => Value::from(s.to_lowercase()),
+        Value::Str(ref s) if !case_sensitive && value.as_big_integer().is_none() => Value::from(s.to_lowercase()),
         v => v,
     }
 }
@@ -227,9 +227,9 @@ fn order_all(a: &[Value], b: &[Value]) -> Ordering {
 
 /// Refuses to order values of different kinds, as Python does.
 fn comparable(items: &[(Vec<Value>, JinjaValue)]) -> Result<(), Error> {
-    let kind = |v: &Value| match v {
-        Value::Bool(_) | Value::Int(_) | Value::Float(_) => "a number",
-        other => other.python_type(),
+    let kind = |v: &Value| match v.python_type() {
+        "bool" | "int" | "float" => "a number",
+        other => other,
     };
     let orders = |a: &Value, b: &Value| match (a, b) {
         (Value::Map(_), _) | (_, Value::Map(_)) | (Value::Null, _) | (_, Value::Null) => false,

@@ -4,6 +4,7 @@ use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::errors::refuse;
 use minijinja::Error;
 use modules::value::{Value, python_float};
+use protocol::byte_text;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("from_json", |v, _| from_json(&v.to_string())),
@@ -86,6 +87,7 @@ impl Json {
             Value::Null => out.push_str("null"),
             Value::Bool(b) => out.push_str(if *b { "true" } else { "false" }),
             Value::Int(i) => out.push_str(&i.to_string()),
+            Value::Str(digits) if value.as_big_integer().is_some() => out.push_str(digits),
             Value::Float(f) if f.is_nan() => out.push_str("NaN"),
             Value::Float(f) if f.is_infinite() => out.push_str(if *f > 0.0 { "Infinity" } else { "-Infinity" }),
             Value::Float(f) => out.push_str(&python_float(*f)),
@@ -146,6 +148,7 @@ impl Json {
                 '\t' => out.push_str("\\t"),
                 '\u{8}' => out.push_str("\\b"),
                 '\u{c}' => out.push_str("\\f"),
+                c if let Some(surrogate) = byte_text::surrogate(c).filter(|_| self.ascii) => out.push_str(&format!("\\u{surrogate:04x}")),
                 c if (c as u32) < 0x20 || (self.ascii && !c.is_ascii()) => {
                     for unit in c.encode_utf16(&mut [0; 2]) {
                         out.push_str(&format!("\\u{unit:04x}"));

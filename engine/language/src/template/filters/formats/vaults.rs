@@ -10,6 +10,7 @@ use crate::template::values::taint;
 use crate::vault::{self, DEFAULT_ID, Secret, Vault};
 use minijinja::{Error, Value as JinjaValue};
 use modules::value::{Map, Value};
+use protocol::byte_text;
 
 /// The vault id of what the filters encrypt, unless they are given another.
 const FILTER_ID: &str = "filter_default";
@@ -89,7 +90,7 @@ fn sealed(value: &Value, call: &Call) -> Result<Value, Error> {
     if salt.as_deref() == Some("") {
         return Err(refuse("Unable to encrypt: Empty or invalid salt passed to encrypt()"));
     }
-    let sealed = vault::seal_with(plain.as_bytes(), &secret, salt.as_deref().map(str::as_bytes));
+    let sealed = vault::seal_with(&byte_text::restored(plain), &secret, salt.as_deref().map(str::as_bytes));
     sealed.map(Value::from).map_err(|e| refuse(format!("Unable to encrypt: {}", e.summary)))
 }
 

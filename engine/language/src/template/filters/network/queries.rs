@@ -5,9 +5,9 @@ use crate::template::values::errors::refuse;
 use minijinja::Error;
 use modules::value::Value;
 
-/// Returns an integer value, or its decimal string if it does not fit into `i64`.
+/// Returns an address or a size as an integer.
 pub(crate) fn number(value: u128) -> Value {
-    i64::try_from(value).map_or_else(|_| Value::from(value.to_string()), Value::Int)
+    Value::integer(&value.to_string()).unwrap_or_default()
 }
 
 /// Answers an `ipaddr` query such as `netmask` or `private`; null where it does not apply to the address.

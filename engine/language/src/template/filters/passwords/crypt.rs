@@ -1,6 +1,7 @@
 //! The hashes of crypt(3): MD5 (Kamp 1994) and SHA-2 (Drepper, "Unix crypt using SHA-256 and SHA-512", 2008).
 
 use md5::Md5;
+use protocol::byte_text;
 use sha2::Digest;
 
 const ALPHABET: &[u8; 64] = b"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
@@ -30,7 +31,7 @@ fn stretched(bytes: &[u8], length: usize) -> Vec<u8> {
 
 /// Makes a hash that starts with `$5$` (SHA-256) or `$6$` (SHA-512).
 pub(crate) fn sha<D: Digest>(ident: &str, password: &str, salt: &str, rounds: u32) -> String {
-    let (key, salt_bytes) = (password.as_bytes(), salt.as_bytes());
+    let (key, salt_bytes) = (&byte_text::restored(password)[..], salt.as_bytes());
     let b = digest::<D>(&[key, salt_bytes, key]);
     let mut start = [key, salt_bytes, &stretched(&b, key.len())].concat();
     let mut length = key.len();
@@ -74,7 +75,7 @@ pub(crate) fn sha<D: Digest>(ident: &str, password: &str, salt: &str, rounds: u3
 
 /// Makes a hash that starts with `$1$`.
 pub(crate) fn md5(password: &str, salt: &str) -> String {
-    let (key, salt_bytes) = (password.as_bytes(), salt.as_bytes());
+    let (key, salt_bytes) = (&byte_text::restored(password)[..], salt.as_bytes());
     let b = digest::<Md5>(&[key, salt_bytes, key]);
     let mut start = [key, b"$1$", salt_bytes, &stretched(&b, key.len())].concat();
     let mut length = key.len();

@@ -2,6 +2,7 @@
 
 use crate::template::values::errors::refuse;
 use minijinja::Error;
+use protocol::byte_text;
 
 /// The encodings that are known.
 enum Charset {
@@ -42,7 +43,8 @@ pub(crate) fn encoded(text: &str, name: &str) -> Result<Vec<u8>, Error> {
     let lacks = |c: char| refuse(format!("the encoding {name} has no character {c:?}"));
     let single = |pick: fn(char) -> Option<u8>| text.chars().map(|c| pick(c).ok_or_else(|| lacks(c))).collect();
     match named(name)? {
-        Charset::Utf8 => Ok(text.as_bytes().to_vec()),
+        Charset::Utf8 => Ok(byte_text::restored(text)),
+        _ if text.chars().any(|c| byte_text::surrogate(c).is_some()) => Err(refuse(format!("binary data cannot be encoded as {name}"))),
         Charset::Utf16 { big, marked } => {
             let units = marked.then_some(0xfeff).into_iter().chain(text.encode_utf16());
             Ok(units.flat_map(|u| if big { u.to_be_bytes() } else { u.to_le_bytes() }).collect())
@@ -66,7 +68,7 @@ pub(crate) fn encoded(text: &str, name: &str) -> Result<Vec<u8>, Error> {
 pub(crate) fn decoded(bytes: &[u8], name: &str) -> Result<String, Error> {
     let wrong = || refuse(format!("these bytes are no text in {name}"));
     match named(name)? {
-        Charset::Utf8 => Ok(String::from_utf8_lossy(bytes).into_owned()),
+        Charset::Utf8 => Ok(byte_text::lossless(bytes)),
         Charset::Utf16 { big, marked } => {
             let units: Vec<u16> = bytes
                 .chunks(2)

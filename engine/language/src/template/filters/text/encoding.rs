@@ -8,6 +8,7 @@ use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig, STAN
 use data_encoding::HEXLOWER;
 use minijinja::Error;
 use modules::value::Value;
+use protocol::byte_text;
 use sha1::Sha1;
 use sha2::digest::Digest;
 
@@ -19,11 +20,11 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("b64decode", b64decode),
     ("hash", |v, c| {
         let name = c.text(0, "hashtype")?.unwrap_or_else(|| "sha1".into());
-        digest(&name, v.to_string().as_bytes()).map(Value::from)
+        digest(&name, &bytes_of(v)).map(Value::from)
     }),
-    ("sha1", |v, _| digest("sha1", v.to_string().as_bytes()).map(Value::from)),
-    ("md5", |v, _| digest("md5", v.to_string().as_bytes()).map(Value::from)),
-    ("checksum", |v, _| digest("sha1", v.to_string().as_bytes()).map(Value::from)),
+    ("sha1", |v, _| digest("sha1", &bytes_of(v)).map(Value::from)),
+    ("md5", |v, _| digest("md5", &bytes_of(v)).map(Value::from)),
+    ("checksum", |v, _| digest("sha1", &bytes_of(v)).map(Value::from)),
     ("to_uuid", to_uuid),
     ("urlencode", urlencode),
     ("urldecode", |v, _| Ok(Value::from(percent_decoded(&v.to_string())))),
@@ -53,6 +54,10 @@ fn b64decode(value: &Value, call: &Call) -> Result<Value, Error> {
     charset::decoded(&bytes, &call.text(0, "encoding")?.unwrap_or_else(|| "utf-8".into())).map(Value::from)
 }
 
+fn bytes_of(value: &Value) -> Vec<u8> {
+    byte_text::restored(&value.to_string())
+}
+
 /// Returns the hex digest of the data by the hash algorithm `name`.
 fn digest(name: &str, data: &[u8]) -> Result<String, Error> {
     modules::host::digest::hex(name, data).ok_or_else(|| refuse(format!("unsupported hash type {name}")))
@@ -69,7 +74,7 @@ fn to_uuid(value: &Value, call: &Call) -> Result<Value, Error> {
     if bytes.len() != 16 {
         return Err(refuse(format!("Invalid value '{namespace}' for 'namespace': it is not a UUID")));
     }
-    bytes.extend(value.to_string().as_bytes());
+    bytes.extend(bytes_of(value));
     let mut id = Sha1::digest(&bytes)[..16].to_vec();
     id[6] = (id[6] & 0x0f) | 0x50;
     id[8] = (id[8] & 0x3f) | 0x80;
@@ -79,7 +84,8 @@ fn to_uuid(value: &Value, call: &Call) -> Result<Value, Error> {
 
 /// Percent-encodes all but unreserved characters and those in `kept`.
 fn percent_encoded(text: &str, kept: &str) -> String {
-    text.bytes()
+    byte_text::restored(text)
+        .into_iter()
         .map(|b| match b {
             b if b.is_ascii_alphanumeric() || b"-._~".contains(&b) || kept.as_bytes().contains(&b) => char::from(b).to_string(),
             b => format!("%{b:02X}"),

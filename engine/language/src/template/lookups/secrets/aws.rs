@@ -9,6 +9,7 @@ use crate::template::values::errors::refuse;
 use data_encoding::BASE64;
 use minijinja::Error;
 use modules::value::{Map, Value};
+use protocol::byte_text;
 use serde_json::{Value as Json, json};
 use services::aws::{Chain, Chosen, Client, endpoint};
 use services::{Failure, Result as Asked};
@@ -191,5 +192,5 @@ fn content(client: &Client<'_>, body: &Json) -> Asked<Value> {
         return Ok(Value::str(text));
     }
     let bytes = BASE64.decode(text(&said, "SecretBinary").as_bytes()).unwrap_or_default();
-    Ok(Value::from(String::from_utf8_lossy(&bytes).into_owned()))
+    Ok(Value::from(byte_text::lossless(&bytes)))
 }

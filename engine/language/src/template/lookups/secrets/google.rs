@@ -9,6 +9,7 @@ use crate::template::values::errors::refuse;
 use data_encoding::BASE64;
 use minijinja::Error;
 use modules::value::Value;
+use protocol::byte_text;
 use services::google::{self, Chosen};
 use services::{Api, Failure, Result as Asked, encoded};
 
@@ -64,7 +65,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             let bytes = BASE64
                 .decode(data.as_bytes())
                 .map_err(|e| Failure::new(format!("the secret `{name}` is no Base64")).note(e.to_string()))?;
-            Ok((Value::from(String::from_utf8_lossy(&bytes).into_owned()), None))
+            Ok((Value::from(byte_text::lossless(&bytes)), None))
         })?;
         match answer {
             Ok(secret) => out.push(secret),

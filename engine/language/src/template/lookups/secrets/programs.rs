@@ -7,6 +7,7 @@ use crate::template::lookups::Request;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
 use modules::value::Value;
+use protocol::byte_text;
 use services::Failure;
 use std::process::{Command, Stdio};
 
@@ -25,7 +26,7 @@ fn cached_stdout(
         let output =
             command.output().map_err(|e| Box::new(Failure::new(format!("cannot start `{program}`")).note(e.to_string()).hint(install)))?;
         if output.status.success() {
-            return Ok((Value::from(String::from_utf8_lossy(&output.stdout).into_owned()), None));
+            return Ok((Value::from(byte_text::lossless(&output.stdout)), None));
         }
         let said = String::from_utf8_lossy(&output.stderr).trim().to_owned();
         Err(Box::new(Failure::new(format!("`{program}` refuses")).note(if said.is_empty() { output.status.to_string() } else { said })))

@@ -9,6 +9,7 @@ use crate::template::values::errors::refuse;
 use crate::vault::sops::{Format, decrypted};
 use minijinja::Error;
 use modules::value::Value;
+use protocol::byte_text;
 
 /// Options, variables that set them for all lookups, and what SOPS reads instead.
 const KEYS: [(&str, &str, &str); 3] = [
@@ -50,7 +51,7 @@ pub(super) fn files(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         })?;
         let text = answer.map_err(|failure| failed(failure, None))?.to_string();
         let text = if settings.flag("rstrip", true)? { text.trim_end().to_owned() } else { text };
-        let text = if settings.flag("base64", false)? { data_encoding::BASE64.encode(text.as_bytes()) } else { text };
+        let text = if settings.flag("base64", false)? { data_encoding::BASE64.encode(&byte_text::restored(&text)) } else { text };
         out.push(Value::from(text));
     }
     Ok(out)

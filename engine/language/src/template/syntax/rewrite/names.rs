@@ -38,6 +38,14 @@ pub(crate) const DIVIDE: &str = "_divide";
 pub(crate) const DIVIDE_FLOORED: &str = "_divide_floored";
 /// Stands for `**`.
 pub(crate) const POWER: &str = "_power";
+/// Stands for `<`.
+pub(crate) const LESS: &str = "_less";
+/// Stands for `<=`.
+pub(crate) const LESS_OR_EQUAL: &str = "_less_or_equal";
+/// Stands for `>`.
+pub(crate) const GREATER: &str = "_greater";
+/// Stands for `>=`.
+pub(crate) const GREATER_OR_EQUAL: &str = "_greater_or_equal";
 /// What an inline `if` without `else` gives.
 pub(crate) const MISSING_ELSE: &str = "_nothing";
 /// Makes a text a list of its characters, for loops.
@@ -68,10 +76,14 @@ pub(crate) const FORGET: &str = "_forget";
 /// Calls a user's filter or test, whose name is its first argument.
 pub(crate) const BY_NAME: &str = "_plugin";
 
-const OWN: [&str; 32] = [
+const OWN: [&str; 36] = [
     FRESH,
     MODULO,
     CONCATENATE,
+    LESS,
+    LESS_OR_EQUAL,
+    GREATER,
+    GREATER_OR_EQUAL,
     CHAIN,
     UNCHAIN,
     SLICED,
