@@ -65,7 +65,10 @@ impl Units<'_> {
                 return Err(failure.hint("remove that file first, or stop and disable the unit").into());
             }
         }
-        self.act(&[if masked { "mask" } else { "unmask" }, name], &format!("cannot {} {name}", if masked { "mask" } else { "unmask" }))?;
+        let verb = if masked { "mask" } else { "unmask" };
+        // An alias in /etc is a link in the place of the mask, which only `--force` replaces.
+        let words: &[&str] = if desired.force && masked { &[verb, "--force", name] } else { &[verb, name] };
+        self.act(words, &format!("cannot {verb} {name}"))?;
         self.host.record(Change::new(Action::Update, KIND, name).field("masked", !masked, masked));
         let state = if masked { ("masked", "masked") } else { ("loaded", "disabled") };
         self.settle(name, unit, &[("LoadState", state.0), ("UnitFileState", state.1)])?;

@@ -177,11 +177,8 @@ impl Units<'_> {
             }
             unit = self.observe(name)?;
         }
-        // An alias comes and goes with enabling: no step may go by it.
-        let own = unit.property("Id");
-        if !own.is_empty() && own != name && unit.exists() {
-            let own = own.to_string();
-            return self.converge(&own, desired);
+        if let Some(target) = alias_target(name, &unit) {
+            return self.converge_alias(name, &target, unit, desired);
         }
         self.host.declare(KIND, name, false);
         if unit.properties.contains_key(BROUGHT_BY) {
@@ -192,8 +189,31 @@ impl Units<'_> {
         }
         let found = unit.clone();
         self.mask(name, &mut unit, desired)?;
+        // Unmasking may reveal that the name is an alias.
+        if let Some(target) = alias_target(name, &unit) {
+            return Ok(Converged { found, ..self.converge_alias(name, &target, unit, desired)? });
+        }
         self.enable(name, &mut unit, desired)?;
         self.run(name, &mut unit, desired)?;
+        Ok(Converged { found, unit })
+    }
+
+    /// Converges a unit through its alias. Enabling creates and removes aliases, so the target is enabled and started by its own name. A
+    /// mask applies to the name that the task gives: masking `ctrl-alt-del.target` must not mask `reboot.target`.
+    fn converge_alias(&mut self, alias: &str, target: &str, found: Unit, desired: &DesiredUnit) -> Result<Converged, ModuleError> {
+        if desired.masked != Some(true) || found.masked() {
+            return self.converge(target, &DesiredUnit { masked: None, ..desired.clone() });
+        }
+        // Once masked, the alias no longer leads to the target, so the target is stopped and disabled first.
+        let (stop, disable) = (desired.run.filter(|run| *run == Run::Stopped), desired.enabled.filter(|enabled| !enabled));
+        if stop.is_some() || disable.is_some() {
+            self.converge(target, &DesiredUnit { run: stop, enabled: disable, masked: None, ..desired.clone() })?;
+        }
+        self.host.declare(KIND, alias, false);
+        let mut unit = Unit::parse(&format!("Id={alias}\nLoadState=loaded\nActiveState=inactive\nSubState=dead"));
+        self.mask(alias, &mut unit, desired)?;
+        self.enable(alias, &mut unit, desired)?;
+        self.run(alias, &mut unit, desired)?;
         Ok(Converged { found, unit })
     }
 
@@ -352,6 +372,12 @@ impl Units<'_> {
         }
         command
     }
+}
+
+/// Returns the unit's own name if `name` is only an alias of it.
+fn alias_target(name: &str, unit: &Unit) -> Option<String> {
+    let id = unit.property("Id");
+    (!id.is_empty() && id != name && unit.exists()).then(|| id.to_owned())
 }
 
 fn from_value(state: &Value) -> Unit {
