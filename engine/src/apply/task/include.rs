@@ -124,7 +124,7 @@ pub(crate) fn wanted(ctx: &TaskContext<'_>, step: &Step, scope: &HostScope, loca
             for (kind, from) in [("vars", &call.vars_from), ("defaults", &call.defaults_from)] {
                 from.iter().try_for_each(|from| role.variables(kind, from).map(drop)).map_err(|e| e.at(&call.place))?;
             }
-            let key = format!("{}/{}", call.name, call.tasks_from);
+            let key = call.key();
             if imports(&role.tasks(&call.tasks_from)?) && !is_requested(ctx, step, &key) {
                 ctx.run.compiler.include_role(&ctx.run.fleet, &ctx.batch.instance, &call, &context).map_err(|e| e.at(&call.place))?;
             }

@@ -32,6 +32,15 @@ pub struct RoleCall {
     pub place: Place,
 }
 
+impl RoleCall {
+    /// Returns a key that is equal for calls that expand to the same steps. Any argument may be a template that differs between hosts, so
+    /// the pattern is exhaustive: a new field does not compile until it is considered here.
+    pub(crate) fn key(&self) -> String {
+        let RoleCall { name, tasks_from, handlers_from, vars_from, defaults_from, public, repeats, validates, place: _ } = self;
+        format!("{:?}", (name, tasks_from, handlers_from, vars_from, defaults_from, public, repeats, validates))
+    }
+}
+
 impl Unfold<'_> {
     /// Renders the arguments of an `import_role` task, without any host.
     pub(super) fn role_call(&self, task: &Task, context: &Context) -> Result<RoleCall> {
