@@ -4,6 +4,7 @@ mod arguments;
 mod files;
 mod gathering;
 mod roles;
+mod unknown_tags;
 
 use super::tags::Selection;
 use super::{Context, Found, Part, Section, Step, StepKind};
@@ -15,9 +16,11 @@ use crate::vars::{Fleet, HostScope, PlayInstance};
 use crate::yaml::Node;
 use modules::value::Value;
 use std::collections::HashMap;
+use std::mem::take;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
+use unknown_tags::TagSurvey;
 
 pub use files::{missing_file, task_file};
 pub use roles::RoleCall;
@@ -40,6 +43,8 @@ pub struct Compiler {
     /// `facts_modules`: what gathers facts when a play begins; `setup` where it is empty.
     pub facts_modules: Vec<String>,
     numbers: AtomicU32,
+    /// Collects tags until `unknown_tags` is called. `None` if the selection names no tag.
+    tag_survey: Mutex<Option<TagSurvey>>,
 }
 
 /// Handlers of a play, in the order in which they run.
@@ -76,9 +81,11 @@ struct Unfold<'a> {
 impl Compiler {
     /// Creates a compiler whose step ids begin at 1.
     pub fn new(loader: Arc<Loader>, templates: Arc<Templates>, selection: Selection) -> Compiler {
+        let names_tags = selection.named().next().is_some();
         Compiler {
             loader,
             templates,
+            tag_survey: Mutex::new(names_tags.then(TagSurvey::default)),
             selection,
             left_out: Mutex::default(),
             private_roles: None,
@@ -110,18 +117,25 @@ impl Compiler {
         for role in &written.roles {
             unfold.resolve_role(role, &context, None, false, &mut roles)?;
         }
+        let of_roles = take(&mut unfold.out.handlers);
         unfold.items(&written.pre_tasks, &context)?;
+        let imported_by_pre_tasks = take(&mut unfold.out.handlers);
         unfold.flush(&context);
         for (instance, context) in roles {
             unfold.validation(&instance, "main", &context, &written.place);
             unfold.role_tasks(&instance, "main", &context)?;
         }
+        let imported_by_roles = take(&mut unfold.out.handlers);
         unfold.items(&written.tasks, &context)?;
+        let imported_by_tasks = take(&mut unfold.out.handlers);
         unfold.flush(&context);
         unfold.items(&written.post_tasks, &context)?;
-        // The handlers of the play run before those of its roles.
-        let own = written.handlers.iter().map(|item| (item.clone(), context.clone()));
-        unfold.out.handlers.splice(0..0, own);
+        let imported_by_post_tasks = take(&mut unfold.out.handlers);
+        let of_play = written.handlers.iter().map(|item| (item.clone(), context.clone())).collect();
+        // Handlers run in this order, and a later one overrides an earlier one of the same name. Ansible does put `post_tasks` before
+        // `tasks`. The handlers of `include_role` are appended when the include runs.
+        unfold.out.handlers =
+            [of_roles, of_play, imported_by_roles, imported_by_pre_tasks, imported_by_post_tasks, imported_by_tasks].concat();
         if unfold.out.handlers.is_empty() {
             unfold.flush(&context);
         } else {
@@ -325,6 +339,9 @@ impl<'a> Unfold<'a> {
     /// the tags select it.
     fn task(&mut self, task: &Arc<Task>, outer: &Context, select: bool) -> Result<()> {
         let context = self.inherit(outer, &task.keywords)?;
+        if let Some(survey) = &mut *crate::vars::lock(&self.compiler.tag_survey) {
+            survey.add(task, &context, self.play);
+        }
         let collections = context.collections();
         let task = &library::meant_among(task, &collections);
         let notifying = || {
