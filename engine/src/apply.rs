@@ -12,7 +12,6 @@ mod task;
 
 use crate::error::{Diagnostic, Result};
 use crate::graph::Context;
-use crate::inventory::PlaybookVars;
 use crate::playbook::{Keywords, PlayItem, playbook_file};
 use crate::vars::HostScope;
 use indexmap::IndexSet;
@@ -46,6 +45,10 @@ impl Run {
         let read = self.graphs(paths);
         self.warn_of_files();
         read?;
+        // Under Ansible's command names, the output stays Ansible's.
+        if !self.settings.forgetful {
+            self.compiler.unknown_tags().into_iter().for_each(|warning| self.warn(warning));
+        }
         if let Some(run) = &self.more.takes_over {
             self.take_up(run, &self.hosts_of(paths)?).await?;
         } else if self.settings.resumes {
@@ -60,7 +63,7 @@ impl Run {
                 number += 1;
                 let used = PlayUse { number, ..used };
                 let dir = used.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
-                self.fleet.enter_playbook(PlaybookVars::read(&dir, self.templates.vault())?);
+                self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
                 play::run(self, &used, &dir).await?;
                 self.warn_of_files();
                 let errors = std::mem::take(&mut *crate::vars::lock(&self.errors));
@@ -91,7 +94,7 @@ impl Run {
         for path in paths {
             for used in self.flatten(path, &[], 0)? {
                 let dir = used.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
-                self.fleet.enter_playbook(PlaybookVars::read(&dir, self.templates.vault())?);
+                self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
                 match play::graph(self, &used, &dir) {
                     Ok(graph) => graphs.push(graph),
                     Err(more) => problems.extend(more),
@@ -106,7 +109,7 @@ impl Run {
         let mut listings = Vec::new();
         for used in self.flatten(path, &[], 0)? {
             let dir = used.play.path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
-            self.fleet.enter_playbook(PlaybookVars::read(&dir, self.templates.vault())?);
+            self.fleet.enter_playbook_dir(&dir, self.templates.vault())?;
             listings.push(play::listing(self, &used, &dir)?);
         }
         Ok(listings)

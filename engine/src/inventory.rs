@@ -11,6 +11,7 @@ mod pattern;
 mod plugins;
 mod show;
 mod sources;
+mod unreadable;
 
 use crate::error::{Diagnostic, Result};
 use crate::source::Place;
@@ -27,6 +28,7 @@ pub(crate) use sources::is_list;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
+pub(crate) use unreadable::UnreadableVars;
 
 /// Names of the controller. One of them is always a host, even if the inventory lists none.
 pub const LOCAL_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
@@ -82,6 +84,8 @@ pub struct Inventory {
     folders: Vec<Folders>,
     /// Variables beside the playbook, for an inventory that is only shown.
     beside: Arc<PlaybookVars>,
+    /// The variable files that could not be read.
+    unreadable: UnreadableVars,
     /// What is computed from `groups`. It is cleared whenever these change.
     index: OnceLock<Index>,
 }
@@ -189,6 +193,7 @@ impl Default for Inventory {
             reading: Reading::default(),
             folders: Vec::new(),
             beside: Arc::default(),
+            unreadable: UnreadableVars::default(),
             index: OnceLock::new(),
         }
     }
@@ -243,7 +248,8 @@ impl Inventory {
     /// # Errors
     /// As for [`Inventory::read`].
     pub fn read_with(sources: &[String], reading: &Reading) -> Result<Inventory, Vec<Diagnostic>> {
-        sources::read(sources, reading)
+        let inventory = Inventory::read_deferring(sources, reading)?;
+        if inventory.unreadable.is_empty() { Ok(inventory) } else { Err(inventory.unreadable.into_errors()) }
     }
 
     fn index(&self) -> &Index {
@@ -320,7 +326,7 @@ impl Inventory {
         let mut own = Vars::from_iter([("ansible_connection".to_owned(), Var::Data(Value::str("local")))]);
         own.extend(python().map(|path| ("ansible_python_interpreter".to_owned(), Var::Data(Value::from(path)))));
         let mut layers = vec![Arc::new(own)];
-        // Errors that matter were reported when the inventory was read.
+        // Errors were recorded when the inventory was read.
         layers.extend(self.folders.iter().filter_map(|f| f.host(name, &mut Vec::new()).ok()).map(Arc::new));
         layers
     }
@@ -330,6 +336,7 @@ impl Inventory {
         let mut new = !self.hosts.contains_key(name);
         if new {
             let files = self.read_later(|folders, warnings| folders.host(name, warnings));
+            let files = files.map_err(|error| self.unreadable.hosts.insert(name.to_owned(), *error)).unwrap_or_default();
             self.hosts.insert(name.to_owned(), Host { files: Arc::new(files), ..Host::default() });
         }
         for group in groups {
@@ -377,6 +384,7 @@ impl Inventory {
     fn ensure_group(&mut self, name: &str) {
         if !self.groups.contains_key(name) {
             let files = self.read_later(|folders, warnings| folders.group(name, warnings));
+            let files = files.map_err(|error| self.unreadable.groups.insert(name.to_owned(), *error)).unwrap_or_default();
             self.groups.insert(name.to_owned(), Group { files: Arc::new(files), ..Group::default() });
             self.index.take();
         }
@@ -405,16 +413,13 @@ impl Inventory {
         false
     }
 
-    /// Reads the variables of a host or group that a task adds. An unreadable file is only a warning, because the run has started.
-    fn read_later(&mut self, read: impl Fn(&Folders, &mut Vec<Diagnostic>) -> Result<Vars>) -> Vars {
+    /// Reads the variables of a host or group that a task adds.
+    fn read_later(&mut self, read: impl Fn(&Folders, &mut Vec<Diagnostic>) -> Result<Vars>) -> Result<Vars> {
         let mut vars = Vars::default();
         for folders in &self.folders {
-            match read(folders, &mut self.warnings) {
-                Ok(more) => vars.extend(more),
-                Err(error) => self.warnings.push(*error),
-            }
+            vars.extend(read(folders, &mut self.warnings)?);
         }
-        vars
+        Ok(vars)
     }
 }
 
@@ -432,7 +437,8 @@ pub struct PlaybookVars {
 impl PlaybookVars {
     /// Reads what stands beside a playbook.
     pub fn read(playbook_dir: &Path, vault: &Arc<Vault>) -> Result<PlaybookVars> {
-        Folders::beside(playbook_dir, vault)?.all()
+        let (vars, unreadable) = PlaybookVars::read_deferring(playbook_dir, vault)?;
+        unreadable.into_errors().into_iter().next().map_or(Ok(vars), |error| Err(Box::new(error)))
     }
 }
 

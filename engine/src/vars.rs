@@ -13,7 +13,7 @@ mod unknown;
 
 use crate::error::{Diagnostic, Result};
 use crate::inventory::merge;
-use crate::inventory::{Inventory, PlaybookVars, Var};
+use crate::inventory::{Inventory, PlaybookVars, UnreadableVars, Var};
 use crate::playbook::{self, Loader};
 use crate::template::Binding;
 use crate::vault::Vault;
@@ -63,6 +63,10 @@ pub struct Fleet {
     set: Mutex<HashMap<String, u64>>,
     /// True if templates that read `vars` give a warning.
     warns_of_vars: AtomicBool,
+    /// The variable files beside the current playbook that could not be read.
+    unreadable_beside_playbook: RwLock<UnreadableVars>,
+    /// False as long as every variable file could be read, so that tasks need not take locks to check.
+    has_unreadable: AtomicBool,
 }
 
 /// The variables of a host in the inventory, lowest precedence first.
@@ -187,6 +191,8 @@ impl Fleet {
             written: Mutex::default(),
             changes: AtomicU64::new(0),
             set: Mutex::default(),
+            has_unreadable: AtomicBool::new(!inventory.unreadable().is_empty()),
+            unreadable_beside_playbook: RwLock::default(),
             inventory: RwLock::new(inventory),
             playbook_vars: RwLock::default(),
             extra,
@@ -254,6 +260,26 @@ impl Fleet {
         found
     }
 
+    /// Fails if a host needs a file in `group_vars/` or `host_vars/` that could not be read.
+    pub(crate) fn require_variables(&self, host: &str) -> Result<()> {
+        if !self.has_unreadable.load(Ordering::Acquire) {
+            return Ok(());
+        }
+        let (inventory, beside_playbook) = (read(&self.inventory), read(&self.unreadable_beside_playbook));
+        let error = [inventory.unreadable(), &beside_playbook].into_iter().find_map(|files| files.error_for(host, &inventory));
+        error.map_or(Ok(()), |error| Err(Box::new(error.clone())))
+    }
+
+    /// Reads the `group_vars/` and `host_vars/` in a playbook's directory and switches to them. Errors in single files are deferred to
+    /// `require_variables`.
+    pub(crate) fn enter_playbook_dir(&self, dir: &std::path::Path, vault: &Arc<Vault>) -> Result<()> {
+        let (vars, unreadable) = PlaybookVars::read_deferring(dir, vault)?;
+        self.has_unreadable.fetch_or(!unreadable.is_empty(), Ordering::Release);
+        *write(&self.unreadable_beside_playbook) = unreadable;
+        self.enter_playbook(vars);
+        Ok(())
+    }
+
     /// Switches to the `group_vars/` and `host_vars/` of another playbook, and invalidates cached values.
     pub fn enter_playbook(&self, beside: PlaybookVars) {
         *write(&self.playbook_vars) = Arc::new(beside);
@@ -262,7 +288,10 @@ impl Fleet {
 
     /// Changes the inventory, and forgets what was computed from it.
     pub fn change_inventory<T>(&self, change: impl FnOnce(&mut Inventory) -> T) -> T {
-        let out = change(&mut write(&self.inventory));
+        let mut inventory = write(&self.inventory);
+        let out = change(&mut inventory);
+        self.has_unreadable.fetch_or(!inventory.unreadable().is_empty(), Ordering::Release);
+        drop(inventory);
         self.forget_computed();
         out
     }

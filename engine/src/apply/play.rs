@@ -63,6 +63,7 @@ fn prepare(run: &Run, used: &PlayUse, dir: &Path) -> Result<SelectedPlay> {
 /// The graph of a play before it runs. Includes and handlers are single nodes.
 pub(crate) fn graph(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(String, Dag), Vec<Diagnostic>> {
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
+    hosts.iter().try_for_each(|host| run.fleet.require_variables(host))?;
     let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts)?;
     let (batch, steps) = compile(run, used, instance, &scope)?;
     if !run.live {
@@ -102,6 +103,7 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
     }
     hosts.iter().for_each(|h| run.progress.enter_play(h));
     hosts.retain(|h| run.progress.gone(h).is_none());
+    hosts.iter().try_for_each(|host| run.fleet.require_variables(host))?;
     let batches = batches(run, used.play.serial.as_ref(), &hosts, &scope)?;
     let (of, most_failed) = (batches.len(), most_failed(run, used, &scope)?);
     for (number, hosts_of_batch) in batches.into_iter().enumerate() {

@@ -246,7 +246,7 @@ impl Run {
     /// Reads the inventory again, and adds what tasks have added.
     pub(crate) fn refresh_inventory(&self) -> Result<()> {
         let reading = crate::inventory::Reading { fresh: true, ..crate::vars::read(&self.fleet.inventory).reading.clone() };
-        let read = crate::inventory::Inventory::read_with(&self.inventory_sources, &reading);
+        let read = crate::inventory::Inventory::read_deferring(&self.inventory_sources, &reading);
         let mut inventory = read.map_err(|mut errors| Box::new(errors.swap_remove(0)))?;
         let grown = crate::vars::lock(&self.added_to_inventory);
         for more in grown.iter() {

@@ -49,7 +49,8 @@ pub(crate) async fn perform(
 ) -> Result<Option<Status>, RolledBack> {
     let Some(task) = step.task() else { return Ok(None) };
     let scope = scope_of(run, batch, step, host, snapshot);
-    let called = match module_called(run, task, &scope) {
+    // `group_by` may have added the host to a group whose variables cannot be read.
+    let called = match run.fleet.require_variables(host).and_then(|()| module_called(run, task, &scope)) {
         Ok(called) => called,
         Err(_) if !slot.is_valid(snapshot) => return Err(RolledBack { depends_on_pending_hosts: snapshot.depends_on_pending_hosts() }),
         Err(error) => {

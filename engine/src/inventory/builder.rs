@@ -195,7 +195,10 @@ impl InventoryBuilder {
     pub(super) fn read_folders(&mut self) {
         let folders: Vec<PathBuf> = self.inventory.sources.iter().map(|path| super::sources::folder_of(path)).collect();
         folders.iter().for_each(|folder| self.folder(folder));
+        // The caller builds groups from the variables of every host.
+        self.errors.extend(self.inventory.require_variables(self.inventory.hosts.keys()).err().map(|error| *error));
         // They are read again once all groups are known.
+        self.inventory.unreadable = super::UnreadableVars::default();
         self.inventory.folders.clear();
     }
 
@@ -206,18 +209,21 @@ impl InventoryBuilder {
             Err(error) => return self.errors.push(*error),
         };
         let merge = self.reading.merge;
-        let Inventory { hosts, groups, warnings, .. } = &mut self.inventory;
+        let Inventory { hosts, groups, warnings, unreadable, .. } = &mut self.inventory;
         for (name, group) in groups.iter_mut() {
             match folders.group(name, warnings) {
                 Ok(vars) => add(&mut group.files, vars, merge),
-                Err(error) => self.errors.push(*error),
+                Err(error) => _ = unreadable.groups.entry(name.clone()).or_insert(*error),
             }
         }
         for (name, host) in hosts.iter_mut() {
             match folders.host(name, warnings) {
                 Ok(vars) => add(&mut host.files, vars, merge),
-                Err(error) => self.errors.push(*error),
+                Err(error) => _ = unreadable.hosts.entry(name.clone()).or_insert(*error),
             }
+        }
+        for name in super::LOCAL_NAMES.into_iter().filter(|name| !hosts.contains_key(*name)) {
+            unreadable.hosts.extend(folders.host(name, &mut Vec::new()).err().map(|error| (name.to_owned(), *error)));
         }
         self.inventory.folders.push(folders);
     }

@@ -1,6 +1,6 @@
 //! `group_vars/` and `host_vars/`: files named after groups and hosts, or folders of files.
 
-use super::{PlaybookVars, Var, Vars};
+use super::{PlaybookVars, UnreadableVars, Var, Vars};
 use crate::error::{Diagnostic, Result};
 use crate::vault::Vault;
 use crate::yaml;
@@ -43,14 +43,20 @@ impl Folders {
         self.hosts.get(name).map_or(Ok(Vars::default()), |paths| read_all(paths, &self.vault, warnings))
     }
 
-    /// Reads the variables of every group and host that has a file here.
-    pub(super) fn all(&self) -> Result<PlaybookVars> {
-        let mut warnings = Vec::new();
-        let mut read_each = |paths: &IndexMap<String, Vec<PathBuf>>| -> Result<IndexMap<String, Arc<Vars>>> {
-            paths.iter().map(|(name, paths)| Ok((name.clone(), Arc::new(read_all(paths, &self.vault, &mut warnings)?)))).collect()
-        };
-        let (groups, hosts) = (read_each(&self.groups)?, read_each(&self.hosts)?);
-        Ok(PlaybookVars { groups, hosts, warnings })
+    /// Reads the variables of every group and host that has a file here, and returns the errors separately.
+    pub(super) fn all(&self) -> (PlaybookVars, UnreadableVars) {
+        let (mut vars, mut unreadable) = (PlaybookVars::default(), UnreadableVars::default());
+        for (files, read, errors) in
+            [(&self.groups, &mut vars.groups, &mut unreadable.groups), (&self.hosts, &mut vars.hosts, &mut unreadable.hosts)]
+        {
+            for (name, paths) in files {
+                match read_all(paths, &self.vault, &mut vars.warnings) {
+                    Ok(found) => _ = read.insert(name.clone(), Arc::new(found)),
+                    Err(error) => _ = errors.insert(name.clone(), *error),
+                }
+            }
+        }
+        (vars, unreadable)
     }
 }
 

@@ -376,6 +376,10 @@ impl Scope for Levels {
         names
     }
 
+    fn error(&self) -> Option<Box<crate::error::Diagnostic>> {
+        self.fleet.require_variables(self.host_name()?).err()
+    }
+
     fn is_secret(&self, name: &str) -> bool {
         self.fleet.options.sensitive.iter().any(|secret| secret == name)
     }

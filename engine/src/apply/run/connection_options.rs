@@ -95,6 +95,7 @@ impl<'a> ConnectionOptions<'a> {
     /// The connection to the host.
     pub(crate) fn connection(&self) -> Result<Connection> {
         let host = self.scope.host_name().unwrap_or_default().to_owned();
+        self.run.fleet.require_variables(&host)?;
         let settings = &self.run.settings;
         let is_here = || {
             let named = matches!(host.as_str(), "localhost" | "127.0.0.1" | "::1");

@@ -1,7 +1,7 @@
 //! Called as `ansible-inventory`: hosts, groups and variables as JSON, YAML or a tree.
 
 use crate::cli::setup::options::InventoryOptions;
-use crate::cli::setup::session::{beside_playbook, inventory_with};
+use crate::cli::setup::session::{base_folder, inventory_with};
 use crate::error::Diagnostic;
 use crate::inventory::{Inventory, LOCAL_NAMES, View};
 use crate::report::output::{print, print_yaml, tell};
@@ -68,13 +68,19 @@ impl Listing {
             return Ok(refused(text));
         }
         let options = InventoryOptions { lenient: true, ..self.hosts.clone() };
-        let beside = beside_playbook(self.playbook_dir.as_deref(), &self.hosts)?;
-        let inventory = inventory_with(&options, &self.extra_vars)?.beside(beside);
+        let inventory = inventory_with(&options, &self.extra_vars)?.beside_dir(&base_folder(self.playbook_dir.as_deref()))?;
         inventory.warnings.iter().for_each(|warning| tell(&format!("[WARNING]: {warning}\n")));
         let hosts = match self.hosts.limit.as_deref().filter(|limit| !limit.is_empty()) {
             Some(limit) => Some(inventory.select(limit)?.into_iter().collect::<HashSet<String>>()),
             None => None,
         };
+        match &self.host {
+            Some(host) => inventory.require_variables([host])?,
+            None if self.graph && !self.vars => {}
+            None if self.graph || self.export => inventory.require_all_variables()?,
+            None => inventory
+                .require_variables(inventory.hosts.keys().filter(|host| hosts.as_ref().is_none_or(|shown| shown.contains(*host))))?,
+        }
         let view = View { hosts, export: self.export };
         let text = match &self.host {
             Some(host) => match self.host_variables(&inventory, host)? {

@@ -54,7 +54,13 @@ impl Check {
             return Err(vec![Diagnostic::input(format!("`{}` does not exist", missing.display()))]);
         }
         let vault = self.hosts.vault.open(&config)?;
-        let inventory = if sources.is_empty() { None } else { Some(Inventory::read_with(&sources, &config.reading(&vault))?) };
+        let inventory = if sources.is_empty() { None } else { Some(Inventory::read_deferring(&sources, &config.reading(&vault))?) };
+        if let Some(inventory) = &inventory {
+            match &self.hosts.limit {
+                Some(limit) => inventory.require_variables(&inventory.select(limit)?)?,
+                None => inventory.require_all_variables()?,
+            }
+        }
         let mut given = Vec::new();
         for option in &self.extra_vars {
             given.extend(extra_vars(option, &vault)?.into_keys());

@@ -2,7 +2,7 @@
 
 use crate::cli::exit::Done;
 use crate::cli::setup::options::InventoryOptions;
-use crate::cli::setup::session::{beside_playbook, inventory_of};
+use crate::cli::setup::session::{base_folder, inventory_of};
 use crate::error::{Diagnostic, EXIT_DONE};
 use crate::inventory::{Format, View};
 use crate::report::output::{print, print_json, tell};
@@ -32,7 +32,13 @@ pub(in crate::cli) struct Show {
 
 impl Show {
     pub(in crate::cli) fn run(&self) -> Done {
-        let inventory = inventory_of(&self.hosts)?.beside(beside_playbook(self.playbook_dir.as_deref(), &self.hosts)?);
+        let inventory = inventory_of(&self.hosts)?.beside_dir(&base_folder(self.playbook_dir.as_deref()))?;
+        match &self.host {
+            _ if self.format.is_some() => inventory.require_all_variables()?,
+            _ if self.graph => {}
+            Some(host) => inventory.require_variables([host])?,
+            None => inventory.require_variables(inventory.hosts.keys())?,
+        }
         for warning in &inventory.warnings {
             tell(&warning.render_warning(crate::report::paint::Paint::stderr().colour));
         }

@@ -12,7 +12,7 @@ use crate::error::Diagnostic;
 use crate::event::Observer;
 use crate::graph::compile::Compiler;
 use crate::graph::tags::Selection;
-use crate::inventory::{Inventory, PlaybookVars, Reading, Unmatched};
+use crate::inventory::{Inventory, Reading, Unmatched};
 use crate::plan::fingerprint::Fingerprinter;
 use crate::playbook::{Duplicates, Loader};
 use crate::remote::{Contents, Remotes};
@@ -119,7 +119,7 @@ impl Session {
         let playbook = &with_configured_tags(playbook, config);
         let sources = inventory_sources(hosts, config);
         let vault = hosts.vault.open(config)?;
-        let inventory = Inventory::read_with(&sources, &reading(hosts, &playbook.extra_vars, config, &vault)?)?;
+        let inventory = Inventory::read_deferring(&sources, &reading(hosts, &playbook.extra_vars, config, &vault)?)?;
         let unmatched = check_limit(&inventory, hosts.limit.as_deref())?;
         for warning in inventory.warnings.iter().chain(&unmatched) {
             match hosts.lenient {
@@ -401,7 +401,7 @@ pub(crate) fn inventory_sources(options: &InventoryOptions, config: &Config) -> 
     text.split(',').map(str::trim).filter(|p| !p.is_empty()).map(|p| config.path(p).display().to_string()).collect()
 }
 
-/// Reads only the inventory, for commands without a playbook.
+/// Reads only the inventory, for commands without a playbook. Errors in variable files are deferred to `Inventory::require_variables`.
 pub(crate) fn inventory_of(options: &InventoryOptions) -> Result<Inventory, Vec<Diagnostic>> {
     inventory_with(options, &[])
 }
@@ -410,7 +410,7 @@ pub(crate) fn inventory_of(options: &InventoryOptions) -> Result<Inventory, Vec<
 pub(crate) fn inventory_with(options: &InventoryOptions, extra: &[String]) -> Result<Inventory, Vec<Diagnostic>> {
     let config = Config::read();
     let vault = options.vault.open(&config)?;
-    Inventory::read_with(&inventory_sources(options, &config), &reading(options, extra, &config, &vault)?)
+    Inventory::read_deferring(&inventory_sources(options, &config), &reading(options, extra, &config, &vault)?)
 }
 
 /// Returns the options for reading the inventory: those of the configuration, with the unrendered extra variables.
@@ -434,11 +434,6 @@ pub(crate) fn base_folder(option: Option<&Path>) -> PathBuf {
     let config = Config::read();
     let configured = || config.paths("ANSIBLE_PLAYBOOK_DIR", "defaults", "playbook_dir").into_iter().next();
     option.map(Path::to_path_buf).or_else(configured).or_else(|| std::env::current_dir().ok()).unwrap_or_default()
-}
-
-/// Variables beside what stands for a playbook: in a folder that is named, else in the current one.
-pub(crate) fn beside_playbook(option: Option<&Path>, hosts: &InventoryOptions) -> Result<PlaybookVars, Vec<Diagnostic>> {
-    Ok(PlaybookVars::read(&base_folder(option), &hosts.vault.open(&Config::read())?)?)
 }
 
 /// The tags of the command line; without any, those of the configuration.
