@@ -1,7 +1,7 @@
 //! `ansible.cfg` and `ANSIBLE_*`: the settings that change what this program means.
 
+use super::config_file;
 use crate::inventory::{GroupNames, Reading, Unmatched};
-use crate::source::trust::is_open_to_all;
 use crate::vars::{FactCache, Gathering};
 use crate::vault::Vault;
 use std::collections::HashMap;
@@ -17,26 +17,17 @@ pub(crate) struct Config {
 }
 
 impl Config {
-    /// Reads `$ANSIBLE_CONFIG`, `./ansible.cfg`, `~/.ansible.cfg` or `/etc/ansible/ansible.cfg`, the first that is there. One
-    /// in a folder that everybody can write to is not trusted.
+    /// Reads the configuration file that Ansible would use, if there is one.
     pub(crate) fn read() -> Config {
-        let named = std::env::var_os("ANSIBLE_CONFIG").map(PathBuf::from);
-        let home = std::env::var_os("HOME").map(|h| Path::new(&h).join(".ansible.cfg"));
-        let here = (!is_open_to_all(Path::new("."))).then(|| PathBuf::from("ansible.cfg"));
-        let system = Some(PathBuf::from("/etc/ansible/ansible.cfg"));
-        Config::of([named, here, home, system].into_iter().flatten().find(|p| p.is_file()))
+        Config::of(config_file::find())
     }
 
     /// Reads this configuration file, if any, and applies its template, module, plugin and collection settings to the whole process.
     pub(crate) fn of(file: Option<PathBuf>) -> Config {
         let config = match file {
             Some(path) => {
-                let bytes = crate::source::inputs::read(&path).unwrap_or_default();
-                // A comment in another encoding is no reason to leave out all settings.
-                let text = crate::source::Source::decoded(&path, bytes.clone())
-                    .map_or_else(|_| String::from_utf8_lossy(&bytes).into_owned(), |source| source.text().to_owned());
                 let folder = path.parent().map_or_else(PathBuf::new, Path::to_path_buf);
-                Config { values: parse(&text), folder, file: std::path::absolute(&path).ok() }
+                Config { values: config_file::read(&path), folder, file: std::path::absolute(&path).ok() }
             }
             None => Config::default(),
         };
@@ -184,34 +175,5 @@ impl Config {
             Some(rest) => std::env::var_os("HOME").map_or_else(|| PathBuf::from(text), |h| Path::new(&h).join(rest)),
             None => self.folder.join(text),
         }
-    }
-}
-
-/// Parses INI text into values by section and key.
-fn parse(text: &str) -> HashMap<(String, String), String> {
-    let mut values = HashMap::new();
-    let mut section = String::new();
-    for line in text.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with(['#', ';'])) {
-        if let Some(name) = line.strip_prefix('[').and_then(|l| l.strip_suffix(']')) {
-            section = name.trim().to_string();
-        } else if let Some((key, value)) = line.split_once(['=', ':']) {
-            let value = value.split(" ;").next().unwrap_or_default().trim();
-            values.insert((section.clone(), key.trim().to_string()), value.to_string());
-        }
-    }
-    values
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn reads_sections() {
-        let values = parse("# c\n[defaults]\nforks = 20 ; many\nroles_path=roles:../shared\n[privilege_escalation]\nbecome: yes\n");
-        let text = |s: &str, k: &str| values.get(&(s.to_string(), k.to_string())).map(String::as_str);
-        assert_eq!(text("defaults", "forks"), Some("20"));
-        assert_eq!(text("defaults", "roles_path"), Some("roles:../shared"));
-        assert_eq!(text("privilege_escalation", "become"), Some("yes"));
     }
 }

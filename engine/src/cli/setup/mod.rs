@@ -1,6 +1,7 @@
 //! From a command line to a run: configuration, options, passwords, and everything that a run needs.
 
 pub(crate) mod config;
+mod config_file;
 pub(crate) mod options;
 pub(crate) mod passwords;
 pub(crate) mod playbooks;
