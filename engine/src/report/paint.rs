@@ -50,7 +50,8 @@ impl Paint {
 
 /// Returns the length in bytes of the ANSI code that `text` begins with, if it is one that this program emits, else 0.
 pub(super) fn own(text: &str) -> usize {
-    let colours = "[0m [1m [2m [31m [32m [33m [34m [36m".split(' ');
+    // Underline is for the headings of clap's help.
+    let colours = "[0m [1m [2m [4m [31m [32m [33m [34m [36m".split(' ');
     let sequence = text.strip_prefix('\u{1b}').and_then(|rest| colours.into_iter().find(|colour| rest.starts_with(colour)));
     sequence.map_or(0, |sequence| sequence.len() + 1)
 }
