@@ -1,5 +1,6 @@
-//! Builds the agents that an optimised program carries inside, the full one and its core: packed, with what tells them from others. It takes
-//! along what the folder `ENGINE_AGENTS` holds for other machines. And it sees to it that the program is static wherever it is built from.
+//! Embeds the agents in the directory `ENGINE_AGENTS`, if that is set, identifies the agents' sources, and links the program statically.
+//!
+//! Without `ENGINE_AGENTS`, the program uses the `engine-agent` and `engine-core-agent` that Cargo builds beside it.
 
 use sha2::{Digest, Sha256};
 use std::error::Error;
@@ -19,51 +20,48 @@ fn main() -> Result<(), Box<dyn Error>> {
     if linux && !is_static() {
         link_statically(&out)?;
     }
-    // Cargo's folder for it is PROFILE/build/PACKAGE/out.
-    let is_release = out.ancestors().nth(3).is_some_and(|profile| profile.ends_with("release"));
-    if is_release && std::env::var("OPT_LEVEL")? == "0" {
-        println!("cargo::warning=made to try things out, and slow with many hosts: `--profile dist` makes the fast program");
-    }
-    // Only the profile `dist` optimises further than this. Other builds are their own agent, so that there is one build less to wait for.
+    println!("cargo::rustc-env=ENGINE_AGENT_BUILD_ID={}", agent_build_id()?);
     let mut carried = Vec::new();
-    if !matches!(std::env::var("OPT_LEVEL")?.as_str(), "0" | "1" | "2") {
-        let own = machine(&std::env::var("CARGO_CFG_TARGET_ARCH")?);
-        let modules = Path::new(&std::env::var("CARGO_MANIFEST_DIR")?).join("../modules");
-        // Elsewhere than in its repository the program is its own agent, and finds others where it runs.
-        if modules.is_dir() {
-            if linux {
-                let built = build_agents(&modules, &out)?;
-                carried.push(carry_both(&own, &built.join("engine-agent"), &built.join("engine-core-agent"), &out)?);
-            }
-            for (name, file) in prebuilt_agents()? {
-                if !linux || name != own {
-                    carried.push(carry_both(&name, &file, &file.with_file_name(format!("engine-core-agent-{name}")), &out)?);
-                }
-            }
-        }
+    for (name, file) in prebuilt_agents()? {
+        carried.push(carry_both(&name, &file, &file.with_file_name(format!("engine-core-agent-{name}")), &out)?);
     }
     std::fs::write(out.join("agents.rs"), format!("&[{}]", carried.join(", ")))?;
     Ok(())
 }
 
-/// Returns the architecture name used in agents' file names for a Rust `target_arch`: `i686` for `x86`, `armv7` for `arm`.
-fn machine(processor: &str) -> String {
-    match processor {
-        "x86" => "i686",
-        "arm" => "armv7",
-        other => other,
+/// Returns the version and a digest of the agents' sources. `cargo build --bin engine` leaves older agents in place, and the program must
+/// not send those. A published crate has no workspace around it; its version alone identifies the sources.
+fn agent_build_id() -> Result<String, Box<dyn Error>> {
+    let workspace = Path::new(&std::env::var("CARGO_MANIFEST_DIR")?).join("..");
+    let mut digest = Sha256::new();
+    if workspace.join("modules/protocol").is_dir() {
+        for source in ["Cargo.lock", "modules/src", "modules/host/src", "modules/protocol/src"].map(|source| workspace.join(source)) {
+            println!("cargo::rerun-if-changed={}", source.display());
+            hash_contents(&source, &mut digest)?;
+        }
     }
-    .to_owned()
+    Ok(format!("{}-{:.16x}", std::env::var("CARGO_PKG_VERSION")?, digest.finalize()))
+}
+
+fn hash_contents(path: &Path, digest: &mut Sha256) -> std::io::Result<()> {
+    if path.is_file() {
+        digest.update(std::fs::read(path)?);
+    } else if path.is_dir() {
+        let mut entries = std::fs::read_dir(path)?.map(|entry| Ok(entry?.path())).collect::<std::io::Result<Vec<_>>>()?;
+        entries.sort();
+        entries.iter().try_for_each(|entry| hash_contents(entry, digest))?;
+    }
+    Ok(())
 }
 
 /// Returns the architecture and path of each agent in the folder `ENGINE_AGENTS`: files such as `engine-agent-aarch64`.
 fn prebuilt_agents() -> Result<Vec<(String, PathBuf)>, Box<dyn Error>> {
     let Some(folder) = std::env::var_os("ENGINE_AGENTS").filter(|folder| !folder.is_empty()) else { return Ok(Vec::new()) };
+    println!("cargo::rerun-if-changed={}", folder.display());
     let mut found = Vec::new();
     for entry in std::fs::read_dir(&folder).map_err(|e| format!("ENGINE_AGENTS names the folder `{}`: {e}", folder.display()))? {
         let path = entry?.path();
         if let Some(name) = path.file_name().and_then(|name| name.to_str()?.strip_prefix("engine-agent-")) {
-            println!("cargo::rerun-if-changed={}", path.display());
             found.push((name.to_owned(), path.clone()));
         }
     }
@@ -101,37 +99,6 @@ fn link_statically(out: &Path) -> Result<(), Box<dyn Error>> {
     println!("cargo::rustc-link-arg-bins=-L{}", folder.display());
     println!("cargo::rustc-link-arg-bins=-static-pie");
     Ok(())
-}
-
-/// Builds the full agent and the core agent, and returns their folder.
-fn build_agents(modules: &Path, out: &Path) -> Result<PathBuf, Box<dyn Error>> {
-    // All that is in the folder, so also crates that `modules` is made of.
-    for input in ["", "../Cargo.toml", "../Cargo.lock", "../.cargo/config.toml"] {
-        println!("cargo::rerun-if-changed={}", modules.join(input).display());
-    }
-    // A target folder of its own: that of the outer build is locked.
-    let (folder, target) = (out.join("agent"), std::env::var("TARGET")?);
-    let mut build = Command::new(std::env::var("CARGO")?);
-    build.args(["build", "--profile", "agent", "--bins", "--features", "agent", "--target", &target]);
-    build.arg("--manifest-path").arg(modules.join("Cargo.toml")).arg("--target-dir").arg(&folder).env("CARGO_BUILD_BUILD_DIR", &folder);
-    build.args(inherited_cargo_flags());
-    let given = std::env::var("CARGO_ENCODED_RUSTFLAGS").unwrap_or_default();
-    let mut flags: Vec<&str> = given.split('\u{1f}').filter(|flag| !flag.is_empty()).collect();
-    // With frame pointers, the tables that tell how each function uses the stack are a third smaller, and the agent, packed, by 100 kB.
-    flags.push("-Cforce-frame-pointers=yes");
-    if !is_static() {
-        flags.push("-Ctarget-feature=+crt-static");
-    }
-    // A wrapper such as clippy's would compile nothing.
-    build
-        .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"))
-        .env_remove("RUSTC_WORKSPACE_WRAPPER")
-        .stdin(Stdio::null())
-        .stdout(Stdio::null());
-    if !build.status()?.success() {
-        return Err("the agent cannot be built: its messages stand above".into());
-    }
-    Ok(folder.join(target).join("agent"))
 }
 
 /// Returns those of `--offline`, `--locked` and `--frozen` that the outer cargo was given, for the inner one. They are read from its

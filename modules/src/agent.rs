@@ -12,6 +12,7 @@ mod ending;
 mod handover;
 mod output;
 mod panics;
+pub mod program;
 mod runner;
 pub mod undo;
 pub(crate) mod work;
@@ -182,6 +183,9 @@ fn greet(output: &mut impl Write, user: &str, claim: Option<RunIdentity>) -> io:
     }
     // What is only looked at may change meanwhile.
     let owed = if claim.is_none() { pending_handlers::known(false) } else { Vec::new() };
+    if claim.is_none() {
+        rollback::access::report_rollbacks(false);
+    }
     let notices = store::take_notices();
     let hello = FromAgent::Hello { version: messages::VERSION.to_string(), user: user.to_owned(), owed, tree, claimed, notices };
     messages::write_frame(output, &hello)?;
@@ -198,6 +202,7 @@ fn claimed(claim: &RunIdentity) -> LockAnswer {
         return claimed;
     }
     rollback::access::come_in();
+    rollback::access::report_rollbacks(true);
     leftovers::clear();
     LockAnswer { owed: pending_handlers::known(true), notices: store::take_notices(), ..claimed }
 }
@@ -258,6 +263,12 @@ fn receive(mut input: impl Read, (jobs, blobs, answers): Outlets<'_>, download: 
             ToAgent::PackageFiles(all) => blobs.send(Piece { hash: String::new(), data: Data::Packages(all) }).ok(),
             // Who asks waits for it in the middle of a task, and so may this host.
             ToAgent::FindPackageFiles(names) => answers.send(Event::say(FromAgent::PackageFiles(installed_files(&names)))).ok(),
+            // An interrupted run asks for this while a task may still occupy the runner.
+            ToAgent::PutBack(id) => {
+                let answers = answers.clone();
+                thread::spawn(move || answers.send(Event::say(FromAgent::Guard(rollback::access::put_back(&id)))).is_ok());
+                continue;
+            }
             ToAgent::Hold => {
                 held.store(true, Ordering::Relaxed);
                 continue;

@@ -25,12 +25,9 @@ pub fn built(name: &str) -> PathBuf {
     newest.unwrap_or_else(|| panic!("`{name}` is not built: run tests/run, or cargo build --profile quick --workspace first"))
 }
 
-/// The full agent and the core agent that `tests/run` has put beside the program, as far as they are there and of its build.
+/// The full agent and the core agent beside the program.
 pub fn agents() -> Vec<PathBuf> {
-    let program = built("engine");
-    let changed = |path: &Path| path.metadata().and_then(|data| data.modified()).ok();
-    let all = ["engine-agent", "engine-core-agent"].map(|name| program.with_file_name(format!("{name}-{}", std::env::consts::ARCH)));
-    all.into_iter().filter(|agent| changed(agent) >= changed(&program)).collect()
+    ["engine-agent", "engine-core-agent"].map(|name| built("engine").with_file_name(name)).to_vec()
 }
 
 /// A program about to run, in an environment of its own: no colours, no configuration, `home` as its home.

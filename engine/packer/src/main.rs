@@ -1,7 +1,7 @@
 //! Packs an agent in both forms in which it travels: `engine-packer MACHINE AGENT ZSTD XZ`.
 //!
 //! `engine/build.rs` runs it for programs that carry agents. Were it a part of that script, every build would first compile zstd and liblzma
-//! for it, though only programs that are published have agents inside.
+//! for it, though only a build with `ENGINE_AGENTS` embeds agents.
 
 use liblzma::stream::{Check, Filters, LzmaOptions, PRESET_EXTREME, Stream};
 use liblzma::write::XzEncoder;

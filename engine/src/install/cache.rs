@@ -20,9 +20,7 @@ impl Cache {
 
     /// Returns the user's cache: below `$XDG_CACHE_HOME`, else `~/.cache`.
     pub fn of_user() -> Cache {
-        let set = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-        let base = set("XDG_CACHE_HOME").filter(|path| path.is_absolute()).or_else(|| set("HOME").map(|home| home.join(".cache")));
-        Cache(base.map(|base| base.join("engine/galaxy")))
+        Cache(language::files::user_cache_dir().map(|cache| cache.join("galaxy")))
     }
 
     /// Returns the cache file for a key, named by the key's hex digest or else by its SHA-256; `None` if caching is off.

@@ -1,6 +1,7 @@
 //! How an agent gets onto a host and starts there.
 
 pub(super) mod bootstrap;
+mod digest_cache;
 pub(crate) mod escalation;
 pub(super) mod executable;
 mod machine;

@@ -1,10 +1,9 @@
-//! An agent as it is sent to hosts: its hash, its size, its bytes. Published programs carry some; other builds send themselves.
+//! An agent as it is sent to hosts: its hash, its size, its bytes. It is embedded in this program, or it is a file.
 
 use crate::error::{Diagnostic, Kind, Result};
-use crate::remote::contents::hex;
+use crate::remote::startup::digest_cache;
 use crate::remote::startup::machine::{MACHINES, Machine};
 use liblzma::read::XzEncoder;
-use sha2::{Digest, Sha256};
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -26,14 +25,20 @@ struct Carried {
 /// Written by build.rs.
 const CARRIED: &[Carried] = include!(concat!(env!("OUT_DIR"), "/agents.rs"));
 
-/// What is sent to hosts of one kind: a file, or what this program carries inside.
+/// Where the bytes of an agent are.
+enum Source {
+    Embedded(Carried),
+    /// `path` is for messages, and `file` is what to open.
+    File {
+        path: PathBuf,
+        file: PathBuf,
+    },
+}
+
+/// The agent for hosts of one architecture.
 pub(crate) struct Executable {
     pub(crate) machine: &'static Machine,
-    /// Its path, for messages.
-    path: PathBuf,
-    /// What to open.
-    file: PathBuf,
-    carried: Option<Carried>,
+    source: Source,
     /// The smaller agent with only the most used modules, which goes first over a network and fetches this one when a task needs it.
     pub(crate) core: Option<Box<Executable>>,
     identity: OnceCell<Identity>,
@@ -82,13 +87,16 @@ pub(crate) struct Identity {
 impl Executable {
     /// Returns the agent that is read from `file` and called `path` in messages.
     pub(crate) fn at(path: &Path, file: &Path, machine: &'static Machine) -> Executable {
-        let (path, file) = (path.to_owned(), file.to_owned());
-        Executable { machine, path, file, carried: None, core: None, identity: OnceCell::new(), packed: Default::default() }
+        Executable::new(Source::File { path: path.to_owned(), file: file.to_owned() }, machine)
     }
 
-    /// A file such as `engine-agent-aarch64`, with the core agent that lies beside it if `is_current` holds for that.
-    pub(crate) fn in_folder(path: &Path, machine: &'static Machine, is_current: impl Fn(&Path) -> bool) -> Executable {
-        let core = path.with_file_name(format!("engine-core-agent-{}", machine.name));
+    fn new(source: Source, machine: &'static Machine) -> Executable {
+        Executable { machine, source, core: None, identity: OnceCell::new(), packed: Default::default() }
+    }
+
+    /// Returns the full agent at `path`, with the core agent named `core_name` in the same directory if `is_current` accepts that.
+    pub(crate) fn in_folder(path: &Path, core_name: &str, machine: &'static Machine, is_current: impl Fn(&Path) -> bool) -> Executable {
+        let core = path.with_file_name(core_name);
         let core = is_current(&core).then(|| Box::new(Executable::at(&core, &core, machine)));
         Executable { core, ..Executable::at(path, path, machine) }
     }
@@ -96,12 +104,15 @@ impl Executable {
     /// Returns an agent that is embedded in this program, with its core agent.
     fn inside(carried: &Carried, machine: &'static Machine) -> Executable {
         let core = carried.core.map(|core| Box::new(Executable::inside(core, machine)));
-        Executable { carried: Some(*carried), core, ..Executable::at(Path::new(""), Path::new(""), machine) }
+        Executable { core, ..Executable::new(Source::Embedded(*carried), machine) }
     }
 
-    #[cfg(test)]
+    /// Returns the agent's path, or a description if it is embedded.
     pub(crate) fn path(&self) -> &Path {
-        &self.path
+        match &self.source {
+            Source::Embedded(_) => Path::new("embedded agent"),
+            Source::File { path, .. } => path,
+        }
     }
 
     /// Returns all agents that are embedded in this program.
@@ -124,54 +135,43 @@ impl Executable {
 
     /// Returns the hash and size of this agent, without those of its core agent.
     async fn identity_alone(&self) -> Result<Identity> {
-        match &self.carried {
-            Some(carried) => Ok(Identity { hash: carried.hash.to_owned(), size: carried.size, core: None }),
-            None => self.with_file(identify).await,
+        match &self.source {
+            Source::Embedded(carried) => Ok(Identity { hash: carried.hash.to_owned(), size: carried.size, core: None }),
+            Source::File { file, .. } => {
+                let file = file.clone();
+                let (hash, size) = self.blocking(move || digest_cache::hash_and_size(&file)).await?;
+                Ok(Identity { hash, size, core: None })
+            }
         }
     }
 
     /// Returns true if the agent is quickly available in this compression: xz is slow to make, so only embedded agents come in it.
     pub(crate) fn comes_as(&self, form: Form) -> bool {
-        form != Form::Xz || self.carried.is_some()
+        form != Form::Xz || matches!(self.source, Source::Embedded(_))
     }
 
     /// Returns the agent's bytes in this compression, compressing them on first use and caching the result.
     pub(crate) async fn packed(&self, form: Form) -> Result<&[u8]> {
-        match (form, &self.carried) {
-            (Form::Zstd, Some(carried)) => return Ok(carried.zstd),
-            (Form::Xz, Some(carried)) => return Ok(carried.xz),
-            _ => {}
-        }
-        let make = || async {
-            let carried = self.carried.as_ref().map(|carried| carried.zstd);
-            self.with_file(move |file| {
-                let agent: Box<dyn Read> = match carried {
-                    Some(packed) => Box::new(zstd::stream::read::Decoder::new(packed)?),
-                    None => Box::new(file),
-                };
-                pack(agent, form)
-            })
-            .await
+        let cached = &self.packed[form as usize];
+        let packed = match (&self.source, form) {
+            (Source::Embedded(carried), Form::Zstd) => return Ok(carried.zstd),
+            (Source::Embedded(carried), Form::Xz) => return Ok(carried.xz),
+            (&Source::Embedded(Carried { zstd, .. }), _) => {
+                cached.get_or_try_init(|| self.blocking(move || pack(zstd::stream::read::Decoder::new(zstd)?, form))).await
+            }
+            (Source::File { file, .. }, _) => {
+                let file = file.clone();
+                cached.get_or_try_init(|| self.blocking(move || pack(File::open(file)?, form))).await
+            }
         };
-        self.packed[form as usize].get_or_try_init(make).await.map(Vec::as_slice)
+        packed.map(Vec::as_slice)
     }
 
-    async fn with_file<T: Send + 'static>(&self, work: impl FnOnce(File) -> io::Result<T> + Send + 'static) -> Result<T> {
-        let file = self.file.clone();
-        let done = tokio::task::spawn_blocking(move || work(File::open(file)?)).await.unwrap_or_else(|e| Err(io::Error::other(e)));
-        done.map_err(|e| self.unreadable(&e))
+    /// Runs `read` on a thread that may block, and names this agent in its error.
+    async fn blocking<T: Send + 'static>(&self, read: impl FnOnce() -> io::Result<T> + Send + 'static) -> Result<T> {
+        let done = tokio::task::spawn_blocking(read).await.unwrap_or_else(|e| Err(io::Error::other(e)));
+        done.map_err(|e| Box::new(Diagnostic::new(Kind::System, format!("cannot read `{}`", self.path().display())).note(e.to_string())))
     }
-
-    fn unreadable(&self, error: &io::Error) -> Box<Diagnostic> {
-        Box::new(Diagnostic::new(Kind::System, format!("cannot read `{}`", self.path.display())).note(error.to_string()))
-    }
-}
-
-/// Computes the SHA-256 and the size of a file.
-fn identify(mut file: File) -> io::Result<Identity> {
-    let mut hasher = Sha256::new();
-    let size = io::copy(&mut file, &mut hasher)?;
-    Ok(Identity { hash: hex(&hasher.finalize()), size, core: None })
 }
 
 /// Compresses the agent into `form` at the fastest level, because a host waits for it.
@@ -192,16 +192,26 @@ fn pack(mut agent: impl Read, form: Form) -> io::Result<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::remote::contents::hex;
     use liblzma::read::XzDecoder;
+    use sha2::{Digest, Sha256};
 
     #[tokio::test]
     async fn all_forms_are_the_same_agent() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("program");
         std::fs::write(&path, "one").unwrap();
-        // Those that this build carries, if it does, beside one that is a file.
+        let embedded = Carried {
+            machine: Machine::own().name,
+            hash: hex(&Sha256::digest("two")).leak(),
+            size: 3,
+            zstd: pack(&b"two"[..], Form::Zstd).unwrap().leak(),
+            xz: pack(&b"two"[..], Form::Xz).unwrap().leak(),
+            core: None,
+        };
+        let samples = [Executable::inside(&embedded, Machine::own()), Executable::at(&path, &path, Machine::own())];
         let cores = Executable::carried().into_iter().filter_map(|agent| agent.core.map(|core| *core));
-        for agent in Executable::carried().into_iter().chain(cores).chain([Executable::at(&path, &path, Machine::own())]) {
+        for agent in Executable::carried().into_iter().chain(cores).chain(samples) {
             let bytes = agent.packed(Form::Raw).await.unwrap();
             let identity = agent.identity().await.unwrap();
             assert_eq!((identity.size, &identity.hash), (bytes.len() as u64, &hex(&Sha256::digest(bytes))));

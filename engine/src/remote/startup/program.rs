@@ -4,11 +4,16 @@ use crate::error::{Diagnostic, Kind, Result};
 use crate::remote::startup::executable::{Executable, Identity};
 use crate::remote::startup::machine::Machine;
 use modules::fast::HashMap;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::process::{Command, Stdio};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The environment variable that names a folder with agents for other machines.
 const FOLDER: &str = "ENGINE_AGENTS";
+
+/// Identifies the sources of the agents that belong to this program; see `build.rs`.
+const AGENT_BUILD_ID: &str = env!("ENGINE_AGENT_BUILD_ID");
 
 /// An executable `engine`, with agents for hosts.
 pub(crate) struct Program {
@@ -31,22 +36,40 @@ impl Program {
         let file = if cfg!(target_os = "linux") { PathBuf::from("/proc/self/exe") } else { path.clone() };
         let named = std::env::var_os(FOLDER).filter(|folder| !folder.is_empty()).map(PathBuf::from);
         let folders: Vec<PathBuf> = named.into_iter().chain(path.parent().map(Path::to_owned)).collect();
-        let mut agents = Executable::carried();
-        if !agents.iter().any(|agent| agent.machine == Machine::own()) {
-            agents.insert(0, Program::uncarried(&path, &file, &folders));
-        }
-        Program { path, file, agents: Mutex::new(agents.into_iter().map(Arc::new).collect()), folders, places: Mutex::default() }
+        let agents = Executable::carried().into_iter().map(Arc::new).collect();
+        Program { path, file, agents: Mutex::new(agents), folders, places: Mutex::default() }
     }
 
-    /// Returns the agent for hosts like this machine when the program embeds none: an agent file in `folders`, which is much smaller, else
-    /// the program itself. A file older than the program is ignored, since it may lack what the program asks for.
+    /// Locks the list of agents. On first use, adds the agent for this machine's architecture unless one is embedded.
+    fn loaded(&self) -> MutexGuard<'_, Vec<Arc<Executable>>> {
+        let mut agents = self.agents.lock().unwrap_or_else(PoisonError::into_inner);
+        if !agents.iter().any(|agent| agent.machine == Machine::own()) {
+            let agent = Program::uncarried(&self.path, &self.file, &self.folders);
+            tracing::debug!("hosts with this machine's architecture receive {}", agent.path().display());
+            agents.insert(0, Arc::new(agent));
+        }
+        agents
+    }
+
+    /// Chooses the agent for this machine's architecture if none is embedded. In order of preference:
+    ///
+    /// 1. `engine-agent-ARCH` in one of `folders`, unless it is older than the program;
+    /// 2. `engine-agent` beside the program, if it was built from the same sources;
+    /// 3. the program itself, which is several times larger.
     fn uncarried(path: &Path, file: &Path, folders: &[PathBuf]) -> Executable {
         let own = Machine::own();
         let changed = |path: &Path| path.metadata().and_then(|data| data.modified()).ok();
         let name = format!("engine-agent-{}", own.name);
         let is_current = |agent: &Path| changed(agent).is_some_and(|at| Some(at) >= changed(file));
-        let found = folders.iter().map(|folder| folder.join(&name)).find(|agent| is_current(agent));
-        found.map_or_else(|| Executable::at(path, file, own), |agent| Executable::in_folder(&agent, own, is_current))
+        if let Some(agent) = folders.iter().map(|folder| folder.join(&name)).find(|agent| is_current(agent)) {
+            return Executable::in_folder(&agent, &core_name(own), own, is_current);
+        }
+        let beside = path.with_file_name("engine-agent");
+        if is_same_build(&beside) {
+            Executable::in_folder(&beside, "engine-core-agent", own, is_same_build)
+        } else {
+            Executable::at(path, file, own)
+        }
     }
 
     /// Describes the executable at `path`, rather than the running one. It serves as its own agent.
@@ -79,7 +102,7 @@ impl Program {
 
     /// The agents at hand, each with its identity.
     pub(crate) async fn agents(&self) -> Result<Vec<(Arc<Executable>, Identity)>> {
-        let agents = self.agents.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let agents = self.loaded().clone();
         let mut known = Vec::new();
         for agent in agents {
             let identity = agent.identity().await?.clone();
@@ -98,10 +121,10 @@ impl Program {
         let name = format!("engine-agent-{}", machine.name);
         let found = self.folders.iter().map(|folder| folder.join(&name)).find(|path| path.is_file());
         let Some(path) = found else { return Err(Box::new(self.missing_agent_error(host, uname, machine, &name))) };
-        let mut agents = self.agents.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut agents = self.loaded();
         // Many hosts may have asked for it at the same time.
         if !agents.iter().any(|agent| agent.machine == machine) {
-            agents.push(Arc::new(Executable::in_folder(&path, machine, Path::is_file)));
+            agents.push(Arc::new(Executable::in_folder(&path, &core_name(machine), machine, Path::is_file)));
         }
         Ok(())
     }
@@ -125,6 +148,19 @@ impl Program {
         let places: Vec<String> = self.folders.iter().map(|folder| folder.display().to_string()).collect();
         places.join(" and ")
     }
+}
+
+fn core_name(machine: &Machine) -> String {
+    format!("engine-core-agent-{}", machine.name)
+}
+
+/// Returns true if `agent` was built from the same sources as this program. A file that another user could have planted is not run.
+fn is_same_build(agent: &Path) -> bool {
+    let owner = |path: &Path| path.metadata().map(|metadata| metadata.uid()).ok();
+    // Whoever owns the program could have replaced that as well.
+    let is_trusted = owner(agent) == owner(Path::new("/proc/self/exe")) || language::files::trust::doubt(agent).is_none();
+    let build_id = || Command::new(agent).arg("--build-id").stdin(Stdio::null()).output();
+    agent.is_absolute() && is_trusted && build_id().is_ok_and(|output| output.stdout.trim_ascii() == AGENT_BUILD_ID.as_bytes())
 }
 
 #[cfg(test)]
@@ -154,6 +190,28 @@ mod tests {
         let past = std::time::SystemTime::now() - std::time::Duration::from_secs(60);
         std::fs::File::options().append(true).open(&agent).unwrap().set_modified(past).unwrap();
         assert_eq!(sent(), program);
+    }
+
+    #[test]
+    fn the_agent_beside_the_program_is_sent_only_if_it_is_of_the_same_build() {
+        let dir = tempfile::tempdir().unwrap();
+        let [program, agent, core] = ["engine", "engine-agent", "engine-core-agent"].map(|name| dir.path().join(name));
+        // A child process writes the script: a descriptor that another test's fork inherits would make it "text file busy".
+        let install = |path: &Path, build_id: &str| {
+            let write = "printf '#!/bin/sh\\necho %s\\n' \"$1\" >\"$0\" && chmod 755 \"$0\"";
+            assert!(Command::new("sh").args(["-c", write]).arg(path).arg(build_id).status().unwrap().success());
+        };
+        let sent = || {
+            let chosen = Program::uncarried(&program, &program, &[]);
+            (chosen.path().to_owned(), chosen.core.map(|core| core.path().to_owned()))
+        };
+        install(&agent, "0.1.0-older");
+        install(&core, "0.1.0-older");
+        assert_eq!(sent(), (program.clone(), None));
+        install(&agent, AGENT_BUILD_ID);
+        assert_eq!(sent(), (agent.clone(), None));
+        install(&core, AGENT_BUILD_ID);
+        assert_eq!(sent(), (agent, Some(core)));
     }
 
     #[tokio::test]

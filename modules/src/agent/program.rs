@@ -1,0 +1,33 @@
+//! The command lines of the two agent executables.
+
+use std::process::ExitCode;
+
+/// The `main` of `engine-agent`, which has all modules.
+pub fn full() -> ExitCode {
+    run("agent", |args| match args {
+        ["agent"] => Some(super::main(None)),
+        ["agent", "--claim", claim] => Some(super::main(Some(claim))),
+        ["agent", "--take-over", descriptor] => Some(super::take_over(descriptor)),
+        ["agent", "--job"] => Some(super::job()),
+        _ => None,
+    })
+}
+
+/// The `main` of `engine-core-agent`, which a host receives first. It fetches the full agent when a task needs it.
+pub fn core() -> ExitCode {
+    run("core agent", |args| match args {
+        ["agent"] => Some(super::main_of_core(None)),
+        ["agent", "--claim", claim] => Some(super::main_of_core(Some(claim))),
+        _ => None,
+    })
+}
+
+fn run(name: &str, command: impl FnOnce(&[&str]) -> Option<ExitCode>) -> ExitCode {
+    // This must precede any thread or lookup, which could load a name service that a static program cannot use.
+    super::pin_name_service();
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    command(&args.iter().map(String::as_str).collect::<Vec<_>>()).unwrap_or_else(|| {
+        eprintln!("This is the {name} of engine {}. `engine` starts it on hosts; it is not run by hand.", protocol::messages::VERSION);
+        ExitCode::FAILURE
+    })
+}
