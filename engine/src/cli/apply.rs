@@ -283,8 +283,10 @@ impl Apply {
         let done = runtime.block_on(async {
             // Whoever closes the terminal does not leave hosts half changed: once the signal is heard, it ends nothing.
             let _hangup = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup());
-            let watch = tokio::spawn(watch(run.clone(), live.clone(), interrupted.clone()));
+            let finishing = Arc::new(tokio::sync::Mutex::new(()));
+            let watch = tokio::spawn(watch(run.clone(), live.clone(), interrupted.clone(), finishing.clone()));
             let done = carry_out(&run, &session.playbooks).await;
+            let _finishing = finishing.lock().await;
             watch.abort();
             done
         });
@@ -336,15 +338,27 @@ pub(super) async fn carry_out(run: &Arc<Run>, playbooks: &[PathBuf]) -> Result<(
     done.and(open)
 }
 
-/// Handles signals during an apply: a first Ctrl-C lets nothing further start; a second one, or SIGTERM, prints the summary and exits the
-/// process.
-async fn watch(run: Arc<Run>, live: Arc<Live>, interrupted: Arc<AtomicBool>) {
+/// Handles signals during an apply. After the first Ctrl-C, no further task starts. A second one, or SIGTERM, checks for a lockout, prints
+/// the summary and exits the process. The caller must lock `finishing` before it ends the run itself, or it could cut that check short.
+async fn watch(run: Arc<Run>, live: Arc<Live>, interrupted: Arc<AtomicBool>, finishing: Arc<tokio::sync::Mutex<()>>) {
     let why = tokio::select! {
         () = wait_for_sigterm() => "Ended by SIGTERM.\n",
         () = pressed_twice(&run, &interrupted) => "",
     };
+    let _finishing = finishing.lock().await;
+    run.stop();
     // Whoever ends a run does not want another controller to take it up. The bus may be away.
     let _ = tokio::time::timeout(std::time::Duration::from_secs(2), run.forget_on_bus()).await;
+    // Hosts keep access changes when the controller goes away, so this is the last chance to undo a lockout.
+    if run.has_unchecked_access() {
+        tell("Checking that hosts still accept logins. Interrupt again to skip the check.\n");
+    }
+    let skipped = "The login check was skipped: changes to SSH access stay in place, even if they lock you out.\n";
+    tokio::select! {
+        checked = run.check_access_before_abort() => checked.unwrap_or_else(|lockouts| super::exit::complain(&lockouts)),
+        () = wait_for_sigterm() => tell(skipped),
+        Ok(()) = tokio::signal::ctrl_c() => tell(skipped),
+    }
     // The terminal may be gone, too.
     tell(&format!("{why}{}", summary(&run, &live)));
     // The agents end with their connections, and what they run with them, but for package managers and the like.

@@ -7,6 +7,7 @@
 pub mod access;
 mod before;
 mod deciding;
+mod evidence;
 mod firewalls;
 mod login;
 mod login_state;
@@ -142,6 +143,16 @@ fn count_down(folder: &Path, token: &Path, seconds: u64) -> io::Result<()> {
 /// Returns the state of the rollback timer `id`. `disarm` cancels the timer and keeps the changes, unless it has fired. Waits up to
 /// `PATIENCE` for a rollback in progress.
 pub fn look(id: &str, disarm: bool) -> RollbackState {
+    // Partial rollbacks come first, because they restore from the full one's copies, which cancelling removes.
+    let partial = evidence::Lockout::ALL.map(|lockout| look_at_one(&lockout.rollback_id(id), disarm));
+    let restored = partial.into_iter().flat_map(|state| if let RollbackState::PutBack(names) = state { names } else { Vec::new() });
+    match (look_at_one(id, disarm), restored.collect::<Vec<_>>()) {
+        (RollbackState::Disarmed, restored) if !restored.is_empty() => RollbackState::PutBack(restored),
+        (state, _) => state,
+    }
+}
+
+fn look_at_one(id: &str, disarm: bool) -> RollbackState {
     let Some(folder) = folder(id) else { return RollbackState::Disarmed };
     let tokens = armed_tokens(&folder);
     if !disarm && !tokens.is_empty() {
@@ -160,13 +171,20 @@ pub fn look(id: &str, disarm: bool) -> RollbackState {
     while !folder.join("over").exists() && began.elapsed() < PATIENCE {
         std::thread::sleep(Duration::from_millis(100));
     }
+    // If this fails, the next run reports the rollback again.
+    let _ = File::create(folder.join(access::REPORTED));
+    RollbackState::PutBack(restored_resources(&folder))
+}
+
+/// Lists the resources that the rollback in `folder` restores.
+fn restored_resources(folder: &Path) -> Vec<String> {
     let puts: Result<Vec<Put>, String> = store::read(&folder.join("puts.json"));
     let mut names: Vec<String> = match puts {
         Ok(puts) => puts.into_iter().map(|put| put.what).collect(),
         Err(why) => vec![format!("all that the guard kept, though its list is lost ({why})")],
     };
     names.dedup();
-    RollbackState::PutBack(names)
+    names
 }
 
 /// Removes the backups of all rollback timers that are neither armed nor rolling back.

@@ -151,7 +151,6 @@ pub(super) fn run_all(
             ToAgent::LookAtGuard { id, disarm } => Event::say(FromAgent::Guard(rollback::look(&id, disarm))),
             ToAgent::LetIn(id) => Event::say(FromAgent::LetIn(rollback::access::let_in(&mut host, &id))),
             ToAgent::WouldShut => Event::say(FromAgent::WouldShut(rollback::access::would_shut(&mut host))),
-            ToAgent::PutBack(id) => Event::say(FromAgent::Guard(rollback::access::put_back(&id))),
             ToAgent::FindBroken(project) => Event::say(FromAgent::Broken(journal::broken(&project))),
             ToAgent::UsePlan { plan, run, when, by } => Event::say(FromAgent::PlanUsed(applied_plans::use_up(&plan, &run, &when, &by))),
             ToAgent::FindPlan(plan) => Event::say(FromAgent::PlanFound(applied_plans::find(&plan))),
@@ -208,6 +207,7 @@ pub(super) fn run_all(
             | ToAgent::SmallBlobs(_)
             | ToAgent::PackageFiles(_)
             | ToAgent::FindPackageFiles(_)
+            | ToAgent::PutBack(_)
             | ToAgent::Hold
             | ToAgent::Beat => continue,
         };

@@ -31,6 +31,8 @@ type EarlyCheck = JoinHandle<Option<Diagnostic>>;
 pub(crate) struct AccessChanges {
     unchecked: Mutex<Vec<Login>>,
     early: Mutex<Vec<EarlyCheck>>,
+    /// The lockouts that checks have found. It is locked during a check, because a signal can start a second one.
+    lockouts: tokio::sync::Mutex<Vec<Diagnostic>>,
 }
 
 impl AccessChanges {
@@ -86,16 +88,31 @@ impl Run {
     /// # Errors
     /// The hosts that this run has locked, or would have locked.
     pub async fn see_to_access(&self) -> Result<(), Vec<Diagnostic>> {
+        self.check_access(true).await
+    }
+
+    /// Like `see_to_access`, for a run that is aborted. An agent may still be busy with a task, so no firewall port is opened.
+    pub(crate) async fn check_access_before_abort(&self) -> Result<(), Vec<Diagnostic>> {
+        self.check_access(false).await
+    }
+
+    /// Returns true if the run has made changes that may lock out logins, and has not checked them yet.
+    pub(crate) fn has_unchecked_access(&self) -> bool {
+        !lock(&self.access_changes.unchecked).is_empty()
+    }
+
+    async fn check_access(&self, may_open_port: bool) -> Result<(), Vec<Diagnostic>> {
+        let mut lockouts = self.access_changes.lockouts.lock().await;
         let early = std::mem::take(&mut *lock(&self.access_changes.early));
         let early = futures::future::join_all(early).await;
         let hosts = self.access_changes.take();
-        let shut = futures::future::join_all(hosts.iter().map(|(host, ways)| self.check_logins(host, ways))).await;
-        let shut: Vec<Diagnostic> = early.into_iter().filter_map(Result::ok).chain(shut).flatten().collect();
-        if shut.is_empty() { Ok(()) } else { Err(shut) }
+        let shut = futures::future::join_all(hosts.iter().map(|(host, ways)| self.check_logins(host, ways, may_open_port))).await;
+        lockouts.extend(early.into_iter().filter_map(Result::ok).chain(shut).flatten());
+        if lockouts.is_empty() { Ok(()) } else { Err(lockouts.clone()) }
     }
 
-    /// If the error means a lost connection during apply, starts a login check of that host in the background; without a new login the host
-    /// soon rolls back its access changes. The run may go on for hours elsewhere, so this does not wait for its end.
+    /// If the error means a lost connection during apply, starts a login check of that host in the background; a new login cancels a rollback
+    /// that the host may have scheduled. The run may go on for hours elsewhere, so this does not wait for its end.
     pub(crate) fn check_lost(self: &Arc<Self>, host: &str, error: &Diagnostic) {
         if !self.live || error.kind != Kind::Unreachable {
             return;
@@ -138,7 +155,7 @@ impl Run {
 
     /// Checks that a host still accepts new logins. If not, tries opening its firewall for SSH, then sshd's other ports, then rolls the
     /// changes back. Returns an error if it was locked out, or `None`, perhaps with a warning.
-    async fn check_logins(&self, host: &str, ways: &[Login]) -> Option<Diagnostic> {
+    async fn check_logins(&self, host: &str, ways: &[Login], may_open_port: bool) -> Option<Diagnostic> {
         let why = match self.enter(ways, None).await {
             Ok(kept) if kept.is_empty() => return None,
             // The host itself has noticed that it was cut off, and has undone the changes.
@@ -154,7 +171,8 @@ impl Run {
             return None;
         }
         let ways = ways.as_slice();
-        if let Some(open) = self.let_in(ways).await
+        if may_open_port
+            && let Some(open) = self.let_in(ways).await
             && self.enter(ways, None).await.is_ok()
         {
             let warning = Diagnostic::input(format!("the firewall of {host} would have shut everybody out: {open} was left open for ssh"));

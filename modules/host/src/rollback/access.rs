@@ -1,12 +1,13 @@
 //! Who gets into this host: what decides that is kept before it changes, so that it can be put back where nobody gets in any more.
 //!
 //! Unlike what `revert_after` guards, nothing is planned first: the change itself is looked at as it happens. `engine` tries a new connection
-//! before its run ends. Where the change has cut the connection that stands, this process notices, and puts back by itself.
+//! before its run ends. Without the controller, the host rolls back only what `evidence.rs` justifies.
 
 use super::before::{self, Put, Turn};
 pub use super::deciding::may_decide;
 use super::deciding::{decides, program, turns_on};
-use super::login::{Login, login};
+use super::evidence::{self, Lockout};
+use super::login::{Login, login, ssh_connection};
 use super::login_state::{Entrance, LoginState};
 use super::{RollbackState, folder};
 use crate::Host;
@@ -24,15 +25,21 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-/// Seconds without a word of `engine` after which the connection counts as cut: two beats and a little. ssh gives up after sixty.
-const SILENCE: u64 = 35;
+/// Seconds of silence, well over one heartbeat, after which the connection is probed. The rollback must come before ssh gives up at sixty.
+const PROBE_AFTER_SECS: u64 = 25;
+/// Seconds after a firewall change from which a message of the controller proves that the change has not cut the connection.
+const SETTLE_SECS: u64 = 5;
+/// When the last guarded change was made.
+static LAST_CHANGE: AtomicU64 = AtomicU64::new(0);
 /// When `engine` last said that it is there; 0 where it never does.
 static HEARD: AtomicU64 = AtomicU64::new(0);
 
 /// The file that tells what is kept here from what a task's own guard keeps. All of it goes once somebody has come in anew.
 pub(super) const KEPT_HERE: &str = "access";
-/// Seconds until a host puts back after `engine` has left it without a word.
-const MOMENT: u64 = 10;
+/// Marks a rollback that a controller has been informed of.
+pub(super) const REPORTED: &str = "reported";
+/// Seconds for which a new login can cancel a rollback that was scheduled when the session ended.
+const CANCEL_WITHIN_SECS: u64 = 10;
 /// The run whose changes this process keeps.
 static KEPT: OnceLock<String> = OnceLock::new();
 
@@ -104,6 +111,9 @@ impl Host {
     /// commands changed, found by comparing snapshots.
     pub fn take_access(&mut self) -> bool {
         let Some(access) = self.current.take::<Access>() else { return false };
+        if access.changed {
+            LAST_CHANGE.store(now(), Ordering::Relaxed);
+        }
         let (Some(login), Some(before)) = (login(), access.before) else { return access.changed };
         let now = self.login_state(login);
         if !before.differs(&now) {
@@ -125,17 +135,18 @@ impl Host {
     ) -> Result<(), ModuleError> {
         let folder = folder(id).ok_or_else(|| ModuleError::failed("there is no home folder to keep anything in"))?;
         let refuse = |e: std::io::Error| ModuleError::failed(format!("{}: {}", folder.display(), super::words_of(&e)));
-        DirBuilder::new().recursive(true).mode(0o700).create(&folder).map_err(refuse)?;
-        fs::write(folder.join(KEPT_HERE), ticks().unwrap_or(u64::MAX).to_string()).map_err(refuse)?;
-        let list = folder.join("puts.json");
-        let mut puts: Vec<Put> = store::read(&list).map_err(ModuleError::failed)?;
+        mark_changed(&folder).map_err(refuse)?;
+        let mut puts: Vec<Put> = store::read(&folder.join("puts.json")).map_err(ModuleError::failed)?;
         let known = puts.len();
         add(self, &folder, &mut puts)?;
         if puts.len() > known {
-            let script = before::script(&puts, &folder);
-            fs::write(&list, serde_json::to_vec(&puts).unwrap_or_default())
-                .and_then(|()| fs::write(folder.join("put-back"), script))
-                .map_err(refuse)?;
+            write_rollback(&folder, &puts, &folder).map_err(refuse)?;
+        }
+        for lockout in Lockout::ALL {
+            let causes: Vec<Put> = puts.iter().filter(|put| lockout.may_be_caused_by(put)).cloned().collect();
+            if let Some(partial) = super::folder(&lockout.rollback_id(id)).filter(|_| !causes.is_empty()) {
+                mark_changed(&partial).and_then(|()| write_rollback(&partial, &causes, &folder)).map_err(refuse)?;
+            }
         }
         stand_by(id);
         Ok(())
@@ -193,6 +204,36 @@ impl Host {
     }
 }
 
+/// Creates a rollback's directory and records the time of its latest change.
+fn mark_changed(folder: &Path) -> std::io::Result<()> {
+    DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+    fs::write(folder.join(KEPT_HERE), ticks().unwrap_or(u64::MAX).to_string())
+}
+
+/// Writes a rollback's list of steps and its script, which restores from the copies in `backups`.
+fn write_rollback(folder: &Path, puts: &[Put], backups: &Path) -> std::io::Result<()> {
+    fs::write(folder.join("puts.json"), serde_json::to_vec(puts)?)?;
+    fs::write(folder.join("put-back"), before::script(puts, backups))
+}
+
+/// Queues a notice for each rollback that the host ran by itself and that no controller has been informed of. With `once`, the notice is
+/// not repeated.
+pub fn report_rollbacks(once: bool) {
+    let Some(all) = store::place("guards") else { return };
+    for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
+        if folder.join(KEPT_HERE).exists() && folder.join("over").exists() && !folder.join(REPORTED).exists() {
+            store::note(format!(
+                "the host detected a lockout after an apply and rolled back: {}",
+                super::restored_resources(&folder).join(", ")
+            ));
+            if once {
+                // If this fails, the notice is repeated.
+                let _ = File::create(folder.join(REPORTED));
+            }
+        }
+    }
+}
+
 /// Notes that the controller is alive now and sends heartbeats from here on.
 pub fn expect() {
     HEARD.store(now().max(1), Ordering::Relaxed);
@@ -242,19 +283,40 @@ pub fn hear() {
     }
 }
 
-/// Starts, once, a watchdog thread that rolls back the run `id` when the controller has been silent for `SILENCE` seconds, as the change
-/// has then cut the connection. No thread starts if the controller sends no heartbeats.
+/// Starts, once, a watchdog thread that rolls back the network changes of the run `id` if they cut the connection. No thread starts if the
+/// controller sends no heartbeats.
 pub(crate) fn stand_by(id: &str) {
+    LAST_CHANGE.store(now(), Ordering::Relaxed);
+    // Caches the ports while the session's processes still exist.
+    ssh_connection();
     if KEPT.set(id.to_owned()).is_err() || HEARD.load(Ordering::Relaxed) == 0 {
         return;
     }
-    let id = id.to_owned();
+    let id = Lockout::ConnectionCut.rollback_id(id);
+    let is_silent = || now().saturating_sub(HEARD.load(Ordering::Relaxed)) >= PROBE_AFTER_SECS;
     std::thread::spawn(move || {
-        while now().saturating_sub(HEARD.load(Ordering::Relaxed)) < SILENCE {
+        loop {
             std::thread::sleep(Duration::from_secs(1));
+            let is_cut = is_silent() && may_have_cut_connection(&id) && evidence::probe_is_unanswered() && is_silent();
+            if let Some(folder) = pending_rollback(&id).filter(|_| is_cut) {
+                return run_once(&folder);
+            }
         }
-        put_back(&id);
     });
+}
+
+/// Returns the directory of the rollback `id` if it has anything to restore.
+fn pending_rollback(id: &str) -> Option<std::path::PathBuf> {
+    folder(id).filter(|folder| folder.join("put-back").exists())
+}
+
+/// Returns true if the changes that the partial rollback `id` undoes may be why the controller is silent. Firewall rules take effect at
+/// once, so a later message from the controller clears them. Configuration files may be applied by any later command.
+fn may_have_cut_connection(id: &str) -> bool {
+    let Some(folder) = pending_rollback(id) else { return false };
+    let was_heard_since = HEARD.load(Ordering::Relaxed) > LAST_CHANGE.load(Ordering::Relaxed) + SETTLE_SECS;
+    let only_rules = store::read::<Vec<Put>>(&folder.join("puts.json")).is_ok_and(|puts| puts.iter().all(|put| put.turn == Turn::Firewall));
+    !(was_heard_since && only_rules)
 }
 
 /// Returns the id of the run whose login changes this process would roll back, if it has saved any.
@@ -262,25 +324,38 @@ pub(crate) fn kept_run() -> Option<String> {
     KEPT.get().cloned()
 }
 
-/// Schedules the lock-out rollback after the controller has vanished, as when it was killed. It runs after `MOMENT` seconds unless a new
-/// login cancels it; a rebooting host is down by then.
+/// Handles a session that ended without the controller's stop message. The run's changes stay, unless there is evidence that they have
+/// locked the host. Their rollback is then scheduled, and a new login can still cancel it.
 pub fn left() {
-    let Some(folder) = KEPT.get().and_then(|id| folder(id)).filter(|folder| folder.join("put-back").exists()) else { return };
-    let token = folder.join("left");
-    if File::create(&token).is_ok() {
-        // Nobody is left to be told that it cannot be done.
-        let _ = super::count_down(&folder, &token, MOMENT);
+    let Some(id) = KEPT.get() else { return };
+    for lockout in Lockout::ALL {
+        let id = lockout.rollback_id(id);
+        let Some(folder) = pending_rollback(&id).filter(|folder| !folder.join("begun").exists()) else { continue };
+        let is_locked_out = match lockout {
+            // sshd closes a stalled connection itself if `ClientAliveInterval` is short.
+            Lockout::ConnectionCut => may_have_cut_connection(&id) && evidence::is_connection_stalled() == Some(true),
+            Lockout::SshServerDown => evidence::is_ssh_server_down(),
+        };
+        let token = folder.join("left");
+        if is_locked_out && File::create(&token).is_ok() {
+            // There is no controller left to report a failure to.
+            let _ = super::count_down(&folder, &token, CANCEL_WITHIN_SECS);
+        }
     }
 }
 
 /// Rolls back, at most once, the changes of the run `id` that affect logins, and returns what was restored.
 pub fn put_back(id: &str) -> RollbackState {
-    let Some(folder) = folder(id).filter(|folder| folder.join("put-back").exists()) else { return RollbackState::PutBack(Vec::new()) };
-    // Whoever makes this file does it: once is enough.
-    if File::create_new(folder.join("begun")).is_ok() {
-        run_rollback_script(&folder);
-    }
+    let Some(folder) = pending_rollback(id) else { return RollbackState::PutBack(Vec::new()) };
+    run_once(&folder);
     super::look(id, true)
+}
+
+/// Runs a rollback unless another process has started it.
+fn run_once(folder: &Path) {
+    if File::create_new(folder.join("begun")).is_ok() {
+        run_rollback_script(folder);
+    }
 }
 
 /// Runs the script `put-back` in `folder` with its output in `log`, and marks the rollback as over even if it fails.

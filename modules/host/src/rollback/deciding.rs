@@ -6,20 +6,33 @@ use protocol::change::{Action, Change};
 use std::fs;
 use std::path::Path;
 
-/// Paths that begin like this decide about sshd, `sudo`, the network and firewalls.
-const PATHS: [&str; 30] = [
-    "/etc/default/ssh",
+/// Prefixes of the paths that configure the network and firewalls.
+const NETWORK_PATHS: &[&str] = &[
     "/etc/default/ufw",
-    "/etc/doas",
     "/etc/firewalld",
-    "/etc/group",
-    "/etc/hosts.allow",
-    "/etc/hosts.deny",
     "/etc/iptables",
     "/etc/netplan",
     "/etc/network/",
     "/etc/NetworkManager",
     "/etc/nftables",
+    "/etc/sysconfig/ip6tables",
+    "/etc/sysconfig/iptables",
+    "/etc/sysconfig/network",
+    "/etc/sysconfig/nftables",
+    "/etc/systemd/network",
+    "/etc/ufw",
+];
+
+/// Prefixes of the paths that sshd needs in order to start.
+const SSH_SERVER_PATHS: &[&str] =
+    &["/etc/default/ssh", "/etc/ssh/ssh_host_", "/etc/ssh/sshd_config", "/etc/sysconfig/sshd", "/etc/systemd/system/ssh", "/usr/sbin/sshd"];
+
+/// Prefixes of the paths that decide who may log in and use `sudo`.
+const LOGIN_PATHS: &[&str] = &[
+    "/etc/doas",
+    "/etc/group",
+    "/etc/hosts.allow",
+    "/etc/hosts.deny",
     "/etc/nologin",
     "/etc/pam.d",
     "/etc/passwd",
@@ -27,18 +40,26 @@ const PATHS: [&str; 30] = [
     "/etc/shadow",
     "/etc/ssh/",
     "/etc/sudoers",
-    "/etc/sysconfig/ip6tables",
-    "/etc/sysconfig/iptables",
-    "/etc/sysconfig/network",
-    "/etc/sysconfig/nftables",
-    "/etc/sysconfig/sshd",
-    "/etc/systemd/network",
-    "/etc/systemd/system/ssh",
-    "/etc/ufw",
     "/run/nologin",
     "/usr/bin/sudo",
-    "/usr/sbin/sshd",
 ];
+
+fn guarded_paths() -> impl Iterator<Item = &'static str> {
+    [NETWORK_PATHS, SSH_SERVER_PATHS, LOGIN_PATHS].into_iter().flatten().copied()
+}
+
+/// Returns true if `path` starts with one of the prefixes, or is a directory above one.
+fn is_among(prefixes: &[&str], path: &str) -> bool {
+    prefixes.iter().any(|prefix| path.starts_with(prefix) || Path::new(prefix).starts_with(path))
+}
+
+pub(super) fn is_network_path(path: &str) -> bool {
+    is_among(NETWORK_PATHS, path)
+}
+
+pub(super) fn is_ssh_server_path(path: &str) -> bool {
+    is_among(SSH_SERVER_PATHS, path)
+}
 
 /// Of `/etc/ssh`, what only those read who go from here to other hosts.
 const OF_CLIENTS: [&str; 3] = ["/etc/ssh/moduli", "/etc/ssh/ssh_config", "/etc/ssh/ssh_known_hosts"];
@@ -46,8 +67,7 @@ const OF_CLIENTS: [&str; 3] = ["/etc/ssh/moduli", "/etc/ssh/ssh_config", "/etc/s
 /// Packages without which nobody gets in, or gets any further.
 const PACKAGES: [&str; 7] = ["dropbear", "openssh", "openssh-server", "opendoas", "sssd", "sudo", "sudo-ldap"];
 
-const UNITS: [&str; 17] = [
-    "dropbear",
+const NETWORK_UNITS: &[&str] = &[
     "NetworkManager",
     "firewalld",
     "ip6tables",
@@ -56,15 +76,12 @@ const UNITS: [&str; 17] = [
     "network",
     "networking",
     "nftables",
-    "ssh",
-    "ssh.socket",
-    "sshd",
-    "sshd.socket",
-    "sssd",
     "systemd-networkd",
     "ufw",
     "wg-quick",
 ];
+
+const SSH_SERVER_UNITS: &[&str] = &["dropbear", "ssh", "ssh.socket", "sshd", "sshd.socket"];
 
 /// Programs that change it, with the firewall that they change.
 const PROGRAMS: [(&str, Option<Backend>); 23] = [
@@ -167,7 +184,7 @@ fn path_affects_login(path: &str) -> bool {
             let home = Path::new(&login.home);
             path == Path::new(&login.shell) || is_own(path, home) || fs::canonicalize(home).is_ok_and(|home| is_own(path, &home))
         };
-        !of_clients && PATHS.iter().any(|start| text.starts_with(start)) || login().is_some_and(of_login)
+        !of_clients && guarded_paths().any(|start| text.starts_with(start)) || login().is_some_and(of_login)
     };
     decides(name) || real.is_some_and(|real| decides(&real))
 }
@@ -175,13 +192,26 @@ fn path_affects_login(path: &str) -> bool {
 /// Returns true if a folder contains, at any depth, a path that affects logins; removing or closing the folder takes that away too.
 fn holds_what_decides(folder: &str) -> bool {
     let is_below = |path: &str| Path::new(path).starts_with(folder);
-    PATHS.iter().any(|path| is_below(path)) || login().is_some_and(|login| is_below(&login.home) || is_below(&login.shell))
+    guarded_paths().any(is_below) || login().is_some_and(|login| is_below(&login.home) || is_below(&login.shell))
 }
 
-/// Returns true if a unit, or the template that it is an instance of, is an SSH, login, network or firewall service.
-fn unit_affects_login(name: &str) -> bool {
+/// Returns a unit's name without `.service`, or the name of the template that it is an instance of.
+fn unit_stem(name: &str) -> &str {
     let name = name.strip_suffix(".service").unwrap_or(name);
-    UNITS.contains(&name.split('@').next().unwrap_or(name))
+    name.split('@').next().unwrap_or(name)
+}
+
+pub(super) fn is_network_unit(name: &str) -> bool {
+    NETWORK_UNITS.contains(&unit_stem(name))
+}
+
+pub(super) fn is_ssh_server_unit(name: &str) -> bool {
+    SSH_SERVER_UNITS.contains(&unit_stem(name))
+}
+
+/// Returns true if a unit is an SSH, login, network or firewall service.
+fn unit_affects_login(name: &str) -> bool {
+    is_network_unit(name) || is_ssh_server_unit(name) || unit_stem(name) == "sssd"
 }
 
 /// Returns `Some` if a command line runs a program that may change who can log in, with the firewall that it changes, if any. Returns
@@ -206,7 +236,7 @@ pub(super) fn program(line: &str) -> Option<Option<Backend>> {
 pub fn may_decide(line: &str) -> bool {
     let mut words = line.split(|c: char| c.is_whitespace() || "'\"`;&|()<>=".contains(c)).filter(|word| !word.is_empty());
     let only_reads = words.clone().next().is_some_and(|first| ["cat", "grep", "head", "ls", "stat", "tail", "test"].contains(&first));
-    program(line).is_some() || !only_reads && words.any(|word| PATHS.iter().any(|start| word.starts_with(start)))
+    program(line).is_some() || !only_reads && words.any(|word| guarded_paths().any(|start| word.starts_with(start)))
 }
 
 /// Returns the firewall that this change enables or makes deny by default, if any.

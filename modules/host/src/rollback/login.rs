@@ -25,12 +25,29 @@ pub(super) fn login() -> Option<&'static Login> {
         // The one that serves a login runs as whoever logged in.
         let uid = fs::metadata(format!("/proc/{}", around.iter().find(is_sshd)?)).ok()?.uid();
         let user = parse_passwd(&fs::read_to_string("/etc/passwd").ok()?).into_iter().find(|user| user.uid == uid)?;
-        let said = |id: &u32| {
-            let environment = fs::read(format!("/proc/{id}/environ")).ok()?;
-            let said = environment.split(|byte| *byte == 0).find_map(|variable| variable.strip_prefix(b"SSH_CONNECTION="))?;
-            String::from_utf8_lossy(said).split(' ').nth(3)?.parse().ok()
-        };
-        Some(Login { user: user.name, home: user.home, shell: user.shell, port: around.iter().find_map(said).unwrap_or(22) })
+        let port = ssh_connection().map_or(22, |connection| connection.server_port);
+        Some(Login { user: user.name, home: user.home, shell: user.shell, port })
     };
     LOGIN.get_or_init(find).as_ref()
+}
+
+/// The TCP ports of the SSH connection that this agent runs under.
+#[derive(Clone, Copy)]
+pub(super) struct SshConnection {
+    pub client_port: u16,
+    pub server_port: u16,
+}
+
+/// Reads `SSH_CONNECTION` from this process or, since `sudo` removes it, from an ancestor. The result is cached, because the ancestors
+/// exit when the connection closes.
+pub(super) fn ssh_connection() -> Option<SshConnection> {
+    static CONNECTION: OnceLock<Option<SshConnection>> = OnceLock::new();
+    let of_process = |id: u32| {
+        let environment = fs::read(format!("/proc/{id}/environ")).ok()?;
+        let value = environment.split(|byte| *byte == 0).find_map(|variable| variable.strip_prefix(b"SSH_CONNECTION="))?;
+        let [_, client_port, _, server_port] = str::from_utf8(value).ok()?.split(' ').collect::<Vec<_>>()[..] else { return None };
+        Some(SshConnection { client_port: client_port.parse().ok()?, server_port: server_port.parse().ok()? })
+    };
+    let own = std::process::id();
+    *CONNECTION.get_or_init(|| std::iter::once(own).chain(ancestors(own)).find_map(of_process))
 }

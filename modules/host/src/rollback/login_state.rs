@@ -173,7 +173,7 @@ impl Entry {
 
 /// Whether a TCP port has a listener. The kernel looks through its listeners alone when it is asked for them; to read `/proc/net/tcp`, it goes
 /// through a table of all connections, which takes milliseconds.
-fn listens(port: u16) -> bool {
+pub(super) fn listens(port: u16) -> bool {
     // `AF_INET` and `AF_INET6`.
     for family in [2, 10] {
         match is_listener_there(family, port) {

@@ -1,0 +1,150 @@
+//! Evidence of a lockout that a host can gather without the controller.
+//!
+//! Losing the controller is not evidence: it may have been killed or suspended, and rolling back then would restore revoked access. Each
+//! kind of evidence justifies undoing only the changes that can cause it. Keys, accounts and sudo rules cause neither, so they are rolled
+//! back only when the controller reports that a login was refused.
+
+use super::before::{Put, Turn};
+use super::deciding::{is_network_path, is_network_unit, is_ssh_server_path, is_ssh_server_unit};
+use super::login::ssh_connection;
+use super::login_state::listens;
+use std::io::Write;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+/// How long the peer has to acknowledge a probe, and how long sshd has to finish a restart.
+const GRACE_PERIOD: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// A lockout that the host can detect by itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Lockout {
+    /// Packets of the SSH connection no longer get through.
+    ConnectionCut,
+    /// No SSH server listens any more.
+    SshServerDown,
+}
+
+impl Lockout {
+    pub(super) const ALL: [Lockout; 2] = [Lockout::ConnectionCut, Lockout::SshServerDown];
+
+    /// Returns the id of the partial rollback for this lockout, given the id of the run's full rollback.
+    pub(super) fn rollback_id(self, id: &str) -> String {
+        match self {
+            Lockout::ConnectionCut => format!("{id} network"),
+            Lockout::SshServerDown => format!("{id} sshd"),
+        }
+    }
+
+    /// Returns true if the change that `put` undoes can cause this lockout.
+    pub(super) fn may_be_caused_by(self, put: &Put) -> bool {
+        let (kind, name) = put.what.split_once(' ').unwrap_or_default();
+        match (self, put.turn) {
+            (Lockout::ConnectionCut, Turn::Firewall) => true,
+            (Lockout::ConnectionCut, Turn::Path) => is_network_path(name),
+            (Lockout::ConnectionCut, Turn::Service) => is_network_unit(name),
+            (Lockout::ConnectionCut, Turn::System) => kind == "parameter",
+            (Lockout::SshServerDown, Turn::Path) => is_ssh_server_path(name),
+            (Lockout::SshServerDown, Turn::Service) => is_ssh_server_unit(name),
+            (Lockout::SshServerDown, Turn::System | Turn::Firewall) => false,
+        }
+    }
+}
+
+/// Sends a byte over the SSH connection and returns true if the peer does not acknowledge it. The kernel of a controller that is only
+/// suspended or killed still acknowledges. If the connection cannot be inspected, it counts as cut.
+pub(super) fn probe_is_unanswered() -> bool {
+    // sshd forwards standard error, where the controller ignores empty lines. If that is closed, so is the session.
+    let _ = std::io::stderr().write_all(b"\n");
+    std::thread::sleep(GRACE_PERIOD);
+    is_connection_stalled().unwrap_or(true)
+}
+
+/// Returns true if the kernel keeps retransmitting on the SSH connection, or `None` if it does not list the connection.
+pub(super) fn is_connection_stalled() -> Option<bool> {
+    let connection = ssh_connection()?;
+    // A kernel without IPv6 lacks the second table.
+    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|table| std::fs::read_to_string(table).unwrap_or_default());
+    is_stalled_in(&tables.concat(), connection.server_port, connection.client_port)
+}
+
+/// Looks a connection up in the format of `/proc/net/tcp` (proc_net(5)).
+fn is_stalled_in(table: &str, local_port: u16, remote_port: u16) -> Option<bool> {
+    let (local, remote) = (format!(":{local_port:04X}"), format!(":{remote_port:04X}"));
+    let is_positive = |number: &str| number.bytes().any(|digit| digit != b'0');
+    let is_stalled = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [_, from, to, _, queues, _, retransmits, _, probes, ..] if from.ends_with(&local) && to.ends_with(&remote) => {
+            // Packets that the host's own firewall drops are counted as unanswered probes, not as retransmits.
+            Some(is_positive(queues.split(':').next()?) && (is_positive(retransmits) || is_positive(probes)))
+        }
+        _ => None,
+    };
+    table.lines().filter_map(is_stalled).reduce(|one, other| one && other)
+}
+
+/// Returns true if nothing listens on the port of this connection, or on any port that sshd is configured for, for `GRACE_PERIOD`. A host
+/// that is shutting down does not count.
+pub(super) fn is_ssh_server_down() -> bool {
+    let Some(connection) = ssh_connection().filter(|connection| !listens(connection.server_port)) else { return false };
+    let configuration = stdout_of("PATH=$PATH:/usr/sbin:/sbin; sshd -T");
+    let configured = configuration.lines().filter_map(|line| line.strip_prefix("port ")?.parse().ok());
+    let ports: Vec<u16> = configured.chain([connection.server_port]).collect();
+    let start = Instant::now();
+    while start.elapsed() < GRACE_PERIOD {
+        if ports.iter().any(|port| listens(*port)) || stdout_of("systemctl is-system-running").trim() == "stopping" {
+            return false;
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+    true
+}
+
+/// Returns what a shell command prints; nothing if it cannot run.
+fn stdout_of(command: &str) -> String {
+    let output = Command::new("/bin/sh").args(["-c", command]).stdin(Stdio::null()).output();
+    output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_unacknowledged_data_counts_as_stalled() {
+        for (columns, expected) in [
+            ("00000000:00000000 02:000AFB3A 00000000 0 0", false),
+            // Just sent, and a receiver that acknowledges probes but does not read.
+            ("00000024:00000000 01:00000014 00000000 0 0", false),
+            ("0001F000:00000000 04:00000120 00000000 0 0", false),
+            ("00000024:00000000 01:00000290 00000005 0 0", true),
+            ("00000024:00000000 04:00000290 00000000 0 1", true),
+        ] {
+            let table = format!("sl local_address rem_address st\n1: 0B00630A:0016 0100630A:C350 01 {columns} 4711 4");
+            assert_eq!(is_stalled_in(&table, 22, 50_000), Some(expected), "{columns}");
+            assert_eq!(is_stalled_in(&table, 22, 50_001), None);
+        }
+    }
+
+    #[test]
+    fn credentials_are_never_rolled_back_without_the_controller() {
+        use Lockout::{ConnectionCut, SshServerDown};
+        for (turn, what, expected) in [
+            (Turn::Path, "file /root/.ssh/authorized_keys", &[][..]),
+            (Turn::Path, "file /etc/ssh/authorized_keys/bob", &[]),
+            (Turn::Path, "file /etc/sudoers.d/bob", &[]),
+            (Turn::Path, "file /etc/shadow", &[]),
+            (Turn::System, "user admin", &[]),
+            (Turn::Service, "unit sssd.service", &[]),
+            (Turn::Path, "file /etc/ssh/sshd_config.d/users.conf", &[SshServerDown]),
+            (Turn::Service, "service ssh", &[SshServerDown]),
+            (Turn::Firewall, "chain filter INPUT", &[ConnectionCut]),
+            (Turn::Path, "file /etc/nftables.conf", &[ConnectionCut]),
+            (Turn::Service, "unit wg-quick@wg0.service", &[ConnectionCut]),
+            (Turn::System, "parameter net.ipv6.conf.all.disable_ipv6", &[ConnectionCut]),
+        ] {
+            let put = Put { turn, line: String::new(), what: what.to_owned() };
+            let lockouts: Vec<_> = Lockout::ALL.into_iter().filter(|lockout| lockout.may_be_caused_by(&put)).collect();
+            assert_eq!(lockouts, expected, "{what}");
+        }
+    }
+}
