@@ -4,6 +4,17 @@
   become: true
   gather_subset: ["!all"]
   tasks:
+    # The next play repeats these checks. Here they stop the run before a host is removed.
+    - name: Inspect the cluster before removing hosts
+      include_role:
+        name: cluster
+        tasks_from: inspect
+      when:
+        - cluster_state | default('present') == 'present'
+        - groups['swarm'] | difference(ansible_play_hosts) | length > 0
+        - ansible_play_hosts | map('extract', hostvars) | map(attribute='cluster_state', default='present') | select('equalto', 'absent')
+          | list | length > 0
+
     # Who leaves the swarm ends its containers, which use all else.
     - name: Remove the parts
       include_role:
@@ -17,16 +28,15 @@
   become: true
   gather_subset: ["!all"]
   pre_tasks:
+    - name: Inspect the cluster
+      include_role:
+        name: cluster
+        tasks_from: inspect
+      when: cluster_state | default('present') == 'present'
     - name: Know where packages come from
       include_role:
         name: cluster
         tasks_from: repositories
-      when: cluster_state | default('present') == 'present'
-    - name: See what there is
-      include_role:
-        name: "{{ item }}"
-        tasks_from: observe
-      loop: [swarm, gluster, postgres]
       when: cluster_state | default('present') == 'present'
   roles:
     - role: swarm

@@ -17,6 +17,21 @@ const OWN: [&str; 3] = ["root/.cache", "home/ubuntu/.cache", "var/lib/engine"];
 /// A packet filter as a host that cares has it: closed but for ssh.
 const FILTER: &str = "#!/usr/sbin/nft -f\nflush ruleset\ntable inet filter {\n  chain input {\n    type filter hook input priority filter; policy drop;\n    ct state established,related accept\n    iif lo accept\n    icmp type echo-request accept\n    tcp dport 22 accept\n  }\n}\n";
 
+/// Writes an inventory that makes SSH to `host` fail at once, and returns its path for a second `-i`.
+pub(crate) fn unreachable_inventory(checkout: &Checkout, host: &str) -> String {
+    let path = checkout.path(format!("unreachable-{host}.yaml"));
+    std::fs::write(&path, format!("all:\n  hosts:\n    {host}: {{ansible_user: no-such-user}}\n")).unwrap();
+    path.display().to_string()
+}
+
+/// Asserts that a plan fails with `message` before it reaches a task that changes `host`.
+#[track_caller]
+pub(crate) fn expect_refused(plan: &Run, host: &str, message: &str) {
+    let output = format!("{}{}", plan.out, plan.err);
+    assert!(plan.code >= 3 && output.contains(message), "exit code {}, expected `{message}`:\n{output}", plan.code);
+    assert!(plan.resources(host).iter().all(|line| line.starts_with("x ")), "{host} would change:\n{output}");
+}
+
 struct Cluster {
     hosts: Hosts,
     checkout: Checkout,
@@ -57,6 +72,10 @@ impl Cluster {
 
     fn plan(&self, code: i32) -> Run {
         self.engine(&["plan", "--detailed-exitcode", "-i", "inventory/loom.yaml"]).expect(code)
+    }
+
+    fn plan_with(&self, more: &[&str]) -> Run {
+        self.engine(&[&["plan", "--detailed-exitcode", "-i", "inventory/loom.yaml"], more].concat())
     }
 
     /// Saves a plan and applies it, by the README's commands.
@@ -140,6 +159,15 @@ fn four_hosts_become_a_cluster_and_are_mended() {
     assert!(said.contains("loom-3 | CHANGED | rc=0") && said.contains('%') && said.contains("\"state\": \"started\""), "{said}");
     cluster.expect_connected(4);
 
+    // With --limit, a node keeps all validators and peers. If another node cannot be read, nothing changes.
+    cluster.plan_with(&["--limit", "loom-2"]).expect(0);
+    cluster.hosts.sh(2, "rm /var/lib/loom/loom.yml /usr/local/bin/loom");
+    let unreachable = unreachable_inventory(&cluster.checkout, "loom-0");
+    expect_refused(&cluster.plan_with(&["-i", &unreachable]), "loom-2", "cannot read the id and validator of loom-0");
+    cluster.plan_with(&["--limit", "loom-2", "--out", "limited.json"]).expect(2);
+    cluster.engine(&["apply", "limited.json"]).expect(0);
+    cluster.plan(0);
+
     // A service that is killed comes back by itself; what is changed by hand is shown, and mended.
     cluster.hosts.sh(2, "systemctl kill -s KILL loom");
     cluster.expect_connected(4);
@@ -167,6 +195,7 @@ fn four_hosts_become_a_cluster_and_are_mended() {
     // A host that lost everything is rebuilt with new keys, which all others learn.
     cluster.hosts.replace(1).unwrap();
     cluster.close_ports(1);
+    expect_refused(&cluster.plan_with(&["--limit", "loom-1"]), "loom-1", "loom-1 has no keys yet");
     cluster.apply_as_reviewed();
     cluster.expect_connected(4);
     cluster.plan(0);
@@ -228,6 +257,25 @@ fn a_cluster_between_private_addresses_gets_another_build() {
     let status = cluster.status(0, 1);
     assert_eq!((&status["peers"], &status["validators"]), (&serde_json::json!([]), &1.into()));
     cluster.plan(0);
+}
+
+#[test]
+fn removing_one_local_node_keeps_the_keys_of_the_others() {
+    let checkout = Checkout::new();
+    let root = checkout.home().join(".local/share/loom");
+    for node in ["loom-0", "loom-1"] {
+        std::fs::create_dir_all(root.join(node)).unwrap();
+        std::fs::write(root.join(node).join("nodekey"), node).unwrap();
+    }
+    let remove = |more: &[&str]| {
+        let args = [&["apply", "--yes", "-i", "inventory/local.yaml", "-e", "loom_state=absent"], more].concat();
+        Program::engine(args, &checkout.home(), &checkout.root()).run().expect(0);
+    };
+    remove(&["--limit", "loom-1"]);
+    assert!(!root.join("loom-1").exists());
+    assert!(root.join("loom-0/nodekey").exists(), "the key of a node outside --limit was removed");
+    remove(&[]);
+    assert!(!root.exists());
 }
 
 /// The hosts on which workers run, with their names on the bus and their sites. Sites are networks of four hosts each.

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
+use crate::cluster::{expect_refused, unreachable_inventory};
 use serde_json::{Value, json};
 use std::path::PathBuf;
 use tests::ethereum::client;
@@ -60,6 +61,7 @@ fn three_hosts_seal_one_chain() {
     let hosts = &chain.system.hosts;
     chain.write_inventory(3);
     chain.system.plan(&[], 2);
+    expect_refused(&chain.system.plan(&["--limit", "ethereum-1"], 3), "ethereum-1", "genesis of ethereum-0, ethereum-2");
     chain.system.settle(&[]);
     chain.expect_one_chain(3);
     let genesis = hosts.sh(1, "cat /var/lib/ethereum/genesis.json");
@@ -83,6 +85,14 @@ fn three_hosts_seal_one_chain() {
     hosts.sh(0, "runuser -u ethereum -- node /opt/ethereum/keys.js /var/lib/ethereum $(ls /var/lib/ethereum/data)");
     assert_eq!(hosts.sh(0, &format!("bash -c '{keys}'")), before);
     chain.system.plan(&[], 0);
+
+    // With --limit, a node keeps its peers and gets the genesis of the others. If another node cannot be read, nothing changes.
+    chain.system.plan(&["--limit", "ethereum-1"], 0);
+    hosts.sh(1, "mv /var/lib/ethereum/genesis.json /root/");
+    let unreachable = unreachable_inventory(&chain.system.checkout, "ethereum-0");
+    expect_refused(&chain.system.engine(&["plan"], "site.yaml", &["-i", &unreachable]), "ethereum-1", "genesis of ethereum-0");
+    chain.system.engine(&["apply", "--yes"], "site.yaml", &["--limit", "ethereum-1"]).expect(0);
+    assert_eq!(hosts.sh(1, "cat /var/lib/ethereum/genesis.json"), genesis);
 
     // A service that is killed comes back by itself; one that was stopped is shown, and mended.
     hosts.sh(1, "systemctl kill -s KILL ethereum");

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
+use crate::cluster::{expect_refused, unreachable_inventory};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -131,6 +132,18 @@ fn three_hosts_become_an_ensemble_with_a_cluster_on_it() {
     let start = "$(systemctl show -P ExecStart jubaclassifier-demo-9199 | sed 's/.*argv\\[\\]=//; s/ ;.*//') 2>&1";
     assert!(cluster.hosts.sh(1, &format!("! {start}")).contains("in use"));
     cluster.plan(&[], 0);
+
+    // A host that is excluded by --limit or unreachable stays in zoo.cfg and in the connection string.
+    let follower = (cluster.leader(3).unwrap() + 1) % 3;
+    let follower_name = format!("juba-{follower}");
+    cluster.hosts.sh(follower, "rm /etc/zookeeper/conf/zoo.cfg /etc/systemd/system/jubavisor.service");
+    cluster.settle(&["--limit", &follower_name]);
+    cluster.plan(&[], 0);
+    let unreachable = unreachable_inventory(&cluster.checkout, "juba-0");
+    let plan = cluster.plan(&["-i", &unreachable], 4);
+    assert!(plan.resources("juba-1").is_empty() && !plan.err.contains("failed:"), "{}{}", plan.out, plan.err);
+    let from_facts = ["--limit", "juba-1", "-e", r#"{"zookeeper_address": "{{ ansible_facts.hostname }}"}"#];
+    expect_refused(&cluster.plan(&from_facts, 3), "juba-1", "juba-0, juba-2 cannot be taken from the inventory");
 
     // The leader dies: another one is elected, the cluster goes on, and the loss is shown and mended.
     let leader = cluster.leader(3).unwrap();

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
+use crate::cluster::{expect_refused, unreachable_inventory};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::net::TcpListener;
@@ -101,6 +102,10 @@ impl Cluster {
         self.engine(&["plan", "--detailed-exitcode"], "site.yaml", &[]).expect(code)
     }
 
+    fn plan_with(&self, more: &[&str]) -> Run {
+        self.engine(&["plan", "--detailed-exitcode"], "site.yaml", more)
+    }
+
     /// Applies; then nothing is left to do.
     #[track_caller]
     fn settle(&self) {
@@ -135,6 +140,7 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     let Some(cluster) = Cluster::new(4) else { return };
     cluster.write_inventory(3, &[]);
     cluster.plan(2);
+    expect_refused(&cluster.plan_with(&["--limit", "quorum-1"]), "quorum-1", "a new cluster needs every node");
     assert!(lock(&cluster.entries).is_empty(), "a plan registered something");
     cluster.settle();
     cluster.expect_registered(&[0, 1, 2]);
@@ -152,6 +158,15 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     assert!(cluster.ask(0, "raft_addPeer", &json!([enodes[1]]))["error"]["message"].as_str().unwrap().contains("already been added"));
     cluster.plan(0);
     assert_eq!((cluster.members(2), cluster.hosts.sh(1, "cat /var/lib/quorum/data/nodekey")), (vec![1, 2, 3], key));
+
+    // With --limit or an unreachable member, a node gets the same files as in a full run.
+    let unreachable = unreachable_inventory(&cluster.checkout, "quorum-0");
+    let plan = cluster.plan_with(&["-i", &unreachable]).expect(4);
+    assert!(plan.resources("quorum-1").is_empty() && !plan.err.contains("failed:"), "{}{}", plan.out, plan.err);
+    cluster.hosts.sh(2, &format!("echo >>/var/lib/quorum/genesis.json; rm {BACKENDS}"));
+    expect_refused(&cluster.plan_with(&["-i", &unreachable]), "quorum-2", "differs between members");
+    cluster.engine(&["apply", "--yes"], "site.yaml", &["--limit", "quorum-2"]).expect(0);
+    cluster.plan(0);
 
     // A service that is killed comes back by itself; one that was stopped is shown, and mended.
     cluster.hosts.sh(2, "systemctl kill -s KILL quorum");
@@ -174,8 +189,10 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     assert_eq!(cluster.members(0), [1, 3, 4]);
     cluster.expect_blocks("0x02");
 
-    // A node joins.
+    // A node joins through members that --limit excludes. The full run then adds it to their lists of backends.
     cluster.write_inventory(4, &[]);
+    cluster.engine(&["apply", "--yes"], "site.yaml", &["--limit", "quorum-3"]).expect(0);
+    assert_eq!(cluster.members(3), [1, 3, 4, 5]);
     cluster.settle();
     assert_eq!(cluster.members(0), [1, 3, 4, 5]);
     assert_eq!(cluster.list(0), list, "the list that the cluster began with changed");
@@ -183,6 +200,10 @@ fn three_hosts_become_a_cluster_that_grows_and_shrinks() {
     assert!(own.len() == 1 && own[0].contains(&cluster.hosts.address(3)), "{own:?}");
     cluster.expect_registered(&[0, 1, 2, 3]);
     cluster.expect_blocks("0x03");
+
+    // `-e quorum_state=absent` with --limit removes one node from a cluster that continues.
+    let plan = cluster.plan_with(&["--limit", "quorum-3", "-e", "quorum_state=absent"]).expect(2);
+    assert!(plan.resources("quorum-3").iter().any(|line| line.contains("Take the node out of the cluster")), "{}", plan.out);
 
     // A node leaves.
     cluster.write_inventory(4, &[3]);

@@ -2,6 +2,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
+use crate::cluster::{expect_refused, unreachable_inventory};
 use std::time::{Duration, Instant};
 use tests::checkout::Checkout;
 use tests::hosts::SERVICES;
@@ -163,10 +164,36 @@ fn three_servers_become_a_cluster_that_survives_one() {
     cluster.plan(0, &[]);
     assert_eq!((cluster.page(1).as_str(), cluster.hosts.sh(1, keys)), ("one\nfile\n\n", kept.clone()));
 
+    // With --limit, a standby finds the primary and the swarm on the other keepers.
+    cluster.hosts.sh(1, "rm /etc/pgpool2/cluster/failover.sh");
+    let saved = cluster.checkout.path("limited.json").display().to_string();
+    let plan = cluster.plan(2, &["--limit", "swarm-1", "--out", &saved]);
+    assert_eq!(plan.resources("swarm-1").len(), 1, "{}", plan.out);
+    let password = cluster.checkout.home().join("password").display().to_string();
+    Program::engine(["apply", &saved, "--vault-password-file", &password], &cluster.checkout.home(), &cluster.checkout.root())
+        .run()
+        .expect(0);
+    cluster.engine(&["apply", "--yes"], "check.yaml", &["--limit", "swarm-1"]).expect(0);
+
+    // An unreachable standby does not stop the others. An unreachable primary does, without advice to promote a standby.
+    let plan = cluster.plan(4, &["-i", &unreachable_inventory(&cluster.checkout, "swarm-2")]);
+    assert!(plan.resources("swarm-1").is_empty() && !plan.err.contains("failed:"), "{}{}", plan.out, plan.err);
+    let plan = cluster.engine(&["plan"], "site.yaml", &["-i", &unreachable_inventory(&cluster.checkout, "swarm-0")]);
+    expect_refused(&plan, "swarm-1", "swarm-0 cannot be inspected");
+    assert!(!plan.out.contains("pg_promote") && !plan.err.contains("pg_promote"), "{}{}", plan.out, plan.err);
+
+    // A changed image archive has to reach every host in the same run.
+    std::fs::create_dir(cluster.checkout.path("changed")).unwrap();
+    std::fs::write(cluster.checkout.path("changed/app.tar.gz"), "another image").unwrap();
+    let archives = format!(r#"{{"stack_archives": {{"app:1": "{}"}}}}"#, cluster.checkout.path("changed/app.tar.gz").display());
+    let plan = cluster.plan(3, &["--limit", "swarm-0", "-e", &archives]);
+    assert!(format!("{}{}", plan.out, plan.err).contains("every host has to load it"), "{}{}", plan.out, plan.err);
+
     // The host that leads the swarm and takes the database's writes dies: the others go on, and a new one takes its place.
     cluster.hosts.replace(0).unwrap();
     cluster.hosts.sh(0, CLOSED);
     cluster.expect_written(2, "two");
+    expect_refused(&cluster.plan(3, &["--limit", "swarm-0"]), "swarm-0", "swarm-0 is not in the swarm yet");
     let plan = cluster.plan(2, &[]);
     let planned = plan.resources("swarm-0").join("\n");
     ["pg_basebackup", "swarm swarm", "/etc/fstab"].iter().for_each(|part| assert!(planned.contains(part), "no {part}: {}", plan.out));
@@ -206,6 +233,14 @@ fn hosts_without_anything_installed_are_planned() {
     let cluster = Cluster { hosts, checkout: Checkout::new() };
     std::fs::write(cluster.checkout.home().join("password"), "vault\n").unwrap();
     cluster.write_inventory(3, "");
+    // The other keepers may hold a cluster, so the first one does not start its own.
+    expect_refused(&cluster.plan(3, &["--limit", "swarm-0"]), "swarm-0", "swarm-0 is not in the swarm yet");
+    // The refusal also precedes the removal of another host.
+    let leaving = cluster.checkout.path("leaving.yaml").display().to_string();
+    std::fs::write(&leaving, "all:\n  hosts:\n    swarm-1: {cluster_state: absent}\n").unwrap();
+    cluster.hosts.sh(1, "mkdir /etc/pgpool2");
+    expect_refused(&cluster.plan(3, &["-i", &leaving, "--limit", "swarm-0,swarm-1"]), "swarm-1", "swarm-0 is not in the swarm yet");
+
     let plan = cluster.plan(2, &[]);
     let planned = plan.resources("swarm-0");
     for part in ["+ package docker.io", "+ package glusterfs-server", "+ package postgresql-15", "+ file /mnt/shared/stack/stack.yaml"] {

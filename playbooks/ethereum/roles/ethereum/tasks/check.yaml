@@ -43,7 +43,7 @@
 
 - name: Check that all nodes have the same
   assert:
-    that: ethereum_members | map('extract', hostvars, ['ethereum_blocks', 'results', item]) | map(attribute='json.result.hash') | unique | list | length == 1
+    that: ethereum_in_run | map('extract', hostvars, ['ethereum_blocks', 'results', item]) | map(attribute='json.result.hash') | unique | list | length == 1
     fail_msg: "{{ ['the nodes have different genesis files', 'the nodes are on different chains'][item] }}"
     quiet: true
   loop: [0, 1]

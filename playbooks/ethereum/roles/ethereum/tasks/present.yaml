@@ -4,6 +4,14 @@
     fail_msg: set ethereum_client to an archive of this machine; README.md tells how to make it
     quiet: true
 
+- name: List the nodes that are not in this run
+  set_fact:
+    ethereum_missing: "{{ ethereum_members | reject('in', ansible_play_hosts) | list }}"
+
+- name: Inspect the nodes that are not in this run
+  include_tasks: missing.yaml
+  when: ethereum_missing | length > 0
+
 - name: Install Node.js
   package:
     name: "{{ ethereum_nodejs }}"
@@ -113,6 +121,12 @@
     ethereum_sealer: "{{ ethereum_node.address[2:] if ethereum_signer else '' }}"
     ethereum_part:
       alloc: "{{ ethereum_alloc | combine({ethereum_node.address: {'balance': ethereum_balance}}) }}"
+
+- name: Check that no node has failed
+  assert:
+    that: ethereum_failed | length == 0
+    fail_msg: "{{ ethereum_failed | join(', ') }} failed, and the genesis and the peer list need every node. Fix the failure and apply again"
+    quiet: true
 
 - name: Merge the genesis out of what all nodes put in
   genesis:

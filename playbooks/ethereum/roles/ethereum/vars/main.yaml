@@ -9,6 +9,20 @@ ethereum_members: >-
   {{ members.append(host) }}
   {%- endfor -%}
   {{ members }}
+# Members in this run, and members that dropped out of it after it started.
+ethereum_in_run: "{{ ethereum_members | select('in', ansible_play_hosts) | list }}"
+ethereum_failed: "{{ ethereum_members | reject('in', ansible_play_hosts + ethereum_missing) | list }}"
+# Each member's settings according to the inventory. `hostvars` has no role defaults, so they are repeated here. An address that cannot
+# be evaluated without the host's facts is empty.
+ethereum_inventory: >-
+  {%- set nodes = {} -%}
+  {%- for host in ethereum_members -%}
+  {%- set node = hostvars[host] -%}
+  {%- set address = ['ethereum_address', 'private_ip', 'ansible_host', 'inventory_hostname'] | select('in', node.keys() | list) | first -%}
+  {%- set _ = nodes.update({host: {'home': node.ethereum_home | default('/var/lib/ethereum'), 'address': node[address] | default(''),
+                                   'port': node.ethereum_p2p_port | default(30303)}}) -%}
+  {%- endfor -%}
+  {{ nodes }}
 ethereum_nodes: "{{ groups['ethereum'] | map('extract', hostvars) | selectattr('ethereum_node', 'defined') | list }}"
 ethereum_peers: "{{ ethereum_nodes | map(attribute='ethereum_enode') | reject('equalto', ethereum_enode) | list }}"
 # What the chain began with, if it lives.
@@ -37,4 +51,4 @@ ethereum_config:
   londonBlock: 0
   clique: {period: "{{ ethereum_period }}", epoch: 30000}
 # The block that is compared: the newest one of all nodes when the check began.
-ethereum_settled: "{{ ethereum_members | map('extract', hostvars, ['ethereum_newest', 'json', 'result']) | map('int', base=16) | max }}"
+ethereum_settled: "{{ ethereum_in_run | map('extract', hostvars, ['ethereum_newest', 'json', 'result']) | map('int', base=16) | max }}"

@@ -27,8 +27,7 @@ jubatus_proxy_port: 9190
 jubatus_visor_port: 9198
 
 # The ensemble: `host:port,host:port`.
-jubatus_zookeeper: >-
-  {{ groups['zookeeper'] | map('extract', hostvars) | selectattr('zookeeper_client', 'defined') | map(attribute='zookeeper_client') | join(',') }}
+jubatus_zookeeper: "{{ ensemble_members | map(attribute='client') | join(',') }}"
 
 # Open these ports in the host's firewall.
 jubatus_firewall: true

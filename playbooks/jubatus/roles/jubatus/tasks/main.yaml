@@ -1,3 +1,12 @@
+- name: Check that the address of every ZooKeeper server is known
+  assert:
+    that: "'' not in jubatus_zookeeper.split(',')"
+    fail_msg: >-
+      the address of a ZooKeeper server that is not in this run cannot be taken from the inventory. Set it there without using facts,
+      or run the playbook on all hosts of the group `zookeeper`
+    quiet: true
+  when: jubatus_state != 'absent'
+
 - name: Make the node {{ jubatus_state }}
   include_tasks:
     file: "{{ 'absent' if jubatus_state == 'absent' else 'present' }}.yaml"

@@ -4,11 +4,15 @@
     name: "{{ jubatus_actors }}/nodes"
     op: list
   register: jubatus_listed
-  until: (jubatus_listed.children | default([]) | sort) == (jubatus_members | map(attribute='jubatus_nodes') | flatten | sort)
+  until: >-
+    (jubatus_listed.children | default([]) | select('match', jubatus_checked_pattern) | sort)
+    == (jubatus_members | map(attribute='jubatus_nodes') | flatten | sort)
   retries: "{{ jubatus_timeout }}"
   delay: 1
   changed_when: false
-  failed_when: (jubatus_listed.children | default([]) | sort) != (jubatus_members | map(attribute='jubatus_nodes') | flatten | sort)
+  failed_when: >-
+    (jubatus_listed.children | default([]) | select('match', jubatus_checked_pattern) | sort)
+    != (jubatus_members | map(attribute='jubatus_nodes') | flatten | sort)
 
 - name: Wait until just their supervisors and proxies are registered
   znode:
@@ -16,7 +20,9 @@
     name: "{{ item.folder }}"
     op: list
   register: jubatus_others
-  until: (jubatus_others.children | default([]) | sort) == (jubatus_members | map(attribute='jubatus_seat') | map('regex_replace', '$', '_' ~ item.port) | sort)
+  until: >-
+    (jubatus_others.children | default([]) | select('match', jubatus_checked_pattern) | sort)
+    == (jubatus_members | map(attribute='jubatus_seat') | map('regex_replace', '$', '_' ~ item.port) | sort)
   retries: "{{ jubatus_timeout }}"
   delay: 1
   changed_when: false

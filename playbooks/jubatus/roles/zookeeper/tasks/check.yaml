@@ -24,7 +24,7 @@
 - name: Check that all have the same
   assert:
     that: >-
-      groups['zookeeper'] | map('extract', hostvars) | selectattr('zookeeper_read', 'defined')
+      ansible_play_hosts | map('extract', hostvars) | selectattr('zookeeper_read', 'defined')
       | map(attribute='zookeeper_read.value') | unique | list | length == 1
     fail_msg: the servers answer differently
     quiet: true

@@ -7,10 +7,11 @@
   delay: 1
   changed_when: false
 
+# The leader may be a member that is not in this run.
 - name: Check that one server leads, and all others follow
   assert:
-    that: >-
-      groups['zookeeper'] | map('extract', hostvars) | selectattr('zookeeper_said', 'defined')
-      | map(attribute='zookeeper_said.json.server_stats.server_state') | reject('equalto', 'follower') | list | length == 1
+    that:
+      - zookeeper_modes | reject('equalto', 'follower') | list | length in ([0, 1] if zookeeper_missing else [1])
+      - ensemble_members | length == 1 or 'standalone' not in zookeeper_modes
     fail_msg: the servers do not agree on a leader
     quiet: true

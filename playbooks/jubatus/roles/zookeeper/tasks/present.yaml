@@ -1,6 +1,19 @@
 - name: Tell where the server is
   include_tasks: seat.yaml
 
+# If this host's own entry differs from the inventory, a play or role variable overrides it, and would override the others too.
+- name: Check that the inventory describes the members that are not in this run
+  assert:
+    that:
+      - ensemble_unresolved | length == 0
+      - "ensemble_inventory[inventory_hostname] | default({}) == {'server': zookeeper_server, 'client': zookeeper_client}"
+    fail_msg: >-
+      the id, address and ports of {{ zookeeper_missing | join(', ') }} cannot be taken from the inventory. Set them there without
+      using facts, or run the playbook on all hosts of the group `zookeeper`
+    quiet: true
+  any_errors_fatal: true
+  when: zookeeper_missing | length > 0
+
 - name: Install ZooKeeper
   package:
     name: "{{ zookeeper_package }}"

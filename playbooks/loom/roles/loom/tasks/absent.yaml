@@ -32,9 +32,16 @@
     state: absent
   when: not loom_local
 
+- name: Record that the node is removed
+  set_fact:
+    loom_removed: true
+
+# It holds the keys of every node, including those that are not in this run.
 - name: Remove the folder of all nodes
   file:
     path: "{{ loom_root }}"
     state: absent
   run_once: true
-  when: loom_local and loom_root is defined
+  when:
+    - loom_local and loom_root is defined
+    - groups['loom'] | map('extract', hostvars) | rejectattr('loom_removed', 'defined') | list | length == 0

@@ -4,6 +4,20 @@
     fail_msg: set either loom_binary, a file of this machine, or loom_url
     quiet: true
 
+# This is the first task that connects, so unreachable hosts leave the play here.
+- name: Check whether the node has its keys
+  stat:
+    path: "{{ loom_home }}/nodekey"
+  register: loom_nodekey_file
+
+- name: List the nodes that are not in this run
+  set_fact:
+    loom_missing: "{{ groups['loom'] | reject('in', ansible_play_hosts) | list }}"
+
+- name: Inspect the nodes that are not in this run
+  include_tasks: missing.yaml
+  when: loom_missing | length > 0
+
 - name: Create the node's user
   user:
     name: "{{ loom_user }}"
@@ -66,6 +80,12 @@
     owner: "{{ loom_owner }}"
     group: "{{ loom_owner }}"
   register: loom_contracts
+
+- name: Check that no node has failed
+  assert:
+    that: loom_failed | length == 0
+    fail_msg: "{{ loom_failed | join(', ') }} failed, and the genesis needs the validator of every node. Fix the failure and apply again"
+    quiet: true
 
 - name: Merge the chain's genesis of all nodes
   genesis:

@@ -6,7 +6,7 @@
     body: {jsonrpc: "2.0", id: 1, method: raft_removePeer, params: ["{{ item.raftId }}"]}
   loop: >-
     {{ quorum_cluster | selectattr('hostname', 'equalto', quorum_address) | selectattr('raftPort', 'equalto', quorum_raft_port) | list
-       if quorum_nodes and quorum_living | difference([inventory_hostname]) else [] }}
+       if quorum_remaining and quorum_living | difference([inventory_hostname]) else [] }}
   loop_control:
     label: "{{ item.raftId }}"
   delegate_to: "{{ quorum_gateway }}"

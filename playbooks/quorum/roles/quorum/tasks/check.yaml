@@ -6,7 +6,10 @@
     body: {jsonrpc: "2.0", id: 1, method: raft_cluster, params: []}
   register: quorum_seen
   until: >-
-    quorum_seen.json.result | default([]) | selectattr('nodeActive') | map(attribute='role') | reject('equalto', '') | length == quorum_nodes | length
+    quorum_active | length == quorum_nodes | length if quorum_in_run == quorum_nodes else quorum_address in quorum_active
+  vars:
+    quorum_active: >-
+      {{ quorum_seen.json.result | default([]) | selectattr('nodeActive') | rejectattr('role', 'equalto', '') | map(attribute='hostname') | list }}
   retries: "{{ quorum_timeout }}"
   delay: 1
   changed_when: false
@@ -54,13 +57,13 @@
       id: 1
       method: eth_getBlockByNumber
       params:
-        - "0x{{ '%x' | format(quorum_nodes | map('extract', hostvars, ['quorum_newest', 'json', 'result']) | map('int', base=16) | min) }}"
+        - "0x{{ '%x' | format(quorum_in_run | map('extract', hostvars, ['quorum_newest', 'json', 'result']) | map('int', base=16) | min) }}"
         - false
   register: quorum_block
   changed_when: false
 
 - name: Check that it is the same block
   assert:
-    that: quorum_nodes | map('extract', hostvars, ['quorum_block', 'json', 'result', 'hash']) | unique | list | length == 1
+    that: quorum_in_run | map('extract', hostvars, ['quorum_block', 'json', 'result', 'hash']) | unique | list | length == 1
     fail_msg: the nodes have different blocks
     quiet: true

@@ -39,3 +39,23 @@
 - name: Tell the others where this node is
   set_fact:
     quorum_seat: "{{ quorum_address }}:{{ quorum_rpc_port }}"
+
+- name: List the nodes that are not in this run
+  set_fact:
+    quorum_missing: "{{ groups['quorum'] | reject('in', ansible_play_hosts) | list }}"
+
+- name: Inspect the nodes that are not in this run
+  include_tasks: missing.yaml
+  when: quorum_missing | length > 0
+
+# Otherwise the others would keep counting the node as a voter.
+- name: Check that a remaining node can remove this one from the cluster
+  assert:
+    that: quorum_living | intersect(quorum_remaining) | length > 0
+    fail_msg: >-
+      none of {{ quorum_remaining | join(', ') }} answers, so {{ inventory_hostname }} cannot be removed from the cluster. Start them first
+    quiet: true
+  any_errors_fatal: true
+  when:
+    - quorum_state == 'absent' and quorum_started.stat.exists
+    - quorum_remaining | intersect(quorum_old + quorum_uninspected) | length > 0

@@ -8,10 +8,28 @@ quorum_nodes: >-
   {{ nodes.append(host) }}
   {%- endfor -%}
   {{ nodes }}
+quorum_in_run: "{{ quorum_nodes | select('in', ansible_play_hosts) | list }}"
+# Hosts that this run does not remove. `-e quorum_state=absent` also applies to hosts that are not in the run, but does not remove them.
+quorum_remaining: "{{ groups['quorum'] | select('in', quorum_nodes + quorum_missing) | list }}"
+# Of the hosts that are not in this run: those that have been members, and those that could not be inspected.
+quorum_missing_members: >-
+  {{ quorum_missing_started.results | selectattr('stat', 'defined') | selectattr('stat.exists') | map(attribute='item') | list }}
+quorum_uninspected: "{{ quorum_missing_started.results | default([]) | rejectattr('stat', 'defined') | map(attribute='item') | list }}"
+# Each node's settings according to the inventory. `hostvars` has no role defaults, so they are repeated here.
+quorum_inventory: >-
+  {%- set nodes = {} -%}
+  {%- for host in groups['quorum'] -%}
+  {%- set node = hostvars[host] -%}
+  {%- set address = node.quorum_address | default(node.private_ip) | default(node.ansible_host) | default(host) -%}
+  {%- set port = node.quorum_rpc_port | default(22000) -%}
+  {%- set _ = nodes.update({host: {'home': node.quorum_home | default('/var/lib/quorum'), 'rpc': 'http://127.0.0.1:' ~ port,
+                                   'endpoint': address ~ ':' ~ port}}) -%}
+  {%- endfor -%}
+  {{ nodes }}
 # Those that the cluster knew before this run; those of them that answer.
 quorum_old: >-
   {%- set old = [] -%}
-  {%- for host in groups['quorum'] if hostvars[host].quorum_started is defined and hostvars[host].quorum_started.stat.exists -%}
+  {%- for host in groups['quorum'] if hostvars[host].quorum_started.stat.exists | default(false) -%}
   {{ old.append(host) }}
   {%- endfor -%}
   {{ old }}
@@ -21,7 +39,7 @@ quorum_living: >-
   {{ living.append(host) }}
   {%- endfor -%}
   {{ living }}
-quorum_gateway: "{{ quorum_living | difference([inventory_hostname]) | first }}"
+quorum_gateway: "{{ (quorum_living | select('in', quorum_remaining) | list + quorum_living) | reject('equalto', inventory_hostname) | first }}"
 quorum_cluster: "{{ hostvars[quorum_gateway].quorum_members.json.result }}"
 quorum_is_new: "{{ not quorum_started.stat.exists }}"
 quorum_joins: "{{ quorum_is_new and quorum_old | length > 0 }}"
@@ -41,9 +59,11 @@ quorum_most: >-
   {{ all.append((hostvars[host]['quorum_' ~ file ~ '_file'].content | default('')) | b64decode) }}
   {%- endfor -%}
   {%- set count = namespace(best=0) -%}
-  {%- for text in all | unique if text and all | select('equalto', text) | list | length > count.best -%}
+  {%- for text in all | unique if text -%}
+  {%- if all | select('equalto', text) | list | length > count.best -%}
   {%- set count.best = all | select('equalto', text) | list | length -%}
   {%- set _ = most.update({file: text}) -%}
+  {%- endif -%}
   {%- endfor -%}
   {%- endfor -%}
   {{ most }}

@@ -8,7 +8,7 @@
 - name: Read what the others wrote
   slurp:
     src: "{{ gluster_mount }}/.check-{{ item }}"
-  loop: "{{ cluster_hosts }}"
+  loop: "{{ cluster_in_run }}"
   register: gluster_read
   until: gluster_read is success
   retries: 10
@@ -16,7 +16,7 @@
 
 - name: Check that each has the files of all
   assert:
-    that: gluster_read.results | map(attribute='content') | map('b64decode') | map('trim') | list == cluster_hosts
+    that: gluster_read.results | map(attribute='content') | map('b64decode') | map('trim') | list == gluster_read.results | map(attribute='item') | list
     fail_msg: the files differ between hosts
     quiet: true
 

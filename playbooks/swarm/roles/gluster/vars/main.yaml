@@ -2,7 +2,7 @@
 gluster_ports: [24007/tcp, 49152-60999/tcp]
 gluster_home: /var/lib/glusterd
 gluster_known: >-
-  {{ cluster_keepers | map('extract', hostvars) | selectattr('gluster_seen', 'defined') | selectattr('gluster_seen.stat.exists')
+  {{ cluster_keepers | map('extract', hostvars) | selectattr('gluster_seen.stat', 'defined') | selectattr('gluster_seen.stat.exists')
      | map(attribute='inventory_hostname') | list }}
 # One that speaks for all.
 gluster_first: "{{ (gluster_known + cluster_keepers) | first }}"

@@ -31,7 +31,7 @@
     login_port: "{{ postgres_port }}"
     query: SELECT host FROM cluster_check
   register: postgres_read
-  until: postgres_read.query_result | default([], true) | map(attribute='host') | sort == cluster_hosts | sort
+  until: cluster_in_run | difference(postgres_read.query_result | default([], true) | map(attribute='host') | list) | length == 0
   retries: "{{ cluster_timeout }}"
   delay: 1
   when: cluster_keeps

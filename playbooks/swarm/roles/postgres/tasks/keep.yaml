@@ -39,6 +39,14 @@
     mode: "0644"
   notify: Reload PostgreSQL
 
+# This precedes server.conf, because the next run takes a server with that file and without standby.signal for a primary.
+- name: Check that there is a primary to copy
+  assert:
+    that: postgres_primary in ansible_play_hosts or hostvars[postgres_primary].postgres_seat.writes
+    fail_msg: the primary {{ postgres_primary }} failed before PostgreSQL was started there. Fix the failure and apply again
+    quiet: true
+  when: inventory_hostname != postgres_primary and not postgres_standby.stat.exists
+
 - name: Write the server's settings
   template:
     src: server.conf.j2

@@ -7,7 +7,7 @@
     name: "{{ item.key }}"
     source: load
     load_path: "{{ stack_shared_dir }}/images/{{ item.value | basename }}"
-    force_source: "{{ hostvars[swarm_first].stack_copied is changed }}"
+    force_source: "{{ hostvars[swarm_first].stack_copied | default({}) is changed }}"
   loop: "{{ stack_archives | dict2items }}"
   loop_control:
     label: "{{ item.key }}"

@@ -49,4 +49,7 @@
     join_token: "{{ hostvars[swarm_first].swarm_made.swarm_facts.JoinTokens['Manager' if cluster_keeps else 'Worker'] }}"
     remote_addrs: ["{{ cluster_addresses[swarm_first] }}:{{ swarm_port }}"]
   throttle: 1
-  when: inventory_hostname != swarm_first
+  when:
+    - inventory_hostname != swarm_first
+    # The token comes from swarm_first. A host that is already in the swarm does not need it.
+    - swarm_first in ansible_play_hosts or not swarm_seen.stat.exists

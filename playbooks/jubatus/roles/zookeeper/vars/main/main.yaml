@@ -1,6 +1,11 @@
 zookeeper_admin: http://127.0.0.1:{{ zookeeper_admin_port }}/commands/srvr
 zookeeper_ports: ["{{ zookeeper_client_port }}", "{{ zookeeper_peer_port }}", "{{ zookeeper_election_port }}"]
-zookeeper_members: "{{ groups['zookeeper'] | map('extract', hostvars) | selectattr('zookeeper_server', 'defined') | list }}"
+# Members that are excluded by --limit, unreachable or failed.
+zookeeper_missing: "{{ ensemble_members | map(attribute='host') | reject('in', ansible_play_hosts) | list }}"
+# The states (leader, follower, standalone) of the servers in this run.
+zookeeper_modes: >-
+  {{ ansible_play_hosts | map('extract', hostvars) | selectattr('zookeeper_said', 'defined')
+     | map(attribute='zookeeper_said.json.server_stats.server_state') | list }}
 # What differs between families: Debian.yaml and RedHat.yaml beside this file.
 zookeeper_system: "{{ {'Debian': zookeeper_debian, 'RedHat': zookeeper_redhat}[ansible_facts.os_family] }}"
 # Where the archive is unpacked: its own folder, so that another version comes beside the old one.

@@ -11,9 +11,22 @@ cluster_addresses: >-
   {%- endfor -%}
   {{ all }}
 cluster_keeps: "{{ inventory_hostname in cluster_keepers }}"
+cluster_in_run: "{{ cluster_hosts | select('in', ansible_play_hosts) | list }}"
+# Keepers that are not in this run, and those of them that can be inspected by delegation.
+cluster_missing_keepers: "{{ cluster_keepers | select('in', cluster_missing) | list }}"
+cluster_reachable_keepers: "{{ cluster_probed.results | selectattr('ansible_facts', 'defined') | map(attribute='item') | list }}"
+cluster_unreachable_keepers: "{{ cluster_missing_keepers | reject('in', cluster_reachable_keepers) | list }}"
+# Hosts that are not in this run and whose address depends on their facts. `cluster_addresses` would fall back to another address.
+cluster_unresolved: >-
+  {%- set unresolved = [] -%}
+  {%- for host in cluster_missing if host not in cluster_reachable_keepers -%}
+  {%- set address = ['cluster_address', 'private_ip', 'ansible_host', 'inventory_hostname'] | select('in', hostvars[host].keys() | list) | first -%}
+  {%- if hostvars[host][address] is undefined -%}{%- set _ = unresolved.append(host) -%}{%- endif -%}
+  {%- endfor -%}
+  {{ unresolved }}
 postgres_replication_password: "{{ (cluster_secret ~ ' replication') | hash('sha256') }}"
 postgres_pool_password: "{{ (cluster_secret ~ ' pool') | hash('sha256') }}"
 # A manager of the swarm there is, or the one that starts it.
 swarm_first: >-
-  {{ (cluster_keepers | map('extract', hostvars) | selectattr('swarm_seen', 'defined') | selectattr('swarm_seen.stat.exists')
+  {{ (cluster_keepers | map('extract', hostvars) | selectattr('swarm_seen.stat', 'defined') | selectattr('swarm_seen.stat.exists')
       | map(attribute='inventory_hostname') | list + cluster_keepers | intersect(cluster_hosts)) | first }}

@@ -1,0 +1,24 @@
+# Finds the state of the cluster, and stops all hosts if this run cannot continue safely. Changes nothing.
+- name: See what there is
+  include_role:
+    name: "{{ cluster_part }}"
+    tasks_from: observe
+  loop: [swarm, gluster, postgres]
+  loop_control:
+    loop_var: cluster_part
+
+# These hosts are excluded by --limit, unreachable or failed. They are still members.
+- name: List the hosts that are not in this run
+  set_fact:
+    cluster_missing: "{{ groups['swarm'] | reject('in', ansible_play_hosts) | list }}"
+
+- name: Inspect the hosts that are not in this run
+  include_tasks: missing.yaml
+  when: cluster_missing | length > 0
+
+# This advice is only safe if every keeper is in the run. Otherwise the role's missing.yaml has already found a primary.
+- name: Check that there is a server to follow
+  include_role:
+    name: postgres
+    tasks_from: require_primary
+  when: cluster_missing_keepers | length == 0
