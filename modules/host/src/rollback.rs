@@ -110,14 +110,20 @@ fn armed_tokens(folder: &Path) -> Vec<PathBuf> {
 
 /// Starts a detached shell that runs the rollback script after `seconds`, unless `token` has been removed by then.
 fn count_down(folder: &Path, token: &Path, seconds: u64) -> io::Result<()> {
+    run_detached(&count_down_commands(folder, token, seconds))
+}
+
+fn count_down_commands(folder: &Path, token: &Path, seconds: u64) -> String {
     let path = |path: &Path| quoted(&path.display().to_string());
     let (home, token) = (path(folder), path(token));
     let mark = store::place(PUT_BACK).map(|mark| format!(": >{}; ", path(&mark))).unwrap_or_default();
-    let line = format!(
-        "sleep {seconds}; mv {token} {home}/begun 2>/dev/null || exit 0; {mark}sh {home}/put-back >{home}/log 2>&1; : >{home}/over"
-    );
+    format!("sleep {seconds}; mv {token} {home}/begun 2>/dev/null || exit 0; {mark}sh {home}/put-back >{home}/log 2>&1; : >{home}/over")
+}
+
+/// Runs shell commands in a process that outlives the agent and its session.
+fn run_detached(line: &str) -> io::Result<()> {
     // Where sessions end with all their processes, only a unit of its own stays.
-    let unit = ["systemd-run", "--quiet", "--collect", "--", "/bin/sh", "-c", &line];
+    let unit = ["systemd-run", "--quiet", "--collect", "--", "/bin/sh", "-c", line];
     let quiet = |program: &str| {
         let mut command = Command::new(program);
         command.current_dir("/").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
@@ -128,7 +134,7 @@ fn count_down(folder: &Path, token: &Path, seconds: u64) -> io::Result<()> {
         return Ok(());
     }
     let mut command = quiet("/bin/sh");
-    command.args(["-c", &line]);
+    command.args(["-c", line]);
     let alone = || rustix::process::setsid().map(drop).map_err(io::Error::from);
     // SAFETY: between fork and exec only async-signal-safe calls are allowed: the closure makes one plain system call.
     unsafe {

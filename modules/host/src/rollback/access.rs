@@ -27,6 +27,7 @@ use std::time::Duration;
 
 /// Seconds of silence, well over one heartbeat, after which the connection is probed. The rollback must come before ssh gives up at sixty.
 const PROBE_AFTER_SECS: u64 = 25;
+const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 /// Seconds after a firewall change from which a message of the controller proves that the change has not cut the connection.
 const SETTLE_SECS: u64 = 5;
 /// When the last guarded change was made.
@@ -297,9 +298,13 @@ pub(crate) fn stand_by(id: &str) {
     std::thread::spawn(move || {
         loop {
             std::thread::sleep(Duration::from_secs(1));
-            let is_cut = is_silent() && may_have_cut_connection(&id) && evidence::probe_is_unanswered() && is_silent();
+            // If the connection cannot be inspected, silence is the best evidence there is.
+            let is_cut = is_silent() && may_have_cut_connection(&id) && evidence::is_connection_cut().unwrap_or(true) && is_silent();
             if let Some(folder) = pending_rollback(&id).filter(|_| is_cut) {
                 return run_once(&folder);
+            }
+            if is_silent() {
+                std::thread::sleep(PROBE_INTERVAL);
             }
         }
     });
@@ -331,16 +336,17 @@ pub fn left() {
     for lockout in Lockout::ALL {
         let id = lockout.rollback_id(id);
         let Some(folder) = pending_rollback(&id).filter(|folder| !folder.join("begun").exists()) else { continue };
-        let is_locked_out = match lockout {
-            // sshd closes a stalled connection itself if `ClientAliveInterval` is short.
-            Lockout::ConnectionCut => may_have_cut_connection(&id) && evidence::is_connection_stalled() == Some(true),
-            Lockout::SshServerDown => evidence::is_ssh_server_down(),
+        let check = match lockout {
+            // A session can end although it is cut: only replies may be blocked, or sshd may have timed it out.
+            Lockout::ConnectionCut => evidence::exit_unless_connection_cut().filter(|_| may_have_cut_connection(&id)),
+            Lockout::SshServerDown => evidence::is_ssh_server_down().then(String::new),
         };
+        let Some(check) = check else { continue };
+        // The token must not exist before there is evidence: a run over an older connection would act on it at once.
         let token = folder.join("left");
-        if is_locked_out && File::create(&token).is_ok() {
-            // There is no controller left to report a failure to.
-            let _ = super::count_down(&folder, &token, CANCEL_WITHIN_SECS);
-        }
+        let arm = format!("{check}: >{} || exit 0; ", quoted(&token.display().to_string()));
+        // There is no controller left to report a failure to.
+        let _ = super::run_detached(&(arm + &super::count_down_commands(&folder, &token, CANCEL_WITHIN_SECS)));
     }
 }
 

@@ -6,7 +6,7 @@
 
 use super::before::{Put, Turn};
 use super::deciding::{is_network_path, is_network_unit, is_ssh_server_path, is_ssh_server_unit};
-use super::login::ssh_connection;
+use super::login::{SshConnection, ssh_connection};
 use super::login_state::listens;
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -51,35 +51,62 @@ impl Lockout {
     }
 }
 
-/// Sends a byte over the SSH connection and returns true if the peer does not acknowledge it. The kernel of a controller that is only
-/// suspended or killed still acknowledges. If the connection cannot be inspected, it counts as cut.
-pub(super) fn probe_is_unanswered() -> bool {
-    // sshd forwards standard error, where the controller ignores empty lines. If that is closed, so is the session.
-    let _ = std::io::stderr().write_all(b"\n");
-    std::thread::sleep(GRACE_PERIOD);
-    is_connection_stalled().unwrap_or(true)
+/// The state of a TCP connection's outgoing data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Delivery {
+    Acknowledged,
+    /// Recently sent, or waiting for a peer that responds but does not read.
+    Pending,
+    /// The kernel has retried without a response.
+    Stalled,
 }
 
-/// Returns true if the kernel keeps retransmitting on the SSH connection, or `None` if it does not list the connection.
-pub(super) fn is_connection_stalled() -> Option<bool> {
+/// Sends a byte over the SSH connection and returns true if the peer does not respond within `GRACE_PERIOD`. The kernel of a controller
+/// that is only suspended or killed still responds. Returns `None` if the kernel does not list the connection.
+pub(super) fn is_connection_cut() -> Option<bool> {
     let connection = ssh_connection()?;
-    // A kernel without IPv6 lacks the second table.
-    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|table| std::fs::read_to_string(table).unwrap_or_default());
-    is_stalled_in(&tables.concat(), connection.server_port, connection.client_port)
+    // sshd forwards standard error, where the controller ignores empty lines. If that is closed, the session has ended anyway.
+    let _ = std::io::stderr().write_all(b"\n");
+    let (start, mut has_stalled) = (Instant::now(), false);
+    while start.elapsed() < GRACE_PERIOD {
+        std::thread::sleep(POLL_INTERVAL);
+        // A kernel without IPv6 lacks the second table.
+        let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|table| std::fs::read_to_string(table).unwrap_or_default());
+        match delivery_in(&tables.concat(), connection.server_port, connection.client_port)? {
+            Delivery::Acknowledged => return Some(false),
+            // Any incoming packet resets the kernel's count of probes, so a stalled connection may look pending at times.
+            delivery => has_stalled |= delivery == Delivery::Stalled,
+        }
+    }
+    Some(has_stalled)
+}
+
+/// Returns shell commands that exit unless the connection is cut, for a session that is ending. sshd forwards no probe then, but it sends
+/// the exit status once this process is gone. The commands check that those packets stay unacknowledged, like `delivery_in`.
+pub(super) fn exit_unless_connection_cut() -> Option<String> {
+    let SshConnection { client_port, server_port } = ssh_connection()?;
+    let (hex, nonzero) = ("[0-9A-F]*", "0*[1-9A-F]");
+    let stalled = format!(":{server_port:04X} {hex}:{client_port:04X} .. {nonzero}{hex}:{hex} (04:|..:{hex} {nonzero})");
+    let (agent, seconds) = (std::process::id(), GRACE_PERIOD.as_secs());
+    Some(format!(
+        "while [ -e /proc/{agent} ]; do sleep 1; done; sleep 1; {}",
+        format!("sleep 1; grep -qsE '{stalled}' /proc/net/tcp /proc/net/tcp6 || exit 0; ").repeat(seconds as usize)
+    ))
 }
 
 /// Looks a connection up in the format of `/proc/net/tcp` (proc_net(5)).
-fn is_stalled_in(table: &str, local_port: u16, remote_port: u16) -> Option<bool> {
+fn delivery_in(table: &str, local_port: u16, remote_port: u16) -> Option<Delivery> {
     let (local, remote) = (format!(":{local_port:04X}"), format!(":{remote_port:04X}"));
-    let is_positive = |number: &str| number.bytes().any(|digit| digit != b'0');
-    let is_stalled = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+    let is_zero = |number: &str| number.bytes().all(|digit| digit == b'0');
+    let of_line = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
         [_, from, to, _, queues, _, retransmits, _, probes, ..] if from.ends_with(&local) && to.ends_with(&remote) => {
             // Packets that the host's own firewall drops are counted as unanswered probes, not as retransmits.
-            Some(is_positive(queues.split(':').next()?) && (is_positive(retransmits) || is_positive(probes)))
+            let unacknowledged = if is_zero(retransmits) && is_zero(probes) { Delivery::Pending } else { Delivery::Stalled };
+            Some(if is_zero(queues.split(':').next()?) { Delivery::Acknowledged } else { unacknowledged })
         }
         _ => None,
     };
-    table.lines().filter_map(is_stalled).reduce(|one, other| one && other)
+    table.lines().filter_map(of_line).min()
 }
 
 /// Returns true if nothing listens on the port of this connection, or on any port that sshd is configured for, for `GRACE_PERIOD`. A host
@@ -112,16 +139,16 @@ mod tests {
     #[test]
     fn only_unacknowledged_data_counts_as_stalled() {
         for (columns, expected) in [
-            ("00000000:00000000 02:000AFB3A 00000000 0 0", false),
+            ("00000000:00000000 02:000AFB3A 00000000 0 0", Delivery::Acknowledged),
             // Just sent, and a receiver that acknowledges probes but does not read.
-            ("00000024:00000000 01:00000014 00000000 0 0", false),
-            ("0001F000:00000000 04:00000120 00000000 0 0", false),
-            ("00000024:00000000 01:00000290 00000005 0 0", true),
-            ("00000024:00000000 04:00000290 00000000 0 1", true),
+            ("00000024:00000000 01:00000014 00000000 0 0", Delivery::Pending),
+            ("0001F000:00000000 04:00000120 00000000 0 0", Delivery::Pending),
+            ("00000024:00000000 01:00000290 00000005 0 0", Delivery::Stalled),
+            ("00000024:00000000 04:00000290 00000000 0 1", Delivery::Stalled),
         ] {
             let table = format!("sl local_address rem_address st\n1: 0B00630A:0016 0100630A:C350 01 {columns} 4711 4");
-            assert_eq!(is_stalled_in(&table, 22, 50_000), Some(expected), "{columns}");
-            assert_eq!(is_stalled_in(&table, 22, 50_001), None);
+            assert_eq!(delivery_in(&table, 22, 50_000), Some(expected), "{columns}");
+            assert_eq!(delivery_in(&table, 22, 50_001), None);
         }
     }
 
