@@ -24,6 +24,8 @@ mod bad_input;
 mod check;
 #[path = "reading/clouds.rs"]
 mod clouds;
+#[path = "reading/config_file.rs"]
+mod config_file;
 #[path = "reading/language.rs"]
 mod language;
 #[path = "reading/limits.rs"]
@@ -36,6 +38,8 @@ mod registries;
 mod settings;
 #[path = "reading/trust.rs"]
 mod trust;
+#[path = "reading/variable_files.rs"]
+mod variable_files;
 #[path = "reading/vault.rs"]
 mod vault;
 #[path = "reading/vsphere.rs"]
@@ -60,6 +64,8 @@ mod target;
 #[path = "planning/waves.rs"]
 mod waves;
 
+#[path = "applying/binary_data.rs"]
+mod binary_data;
 #[path = "applying/crowd.rs"]
 mod crowd;
 #[path = "applying/familiar.rs"]
@@ -76,10 +82,14 @@ mod projects;
 mod report;
 #[path = "applying/resume.rs"]
 mod resume;
+#[path = "applying/role_calls.rs"]
+mod role_calls;
 #[path = "applying/run_task.rs"]
 mod run_task;
 #[path = "applying/ssh.rs"]
 mod ssh;
+#[path = "applying/tags.rs"]
+mod tags;
 #[path = "applying/trial.rs"]
 mod trial;
 

@@ -25,9 +25,13 @@ pub fn built(name: &str) -> PathBuf {
     newest.unwrap_or_else(|| panic!("`{name}` is not built: run tests/run, or cargo build --profile quick --workspace first"))
 }
 
-/// The full agent and the core agent beside the program.
+/// The full agent and the core agent beside the program; none if it embeds them.
 pub fn agents() -> Vec<PathBuf> {
-    ["engine-agent", "engine-core-agent"].map(|name| built("engine").with_file_name(name)).to_vec()
+    ["engine-agent", "engine-core-agent"]
+        .map(|name| built("engine").with_file_name(name))
+        .into_iter()
+        .filter(|agent| agent.exists())
+        .collect()
 }
 
 /// A program about to run, in an environment of its own: no colours, no configuration, `home` as its home.

@@ -3,6 +3,7 @@
 
 mod bench;
 mod readme;
+mod terminal;
 mod turns;
 
 #[path = "clusters/cluster.rs"]
@@ -30,6 +31,8 @@ mod vagrant;
 
 #[path = "hosts/access.rs"]
 mod access;
+#[path = "hosts/agent_delivery.rs"]
+mod agent_delivery;
 #[path = "hosts/bus.rs"]
 mod bus;
 #[path = "hosts/connections.rs"]
@@ -44,6 +47,8 @@ mod disks;
 mod guard;
 #[path = "hosts/hosts.rs"]
 mod hosts;
+#[path = "hosts/revocation.rs"]
+mod revocation;
 #[path = "hosts/services.rs"]
 mod services;
 #[path = "hosts/sessions.rs"]

@@ -35,7 +35,6 @@ impl Desk {
         let mut copy = Command::new("sh");
         copy.args(["-c", script, "copy"]).arg(repository()).arg(hosts.root(0));
         copy.args(["engine", "loom", "geth", "bootnode", "jubatus"].map(built));
-        // After the program, which takes only agents that are newer. Without them, all of it goes to each machine.
         copy.args(agents());
         assert!(copy.status().unwrap().success());
         hosts.feed_image(0, of, image).unwrap();

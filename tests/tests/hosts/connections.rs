@@ -201,7 +201,7 @@ fn a_file_tree_and_a_container_are_hosts_too() {
 }
 
 /// What systemd needs to let an agent answer at a socket.
-const SOCKET: &str = "printf '[Socket]\\nListenStream=/srv/agent.sock\\nAccept=yes\\n' >/etc/systemd/system/agent.socket
+pub(crate) const SOCKET: &str = "printf '[Socket]\\nListenStream=/srv/agent.sock\\nAccept=yes\\n' >/etc/systemd/system/agent.socket
 printf '[Service]\\nExecStart=/srv/engine agent\\nStandardInput=socket\\nStandardError=journal\\n' >/etc/systemd/system/agent@.service
 systemctl daemon-reload && systemctl start agent.socket";
 

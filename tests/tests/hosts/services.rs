@@ -126,3 +126,31 @@ fn systemd_is_asked_over_the_system_bus_which_is_not_started_for_that() {
     site.apply(&[]);
     assert_eq!(hosts.sh(0, "systemctl is-active app dbus.service || :").split_whitespace().collect::<Vec<_>>(), ["active", "inactive"]);
 }
+
+const MASK: &str = r#"
+- hosts: all
+  gather_facts: false
+  tasks:
+    - systemd: {name: ctrl-alt-del.target, masked: "{{ masked }}"}
+    - systemd: {name: nickname, masked: "{{ masked }}", state: "{{ 'stopped' if masked | bool else 'started' }}"}
+"#;
+
+#[test]
+fn a_mask_applies_to_the_alias_and_not_to_its_target() {
+    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    hosts.sh(
+        0,
+        r"cd /lib/systemd/system; printf '[Service]\nExecStart=/bin/sleep infinity\n' >app.service; ln -s app.service nickname.service",
+    );
+    hosts.sh(0, "systemctl daemon-reload && systemctl start app");
+    let site = Site::new(&hosts, MASK);
+    let state = || {
+        hosts.sh(0, "find /etc/systemd/system -maxdepth 1 -lname /dev/null -newer /lib/systemd/system/app.service -printf '%f\\n' | sort; systemctl is-active app; true")
+    };
+    for (masked, expected) in [("masked=true", "ctrl-alt-del.target\nnickname.service\ninactive\n"), ("masked=false", "active\n")] {
+        site.apply(&["-e", masked]);
+        assert_eq!(state(), expected);
+        let again = site.apply(&["-e", masked]);
+        assert!(again.contains("no changes"), "{again}");
+    }
+}

@@ -3,6 +3,7 @@
 mod ansible_output;
 mod cache;
 mod contexts;
+mod exact_values;
 mod networks;
 mod secrets;
 

@@ -100,23 +100,27 @@ impl Batch {
         let mut by_name: Option<(usize, _)> = None;
         // Listening handlers without a name all run.
         let mut listening: Vec<(Option<String>, usize, _)> = Vec::new();
+        // Consecutive handlers of one role or block form a group. A later group overrides an earlier one; within a group, the first wins.
+        let (mut group, mut previous_parent) = (0, None);
         for (number, handler) in handlers.iter().enumerate() {
             let Some(task) = handler.step.task() else { continue };
             let role = handler.step.context.role.as_ref();
+            let parent = (role.map(Arc::as_ptr), handler.step.context.sections.last().map(|section| section.block));
+            group += usize::from(previous_parent.replace(parent) != Some(parent));
             let said = |own: &str| {
                 let full = |role: &str| name.strip_prefix(role).and_then(|rest| rest.strip_prefix(" : ")) == Some(own);
                 own == name || role.is_some_and(|r| full(&r.name) || full(short_name(&r.name)))
             };
-            let (own, owner) = (self.own_name(run, task, &handler.step), role.map(Arc::as_ptr));
-            if own.as_ref().is_some_and(|own| said(own)) && by_name.is_none_or(|(_, other)| other != owner) {
-                by_name = Some((number, owner));
+            let own = self.own_name(run, task, &handler.step);
+            if own.as_ref().is_some_and(|own| said(own)) && by_name.is_none_or(|(_, other)| other != group) {
+                by_name = Some((number, group));
             }
             let topics = task.listen.iter().flat_map(|node| node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec));
             if topics.filter_map(|topic| topic.as_str().map(str::to_string)).any(|topic| said(&topic)) {
                 match listening.iter_mut().find(|(name, ..)| own.is_some() && *name == own) {
-                    Some((_, _, other)) if *other == owner => {}
-                    Some(same) => *same = (own, number, owner),
-                    None => listening.push((own, number, owner)),
+                    Some((_, _, other)) if *other == group => {}
+                    Some(same) => *same = (own, number, group),
+                    None => listening.push((own, number, group)),
                 }
             }
         }

@@ -1,0 +1,47 @@
+//! A project in a temporary directory, and runs of `engine` in it.
+
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+pub(crate) struct Project(tempfile::TempDir);
+
+impl Project {
+    /// Creates a project from pairs of a relative path and its content.
+    pub(crate) fn new(files: &[(&str, &str)]) -> Project {
+        let project = Project(tempfile::tempdir().unwrap());
+        files.iter().for_each(|(name, content)| project.write(name, content));
+        project
+    }
+
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    pub(crate) fn write(&self, name: &str, content: impl AsRef<[u8]>) {
+        std::fs::create_dir_all(self.path(name).parent().unwrap()).unwrap();
+        std::fs::write(self.path(name), content).unwrap();
+    }
+
+    /// Returns the lines of a file, or none if it does not exist.
+    pub(crate) fn lines(&self, name: &str) -> Vec<String> {
+        std::fs::read_to_string(self.path(name)).unwrap_or_default().lines().map(str::to_owned).collect()
+    }
+
+    /// Runs `engine` with space-separated arguments, asserts its exit code, and returns its standard error and output.
+    #[track_caller]
+    pub(crate) fn run(&self, code: i32, arguments: &str) -> String {
+        self.run_with(code, arguments, &[])
+    }
+
+    /// Like `run`, with additional environment variables.
+    #[track_caller]
+    pub(crate) fn run_with(&self, code: i32, arguments: &str, environment: &[(&str, &str)]) -> String {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
+        command.args(arguments.split(' ')).current_dir(self.0.path()).stdin(Stdio::null()).env_clear().envs(environment.iter().copied());
+        command.env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", self.0.path()).env("XDG_STATE_HOME", self.path(".state"));
+        let output = command.output().unwrap();
+        let text = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
+        assert_eq!(output.status.code(), Some(code), "engine {arguments}\n{text}");
+        text
+    }
+}

@@ -1,0 +1,89 @@
+//! Output in a colour terminal contains no escape sequence that was printed as text, and none that the program should not emit.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use regex::Regex;
+use std::path::Path;
+use std::sync::LazyLock;
+use tests::Program;
+use tests::program::built;
+
+/// Colours and styles, and the cursor movements of the progress display.
+static EXPECTED_SEQUENCE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\x1b\[(?:[0-9;]*m|[0-9]*[ABK])").unwrap());
+/// Any other control character, an escaped one, or the rest of a colour code.
+static STRAY: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f]|\\u\{[0-9a-f]+\}|\\x1b|\[[0-9;]+m").unwrap());
+
+const ANSIBLE_COMMANDS: [&str; 9] = [
+    "ansible",
+    "ansible-config",
+    "ansible-console",
+    "ansible-doc",
+    "ansible-galaxy",
+    "ansible-inventory",
+    "ansible-playbook",
+    "ansible-pull",
+    "ansible-vault",
+];
+
+fn directory_with_programs() -> tempfile::TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    for name in ANSIBLE_COMMANDS.into_iter().chain(["engine"]) {
+        std::os::unix::fs::symlink(built("engine"), directory.path().join(name)).unwrap();
+    }
+    directory
+}
+
+/// Runs a command in a pseudo-terminal in which `typed` is entered. Checks its exit code and escape sequences, and returns the plain text.
+#[track_caller]
+fn in_terminal(directory: &Path, code: i32, command: &str, typed: &str) -> String {
+    let script = r#"printf %s "$1" | script -qec "stty cols 100 rows 50; ./$0" /dev/null"#;
+    let program = Program::new("sh", ["-c", script, command, typed], directory, directory);
+    let program = program.with("NO_COLOR", "").with("TERM", "xterm-256color").with("XDG_STATE_HOME", directory.join("state"));
+    let output = program.run().expect(code).out;
+    assert!(EXPECTED_SEQUENCE.is_match(&output), "`{command}` printed no colours:\n{output}");
+    let plain = EXPECTED_SEQUENCE.replace_all(&output, "").replace('\r', "");
+    assert_eq!(STRAY.find(&plain).map(|stray| stray.as_str()), None, "`{command}` printed:\n{plain}");
+    plain
+}
+
+#[test]
+fn the_help_of_every_command_is_clean() {
+    let directory = directory_with_programs();
+    let mut pending: Vec<String> = ANSIBLE_COMMANDS.into_iter().chain(["engine"]).map(str::to_owned).collect();
+    let mut checked = Vec::new();
+    while let Some(command) = pending.pop() {
+        let help = in_terminal(directory.path(), 0, &format!("{command} --help"), "");
+        assert!(help.contains("Usage: "), "{command}: {help}");
+        let listed = help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
+        let names = listed.filter_map(|line| line.strip_prefix("  ")?.split(' ').next()).filter(|name| !["", "help"].contains(name));
+        pending.extend(names.map(|name| format!("{command} {name}")));
+        checked.push(command);
+    }
+    assert!(checked.iter().any(|command| command == "engine galaxy collection install"), "{checked:?}");
+}
+
+#[test]
+fn errors_plans_and_applies_are_clean() {
+    let directory = directory_with_programs();
+    let site = "- hosts: localhost
+  tasks:
+    - {name: Write a file, copy: {dest: greeting, content: \"hello\\nworld\\n\"}, tags: files}
+    - {name: Wait, command: sleep 1}
+    - {name: Fail, fail: , ignore_errors: true}";
+    for (name, content) in [("site.yaml", site), ("greeting", "hello\nthere\n"), ("broken.yaml", "- hosts: all\n  taks: []")] {
+        std::fs::write(directory.path().join(name), content).unwrap();
+    }
+    for (code, command, typed, expected) in [
+        (1, "engine", "", "Usage: engine"),
+        (1, "engine aply", "", "'apply'"),
+        (1, "engine plan --format mardown", "", "'markdown'"),
+        (1, "engine plan broken.yaml", "", "has no keyword `taks`"),
+        (0, "engine plan --skip-tags fils", "", "+world"),
+        (0, "engine apply", "yes\n", "2 changed"),
+        (0, "ansible-playbook site.yaml", "", "PLAY RECAP"),
+    ] {
+        let output = in_terminal(directory.path(), code, command, typed);
+        assert!(output.contains(expected), "`{command}` printed:\n{output}");
+    }
+}
