@@ -35,9 +35,11 @@ impl UnreadableVars {
 }
 
 impl PlaybookVars {
-    /// Reads the variables beside a playbook, and returns the errors in single files separately.
+    /// Reads the variables beside a playbook, and returns the errors in single files separately. Every host needs the group `all`, so an
+    /// error there is not deferred.
     pub(crate) fn read_deferring(playbook_dir: &Path, vault: &Arc<Vault>) -> Result<(PlaybookVars, UnreadableVars)> {
-        Ok(Folders::beside(playbook_dir, vault)?.all())
+        let (vars, mut unreadable) = Folders::beside(playbook_dir, vault)?.all();
+        unreadable.groups.shift_remove("all").map_or(Ok((vars, unreadable)), |error| Err(Box::new(error)))
     }
 }
 

@@ -329,7 +329,7 @@ mod tests {
         let output = Output { stdout: b"a\nb\r\n\n".to_vec(), stderr: b"\xff".to_vec(), ..Output::default() };
         let returns = texts(&output, true);
         assert_eq!(returns.get("stdout"), Some(&Value::str("a\nb")));
-        assert_eq!(returns.get("stderr"), Some(&Value::str("\u{fffd}")));
+        assert_eq!(returns.get("stderr"), Some(&Value::from(encoding::lossless(b"\xff"))));
         assert_eq!(texts(&output, false).get("stdout"), Some(&Value::str("a\nb\r\n\n")));
         assert_eq!(delta(std::time::Duration::from_millis(61_500)), "0:01:01.500000");
     }

@@ -59,7 +59,9 @@ impl<'a> Apply<'a> {
     }
 
     fn wait_until_reachable(&self) {
-        assert!(soon(|| self.hosts.run(self.index, "true").unwrap().status.success().then_some(())).is_some(), "{}", self.log());
+        // A shared connection outlives sshd's listener, so getting in is not enough.
+        let is_reachable = || self.hosts.run(self.index, "systemctl is-active ssh").unwrap().status.success();
+        assert!(soon(|| is_reachable().then_some(())).is_some(), "{}", self.log());
     }
 }
 
@@ -123,6 +125,7 @@ fn a_real_lockout_is_rolled_back_when_the_controller_is_ended() {
         apply.assert_credentials_revoked();
     }
     let folder = hosts.folder().join("controller-2");
-    let plan = tests::Program::engine(["plan", "-i", "hosts.yaml"], &folder, &folder).run().expect(0);
-    assert!(plan.err.contains("rolled back: file /etc/ssh/sshd_config.d/typo.conf"), "{}", plan.err);
+    let plan = || tests::Program::engine(["plan", "-i", "hosts.yaml"], &folder, &folder).run().expect(0).err;
+    let is_reported = soon(|| plan().contains("rolled back: file /etc/ssh/sshd_config.d/typo.conf").then_some(())).is_some();
+    assert!(is_reported, "{}", plan());
 }
