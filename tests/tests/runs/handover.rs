@@ -144,6 +144,7 @@ fn the_lock_and_the_way_back_in_outlast_a_handover() {
     desk.begin(
         "
     - copy: {dest: /etc/ssh/sshd_config.d/who.conf, content: AllowUsers nobody}
+    - systemd: {name: ssh, state: stopped}
     - find: {paths: /srv}
     - shell: touch /srv/begun; sleep 600",
     );
@@ -156,5 +157,6 @@ fn the_lock_and_the_way_back_in_outlast_a_handover() {
     assert!(second.code != 0 && second.err.contains("is still being changed"), "{}", second.err);
     apply.kill().unwrap();
     apply.wait().unwrap();
-    desk.wait_for("test ! -e /etc/ssh/sshd_config.d/who.conf");
+    // The full agent finds sshd down, and undoes what the core agent changed.
+    desk.wait_for("test ! -e /etc/ssh/sshd_config.d/who.conf && systemctl is-active ssh");
 }
