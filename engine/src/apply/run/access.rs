@@ -112,7 +112,7 @@ impl Run {
     }
 
     /// If the error means a lost connection during apply, starts a login check of that host in the background; a new login cancels a rollback
-    /// that the host may have scheduled. The run may go on for hours elsewhere, so this does not wait for its end.
+    /// that the host may have scheduled. The run may continue for hours elsewhere, so this does not wait for its end.
     pub(crate) fn check_lost(self: &Arc<Self>, host: &str, error: &Diagnostic) {
         if !self.live || error.kind != Kind::Unreachable {
             return;

@@ -157,7 +157,7 @@ fn core_name(machine: &Machine) -> String {
 /// Returns true if `agent` was built from the same sources as this program. A file that another user could have planted is not run.
 fn is_same_build(agent: &Path) -> bool {
     let owner = |path: &Path| path.metadata().map(|metadata| metadata.uid()).ok();
-    // Whoever owns the program could have replaced that as well.
+    // The program's owner is trusted, since that user could replace the program itself.
     let is_trusted = owner(agent) == owner(Path::new("/proc/self/exe")) || language::files::trust::doubt(agent).is_none();
     let build_id = || Command::new(agent).arg("--build-id").stdin(Stdio::null()).output();
     agent.is_absolute() && is_trusted && build_id().is_ok_and(|output| output.stdout.trim_ascii() == AGENT_BUILD_ID.as_bytes())
