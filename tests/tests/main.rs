@@ -60,6 +60,8 @@ mod systems;
 mod bus_faults;
 #[path = "runs/canary.rs"]
 mod canary;
+#[path = "runs/contract.rs"]
+mod contract;
 #[path = "runs/fresh.rs"]
 mod fresh;
 #[path = "runs/handover.rs"]

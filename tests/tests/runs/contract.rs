@@ -1,0 +1,278 @@
+//! The module contract on real hosts: a saved plan lists every change and applies, and a second apply changes nothing.
+//!
+//! Each test runs the playbook `tests/contract/GROUP.yaml`, after `tests/contract/setup/GROUP.yaml` if that exists. Every task needs a
+//! unique name and must change something, unless its module is read-only. A task that reports a change on every run needs the tag
+//! `not_idempotent`. Modules that cannot run on a test host are listed in `tests/contract/not-covered.yaml`.
+//!
+//! Each distinct package list builds an image layer, so reuse the list of another test if possible.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use modules::module::{Foresight, Module};
+use modules::registry::{MODULES, find};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use tests::hosts::SERVICES;
+use tests::{Hosts, Program, Run, program};
+
+/// The name of the only host in each inventory.
+const HOST: &str = "node-0";
+const NOT_COVERED_FILE: &str = "not-covered.yaml";
+const NOT_IDEMPOTENT_TAG: &str = "not_idempotent";
+
+/// A task of a contract playbook.
+struct Task {
+    name: String,
+    module: &'static Module,
+    idempotent: bool,
+}
+
+fn contract_dir() -> PathBuf {
+    program::repository().join("tests/contract")
+}
+
+fn read_yaml(path: &Path) -> Value {
+    let text = std::fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    serde_yaml::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
+}
+
+/// Iterates over the tasks of a list of plays, from a playbook or from a saved plan.
+fn tasks_of(plays: &Value) -> impl Iterator<Item = &Value> {
+    plays.as_array().unwrap().iter().flat_map(|play| play["tasks"].as_array().unwrap())
+}
+
+/// Returns the module that a task's key names. Modules in the `library` directory run through `foreign`.
+fn find_module(key: &str) -> Option<&'static Module> {
+    if contract_dir().join("library").join(key).exists() { find("foreign") } else { find(key) }
+}
+
+fn read_tasks(group: &str) -> Vec<Task> {
+    let playbook = read_yaml(&contract_dir().join(format!("{group}.yaml")));
+    let mut tasks: Vec<Task> = Vec::new();
+    for task in tasks_of(&playbook) {
+        let name = task["name"].as_str().unwrap_or_else(|| panic!("{group}.yaml: a task has no name: {task}"));
+        assert!(tasks.iter().all(|other| other.name != name), "{group}.yaml: two tasks are named `{name}`");
+        let module = task.as_object().unwrap().keys().find_map(|key| find_module(key));
+        let module = module.unwrap_or_else(|| panic!("{group}.yaml: `{name}` uses no module of the registry"));
+        let idempotent = !task["tags"].as_array().into_iter().flatten().any(|tag| tag == NOT_IDEMPOTENT_TAG);
+        tasks.push(Task { name: name.to_owned(), module, idempotent });
+    }
+    tasks
+}
+
+/// Returns a task's final status from the output of `engine apply --verbose`, which has lines such as `changed  node-0  NAME  0.1s`.
+fn reported_status<'a>(run: &'a Run, task: &Task) -> Option<&'a str> {
+    let host_and_name = format!("  {HOST}  {}  ", task.name);
+    run.err.lines().rev().find_map(|line| line.split_once(&host_and_name)).map(|(status, _)| status.trim())
+}
+
+/// Checks the contract for one group's playbook.
+fn check_contract(group: &str, inventory: &str) {
+    let (dir, home) = (contract_dir(), tempfile::tempdir().unwrap());
+    let inventory_path = home.path().join("hosts.yaml").display().to_string();
+    let plan_path = home.path().join("plan.json").display().to_string();
+    std::fs::write(&inventory_path, inventory).unwrap();
+    let engine = |args: &[&str]| Program::engine(args, home.path(), &dir).run();
+
+    let setup = format!("setup/{group}.yaml");
+    if dir.join(&setup).exists() {
+        engine(&["apply", "--yes", "-i", &inventory_path, &setup]).expect(0);
+    }
+    let playbook = format!("{group}.yaml");
+    let plan_run = engine(&["plan", "-i", &inventory_path, &playbook, "--out", &plan_path]).expect(0);
+    let plan: Value = serde_json::from_str(&std::fs::read_to_string(&plan_path).unwrap()).unwrap();
+    // This fails if a task makes a change that the plan does not list.
+    let first_apply = engine(&["apply", "--yes", "--verbose", &plan_path]).expect(0);
+    let second_apply = engine(&["apply", "--yes", "--verbose", "-i", &inventory_path, &playbook]).expect(0);
+
+    let mut violations = Vec::new();
+    for task in read_tasks(group) {
+        let mut report = |problem: String| violations.push(format!("`{}` ({}): {problem}", task.name, task.module.name));
+        let read_only = task.module.foresight == Foresight::Reads;
+
+        let entry = tasks_of(&plan["plays"]).find(|entry| entry["name"] == task.name.as_str());
+        let planned = entry.and_then(|entry| entry["hosts"][HOST]["changed"].as_str());
+        if !read_only && !matches!(planned, Some("yes" | "unknown")) {
+            report("the plan lists no change".to_owned());
+        }
+
+        let expected = if !read_only || !task.idempotent || planned == Some("yes") { "changed" } else { "ok" };
+        let status = reported_status(&first_apply, &task);
+        if status != Some(expected) {
+            report(format!("applying the saved plan reported {status:?}, expected {expected}"));
+        }
+
+        // `script` is skipped if the path in `creates` exists.
+        let expected: &[&str] = if task.idempotent { &["ok", "skipped"] } else { &["changed"] };
+        let status = reported_status(&second_apply, &task);
+        if !status.is_some_and(|status| expected.contains(&status)) {
+            report(format!("the second apply reported {status:?}, expected {}", expected.join(" or ")));
+        }
+    }
+    assert!(
+        violations.is_empty(),
+        "{}\n--- plan\n{}\n--- first apply\n{}\n--- second apply\n{}",
+        violations.join("\n"),
+        plan_run.out,
+        first_apply.err,
+        second_apply.err
+    );
+}
+
+fn check_on_test_host(group: &str, packages: &[&str]) {
+    let Some(hosts) = Hosts::for_case(1, packages) else { return };
+    check_contract(group, &hosts.inventory("root"));
+}
+
+fn full_name(module: &Module) -> String {
+    format!("{}.{}", module.collection, module.name)
+}
+
+#[test]
+fn every_module_is_covered_or_listed() {
+    let mut covered = BTreeSet::new();
+    for entry in std::fs::read_dir(contract_dir()).unwrap() {
+        let file_name = entry.unwrap().file_name().into_string().unwrap();
+        let Some(group) = file_name.strip_suffix(".yaml").filter(|_| file_name != NOT_COVERED_FILE) else { continue };
+        assert!(include_str!("contract.rs").contains(&format!("#[test]\nfn {group}()")), "no test runs {file_name}");
+        covered.extend(read_tasks(group).iter().map(|task| full_name(task.module)));
+    }
+
+    let reasons: BTreeMap<String, String> = serde_json::from_value(read_yaml(&contract_dir().join(NOT_COVERED_FILE))).unwrap();
+    let mut listed = BTreeSet::new();
+    for (name, reason) in &reasons {
+        assert!(!reason.is_empty(), "{NOT_COVERED_FILE} gives no reason for `{name}`");
+        listed.insert(full_name(find(name).unwrap_or_else(|| panic!("{NOT_COVERED_FILE} lists the unknown module `{name}`"))));
+    }
+
+    let both: Vec<&String> = covered.intersection(&listed).collect();
+    assert!(both.is_empty(), "remove these covered modules from {NOT_COVERED_FILE}: {both:?}");
+    let missing: Vec<String> = MODULES.iter().map(full_name).filter(|name| !covered.contains(name) && !listed.contains(name)).collect();
+    assert!(missing.is_empty(), "add these modules to a playbook in tests/contract, or to {NOT_COVERED_FILE}: {missing:?}");
+}
+
+#[test]
+fn kubernetes() {
+    let inventory = json!({"all": {"hosts": {HOST: {"ansible_connection": "local", "server": tests::kubernetes::start()}}}});
+    check_contract("kubernetes", &inventory.to_string());
+}
+
+#[test]
+fn apt() {
+    check_on_test_host("apt", &["gpg", "gpg-agent"]);
+}
+
+#[test]
+fn certificates() {
+    check_on_test_host("certificates", &[]);
+}
+
+#[test]
+fn commands() {
+    check_on_test_host("commands", &[]);
+}
+
+#[test]
+fn daemons() {
+    check_on_test_host(
+        "daemons",
+        &[
+            "network-manager",
+            "openvswitch-switch",
+            "etcd-server",
+            "zfs-fuse",
+            "libvirt-daemon-system",
+            "libvirt-daemon-driver-lxc",
+            "libvirt-clients",
+        ],
+    );
+}
+
+#[test]
+fn disks() {
+    check_on_test_host("disks", &["lvm2", "parted", "e2fsprogs"]);
+}
+
+#[test]
+fn dnf() {
+    check_on_test_host("dnf", &["dnf", "rpm", "createrepo-c", "dnf-plugins-core"]);
+}
+
+#[test]
+fn docker() {
+    check_on_test_host("docker", &SERVICES);
+}
+
+#[test]
+fn files() {
+    check_on_test_host("files", &[]);
+}
+
+#[test]
+fn firewalls() {
+    check_on_test_host("firewalls", &["firewalld", "ufw"]);
+}
+
+#[test]
+fn gluster() {
+    check_on_test_host("gluster", &SERVICES);
+}
+
+#[test]
+fn languages() {
+    check_on_test_host("languages", &["python3-venv", "ruby", "npm", "composer"]);
+}
+
+#[test]
+fn mariadb() {
+    check_on_test_host("mariadb", &["mariadb-server"]);
+}
+
+#[test]
+fn pacman() {
+    check_on_test_host("pacman", &["pacman-package-manager", "makepkg", "libarchive-tools"]);
+}
+
+#[test]
+fn podman() {
+    check_on_test_host("podman", &["podman", "busybox-static", "flatpak"]);
+}
+
+#[test]
+fn postgresql() {
+    check_on_test_host("postgresql", &SERVICES);
+}
+
+#[test]
+fn rabbitmq() {
+    check_on_test_host("rabbitmq", &["rabbitmq-server"]);
+}
+
+#[test]
+fn selinux() {
+    check_on_test_host("selinux", &["policycoreutils-python-utils", "selinux-policy-default"]);
+}
+
+#[test]
+fn system() {
+    check_on_test_host("system", &[]);
+}
+
+#[test]
+fn tools() {
+    check_on_test_host(
+        "tools",
+        &["acl", "libcap2-bin", "rsync", "git", "subversion", "make", "locales", "supervisor", "apache2", "haproxy"],
+    );
+}
+
+#[test]
+fn zookeeper() {
+    check_on_test_host("zookeeper", &["zookeeper"]);
+}
+
+#[test]
+fn zypper() {
+    check_on_test_host("zypper", &["dnf", "rpm", "createrepo-c", "zypper"]);
+}
