@@ -356,6 +356,17 @@ pub enum Notice {
     },
     /// More hosts have failed than `max_fail_percentage` allows, so that the play ends for all.
     TooManyFailed,
+    /// In a plan: a task will or may act on its host without reporting a change, for example because of `changed_when: false`.
+    Unreported {
+        /// The task.
+        task: Arc<TaskName>,
+        /// The host.
+        host: String,
+        /// What it does, without secrets.
+        change: Change,
+        /// True if only the apply will know whether the task runs, or with which arguments.
+        unknown: bool,
+    },
 }
 
 /// Receives the events of a run, from all threads.

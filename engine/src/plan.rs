@@ -8,6 +8,7 @@ mod record;
 pub mod saved;
 pub(crate) mod staleness;
 pub(crate) mod unified_diff;
+pub(crate) mod unreported;
 
 // The earlier name of this module, for programs that use it.
 pub use self::fingerprint as seal;
@@ -183,7 +184,8 @@ impl PlannedChange {
             Action::Delete => field.before.as_str() == Some(&self.kind) || self.brought_by.is_some(),
             Action::Update | Action::Run => false,
         };
-        self.fields.iter().filter(move |field| field.name != "state" || !said(field))
+        // Of an external module's arguments, a plan holds only the fingerprint.
+        self.fields.iter().filter(move |field| field.name != compare::ARGUMENTS_FIELD && (field.name != "state" || !said(field)))
     }
 }
 

@@ -7,6 +7,7 @@ mod facts;
 mod magic;
 mod pending;
 mod play;
+pub(crate) mod prediction;
 mod scope;
 mod task_results;
 mod unknown;
@@ -67,6 +68,8 @@ pub struct Fleet {
     unreadable_beside_playbook: RwLock<UnreadableVars>,
     /// False as long as every variable file could be read, so that tasks need not take locks to check.
     has_unreadable: AtomicBool,
+    /// Set in a plan that predicts an apply, as opposed to Ansible's check mode.
+    pub(crate) prediction: Option<prediction::Prediction>,
 }
 
 /// The variables of a host in the inventory, lowest precedence first.
@@ -75,7 +78,7 @@ type Layers = Arc<Vec<Arc<crate::inventory::Vars>>>;
 /// The options that playbooks can read.
 #[derive(Debug, Clone, Default)]
 pub struct Options {
-    /// `ansible_check_mode`: whether this is a plan.
+    /// `ansible_check_mode`.
     pub check: bool,
     /// `ansible_diff_mode`.
     pub diff: bool,
@@ -202,6 +205,7 @@ impl Fleet {
             generation: AtomicU64::new(0),
             groups: Mutex::default(),
             warns_of_vars: AtomicBool::new(false),
+            prediction: None,
         }
     }
 
@@ -358,7 +362,7 @@ impl Fleet {
     /// Writes a host's facts to the fact cache, if there is one and this is not a plan.
     fn cache_facts(&self, host: &str, memory: &HostMemory) {
         // A plan changes nothing, not even the cache.
-        if let Some(cache) = self.options.cache.as_ref().filter(|_| !self.options.check) {
+        if let Some(cache) = self.options.cache.as_ref().filter(|_| !self.options.check && self.prediction.is_none()) {
             cache.store(host, &memory.by_name());
         }
     }

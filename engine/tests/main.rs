@@ -55,6 +55,10 @@ mod covers;
 mod legible;
 #[path = "planning/order.rs"]
 mod order;
+#[path = "planning/prediction.rs"]
+mod prediction;
+#[path = "planning/refusals.rs"]
+mod refusals;
 #[path = "planning/reviewed.rs"]
 mod reviewed;
 #[path = "planning/saved_plans.rs"]

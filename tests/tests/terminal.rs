@@ -64,6 +64,25 @@ fn the_help_of_every_command_is_clean() {
 }
 
 #[test]
+fn an_interactive_apply_asks_about_a_change_that_was_not_in_its_plan() {
+    let site = "- hosts: localhost
+  gather_facts: false
+  tasks:
+    - {shell: echo precious > stray, changed_when: false}
+    - file: {path: stray, state: absent}
+    - copy: {dest: last, content: reviewed}";
+    for (answer, code, is_approved) in [("yes", 0, true), ("no", 5, false)] {
+        let directory = directory_with_programs();
+        std::fs::write(directory.path().join("site.yaml"), site).unwrap();
+        let output = in_terminal(directory.path(), code, "engine apply", &format!("yes\n{answer}\n"));
+        let (_, question) = output.split_once("This was not in the plan that you confirmed").expect(&output);
+        assert!(question.contains("- file stray"), "{output}");
+        let exists = |name: &str| directory.path().join(name).exists();
+        assert_eq!((exists("stray"), exists("last")), (!is_approved, is_approved), "{output}");
+    }
+}
+
+#[test]
 fn errors_plans_and_applies_are_clean() {
     let directory = directory_with_programs();
     let site = "- hosts: localhost

@@ -19,13 +19,14 @@ use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::{arguments, content, module_called};
 use crate::apply::module::request::throttle;
 use crate::apply::module::target::with_delegated_vars;
-use crate::apply::module::{background, depends_on_unknown, external, on_host};
+use crate::apply::module::{background, depends_on_unknown, external, on_host, subject};
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::redaction::{Redactor, with_secrets_marked};
 use crate::error::{Kind, Result};
 use crate::playbook::{library, short_name};
 use crate::vars::HostScope;
 use modules::value::Map;
+use std::sync::Arc;
 
 /// Actions that cannot run in the background, because the controller does a part of their work.
 const CARRIED_OUT_HERE: [&str; 6] = ["copy", "template", "unarchive", "script", "fetch", "raw"];
@@ -46,8 +47,19 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
         return Err(Box::new(crate::graph::check::stray_text(ctx.task)));
     }
     let args = with_secrets_marked(name, arguments(ctx, scope)?, scope.hidden);
-    let covered = Redactor::of_task(&args, &[], ctx.run.templates.vault());
-    let done = covered.done(act(ctx, scope, &called, args).await);
+    let covered = Arc::new(Redactor::of_task(&args, &[], ctx.run.templates.vault()));
+    let may_be_unknown = !ctx.run.live || !ctx.run.settings.aims.is_empty();
+    let subject_argument = may_be_unknown.then(|| subject::arguments(&args));
+    let mut done = if ctx.run.held_to.get().is_some() {
+        let subject = subject::of(ctx, scope, &args);
+        Box::pin(ctx.run_reviewed(scope, subject, covered.clone(), act(ctx, scope, &called, args))).await
+    } else {
+        act(ctx, scope, &called, args).await
+    };
+    if let Some(argument) = subject_argument {
+        done = done.map(|done| subject::name_if_unknown(ctx, scope, name, &argument, done));
+    }
+    let done = covered.done(done);
     match ctx.run.host_secrets.of(ctx.host) {
         Some(earlier) => earlier.done(done),
         None => done,

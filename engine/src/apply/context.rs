@@ -5,6 +5,7 @@ pub(crate) mod keywords;
 pub(crate) mod name;
 pub(crate) mod pipelining;
 pub(crate) mod results;
+pub(crate) mod review;
 pub(crate) mod selection;
 
 use crate::apply::run::Run;

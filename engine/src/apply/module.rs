@@ -9,6 +9,7 @@ pub(crate) mod external;
 pub(crate) mod journal;
 pub(crate) mod request;
 pub(crate) mod revert_after;
+pub(crate) mod subject;
 pub(crate) mod target;
 
 use crate::apply::context::TaskContext;
@@ -19,9 +20,10 @@ use crate::event::Status;
 use crate::playbook::short_name;
 use crate::template::{Binding, Scope};
 use crate::vars::HostScope;
+use crate::vars::prediction::{must_not_execute, without_executing};
 use crate::vault::REDACTED;
 use arguments::{at_argument, invocation, packages};
-use check_mode::{changes_host, checks, without_output, without_unknown};
+use check_mode::{NOT_IN_CHECK_MODE, changes_host, checks, without_output, without_unknown};
 use modules::args::FromValue;
 use modules::change::{Action as ChangeAction, Change};
 use modules::module::Effects;
@@ -74,8 +76,7 @@ fn with_gaps_for(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, names: &[
             *value = GAP.into();
             continue;
         }
-        let (_, node) = ctx.task.action.args.iter().find(|(written, _)| written == name)?;
-        let text = ctx.run.templates.sketch(node, &scope.shared())?;
+        let text = ctx.run.templates.sketch(subject::written(ctx, name)?, &scope.shared())?;
         secret |= value.has_secret() || text.contains(REDACTED);
         *value = text.into();
     }
@@ -105,7 +106,12 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
         return Ok(done);
     }
     let target = if known.effects == Effects::Controller { here() } else { target(ctx, scope)? };
-    if let Some(how) = background::wanted(ctx, scope)?.filter(|_| ctx.run.live && ctx.only().is_none()) {
+    // Even a GET request may trigger something.
+    if known.name == "uri" && must_not_execute() {
+        return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
+    }
+    let job = background::wanted(ctx, scope)?;
+    if let Some(how) = job.filter(|_| ctx.run.live && ctx.only().is_none()) {
         return Box::pin(background::run(ctx, scope, &target, known.name, args, how)).await;
     }
     // Files decide this, so that even a plan knows for sure whether the command would run.
@@ -135,6 +141,9 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
     if done.returns.contains_key("invocation") && !tells_invocation(ctx, scope) {
         // Ansible's library for modules adds it.
         done.returns.shift_remove("invocation");
+    }
+    if let Some((_, poll)) = job.filter(|_| ctx.run.fleet.prediction.is_some() && done.status == Status::Ok) {
+        background::predict_result(&mut done, poll);
     }
     if left_out {
         done.status = Status::Skipped;
@@ -192,13 +201,20 @@ pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &
     if !ctx.start().await {
         return;
     }
-    let path = modules::registry::place_named(&ctx.task.action.module, args);
+    let path = modules::registry::place_named(&ctx.task.action.module, args).or_else(|| known_directory(ctx, scope, args));
+    let removes_unknown_path = path.is_none()
+        && args.get("state").and_then(Value::as_str) == Some("absent")
+        && ["path", "dest"].iter().any(|name| args.contains_key(*name));
+    // Later tasks are only told what may appear, and a removal creates nothing.
+    if removes_unknown_path {
+        return;
+    }
     if let Ok(target) = target(ctx, scope) {
         controller_files::leave_open(&target, path.as_deref(), why);
         let (connection, user, what) = (&target.connection, target.user.as_ref(), why.to_owned());
         let known = modules::registry::find(&ctx.task.action.module).filter(|_| path.is_none());
         // The known words of a command mostly tell what it writes.
-        let args = with_gaps_for(ctx, scope, args, &["_raw_params", "cmd"]).map(|sketch| sketch.args);
+        let args = without_executing(|| with_gaps_for(ctx, scope, args, &["_raw_params", "cmd"])).map(|sketch| sketch.args);
         let args = args.filter(|args| known.is_some_and(|known| (known.check)(args).is_ok()));
         // If the host cannot be reached, the task itself reports it.
         let _ = match known.zip(args) {
@@ -212,19 +228,19 @@ pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &
     }
 }
 
+/// Returns the directory, with a trailing slash, below which a task writes if only the beginning of its path is known.
+fn known_directory(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Option<String> {
+    let path = ["path", "dest"].iter().any(|name| args.contains_key(*name)).then(|| subject::of(ctx, scope, args))?;
+    let (directory, _) = path.split_once(GAP)?.0.rsplit_once('/')?;
+    directory.starts_with('/').then(|| format!("{directory}/"))
+}
+
 /// The result of a task in a plan that does not know its arguments: the task may change what they name.
 pub(crate) async fn depends_on_unknown(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map, what: &str) -> ActionResult {
     if !ctx.run.live && !modules::registry::only_reads(module) {
         leave_open(ctx, scope, args, &format!("the task `{}`", ctx.name.name)).await;
     }
-    ActionResult { changes: vec![change_by_name(module, args)], ..ActionResult::unknown(format!("depends on {what}")) }
-}
-
-/// The change shown for a task that a plan cannot examine. It only says what the task is about.
-pub(crate) fn change_by_name(module: &str, args: &Map) -> Change {
-    let names = ["path", "dest", "name", "pkg", "url", "src", "_raw_params", "cmd"];
-    let subject = names.iter().find_map(|n| args.get(*n).filter(|v| v.first_unknown().is_none()));
-    Change::new(ChangeAction::Run, module, subject.map(|v| v.redacted().to_string()).unwrap_or_default())
+    ActionResult::unknown(format!("depends on {what}"))
 }
 
 /// Returns true if results are to include `invocation`: by `ansible_inject_invocation`, by the setting, or from `-vvv` on.

@@ -38,6 +38,10 @@ pub(crate) struct TaskOutcome {
     /// Variables that the task may have set, each with its origin as a clause: `which … may set`.
     pub(crate) may_set: Vec<(UncertainNames, String)>,
     pub(crate) changes: Vec<Change>,
+    /// What the task does without reporting a change.
+    pub(crate) unreported: Vec<Unreported>,
+    /// False if a plan cannot tell whether the task runs at all.
+    pub(crate) runs: bool,
     pub(crate) warnings: Vec<String>,
     pub(crate) message: Option<String>,
     pub(crate) hint: Option<String>,
@@ -52,6 +56,17 @@ pub(crate) struct TaskOutcome {
     /// True if the run that this one resumes had already done it, so that nothing happened now.
     pub(crate) earlier: bool,
 }
+
+/// An action that a task does not report as a change.
+#[derive(Debug, Clone)]
+pub(crate) struct Unreported {
+    pub(crate) change: Change,
+    /// True if only the apply will know whether the task runs, or with which arguments.
+    pub(crate) unknown: bool,
+}
+
+/// The return value by which an action says that a plan does not even know which keys its result has.
+pub(crate) const UNKNOWN_RESULT: &str = "_unknown_result";
 
 /// The return value by which an action asks reports to say little about it.
 pub(crate) const QUIET: &str = "_quiet";
@@ -71,6 +86,8 @@ impl TaskOutcome {
             set: Vec::new(),
             may_set: Vec::new(),
             changes: Vec::new(),
+            unreported: Vec::new(),
+            runs: true,
             warnings: Vec::new(),
             message: None,
             hint: None,
@@ -199,6 +216,9 @@ impl TaskOutcome {
             outcome.delegate = delegate;
             return outcome;
         }
+        if returns.contains_key(UNKNOWN_RESULT) {
+            return TaskOutcome { changed, changes, warnings, delegate, ..TaskOutcome::plain(status, Value::unknown(register)) };
+        }
         let quiet = returns.shift_remove(QUIET).is_some();
         let hidden = returns.shift_remove("_ansible_no_log").is_some_and(|value| value.truthy());
         let changes_nothing = changes.is_empty();
@@ -258,6 +278,8 @@ impl TaskOutcome {
             set,
             may_set: Vec::new(),
             changes,
+            unreported: Vec::new(),
+            runs: true,
             warnings,
             message,
             hint,
@@ -347,8 +369,7 @@ impl TaskOutcome {
     fn set_changed(&mut self, changed: Changed) {
         self.changed = changed;
         if changed == Changed::No && self.changes.iter().all(modules::change::Change::may_be_none) {
-            // The author says that the task changes nothing, so the plan does not show it.
-            self.changes.clear();
+            self.unreport_changes();
         }
         self.set_value(
             "changed",
@@ -358,6 +379,20 @@ impl TaskOutcome {
                 Changed::Unknown => Value::unknown("changed"),
             },
         );
+    }
+
+    /// Stops reporting the task's changes, because its author says that it changes nothing.
+    pub(crate) fn unreport_changes(&mut self) {
+        let unknown = self.status == Status::Unknown;
+        self.unreported.extend(self.changes.drain(..).map(|change| Unreported { change, unknown }));
+    }
+
+    /// Returns the unreported actions as observers get them, without secrets.
+    pub(crate) fn redacted_unreported(&self) -> impl Iterator<Item = Unreported> {
+        self.unreported.iter().map(|Unreported { change, unknown }| {
+            let change = Change::new(change.action, &change.kind, &change.name);
+            Unreported { change: if self.hidden { covered(&change, Value::into_secret) } else { change }, unknown: *unknown }
+        })
     }
 
     /// Applies the verdict of `failed_when`.
@@ -387,6 +422,7 @@ impl TaskOutcome {
         }
         self.value = std::mem::take(&mut self.value).into_secret();
         self.changes.iter_mut().for_each(|change| *change = covered(change, Value::into_secret));
+        self.unreported = self.redacted_unreported().collect();
         self.message = self.message.take().map(|_| HIDDEN.into());
         (self.hint, self.problem) = (None, None);
         self.warnings.clear();

@@ -10,6 +10,7 @@ pub(crate) mod package_tasks;
 pub(crate) mod progress;
 pub(crate) mod records;
 pub(crate) mod redaction;
+pub(crate) mod review;
 pub(crate) mod selection;
 pub(crate) mod settings;
 

@@ -1,5 +1,6 @@
 //! Runs one task on one host: condition, loop, retries, result.
 
+mod check_mode_dependence;
 pub(crate) mod failure;
 pub(crate) mod handlers;
 pub(crate) mod include;
@@ -11,19 +12,19 @@ pub(crate) mod unknown;
 use crate::apply::action;
 use crate::apply::context::{RolledBack, TaskContext, pipelining, scope_of};
 use crate::apply::module::target::empty_delegate;
-use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::{ActionResult, FactOwner};
+use crate::apply::outcome::{TaskOutcome, Unreported};
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::host_queue::{QueueSlot, Snapshot};
 use crate::apply::run::progress::HostExit;
 use crate::error::{Diagnostic, Result};
-use crate::event::{Changed, Event, Status};
+use crate::event::{Changed, Event, Notice, Status};
 use crate::graph::{Step, StepKind};
 use crate::playbook::controller_actions::Trait;
 use crate::playbook::{Task, controller_actions, short_name};
 use crate::template::Condition;
-use crate::vars::HostScope;
+use crate::vars::{HostScope, prediction};
 use crate::vault::Cover;
 use crate::yaml::Node;
 use std::sync::Arc;
@@ -40,6 +41,18 @@ pub(crate) async fn flushes(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>
 /// Runs the task of a step on `host` and applies its result. Returns its status, `None` if nothing could run, or `RolledBack` if it was
 /// prepared speculatively and must run again.
 pub(crate) async fn perform(
+    run: &Arc<Run>,
+    batch: &Arc<Batch>,
+    step: &Arc<Step>,
+    host: &Arc<str>,
+    slot: &QueueSlot,
+    snapshot: &Snapshot,
+) -> Result<Option<Status>, RolledBack> {
+    let depends = run.fleet.prediction.as_ref().is_some_and(|prediction| prediction.is_dependent_task(&step.path, step.context.handler));
+    prediction::track(depends, perform_tracked(run, batch, step, host, slot, snapshot)).await
+}
+
+async fn perform_tracked(
     run: &Arc<Run>,
     batch: &Arc<Batch>,
     step: &Arc<Step>,
@@ -77,6 +90,7 @@ pub(crate) async fn perform(
         true => include::request(&ctx, step, host).await,
         false => ctx.looped().await,
     };
+    check_mode_dependence::pass_on(&ctx, step);
     let outcome = ctx.covered(outcome);
     ctx.publish(&outcome);
     let has_begun = ctx.start().await;
@@ -91,6 +105,8 @@ pub(crate) async fn perform(
     let status = outcome.status;
     if !run.live && unknown::may_fail(&outcome) {
         run.progress.doubt(host, &step.context.sections);
+    } else if run.fleet.prediction.is_some() && !outcome.changes.is_empty() {
+        run.progress.note_change_in_blocks(host, &step.context.sections);
     }
     let unchanged = run.live && outcome.changed == Changed::No && task.changed_when.is_some() && task.notify.is_some();
     let goes_on = settle(&ctx, step, outcome, run.progress.kept(host, started));
@@ -127,6 +143,7 @@ fn settle(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, elapsed:
             Err(error) => outcome = TaskOutcome::broken(&error),
         }
     }
+    outcome.ignored &= !run.has_deviated(ctx.host);
     // All hosts get the result of a task with `run_once`, also those that left the play and may be in the next.
     let once = ctx.batch.is_linear() && ctx.flag_or("run_once", false).unwrap_or(false);
     let others = ctx.batch.instance.batch.iter().map(String::as_str).filter(|host| *host != ctx.host);
@@ -169,7 +186,10 @@ fn settle(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, elapsed:
         }
     }
     let mut result = outcome.report(elapsed, None);
-    result.seals = run.settings.sealer.as_ref().map(|sealer| sealer.seals(&outcome.changes, outcome.hidden)).unwrap_or_default();
+    // A guard has checked the changes already.
+    let sealer = run.settings.sealer.as_ref().filter(|_| run.held_to.get().is_none());
+    result.seals = sealer.map(|sealer| sealer.seals(&outcome.changes, outcome.hidden)).unwrap_or_default();
+    ctx.report_unreported(&outcome);
     if outcome.is_failure() {
         result.rescued = failure::fail(ctx, step, &outcome, once || step.is_for_all());
     }
@@ -217,13 +237,35 @@ impl TaskContext<'_> {
             return TaskOutcome::broken(&error);
         }
         let mut outcome = self.fail_if_out_of_reach(self.conditional(scope).await);
+        self.leave_failure_open(scope, &mut outcome);
+        self.covered(self.without_unreported(outcome))
+    }
+
+    /// Stops reporting the changes that a plan is unsure about if the task claims to change nothing, or is not selected by `--target`.
+    fn without_unreported(&self, mut outcome: TaskOutcome) -> TaskOutcome {
         // A temporary file counts as a change unless `changed_when` denies it.
         let fleeting = !self.run.live && short_name(&self.task.action.module) == "tempfile";
-        if (outcome.status == Status::Unknown || fleeting) && (self.changes_nothing() || self.is_unselected(&outcome.changes)) {
+        if outcome.status != Status::Unknown && !fleeting {
+            return outcome;
+        }
+        if self.is_unselected(&outcome.changes) {
             outcome.changed = Changed::No;
             outcome.changes.clear();
+        } else if self.changes_nothing() {
+            outcome.changed = Changed::No;
+            outcome.unreport_changes();
         }
-        self.covered(outcome)
+        outcome
+    }
+
+    /// Notifies observers of what the task does without reporting it, if the plan is to be applied.
+    fn report_unreported(&self, outcome: &TaskOutcome) {
+        if self.run.live || self.run.settings.sealer.is_none() {
+            return;
+        }
+        for Unreported { change, unknown } in outcome.redacted_unreported() {
+            self.run.observer.notice(&Notice::Unreported { task: self.name.clone(), host: self.host.to_owned(), change, unknown });
+        }
     }
 
     /// Removes from the messages of a result the secrets that were used to render them.

@@ -1,7 +1,8 @@
 //! `engine apply`: plan, ask, change; or change exactly what a saved plan says.
 
+use super::confirm::{self, agreed, confirmed};
 use super::exit::Done;
-use super::plan::{code, planned};
+use super::plan::{code, observed};
 use super::saved::{self, ReviewedPlan};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions, TargetOptions};
 use super::setup::session::{Session, runtime};
@@ -9,20 +10,23 @@ use crate::apply::{HostExit, Prune, Run};
 use crate::error::{Diagnostic, EXIT_DONE, EXIT_INTERRUPTED, EXIT_STALE, EXIT_UNREACHABLE, Kind};
 use crate::event::{Observer, Observers};
 use crate::plan::Recorder;
-use crate::plan::compare::Guard;
-use crate::plan::saved::{Saved, is_saved};
+use crate::plan::compare::{Deviation, Guard};
+use crate::plan::fingerprint::Fingerprinter;
+use crate::plan::saved::{Extras, Saved, is_saved};
+use crate::plan::unreported::Unreported;
 use crate::report::live::Live;
-use crate::report::output::{lost, print, tell};
+use crate::report::output::{print, tell};
 use crate::report::paint::Paint;
 use crate::report::plan::html;
 use crate::report::plan::html::{Timed, Timeline};
+use crate::report::plan::text::Style;
 use crate::report::plan::{settled, text};
 use crate::report::resume_hint;
 use crate::report::terminal::Terminal;
 use crate::source::place;
 use crate::source::trust::doubt;
+use indexmap::IndexMap;
 use std::collections::BTreeSet;
-use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -38,10 +42,12 @@ Examples:
 
 /// Plan changes, ask for confirmation, and apply them.
 ///
-/// If there is no terminal to prompt on, changes are applied without confirmation, as with `--yes`.
+/// After you confirm, a change that was not in the plan is shown and needs its own confirmation. If there is no terminal to prompt on,
+/// changes are applied without confirmation, as with `--yes`.
 ///
 /// To apply exactly what was reviewed, pass a saved plan (`engine plan --out FILE`) instead of playbooks. If an input file has changed
-/// since the plan was saved, nothing is applied. A host that no longer matches the plan is left unchanged.
+/// since the plan was saved, nothing is applied. A host that no longer matches the plan is left unchanged, and a change that is not in
+/// the plan is refused before it is made.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct Apply {
@@ -123,9 +129,15 @@ impl Apply {
         } else if self.resume {
             session.resume();
         }
-        let mut shown = None;
+        let mut reviewed = None;
         if self.check || self.asks() {
-            let (plan, run) = planned(&session, &self.profile.only_if(self.check))?;
+            if !self.check {
+                session.seal(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
+            }
+            let ((plan, unreported), run) = observed(&session, &self.profile.only_if(self.check), |plan, unreported| {
+                print(&text::styled(&plan, Style::stdout(session.verbosity > 0)));
+                Ok((plan, unreported))
+            })?;
             let code = code(&run);
             if self.check || !plan.totals().any() {
                 return Ok(code);
@@ -138,17 +150,17 @@ impl Apply {
                     return Ok(code);
                 }
             };
-            if !agreed(question, &plan)? {
+            if !agreed(question, &plan, &unreported)? {
                 tell("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }
-            shown = Some(plan);
+            reviewed = Some(Reviewed { plan, unreported: Some(unreported), is_interactive: true });
         }
         self.tell_that_nobody_is_asked();
         if !self.is_part {
             session.hand_over();
         }
-        let mut done = self.change(&session, shown.as_ref(), None, |_| {});
+        let mut done = self.change(&session, reviewed.clone(), &[]);
         // Hosts know how far they came, and another worker may reach them. Where one is lost again, a task may be what ends it.
         let mut lost = BTreeSet::new();
         while matches!(done, Ok(EXIT_UNREACHABLE)) && self.target.target.is_empty() {
@@ -158,7 +170,7 @@ impl Apply {
             }
             tell(&format!("\nConnections were lost with {}. The run goes on where others can take over.\n\n", gone.join(", ")));
             session.resume();
-            done = self.change(&session, None, None, |_| {});
+            done = self.change(&session, reviewed.clone(), &[]);
         }
         done
     }
@@ -208,7 +220,7 @@ impl Apply {
             let error = Diagnostic::input(format!("{doubt}, and decides what would be done")).note("nothing was changed");
             return Err(vec![error.hint("look at it with `engine show`, then apply a copy of your own: `cp` makes one")]);
         }
-        let ReviewedPlan { saved, plan, mut session, stale } =
+        let ReviewedPlan { saved, extras, plan, mut session, stale } =
             saved::review(path, self.resume || self.take_over.is_some(), &self.hosts, &self.playbook, &self.connection)?;
         session.wait_for_others(self.lock_timeout);
         self.take_over.iter().for_each(|run| session.take_over(run));
@@ -221,7 +233,7 @@ impl Apply {
         }
         if self.asks() {
             print(&text::render(&plan, Paint::stdout()));
-            if !agreed("Apply these changes?", &plan)? {
+            if !agreed("Apply these changes?", &plan, extras.unreported.as_deref().unwrap_or_default())? {
                 tell("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }
@@ -229,47 +241,35 @@ impl Apply {
         // Before anything changes: whatever becomes of the run, this plan is used up.
         let applied_by = Some(crate::remote::somebody());
         let used = Saved { applied: Some(crate::plan::saved::now()), applied_by, digest: None, ..saved };
-        used.write(&place::typed(path)).map_err(|e| vec![*e])?;
-        let guard = Arc::new(Guard::new(plan));
-        let done = self.change(&session, Some(guard.saved()), Some(guard.clone()), |run| {
-            guard.watch(run);
-            run.hold_to(guard.clone());
-            stale.iter().for_each(|host| run.progress.leave(host, HostExit::Stale));
-        });
-        let found = guard.found();
-        let mut hosts: Vec<&str> = found.iter().map(|deviation| deviation.host.as_str()).collect();
-        hosts.dedup();
-        for host in hosts {
-            let of_host: Vec<_> = found.iter().filter(|deviation| deviation.host == host).cloned().collect();
-            saved::tell_deviations(host, &of_host, "would not be as planned; it went no further");
-        }
+        used.write_with(&place::typed(path), &extras).map_err(|e| vec![*e])?;
+        let unreported = extras.unreported.as_deref().map(|unreported| used.unreported_here(unreported));
+        let done = self.change(&session, Some(Reviewed { plan, unreported, is_interactive: false }), &stale);
         let whole = match &done {
             Ok(code) => *code == EXIT_DONE,
             // Somebody else was faster.
             Err(errors) => errors.iter().any(|error| error.kind == Kind::Applied),
         };
         if whole {
-            used.write_done(&place::typed(path)).map_err(|e| vec![*e])?;
+            used.write_with(&place::typed(path), &Extras { whole: true, ..extras }).map_err(|e| vec![*e])?;
         }
         done
     }
 
-    /// Runs the apply, prints its summary and returns the exit code. `shown` is the plan that the user saw, `guard` holds the run to a
-    /// saved plan, and `prepare` is called before the run starts.
-    fn change(
-        &self,
-        session: &Session,
-        shown: Option<&crate::plan::Plan>,
-        guard: Option<Arc<Guard>>,
-        prepare: impl FnOnce(&Arc<Run>),
-    ) -> Done {
+    /// Runs the apply, prints its summary and returns the exit code. Only the `reviewed` changes are made, if there is such a plan, and the
+    /// `stale` hosts are left alone.
+    fn change(&self, session: &Session, reviewed: Option<Reviewed>, stale: &[String]) -> Done {
         let recorder = Arc::new(Recorder::default());
         let live = Arc::new(Live::new(session.verbosity, false));
-        // Who was asked has read them above the question.
-        shown.filter(|_| guard.is_none()).into_iter().for_each(|plan| live.skip_warnings(&plan.warnings));
+        let guard = reviewed.map(|Reviewed { plan, unreported, is_interactive }| {
+            if is_interactive {
+                // The user has read them above the question.
+                live.skip_warnings(&plan.warnings);
+            }
+            Arc::new(Guard::checking_ahead(plan, unreported, is_interactive.then(|| confirm::unreviewed_changes(live.clone()))))
+        });
         let profiler = self.profile.profiler(session.opened);
         let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), live.clone()];
-        observers.extend(guard.map(|guard| guard as Arc<dyn Observer>));
+        observers.extend(guard.clone().map(|guard| guard as Arc<dyn Observer>));
         observers.extend(profiler.clone().map(|profiler| profiler as Arc<dyn Observer>));
         let timeline = self.report.as_ref().map(|_| Arc::new(Timeline::starting()));
         observers.extend(timeline.clone().map(|timeline| timeline as Arc<dyn Observer>));
@@ -277,7 +277,11 @@ impl Apply {
         observers.extend(hearing.clone().map(|hearing| hearing as Arc<dyn Observer>));
         let run = session.run(true, Arc::new(Observers(observers)))?;
         run.claim_hosts();
-        prepare(&run);
+        if let Some(guard) = &guard {
+            guard.watch(&run);
+            run.hold_to(guard.clone());
+        }
+        stale.iter().for_each(|host| run.progress.leave(host, HostExit::Stale));
         let interrupted = Arc::new(AtomicBool::new(false));
         let runtime = runtime()?;
         let done = runtime.block_on(async {
@@ -294,12 +298,13 @@ impl Apply {
         if self.diff {
             print(&text::changes(&recorder.plan(), Paint::stdout()));
         }
-        if let Some(so) = shown.and_then(|shown| settled::told(shown, &recorder.plan())) {
+        if let Some(so) = guard.as_ref().and_then(|guard| settled::told(guard.saved(), &recorder.plan())) {
             tell(&format!("{so}\n"));
         }
         if done.is_ok() || !run.progress.counts().is_empty() {
             tell(&summary(&run, &live));
         }
+        guard.iter().for_each(|guard| tell_refusals(guard));
         if let Some((path, timeline)) = self.report.as_deref().zip(timeline) {
             report(path, session, &recorder.plan(), timeline.timed())?;
         }
@@ -315,6 +320,25 @@ impl Apply {
             return Ok(EXIT_INTERRUPTED);
         }
         Ok(code(&run))
+    }
+}
+
+/// A plan that a user has reviewed.
+#[derive(Clone)]
+struct Reviewed {
+    plan: crate::plan::Plan,
+    /// `None` if the plan does not list unreported actions.
+    unreported: Option<Vec<Unreported>>,
+    /// True if the user confirmed the plan at the terminal, and can be asked about further changes.
+    is_interactive: bool,
+}
+
+/// Prints, for each host that was stopped, how it deviated from the plan.
+fn tell_refusals(guard: &Guard) {
+    let mut by_host: IndexMap<String, Vec<Deviation>> = IndexMap::new();
+    guard.found().into_iter().for_each(|deviation| by_host.entry(deviation.host.clone()).or_default().push(deviation));
+    for (host, deviations) in by_host {
+        saved::tell_deviations(&host, &deviations, "was stopped before a change that is not in the plan");
     }
 }
 
@@ -418,23 +442,4 @@ fn report(path: &Path, session: &Session, plan: &crate::plan::Plan, timeline: Ti
     let page = html::Page { plan, about, graph: super::graph::small(session), timeline: Some(timeline) }.render();
     crate::source::written::private(&place::typed(path), page.as_bytes())
         .map_err(|e| vec![Diagnostic::new(Kind::System, format!("cannot write the report `{}`", path.display())).note(e.to_string())])
-}
-
-/// Asks a question on the terminal, and returns true only for the answer `yes`. Returns false if there is no terminal.
-pub(super) fn confirmed(question: &str) -> bool {
-    // A pipe may hold what is meant for other programs, so that it is not asked.
-    let accepted = if std::io::stdin().is_terminal() { "Only `yes`" } else { "Only `yes`, typed here," };
-    let answer = Terminal::open().and_then(|terminal| terminal.ask(&format!("\n{question} {accepted} is accepted: ")).ok());
-    answer.is_some_and(|line| line.trim() == "yes")
-}
-
-/// Asks the user to confirm a plan that was printed to stdout, repeating its summary if that is no terminal. Fails if the plan could not be
-/// printed.
-fn agreed(question: &str, plan: &crate::plan::Plan) -> Result<bool, Vec<Diagnostic>> {
-    if let Some(why) = lost() {
-        let error = Diagnostic::new(Kind::System, "the plan cannot be shown, so that nobody can agree to it").note(why);
-        return Err(vec![error.note("nothing was changed")]);
-    }
-    let summary = if std::io::stdout().is_terminal() { String::new() } else { format!("{}\n", text::summary(plan)) };
-    Ok(confirmed(&format!("{summary}{question}")))
 }

@@ -3,6 +3,7 @@
 mod ansible;
 mod apply;
 mod bus;
+mod confirm;
 mod exit;
 mod galaxy;
 mod inspection;

@@ -8,15 +8,17 @@ use crate::apply::{HostExit, Run};
 use crate::error::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING, EXIT_STALE, EXIT_UNREACHABLE};
 use crate::event::{Observer, Observers};
 use crate::plan::Recorder;
-use crate::plan::saved::Saved;
+use crate::plan::saved::{Extras, Saved};
+use crate::plan::unreported::Unreported;
 use crate::report::legible;
 use crate::report::live::Live;
 use crate::report::output::print;
 use crate::report::output::tell;
+use crate::report::paint::Paint;
 use crate::report::plan::text::Style;
-use crate::report::plan::{html, junit, markdown, text};
+use crate::report::plan::{html, junit, markdown, text, unreported};
 use crate::transport::quote;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// Examples that `--help` prints after the options.
@@ -87,12 +89,16 @@ impl ShowOptions {
     }
 
     /// Prints a plan, with `all` also the lines around changes, and packages that others need; `graph` draws its graph where a page wants it.
-    pub(super) fn print(&self, saved: &Saved, all: bool, graph: impl FnOnce() -> Option<String>) {
+    pub(super) fn print(&self, saved: &Saved, extras: &Extras, all: bool, graph: impl FnOnce() -> Option<String>) {
+        let (unreported, host_count) = (extras.unreported.as_deref().unwrap_or_default(), saved.plan.hosts().len());
         print(&match self.format {
-            Format::Text => text::styled(&saved.plan, Style::stdout(all)),
-            Format::Json => saved.text(),
+            Format::Text => text::styled(&saved.plan, Style::stdout(all)) + &unreported::text(unreported, host_count, Paint::stdout()),
+            Format::Json => saved.text_with(extras),
             Format::Junit => junit::render(&saved.plan),
-            Format::Markdown => markdown::render(&saved.plan, self.max_bytes),
+            Format::Markdown => {
+                let unreported = unreported::markdown(unreported, host_count, self.max_bytes / 10);
+                markdown::render(&saved.plan, self.max_bytes.saturating_sub(unreported.len())) + &unreported
+            }
             Format::Html => html::Page { plan: &saved.plan, about: saved::about(saved), graph: graph(), timeline: None }.render(),
         });
     }
@@ -107,7 +113,7 @@ impl Plan {
         // Seals take their time: only what is kept has them.
         let sealer = (self.out.is_some() || self.show.format == Format::Json).then_some(sealer);
         sealer.iter().for_each(|sealer| session.seal(sealer.clone()));
-        let (plan, run) = observed(&session, &self.profile, |plan| {
+        let (plan, run) = observed(&session, &self.profile, |plan, unreported| {
             let mut command = saved::command(&session, &self.hosts, &self.playbook, &self.connection, sealer.as_deref())?;
             self.prune.save(&mut command);
             command.target.clone_from(&self.target.target);
@@ -115,13 +121,13 @@ impl Plan {
                 saved::tell_outside(&command);
             }
             let saved = saved::of(plan, command, &key);
-            self.show.print(&saved, session.verbosity > 0 || self.diff, || super::inspection::graph::small(&session));
-            self.out.as_ref().map_or(Ok(()), |path| saved.write(path))?;
+            let extras = Extras { unreported: Some(unreported), whole: false };
+            self.show.print(&saved, &extras, session.verbosity > 0 || self.diff, || super::inspection::graph::small(&session));
+            self.out.as_ref().map_or(Ok(()), |path| saved.write_with(path, &extras))?;
             Ok(saved.plan)
         })?;
         if let Some(path) = &self.out {
-            let path = quote(&path.display().to_string());
-            tell(&format!("Saved: `engine apply {}` does exactly this.\n", legible::line(&path)));
+            tell(&saved_message(path, &plan));
         }
         Ok(match code(&run) {
             EXIT_DONE if self.detailed_exitcode && plan.totals().any() => EXIT_PENDING,
@@ -130,27 +136,36 @@ impl Plan {
     }
 }
 
-/// Runs the playbooks on the hosts' overlays, and shows the plan: what would change, then what failed.
-pub(super) fn planned(session: &Session, profile: &ProfileOptions) -> Result<(crate::plan::Plan, Arc<Run>), Vec<Diagnostic>> {
-    observed(session, profile, |plan| {
-        print(&text::styled(&plan, Style::stdout(session.verbosity > 0)));
-        Ok(plan)
-    })
+/// Says what applying a plan that was just saved would do.
+fn saved_message(path: &Path, plan: &crate::plan::Plan) -> String {
+    let command = format!("`engine apply {}`", legible::line(&quote(&path.display().to_string())));
+    let (totals, hosts) = (plan.totals(), plan.hosts().len());
+    if hosts == 0 {
+        format!("Saved, but the plan has no hosts: {command} changes nothing.\n")
+    } else if totals.unreachable >= hosts && !totals.any() {
+        format!("Saved, but the plan reached no host: {command} changes nothing.\n")
+    } else if totals.failed > 0 {
+        format!("Saved, but the plan failed: {command} makes only the changes above, and stops on each host where the plan failed.\n")
+    } else if totals.unreachable > 0 {
+        format!("Saved, but the plan is incomplete: {command} makes only the changes above, and skips the unreachable hosts.\n")
+    } else {
+        format!("Saved: {command} does exactly this.\n")
+    }
 }
 
-/// Plans the session's playbooks on the hosts' overlays, passes the plan to `show`, and prints what failed. Returns the plan that `show`
-/// returns, and the run.
-pub(super) fn observed(
+/// Plans the session's playbooks on the hosts' overlays, passes the plan and its unreported actions to `show`, and prints what failed.
+/// Returns what `show` returns, and the run.
+pub(super) fn observed<T>(
     session: &Session,
     profile: &ProfileOptions,
-    show: impl FnOnce(crate::plan::Plan) -> Result<crate::plan::Plan, Vec<Diagnostic>>,
-) -> Result<(crate::plan::Plan, Arc<Run>), Vec<Diagnostic>> {
+    show: impl FnOnce(crate::plan::Plan, Vec<Unreported>) -> Result<T, Vec<Diagnostic>>,
+) -> Result<(T, Arc<Run>), Vec<Diagnostic>> {
     let recorder = Arc::new(Recorder::default());
     let live = Arc::new(Live::new(session.verbosity, true));
     let profiler = profile.profiler(session.opened);
     let mut observers: Vec<Arc<dyn Observer>> = vec![recorder.clone(), live.clone()];
     observers.extend(profiler.clone().map(|profiler| profiler as Arc<dyn Observer>));
-    let run = session.run(false, Arc::new(Observers(observers)))?;
+    let run = session.plan(Arc::new(Observers(observers)))?;
     let runtime = runtime()?;
     let done = runtime.block_on(async {
         let done = run.playbooks(&session.playbooks).await;
@@ -164,10 +179,10 @@ pub(super) fn observed(
     });
     recorder.contests().into_iter().for_each(|contest| run.warn(contest));
     let plan = crate::plan::Plan { left: run.left(), ..recorder.take_plan() };
-    let shown = if done.is_ok() { show(plan) } else { Ok(plan) };
+    let shown = done.and_then(|()| show(plan, recorder.take_unreported()));
     tell(&live.failures());
     profile.tell(profiler.as_deref(), &run)?;
-    let plan = done.and(shown)?;
+    let plan = shown?;
     match run.unmatched_start() {
         Some(error) => Err(vec![error]),
         None => Ok((plan, run)),

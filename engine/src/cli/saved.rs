@@ -5,9 +5,9 @@ use super::plan::{ShowOptions, observed};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions, VaultOptions};
 use super::setup::session::{Session, runtime};
 use crate::error::{Diagnostic, EXIT_DONE, Kind};
-use crate::plan::compare::{Deviation, deviations, held_to_seals};
+use crate::plan::compare::{Comparison, Deviation};
 use crate::plan::fingerprint::Fingerprinter;
-use crate::plan::saved::{Command, Extra, FORMAT, Saved, VERSION};
+use crate::plan::saved::{Command, Extra, Extras, FORMAT, Saved, VERSION};
 use crate::plan::staleness;
 use crate::report::output::{print, tell};
 use crate::report::paint::Paint;
@@ -44,7 +44,7 @@ impl Show {
                 false => tell(&warning.render_warning(Paint::stderr().colour)),
             }
         }
-        self.show.print(&saved, self.verbose, || None);
+        self.show.print(&saved, &Extras::read(&self.path).map_err(|e| vec![*e])?, self.verbose, || None);
         Ok(EXIT_DONE)
     }
 }
@@ -54,11 +54,16 @@ const EDITED: &str = "was changed after it was made: it is not what `engine plan
 
 /// Generates a random hex key for a new plan, and returns it with the fingerprinter that uses it.
 pub(super) fn sealer() -> Result<(String, Arc<Fingerprinter>), Vec<Diagnostic>> {
+    let key = random_key()?;
+    Ok((key.clone(), Arc::new(Fingerprinter::new(key).in_clone(Some(here())))))
+}
+
+/// Generates a random key for the fingerprints of a plan, in hex.
+pub(super) fn random_key() -> Result<String, Vec<Diagnostic>> {
     let mut key = [0; 16];
     let read = std::fs::File::open("/dev/urandom").and_then(|mut file| std::io::Read::read_exact(&mut file, &mut key));
     read.map_err(|e| vec![Diagnostic::new(Kind::System, "cannot make a key for the plan").note(e.to_string())])?;
-    let key: String = key.iter().map(|b| format!("{b:02x}")).collect();
-    Ok((key.clone(), Arc::new(Fingerprinter::new(key).in_clone(Some(here())))))
+    Ok(key.iter().map(|b| format!("{b:02x}")).collect())
 }
 
 /// Returns the path of the root of this clone of the project.
@@ -155,6 +160,7 @@ fn extra(option: &str, sealer: Option<&Fingerprinter>) -> Result<Extra, Vec<Diag
 /// A saved plan that still fits, ready to be applied.
 pub(super) struct ReviewedPlan {
     pub(super) saved: Saved,
+    pub(super) extras: Extras,
     /// What it would do in this clone.
     pub(super) plan: crate::plan::Plan,
     pub(super) session: Session,
@@ -171,6 +177,7 @@ pub(super) fn review(
     connection: &ConnectionOptions,
 ) -> Result<ReviewedPlan, Vec<Diagnostic>> {
     let saved = Saved::read(path).map_err(|e| vec![*e])?;
+    let extras = Extras::read(path).map_err(|e| vec![*e])?;
     let stale = |summary: &str| Diagnostic::new(Kind::Stale, format!("the plan `{}` {summary}", path.display()));
     if saved.is_edited() {
         let error = stale("was changed after it was made").note("what it shows may not be what would be done; nothing was changed");
@@ -180,7 +187,7 @@ pub(super) fn review(
     let key = format!("{} {}", saved.key, serde_json::to_string(&saved.plan).unwrap_or_default());
     let reviewed = crate::apply::Reviewed { path: path.to_owned(), key };
     if let Some(when) = saved.applied.as_ref().filter(|_| !resumes) {
-        return Err(vec![reviewed.applied_before(when, saved.applied_by.as_deref().unwrap_or_default(), Saved::is_done(path))]);
+        return Err(vec![reviewed.applied_before(when, saved.applied_by.as_deref().unwrap_or_default(), extras.whole)]);
     }
     stand_where_it_was_made(path, &saved.command);
     let wrong = saved.stale_inputs();
@@ -203,7 +210,7 @@ pub(super) fn review(
     }
     session.aim(&saved.command.target)?;
     session.prune(PruneOptions::of(&saved.command).asked())?;
-    let (plan, run) = observed(&session, &ProfileOptions::default(), Ok)?;
+    let (plan, run) = observed(&session, &ProfileOptions::default(), |plan, _| Ok(plan))?;
     let new = saved.new_inputs(&inputs::so_far());
     if !new.is_empty() {
         let error = new.into_iter().fold(stale("no longer fits: there are further inputs"), Diagnostic::note);
@@ -213,8 +220,8 @@ pub(super) fn review(
     let planned = saved.here(&plan);
     let named: indexmap::IndexSet<&str> = planned.hosts().into_iter().chain(plan.hosts()).collect();
     let mut left_out = Vec::new();
-    let deviate =
-        |host| if hides_more { held_to_seals(&planned, &plan, host, resumes) } else { deviations(&planned, &plan, host, resumes) };
+    let comparison = Comparison { resumes, compares_text: !hides_more, is_legacy: extras.unreported.is_none() };
+    let deviate = |host| comparison.deviations(&planned, &plan, host);
     let deviating: Vec<_> = named.into_iter().map(|host| (host, deviate(host))).filter(|(_, found)| !found.is_empty()).collect();
     if !deviating.is_empty() && !resumes {
         // They may be so because another copy of this plan was applied.
@@ -232,7 +239,7 @@ pub(super) fn review(
         left_out.push(host.to_string());
     }
     session.applies(reviewed);
-    Ok(ReviewedPlan { session, stale: left_out, plan: planned, saved })
+    Ok(ReviewedPlan { session, stale: left_out, plan: planned, saved, extras })
 }
 
 /// Turns the sole error that everything was applied already into a "Nothing to do" message and exit code 0. Other errors pass unchanged.

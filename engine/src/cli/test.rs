@@ -94,7 +94,7 @@ impl Test {
             return Err(vec![Diagnostic::input(warning).hint("`--yes` if that is meant: only for hosts that nobody needs")]);
         }
         tell(&Diagnostic::input(warning).render_warning(Paint::stderr().colour));
-        Ok(apply::confirmed("Go on?"))
+        Ok(super::confirm::confirmed("Go on?"))
     }
 }
 
@@ -117,7 +117,7 @@ impl Trial<'_> {
 
     /// Checks idempotence: a new plan must succeed and have no changes.
     fn is_settled(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
-        let (plan, run) = observed(&self.again()?, &ProfileOptions::default(), Ok)?;
+        let (plan, run) = observed(&self.again()?, &ProfileOptions::default(), |plan, _| Ok(plan))?;
         let settled = code(&run) == EXIT_DONE && !plan.totals().any();
         Ok(if settled { Ok(String::new()) } else { Err(text::render(&plan, Paint::stdout())) })
     }

@@ -1,6 +1,7 @@
 //! Compares a saved plan with what is found now. Only what was unknown may differ.
 
 mod guard;
+mod task_review;
 
 use super::fingerprint::{Fingerprint, is_open_version};
 use super::part;
@@ -8,6 +9,7 @@ use super::staleness;
 use super::staleness::Common;
 use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row};
 use crate::vault::COVER;
+pub(crate) use guard::Confirm;
 pub use guard::Guard;
 use indexmap::IndexMap;
 use language::printable::brief;
@@ -15,6 +17,7 @@ use modules::change::{Action, BELOW, OR_NEWER, Partial};
 use modules::value::Value;
 use std::collections::{HashMap, VecDeque};
 use std::path::Path;
+pub(crate) use task_review::{ARGUMENTS_FIELD, TaskReview};
 
 /// Something on a host that differs from the saved plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -91,17 +94,33 @@ struct Rules {
     shown: bool,
     /// True if the plan knew only a part of what the task changes: more may come beside it.
     is_part: bool,
+    /// True if the saved plan comes from a release that was certain about values which are now known after apply. These are checked when
+    /// their task runs.
+    is_legacy: bool,
 }
 
 /// The differences between a saved and a new plan of a host. `resumes` says that a part of it may already have been done.
 pub fn deviations(saved: &Plan, new: &Plan, host: &str, resumes: bool) -> Vec<Deviation> {
-    held_to(saved, new, host, Rules { all_needed: !resumes, shown: true, is_part: false })
+    Comparison { resumes, compares_text: true, is_legacy: false }.deviations(saved, new, host)
 }
 
-/// Returns the deviations as `deviations` does, but compares only fingerprints and not displayed text. For when more is redacted than when
-/// the plan was saved.
-pub(crate) fn held_to_seals(saved: &Plan, new: &Plan, host: &str, resumes: bool) -> Vec<Deviation> {
-    held_to(saved, new, host, Rules { all_needed: !resumes, shown: false, is_part: false })
+/// How a saved plan is compared with a new one before it is applied.
+#[derive(Clone, Copy)]
+pub(crate) struct Comparison {
+    /// True if a part of the plan may already have been applied.
+    pub(crate) resumes: bool,
+    /// False to compare only fingerprints, because more is redacted now than when the plan was saved.
+    pub(crate) compares_text: bool,
+    /// True if the plan was saved by a release that did not list unreported actions.
+    pub(crate) is_legacy: bool,
+}
+
+impl Comparison {
+    /// Returns the differences between the saved and the new plan of a host.
+    pub(crate) fn deviations(self, saved: &Plan, new: &Plan, host: &str) -> Vec<Deviation> {
+        let Comparison { resumes, compares_text, is_legacy } = self;
+        held_to(saved, new, host, Rules { all_needed: !resumes, shown: compares_text, is_part: false, is_legacy })
+    }
 }
 
 /// Compares a host's results in a new plan with the saved plan under `rules`, and returns the deviations.
@@ -211,6 +230,9 @@ fn differences(expected: Option<&Row>, found: &Row, rules: Rules, undone: &[&Pla
         None => &none_planned(),
     };
     if found.is_unknown() {
+        if rules.is_legacy {
+            return none;
+        }
         let reason = found.reason.clone().unwrap_or_default();
         return vec![("what the task depends on".into(), "known".into(), format!("{reason} (known after apply)"))];
     }
@@ -313,9 +335,21 @@ fn may_come_to(planned: &PlannedField, now: &PlannedField) -> bool {
     oldest.is_some() && oldest == planned.after.as_str()
 }
 
+/// Returns true if a service that the plan restarts or reloads, without knowing whether it would be running, is started instead.
+fn starts_instead_of_restarting(planned: &PlannedField, now: &PlannedField) -> bool {
+    let restarts = planned.name == "state" && matches!(planned.after.as_str(), Some("restarted" | "reloaded"));
+    restarts && is_open_field(planned) && now.after.as_str() == Some("started")
+}
+
 /// Returns true for a change of a package other than its removal.
 fn is_package_to_come(change: &PlannedChange) -> bool {
     change.kind == "package" && change.action != Action::Delete
+}
+
+/// Returns true if a planned change covers the action of a found one. If the plan did not know whether the resource would exist, creating
+/// and updating it are interchangeable. Removing it is not.
+fn covers_action(planned: &PlannedChange, found: &PlannedChange) -> bool {
+    planned.action == found.action || is_open(planned) && planned.action != Action::Delete && found.action != Action::Delete
 }
 
 /// Returns true if the plan did not know the state before the change.
@@ -334,11 +368,16 @@ fn fields(planned: &PlannedChange, found: &PlannedChange, rules: Rules) -> Vec<(
     let mut all = Vec::new();
     for field in &planned.fields {
         let Some(other) = found.fields.iter().find(|f| f.name == field.name) else {
-            if !is_open_field(field) {
+            if rules.all_needed && !is_open_field(field) {
                 all.push((name(&field.name), value(field, &field.before), "as declared".into()));
             }
             continue;
         };
+        let is_now_unknown =
+            other.partial.is_some() || other.seal.as_ref().is_some_and(|seal| seal.before.is_none() || seal.after.is_none());
+        if rules.is_legacy && rules.shown && is_now_unknown && field.seal != other.seal {
+            continue;
+        }
         let was_other = |(then, now): (&Fingerprint, &Fingerprint)| then.before.is_some() && then.before != now.before;
         if field.seal.as_ref().zip(other.seal.as_ref()).is_some_and(was_other) {
             let found = staleness::text(field, other, Common::After).unwrap_or_else(|| value(other, &other.before));
@@ -351,7 +390,7 @@ fn fields(planned: &PlannedChange, found: &PlannedChange, rules: Rules) -> Vec<(
             }
             continue;
         }
-        if planned.kind == "package" && may_come_to(field, other) {
+        if planned.kind == "package" && may_come_to(field, other) || starts_instead_of_restarting(field, other) {
             continue;
         }
         let shows = || ("as shown".to_owned(), "not what would be done: somebody changed the plan".to_owned());
@@ -371,7 +410,8 @@ fn fields(planned: &PlannedChange, found: &PlannedChange, rules: Rules) -> Vec<(
     // A new resource has attributes that nobody declares.
     let is_made = is_open(planned) && found.action == Action::Create;
     let comes_along = |f: &&PlannedField| is_made && matches!(f.name.as_str(), "state" | "mode" | "owner" | "group");
-    let new = found.fields.iter().filter(|f| planned.fields.iter().all(|p| p.name != f.name) && !comes_along(f));
+    let was_not_recorded = |f: &&PlannedField| rules.is_legacy && f.name == ARGUMENTS_FIELD;
+    let new = found.fields.iter().filter(|f| planned.fields.iter().all(|p| p.name != f.name) && !comes_along(f) && !was_not_recorded(f));
     all.extend(new.map(|field| (name(&field.name), "as declared".into(), value(field, &field.before))));
     all
 }

@@ -5,11 +5,10 @@
 
 pub use crate::event::Fingerprint;
 use crate::source::place;
-use hmac::{Hmac, Mac};
 use modules::change::{Change, Field, OR_NEWER};
+use modules::host::review::{FINGERPRINT_BYTES, fingerprint};
 use modules::value::Value;
 use ring::pbkdf2::{self, PBKDF2_HMAC_SHA256};
-use sha2::Sha256;
 use std::collections::HashMap;
 use std::num::NonZeroU32;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -19,8 +18,6 @@ pub use self::{Fingerprint as Seal, Fingerprinter as Sealer};
 
 /// The rounds of PBKDF2-HMAC-SHA256 for secrets.
 const ROUNDS: NonZeroU32 = NonZeroU32::new(100_000).expect("more than none");
-/// The length of a fingerprint in bytes.
-const LENGTH: usize = 16;
 
 impl Fingerprint {
     /// Returns true if both fingerprints have the same new value, apart from the path of the repository's clone.
@@ -40,6 +37,8 @@ pub struct Fingerprinter {
     key: String,
     /// The folder of the clone. Values that contain it differ in every clone.
     root: Option<String>,
+    /// False if the fingerprints never leave the run, so that nobody can use them to guess secrets.
+    is_stored: bool,
     /// Fingerprints of secrets that were already made. They are slow on purpose, and many hosts share the same secrets.
     stretched: Mutex<HashMap<Vec<u8>, Arc<OnceLock<String>>>>,
 }
@@ -47,7 +46,16 @@ pub struct Fingerprinter {
 impl Fingerprinter {
     /// Uses the key of a saved plan.
     pub fn new(key: impl Into<String>) -> Fingerprinter {
-        Fingerprinter { key: key.into(), root: None, stretched: Mutex::default() }
+        Fingerprinter { key: key.into(), root: None, is_stored: true, stretched: Mutex::default() }
+    }
+
+    /// Creates a fingerprinter for a plan that is not saved. It hashes secrets as fast as other values.
+    pub(crate) fn ephemeral(key: String) -> Fingerprinter {
+        Fingerprinter { is_stored: false, ..Fingerprinter::new(key) }
+    }
+
+    pub(crate) fn key(&self) -> &str {
+        &self.key
     }
 
     /// Sets the root folder of the repository's clone, so that values that contain it also get a fingerprint that holds in other clones.
@@ -79,19 +87,11 @@ impl Fingerprinter {
 
     /// Returns the fingerprint of a value: the slow PBKDF2 one if `hidden` or if it holds a secret, else the HMAC.
     fn seal(&self, value: &Value, hidden: bool) -> String {
-        let bytes = value.revealed().to_json().to_string().into_bytes();
-        match hidden || value.has_secret() {
-            true => self.secret(bytes),
-            false => self.plain(&bytes),
+        if self.is_stored && (hidden || value.has_secret()) {
+            self.secret(value.revealed().to_json().to_string().into_bytes())
+        } else {
+            fingerprint(&self.key, value)
         }
-    }
-
-    /// Returns the truncated HMAC-SHA256 of bytes that are no secret, in hex.
-    fn plain(&self, bytes: &[u8]) -> String {
-        // HMAC takes keys of any length.
-        let Ok(mut mac) = Hmac::<Sha256>::new_from_slice(self.key.as_bytes()) else { return String::new() };
-        mac.update(bytes);
-        hex(&mac.finalize().into_bytes()[..LENGTH])
     }
 
     /// Returns the fingerprint of a secret, in hex: PBKDF2, which is slow on purpose and therefore cached.
@@ -99,7 +99,7 @@ impl Fingerprinter {
         // Hosts with different secrets do not wait for each other.
         let seal = crate::vars::lock(&self.stretched).entry(bytes.clone()).or_default().clone();
         let stretch = || {
-            let mut out = [0; LENGTH];
+            let mut out = [0; FINGERPRINT_BYTES];
             pbkdf2::derive(PBKDF2_HMAC_SHA256, ROUNDS, self.key.as_bytes(), &bytes, &mut out);
             hex(&out)
         };

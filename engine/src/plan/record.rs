@@ -1,9 +1,10 @@
 //! Makes a plan from the events of a run.
 
 use super::conflicts::FileEdits;
+use super::unreported::{Unreported, UnreportedLog};
 use super::{Plan, PlannedChange, PlannedField, PlannedPlay, PlannedTask, Row};
 use crate::error::Diagnostic;
-use crate::event::{Changed, Event, Observer, Status, TaskName, TaskResult};
+use crate::event::{Changed, Event, Notice, Observer, Status, TaskName, TaskResult};
 use crate::vars::lock;
 use indexmap::IndexMap;
 use modules::change::{Change, Field, Partial};
@@ -28,6 +29,7 @@ struct Recording {
     /// The items so far of loops that go on, by step and host.
     items: HashMap<(u32, String), Vec<Item>>,
     contests: FileEdits,
+    unreported: UnreportedLog,
 }
 
 /// One item of a loop.
@@ -45,6 +47,17 @@ impl Recording {
         self.open_parts.clear();
         self.items.clear();
         self.plan.plays.push(play);
+    }
+
+    /// Adds an entry for a task unless another host has started it already. Each run of a handler gets its own entry.
+    fn start_task(&mut self, task: &TaskName, host: &str) {
+        let Some(play) = self.plan.plays.last_mut() else { return };
+        let is_earlier_run = |at: usize| play.tasks[at].hosts.contains_key(host) || play.tasks[at..].iter().any(|later| !later.handler);
+        if self.tasks.get(&task.id).is_none_or(|at| task.handler && is_earlier_run(*at)) {
+            self.tasks.insert(task.id, play.tasks.len());
+            self.open_parts.remove(&task.id);
+            play.tasks.push(PlannedTask::of(task));
+        }
     }
 
     /// Records a task's result on a host. If only some items of a loop are known, the unknown ones become a task of their own after it.
@@ -92,6 +105,11 @@ impl Recorder {
         std::mem::take(&mut lock(&self.0).plan)
     }
 
+    /// Takes the recorded actions that tasks do not report as changes.
+    pub(crate) fn take_unreported(&self) -> Vec<Unreported> {
+        lock(&self.0).unreported.take()
+    }
+
     /// Warnings about tasks that undo each other.
     pub fn contests(&self) -> Vec<Diagnostic> {
         lock(&self.0).contests.warnings()
@@ -104,6 +122,12 @@ impl Observer for Recorder {
         false
     }
 
+    fn notice(&self, notice: &Notice) {
+        if let Notice::Unreported { task, host, change, unknown } = notice {
+            lock(&self.0).unreported.add(task, host, change, *unknown);
+        }
+    }
+
     fn observe(&self, event: &Event) {
         let recording = &mut *lock(&self.0);
         match event {
@@ -113,14 +137,7 @@ impl Observer for Recorder {
             Event::PruneStarted { hosts } => {
                 recording.start(PlannedPlay { name: UNDECLARED.into(), undeclared: true, hosts: hosts.clone(), ..PlannedPlay::default() });
             }
-            Event::TaskStarted { task, .. } => {
-                if let Some(play) = recording.plan.plays.last_mut() {
-                    recording.tasks.entry(task.id).or_insert_with(|| {
-                        play.tasks.push(PlannedTask::of(task));
-                        play.tasks.len() - 1
-                    });
-                }
-            }
+            Event::TaskStarted { task, host } => recording.start_task(task, host),
             Event::ItemDone { task, host, result } => {
                 let is_open = result.status == Status::Unknown && result.changed != Changed::No;
                 let item = Item { changes: result.changes.len(), is_open };
@@ -137,7 +154,7 @@ impl Observer for Recorder {
 }
 
 impl PlannedTask {
-    fn of(task: &TaskName) -> PlannedTask {
+    pub(crate) fn of(task: &TaskName) -> PlannedTask {
         let TaskName { name, module, place, path, handler, register, .. } = task;
         let (name, module, place, path, register) = (name.clone(), module.clone(), place.clone(), path.clone(), register.clone());
         PlannedTask { name, module, place, path, handler: *handler, register, hosts: IndexMap::new() }
@@ -146,7 +163,7 @@ impl PlannedTask {
 
 impl Row {
     /// The result of a task as a plan stores it.
-    pub(super) fn of(result: &TaskResult) -> Row {
+    pub(crate) fn of(result: &TaskResult) -> Row {
         let reason = result.reason();
         let mut row = Row {
             status: result.status,

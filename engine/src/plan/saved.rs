@@ -1,5 +1,6 @@
 //! Saved plans: JSON in the format `engine-plan`, without secrets and without whole texts.
 
+use super::unreported::Unreported;
 use super::{Plan, PlannedChange, PlannedField, Totals};
 use crate::error::{Diagnostic, Kind, Result};
 use crate::source::inputs::Inputs;
@@ -57,15 +58,27 @@ struct File<'a> {
     saved: &'a Saved,
     digest: String,
     #[serde(flatten)]
-    done: Done,
+    extras: &'a Extras,
 }
 
-/// What became of a plan that was applied.
-#[derive(Default, Serialize, Deserialize)]
-struct Done {
-    /// Whether all of it was done, on every host that it is for.
+/// The fields of a plan file that the released struct [`Saved`] cannot hold.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Extras {
+    /// What tasks do without reporting a change. `None` in plans of releases that did not list this, and were certain about more values.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) unreported: Option<Vec<Unreported>>,
+    /// True if the plan was applied in full, on every host that it is for.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    whole: bool,
+    pub(crate) whole: bool,
+}
+
+impl Extras {
+    /// Reads these fields from a plan file.
+    pub(crate) fn read(path: &Path) -> Result<Extras> {
+        let bytes = std::fs::read(path).map_err(|e| crate::source::unreadable(path, &e))?;
+        let damaged = || Diagnostic::new(Kind::Stale, format!("the plan `{}` is damaged", path.display()));
+        serde_json::from_slice(&bytes).map_err(|e| Box::new(damaged().note(e.to_string())))
+    }
 }
 
 /// The options that a plan was made with. Passwords are not among them.
@@ -233,14 +246,14 @@ impl Saved {
 
     /// Serialises the plan as the JSON of its file, with its digest.
     pub fn text(&self) -> String {
-        self.text_with(Done::default())
+        self.text_with(&Extras::default())
     }
 
-    /// Serialises the plan as the JSON of its file, with its digest and the mark of whether it was applied in full.
-    fn text_with(&self, done: Done) -> String {
+    /// Serialises the plan as the JSON of its file, with its digest and `extras`.
+    pub(crate) fn text_with(&self, extras: &Extras) -> String {
         // It consists of plain data with text keys, so this cannot fail. An edited plan keeps its wrong digest.
         let digest = self.digest.clone().filter(|_| self.is_edited()).unwrap_or_else(|| self.compute_digest());
-        let text = serde_json::to_string_pretty(&File { saved: self, digest, done }).unwrap_or_default();
+        let text = serde_json::to_string_pretty(&File { saved: self, digest, extras }).unwrap_or_default();
         format!("{}\n", language::printable::json(&text))
     }
 
@@ -269,12 +282,17 @@ impl Saved {
     /// # Errors
     /// As for [`Saved::write`].
     pub fn write_done(&self, path: &Path) -> Result<()> {
-        written(path, &self.text_with(Done { whole: true }))
+        self.write_with(path, &Extras { whole: true, ..Extras::default() })
+    }
+
+    /// Writes the plan as `write` does, together with `extras`.
+    pub(crate) fn write_with(&self, path: &Path, extras: &Extras) -> Result<()> {
+        written(path, &self.text_with(extras))
     }
 
     /// Returns true if the plan file at `path` is marked as applied in full.
     pub fn is_done(path: &Path) -> bool {
-        std::fs::read(path).is_ok_and(|bytes| serde_json::from_slice::<Done>(&bytes).is_ok_and(|done| done.whole))
+        Extras::read(path).is_ok_and(|extras| extras.whole)
     }
 
     /// Returns the saved plan with the paths of the clone that it was made in rewritten to this clone. `now` is a new plan of this clone;
@@ -302,6 +320,22 @@ impl Saved {
             }
         }
         plan
+    }
+
+    /// Returns unreported actions with the paths of the clone that the plan was made in rewritten to this clone.
+    pub(crate) fn unreported_here(&self, unreported: &[Unreported]) -> Vec<Unreported> {
+        let (Some(from), to) = (&self.command.root, place::root().display().to_string()) else { return unreported.to_vec() };
+        let mut all = unreported.to_vec();
+        for entry in unreported {
+            // The path may also be one on the host that only happens to start like that of the clone, so both forms are kept.
+            let name = place::moved(&entry.action.name, from, &to);
+            if name != entry.action.name {
+                let mut moved = entry.clone();
+                moved.action.name = name.into_owned();
+                all.push(moved);
+            }
+        }
+        all
     }
 
     /// Returns a message for each input file that has changed or become unreadable since the plan was saved.

@@ -1,5 +1,6 @@
 //! An agent on a host, as the controller sees it: sends requests, receives responses, and sends content that the agent asks for.
 
+pub(crate) mod approvals;
 pub(super) mod later_packages;
 pub(super) mod planners;
 mod reader;
@@ -11,6 +12,7 @@ use super::contents::Contents;
 use super::frames::{frame, write};
 use super::package_files::PackageLists;
 use crate::error::{Diagnostic, Kind, Result};
+use approvals::Approvals;
 use later_packages::LaterPackages;
 use modules::change::Change;
 use modules::fast::HashMap;
@@ -45,6 +47,13 @@ pub struct HostLedger {
     pub ledger: Ledger,
     /// True if root keeps a ledger there too, which this user may not read.
     pub roots: bool,
+}
+
+/// What answers the questions that an agent asks in the middle of a request.
+#[derive(Clone, Default)]
+pub(crate) struct Callbacks {
+    pub(crate) later_packages: Arc<LaterPackages>,
+    pub(crate) approvals: Arc<Approvals>,
 }
 
 /// A running agent. Dropping it ends it.
@@ -105,7 +114,7 @@ impl Agent {
         started: Started,
         contents: Arc<Contents>,
         packages: Arc<PackageLists>,
-        later: Arc<LaterPackages>,
+        callbacks: Callbacks,
     ) -> Result<Agent> {
         let Started { stdin, stdout, said, ending, full } = started;
         let mut stdout = BufReader::with_capacity(AT_ONCE, stdout);
@@ -136,7 +145,7 @@ impl Agent {
         let link = Arc::new(Link::new(is_here(&tree)));
         tokio::spawn(write(stdin, outgoing, link.clone()));
         let (weak, host) = (frames.downgrade(), host.to_owned());
-        let reader = Reader { host, link: link.clone(), frames: weak, waiting: waiting.clone(), contents, packages, later, full };
+        let reader = Reader { host, link: link.clone(), frames: weak, waiting: waiting.clone(), contents, packages, callbacks, full };
         tokio::spawn(async move {
             reader.read(stdout, said, ending).await;
             let _ = end.send(true);

@@ -389,7 +389,7 @@ impl Host {
             let claim = claimant.as_deref().map(|claimant| &claimant.claim);
             let started = bootstrap::start(host, transport, &shared.program, user, claim).await?;
             tokio::select! {
-                greeted = Agent::greet(host, started, shared.contents.clone(), shared.packages.clone(), shared.later.clone()) => greeted,
+                greeted = Agent::greet(host, started, shared.contents.clone(), shared.packages.clone(), shared.callbacks.clone()) => greeted,
                 () = transport.silence() => Err(Box::new(lost(host).note("it answers no more"))),
             }
         };

@@ -31,6 +31,8 @@ use crate::error::{Diagnostic, Result};
 use crate::transport::bus::Bus;
 use crate::transport::{Become, Connection, Transport};
 use agent::Agent;
+use agent::Callbacks;
+use agent::approvals::Approver;
 use agent::later_packages::LaterPackages;
 use host::Host;
 pub use host::PendingResponse;
@@ -76,7 +78,7 @@ pub(crate) struct Shared {
     /// Over which hosts are reached, if not directly.
     bus: OnceLock<Arc<Bus>>,
     packages: Arc<PackageLists>,
-    later: Arc<LaterPackages>,
+    callbacks: Callbacks,
 }
 
 /// Hears warnings.
@@ -130,7 +132,7 @@ impl Remotes {
                 hosts: Mutex::default(),
                 bus: OnceLock::new(),
                 packages: Arc::new(PackageLists::new(shared.clone())),
-                later: Arc::default(),
+                callbacks: Callbacks::default(),
             }),
         }
     }
@@ -167,7 +169,12 @@ impl Remotes {
     }
     /// Who tells agents which packages later tasks of a plan will install.
     pub(crate) fn later_packages(&self) -> &Arc<LaterPackages> {
-        &self.shared.later
+        &self.shared.callbacks.later_packages
+    }
+
+    /// Makes the caller decide about the changes for which the agent that runs the request `id` needs approval.
+    pub(crate) fn approver(&self, id: u64) -> Approver {
+        self.shared.callbacks.approvals.register(id)
     }
     /// The content store.
     pub fn contents(&self) -> &Arc<Contents> {

@@ -218,6 +218,17 @@ impl Live {
         }
     }
 
+    /// Hides the progress bars while `ask` talks to the user. Unlike suspending them, this does not block the hosts that still work.
+    pub(crate) fn without_progress<T>(&self, ask: impl FnOnce() -> T) -> T {
+        let Some(bars) = &self.bars else { return ask() };
+        // Bars that cannot be cleared only stay on the screen.
+        let _ = bars.clear();
+        bars.set_draw_target(progress::draw_target(false));
+        let answer = ask();
+        bars.set_draw_target(progress::draw_target(true));
+        answer
+    }
+
     /// Leaves out warnings that were told already.
     pub(crate) fn skip_warnings(&self, told: &[String]) {
         lock(&self.state).told_before.extend(told.iter().cloned());

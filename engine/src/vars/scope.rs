@@ -341,6 +341,9 @@ fn found(node: Option<&Node>, take: &mut Take<'_>) -> ControlFlow<()> {
 
 impl Scope for Levels {
     fn lookup(&self, name: &str) -> Option<Binding> {
+        if let Some(prediction) = &self.fleet.prediction {
+            prediction.note_read(name);
+        }
         let set = magic::lookup(self, name).or_else(|| self.leveled(name));
         set.or_else(|| magic::otherwise_named(self, name)).or_else(|| magic::way(self, name))
     }
@@ -397,7 +400,17 @@ impl Scope for Levels {
     }
 
     fn age(&self, name: &str) -> Option<u64> {
-        Some(self.fleet.age(name))
+        // A cached rendering would hide from the plan that the variable was read.
+        let is_tracked = self.fleet.prediction.as_ref().is_some_and(|prediction| prediction.is_dependent_variable(name));
+        (!is_tracked).then(|| self.fleet.age(name))
+    }
+
+    fn is_prediction(&self) -> bool {
+        self.fleet.prediction.is_some()
+    }
+
+    fn may_execute(&self) -> bool {
+        !self.is_prediction() || !super::prediction::must_not_execute()
     }
 
     fn is_over(&self) -> bool {

@@ -11,7 +11,7 @@ const SITE: &str = r#"
   gather_facts: false
   tasks:
     - name: Answer in another order each time
-      command: "sleep {{ lookup('env', 'DELAY_' ~ inventory_hostname) }}"
+      shell: sleep "$DELAY_{{ inventory_hostname }}"
       changed_when: false
       check_mode: false
     - name: Only some go on

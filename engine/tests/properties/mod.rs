@@ -7,6 +7,7 @@
 
 mod blocks;
 mod playbook;
+mod tampering;
 
 use playbook::{Dice, make};
 use std::collections::{BTreeMap, BTreeSet};
@@ -98,7 +99,7 @@ impl Site {
 fn resources(text: &str) -> (BTreeSet<String>, BTreeSet<String>) {
     let (mut known, mut open) = (BTreeSet::new(), BTreeSet::new());
     let (mut hosts, mut task) = ("", "");
-    let mut lines = text.lines().peekable();
+    let mut lines = text.lines().take_while(|line| !line.starts_with("Also runs")).peekable();
     while let Some(line) = lines.next() {
         let words = line.trim_start();
         let indent = line.len() - words.len();
@@ -146,7 +147,7 @@ fn try_out(seed: u64) {
     let (began, applied) = (Instant::now(), site.engine(0, &["apply", "--yes", "--diff"]));
     let took = began.elapsed();
     let ((known, open), (done, _)) = (resources(&planned), resources(&applied));
-    let is_open = |line: &&String| line.contains(": Rescue ") || open.iter().any(|task| line.starts_with(task));
+    let is_open = |line: &&String| open.iter().any(|task| line.starts_with(task));
     let more: Vec<&String> = done.difference(&known).filter(|line| !is_open(line)).collect();
     // Of two that want the same of a resource the first does it, even if a plan could not tell whether it runs.
     let host_and_resource =

@@ -13,6 +13,11 @@ impl Project {
         project
     }
 
+    /// Creates a project whose `site.yaml` runs `tasks` on `localhost`. The text may continue with further keys of the play.
+    pub(crate) fn with_tasks(tasks: &str) -> Project {
+        Project::new(&[("site.yaml", &format!("- hosts: localhost\n  gather_facts: false\n  tasks:{tasks}"))])
+    }
+
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.0.path().join(name)
     }
@@ -36,12 +41,18 @@ impl Project {
     /// Like `run`, with additional environment variables.
     #[track_caller]
     pub(crate) fn run_with(&self, code: i32, arguments: &str, environment: &[(&str, &str)]) -> String {
+        let (found, text) = self.try_run(arguments, environment);
+        assert_eq!(found, Some(code), "engine {arguments}\n{text}");
+        text
+    }
+
+    /// Runs `engine`, and returns its exit code and its standard error and output.
+    pub(crate) fn try_run(&self, arguments: &str, environment: &[(&str, &str)]) -> (Option<i32>, String) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_engine"));
         command.args(arguments.split(' ')).current_dir(self.0.path()).stdin(Stdio::null()).env_clear().envs(environment.iter().copied());
         command.env("PATH", std::env::var_os("PATH").unwrap()).env("HOME", self.0.path()).env("XDG_STATE_HOME", self.path(".state"));
         let output = command.output().unwrap();
         let text = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
-        assert_eq!(output.status.code(), Some(code), "engine {arguments}\n{text}");
-        text
+        (output.status.code(), text)
     }
 }

@@ -15,9 +15,11 @@ pub mod large_content;
 mod memory;
 pub mod overlay;
 pub mod packages;
+mod privileges;
 pub mod processes;
 mod record;
 pub mod replacement;
+pub mod review;
 pub mod rollback;
 pub mod services;
 pub mod state;
@@ -103,6 +105,11 @@ pub trait Blobs: Send {
     fn later_packages(&mut self) -> Vec<String> {
         Vec::new()
     }
+
+    /// Asks the controller whether a restricted request may make these changes, and waits for the answer.
+    fn request_approval(&mut self, _request: u64, _changes: Vec<Change>) -> bool {
+        false
+    }
 }
 
 /// Returns an identifier of the file system that this process sees, to tell machines and containers apart: the boot id, and the device and
@@ -150,6 +157,8 @@ pub struct Host {
     looks_only: bool,
     /// What a reviewed plan has of packages for this module run; none where anything may come and go.
     pub reviewed: Option<protocol::messages::ReviewedPackages>,
+    /// Set while a request may only make reviewed changes.
+    restriction: Option<review::Restriction>,
     /// The package lists that this plan has fetched beside the host's own; the inner one is none where that failed.
     new_lists: Option<Option<state::private_folder::PrivateFolder>>,
     /// Handlers to write down before the first change.
@@ -206,6 +215,7 @@ impl Host {
             led: HashMap::new(),
             looks_only: false,
             reviewed: None,
+            restriction: None,
             new_lists: None,
             owes: Vec::new(),
             beginning: None,

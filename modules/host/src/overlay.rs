@@ -5,6 +5,7 @@ pub mod makers;
 mod package_archive;
 mod package_lists;
 mod package_names;
+mod plausibility;
 mod searches;
 
 use crate::formats::path_serialization;
@@ -138,14 +139,22 @@ impl Overlay {
 
     /// Records a planned action whose effects are not fully known, such as a command or a package install. `what` names it in messages.
     pub fn add_maker(&mut self, what: impl Into<String>, makes: PossibleEffects) {
-        self.makers.push(Maker { what: what.into(), makes });
+        self.makers.push(Maker { what: what.into(), makes, command: None });
+    }
+
+    /// Records a planned command as `add_maker` does. `command` is its line, followed by its working directory if it has one.
+    pub(crate) fn add_command(&mut self, what: String, command: String, makes: PossibleEffects) {
+        self.makers.push(Maker { what, makes, command: Some(command) });
     }
 
     /// Merges in the effects of a task that may or may not run, as uncertain. `after` and `changes` are the overlay and the changes if it
     /// runs; `what` names it in messages.
     pub fn may_become(&mut self, after: Overlay, changes: &[Change], what: &str) {
         for maker in after.makers.into_iter().skip(self.makers.len()) {
-            self.add_maker(what, maker.makes);
+            self.makers.push(Maker { what: what.to_owned(), ..maker });
+        }
+        for path in after.open.into_keys() {
+            self.open.entry(path).or_insert_with(|| what.to_owned());
         }
         for change in changes {
             match change.kind.as_str() {
@@ -163,15 +172,25 @@ impl Overlay {
     /// missing.
     pub fn maker_of(&self, thing: HostObject<'_>) -> Option<&str> {
         let before = match thing {
-            HostObject::Path(path) => path.ancestors().filter_map(|at| self.certain.get(at)).max().copied().unwrap_or_default(),
+            HostObject::Path(path) => self.makers_before(path),
             _ => 0,
         };
         self.maker_since(before, thing)
     }
 
-    /// Returns what `maker_of` does, but also considers actions from before the plan removed the path or made an empty directory above it.
-    pub(crate) fn maker_ever_of(&self, thing: HostObject<'_>) -> Option<&str> {
-        self.maker_since(0, thing)
+    /// Returns how many actions came before the plan last removed a path or made an empty directory above it. They cannot have created it.
+    fn makers_before(&self, path: &Path) -> usize {
+        path.ancestors().filter_map(|at| self.certain.get(at)).max().copied().unwrap_or_default()
+    }
+
+    /// Returns true if the plan installs a package, which may create services and accounts of any name.
+    pub fn installs_packages(&self) -> bool {
+        self.makers.iter().any(|maker| matches!(maker.makes, PossibleEffects::Package(_)))
+    }
+
+    /// Returns the paths at which the plan creates, changes or removes something.
+    pub fn changed_paths(&self) -> impl Iterator<Item = &Path> {
+        self.nodes.keys().chain(self.open.keys()).map(PathBuf::as_path)
     }
 
     /// Returns the description of the earlier planned package that most likely brings `thing`; the first of equally likely ones.

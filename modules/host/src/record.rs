@@ -180,8 +180,16 @@ impl Host {
         }
     }
 
-    /// Records a change.
-    pub fn record(&mut self, mut change: Change) {
+    /// Records a change that is about to be made. If the reviewed plan does not permit it, every later attempt of the module run to change
+    /// the system fails.
+    pub fn record(&mut self, change: Change) {
+        if self.approve([&change]).is_ok() {
+            self.record_unchecked(change);
+        }
+    }
+
+    /// Records a change that was checked against the reviewed plan earlier.
+    pub(crate) fn record_unchecked(&mut self, mut change: Change) {
         if let Some(by) = self.guesses.as_ref().and_then(|guesses| guesses.blank.as_ref()) {
             for field in &mut change.fields {
                 field.before = protocol::value::Value::unknown(format!("{by} comes first"));
@@ -191,6 +199,9 @@ impl Host {
         if change.action == protocol::change::Action::Run && change.brought_by.is_none() {
             // It runs unless what it makes (`creates`) is there by then.
             change.brought_by = self.guesses.as_ref().and_then(|guesses| guesses.bringer());
+        }
+        if matches!(change.kind.as_str(), "user" | "group" | "hostname" | "mount") {
+            self.needs_root(|| format!("change the {} {}", change.kind, change.name));
         }
         self.expect_change();
         self.mind_passage(&change);
@@ -210,17 +221,39 @@ impl Host {
 
     /// Takes back the last change recorded: it did not happen after all.
     pub fn take_back(&mut self) {
-        self.changes.pop();
+        // A refused change was never recorded.
+        if self.require_not_refused().is_ok() {
+            self.changes.pop();
+        }
+    }
+
+    /// In a plan, marks a time attribute that the recorded changes set to the current time as unknown. Its old value is unknown too, because
+    /// ordinary use of a file changes it.
+    pub fn leave_time_open(&mut self, name: &str) {
+        let fields = self.changes.iter_mut().flat_map(|change| &mut change.fields);
+        for field in fields.filter(|field| !self.live && field.name == name) {
+            field.after = protocol::value::Value::unknown("the current time");
+            if field.before != protocol::value::Value::Null {
+                field.before = field.after.clone();
+            }
+        }
     }
 
     /// Redacts the `content` field of all changes from the index `from` on, showing `what` instead. For content that is secret or differs
     /// each time it is generated.
     pub fn veil(&mut self, from: usize, what: &str) {
-        for field in self.changes.iter_mut().skip(from).flat_map(|c| &mut c.fields).filter(|f| f.name == "content") {
-            if !matches!(field.before, protocol::value::Value::Null | protocol::value::Value::Unknown(_)) {
-                field.before = protocol::value::Value::str("(as it is)");
-            }
-            field.after = protocol::value::Value::str(what);
-        }
+        self.changes.iter_mut().skip(from).for_each(|change| *change = veiled(change, what));
     }
+}
+
+/// Returns a change with `placeholder` in place of its new content, and without its old content.
+pub(crate) fn veiled(change: &Change, placeholder: &str) -> Change {
+    let mut change = change.clone();
+    for field in change.fields.iter_mut().filter(|field| field.name == "content") {
+        if !matches!(field.before, protocol::value::Value::Null | protocol::value::Value::Unknown(_)) {
+            field.before = protocol::value::Value::str("(as it is)");
+        }
+        field.after = protocol::value::Value::str(placeholder);
+    }
+    change
 }

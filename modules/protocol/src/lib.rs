@@ -8,5 +8,6 @@ pub mod ledger;
 pub mod listing;
 pub mod messages;
 pub mod outcome;
+pub mod review;
 pub mod value;
 pub mod wildcard;

@@ -84,8 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let after = edit(there.clone(), &keys, args.state == State::Present, args.exclusive)?;
     if after != there || (args.state == State::Present && before.is_none()) {
-        // A planned user's number is not known yet; most have a group of their own name.
-        let group = if user.planned { args.user.clone() } else { user.entry.gid.to_string() };
+        let group = host.accounts().primary_group_of(&user);
         let group = host.names().group_id(&group)?.map(|_| group);
         write(args, group, host, &file, before.is_none(), after.bytes())?;
     }

@@ -90,10 +90,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !exists {
         parents(host, &path)?;
     }
-    let from = host.changes().len();
-    host.edit(&path, Content::of(lines.bytes()), args.desired(), false, None)?;
     // Hashes are for the server alone.
-    host.veil(from, "(users with hashes of their passwords)");
+    host.with_hidden_content("(users with hashes of their passwords)", |host| {
+        host.edit(&path, Content::of(lines.bytes()), args.desired(), false, None)
+    })?;
     Ok(Outcome::new().with("msg", msg))
 }
 

@@ -5,9 +5,11 @@ use host::Blobs;
 use host::files::content::large_content::{Gathering, LargeContent};
 use host::formats::digest::{self, Naming};
 use host::processes::background;
+use protocol::change::Change;
 use protocol::listing::{Listed, ListedKind, Listing};
 use protocol::messages::{FromAgent, LATER_PACKAGES, PIECE, PackageFiles, SMALL, SmallBlob};
 use protocol::outcome::{Failure, ModuleError};
+use protocol::review::{APPROVAL, APPROVED};
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::io::{self, Write};
 use std::sync::mpsc::{Receiver, Sender};
@@ -245,6 +247,17 @@ impl Blobs for Contents {
                 Err(_) => return Vec::new(),
             }
         }
+    }
+
+    fn request_approval(&mut self, request: u64, changes: Vec<Change>) -> bool {
+        let messages =
+            [FromAgent::Changes { id: request, after: 0, changes }, FromAgent::NeedBlob { hash: APPROVAL.into(), most: u64::MAX }];
+        if messages.into_iter().any(|message| self.asks.send(Event::say(message)).is_err()) {
+            return false;
+        }
+        // Other pieces are left over from a transfer that was abandoned.
+        let answer = self.pieces.iter().find(|piece| piece.hash == APPROVAL);
+        matches!(answer, Some(Piece { data: Data::Bytes(bytes, _), .. }) if bytes == APPROVED)
     }
 
     fn later_packages(&mut self) -> Vec<String> {

@@ -3,6 +3,7 @@
 use super::Find;
 use crate::agent::undo;
 use crate::agent::{disturb, panics};
+use crate::commands::command;
 use crate::module::{Effects, Foresight, Module};
 use crate::registry;
 use host::Host;
@@ -17,6 +18,7 @@ use protocol::ledger::{Resource, Run, Seen, Undone};
 use protocol::messages::RetainedResource;
 use protocol::messages::{Earlier, Request, Response, Status, Undo};
 use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::review::Review;
 use protocol::value::{Map, Value};
 use serde::{Deserialize, Serialize};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -69,11 +71,13 @@ fn run_if_targeted(find: Find, host: &mut Host, request: Request, limit: Option<
 }
 
 /// Does what a request asks for, unless it was done before the run broke off that this one resumes.
-pub(super) fn answer(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> Response {
+pub(super) fn answer(find: Find, host: &mut Host, mut request: Request, limit: Option<Duration>, log: &mut Log) -> Response {
     if request.live {
         leftovers::watch();
     }
+    host.restrict(request.id, Review::take_from(&mut request));
     let mut response = run_or_resume(find, host, request, limit, log);
+    host.restrict(response.id, None);
     response.warnings.extend(store::take_notices());
     response
 }
@@ -176,7 +180,7 @@ const OF_CONTENT: [&str; 3] = ["checksum", "md5sum", "size"];
 /// journal and ledger keep of it.
 fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> (Response, StepTraces) {
     if request.module == background::STARTER {
-        return (begin_job(host, request), StepTraces::default());
+        return (begin_job(find, host, request), StepTraces::default());
     }
     let Request {
         id,
@@ -237,9 +241,19 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
             response.kept = kept;
             Outcome::new()
         }),
-        None => run(find, host, &module, &args),
+        None => host.run_checked(&module, |host| run(find, host, &module, &args)),
+    };
+    // A drift check or a check-mode task only compares, which any user may do.
+    let result = match host.take_missing_privilege().filter(|_| result.is_ok() && !live && !remembered && !fresh) {
+        Some(failure) => Err(failure.into()),
+        None => result,
     };
     response.changes = host.finish();
+    // The command has run on the host as it is now, but the apply will run it after the planned changes.
+    let is_outdated = |change: &Change| {
+        change.kind == "command" && planned.as_ref().is_some_and(|plan| host.may_answer_differently(plan, &change.name, &args))
+    };
+    let result = if only.is_none() && response.changes.iter().any(is_outdated) { Ok(command::unknown_result(result)) } else { result };
     if let Some(what) = gaps.as_ref().filter(|_| !live) {
         host.leave_gaps(&mut response.changes, what);
     }
@@ -333,10 +347,19 @@ fn retain_done(find: Find, host: &mut Host, (module, args): (&str, &Map), change
 }
 
 /// Starts an async job in a detached process, and returns the response with its job id.
-fn begin_job(host: &mut Host, request: Request) -> Response {
+fn begin_job(find: Find, host: &mut Host, request: Request) -> Response {
     let id = request.id;
     let mut response = Response { id, ..Response::default() };
-    match Job::asked(host, request).and_then(|job| job.start()) {
+    host.begin(request.live, request.environment.clone());
+    let started = Job::asked(host, request).and_then(|job| {
+        // The job's process cannot reach the controller, so its changes are checked before it starts.
+        if host.is_restricted() {
+            let Request { module, args, .. } = &job.request;
+            host.check_by_rehearsal(module, |host| run(find, host, module, args))?;
+        }
+        job.start()
+    });
+    match started {
         Ok(returns) => response.returns = returns,
         Err(ModuleError::Failed(failure)) => response.status = Status::Failed(*failure),
         Err(ModuleError::Unknown(why)) => response.status = Status::Unknown(why),
@@ -393,7 +416,11 @@ pub(super) fn may_run(find: Find, host: &mut Host, request: Request, what: &str)
 
 /// Undoes a task and returns the resources left in place. Adds it to `undone`, if given, for the ledger.
 fn take_back(find: Find, host: &mut Host, undo: Undo, undone: Option<&mut Vec<Undone>>) -> Result<Vec<RetainedResource>, ModuleError> {
-    let kept = guarded(&undo.task.module, || undo::undo(find, &undo, host))?;
+    let mut kept = Vec::new();
+    host.run_checked(&undo.task.module, |host| {
+        kept = guarded(&undo.task.module, || undo::undo(find, &undo, host))?;
+        Ok(Outcome::new())
+    })?;
     if let Some(undone) = undone {
         let left = kept.iter().filter(|kept| !kept.given_up).map(|kept| kept.resource.clone()).collect();
         undone.push(Undone { task: undo.task, left });

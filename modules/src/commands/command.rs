@@ -264,8 +264,7 @@ pub(crate) fn run(
     let output = execute(host).map_err(|halt| could_not_start(halt, &cmd))?;
     let end = SystemTime::now();
     let Some(output) = output else {
-        let unknown = ["rc", "stdout", "stdout_lines", "stderr", "stderr_lines", "start", "end", "delta"];
-        return Ok(unknown.iter().fold(Outcome::new().with("cmd", cmd), |o, name| o.with_unknown(name)).with("msg", ""));
+        return Ok(not_run(cmd));
     };
     let east = host.time_zone().0;
     let clock = |t: SystemTime| Moment::at(t.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default(), east).stamp();
@@ -280,6 +279,22 @@ pub(crate) fn run(
         return Ok(Outcome { returns, ..Outcome::default() });
     }
     Err(Failure { returns, ..Failure::new(NON_ZERO) }.into())
+}
+
+/// Returns the result of a command that only the apply runs.
+fn not_run(cmd: Value) -> Outcome {
+    let unknown = ["rc", "stdout", "stdout_lines", "stderr", "stderr_lines", "start", "end", "delta"];
+    unknown.iter().fold(Outcome::new().with("cmd", cmd), |o, name| o.with_unknown(name)).with("msg", "")
+}
+
+/// Replaces the result of a command that a plan has run with an unknown one, because the apply may get another.
+pub(crate) fn unknown_result(result: Result<Outcome, ModuleError>) -> Outcome {
+    let returns = match result {
+        Ok(outcome) => outcome.returns,
+        Err(ModuleError::Failed(failure)) => failure.returns,
+        Err(ModuleError::Unknown(_)) => Map::default(),
+    };
+    not_run(returns.get("cmd").cloned().unwrap_or_default())
 }
 
 /// Adds `cmd`, `rc` 2 and empty `stdout` and `stderr`, where missing, to the failure of a command that could not start.

@@ -58,7 +58,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let source = host.content(blob)?.into_vec();
     let support = args._support.as_ref().map(|hash| host.content(hash)).transpose()?;
-    let json = Value::from(args.arguments.clone()).revealed().to_json();
+    let mut arguments = args.arguments.clone();
+    // The controller cannot know that an apply rehearses the module.
+    if let Some(check_mode) = arguments.get_mut("_ansible_check_mode").filter(|_| !host.is_live()) {
+        *check_mode = Value::Bool(true);
+    }
+    let json = Value::from(arguments).revealed().to_json();
     let (source, arguments) = match args._kind {
         Kind::Packed => (source, serde_json::json!({ "ANSIBLE_MODULE_ARGS": json }).to_string()),
         Kind::Json => (source, json.to_string()),
@@ -74,7 +79,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         python: args._interpreter.as_deref(),
     };
     let open = || ["changed", "msg"].iter().fold(Outcome::new(), |outcome, name| outcome.with_unknown(name));
-    let Some(output) = host.run_program(&program, args._aware)? else { return Ok(open()) };
+    // A module with `key=value` arguments is never told about check mode.
+    let supports_check_mode = args._aware && args._kind != Kind::Pairs;
+    let Some(output) = host.run_program(&program, supports_check_mode)? else { return Ok(open()) };
     let outcome = parse_result(args, host, &output)?;
     // "Modules that do not support check mode report nothing and do nothing" there:
     // <https://docs.ansible.com/ansible/latest/playbook_guide/playbooks_checkmode.html>
@@ -128,7 +135,7 @@ fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome
         host.warn(warning.to_string());
     }
     if flag("changed") {
-        host.record(change(args, &result));
+        host.record_reported(&args.module, change(args, &result));
     }
     let mut returns: Map = result
         .iter()

@@ -59,7 +59,27 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let message = format!("Could not detect a supported package manager from the following list: [{}]", names.join(", "));
         return Err(Failure::new(message).hint("known are apt, rpm, apk and pacman").into());
     }
+    host.foreseen("package").into_iter().for_each(|(name, version)| predict(&mut found, &name, version));
     Ok(Outcome::new().with("ansible_facts", Value::map([("packages", Value::from(found))])))
+}
+
+/// Applies a planned installation, upgrade or removal (a null `version`) to the facts.
+fn predict(packages: &mut Map, name: &str, version: Value) {
+    let name = name.split(':').next().unwrap_or(name);
+    if version == Value::Null {
+        packages.shift_remove(name);
+        return;
+    }
+    // All packages of a manager have the same fields.
+    let model = packages.values().next().and_then(|versions| versions.as_list()?.first()?.as_map().cloned()).unwrap_or_default();
+    let has_whole_version = model.get("source").and_then(Value::as_str) == Some("apt");
+    let field = |(field, value): (Value, Value)| match field.as_str() {
+        Some("name") => (field, name.into()),
+        Some("source") => (field, value),
+        Some("version") if has_whole_version => (field, version.clone()),
+        _ => (field.clone(), Value::unknown(format!("the {field} of the package {name}"))),
+    };
+    packages.insert(name.into(), Value::list([model.into_iter().map(field).collect::<Map>().into()]));
 }
 
 /// Lists the packages that a manager has installed; `None` if the manager is missing, unsupported or fails.

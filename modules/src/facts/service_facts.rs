@@ -6,6 +6,7 @@ use protocol::arguments;
 use protocol::arguments::{Argument, ArgumentError, Arguments};
 use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
+use std::path::{Path, PathBuf};
 
 /// It takes no arguments.
 pub struct Args;
@@ -29,6 +30,9 @@ module! {
 }
 
 fn converge(_: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if !host.is_live() && host.overlay().installs_packages() {
+        return Ok(Outcome::new().with("ansible_facts", Value::map([("services", Value::unknown("the services of new packages"))])));
+    }
     let mut services = Map::default();
     if host.has_program("service") && !host.has_program("rc-status") {
         let listed = host.query_once(&Command::new(["service", "--status-all"])).map(|o| o.text()).unwrap_or_default();
@@ -49,7 +53,39 @@ fn converge(_: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         active(host, &mut found)?;
         services.extend(found);
     }
+    if !host.is_live() {
+        predict(host, &mut services)?;
+    }
     Ok(Outcome::new().with("ansible_facts", Value::map([("services", Value::from(services))])))
+}
+
+/// Adds and removes the services whose unit files the plan writes or removes, and makes the state of those that it changes unknown.
+fn predict(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
+    let is_unit_file =
+        |path: &&Path| path.extension().is_some_and(|e| e == "service") && path.parent().is_some_and(|d| d.ends_with("systemd/system"));
+    let files: Vec<PathBuf> = host.overlay().changed_paths().filter(is_unit_file).map(Path::to_path_buf).collect();
+    let mut changed: Vec<String> = host.foreseen("unit").into_iter().map(|(name, _)| name).filter(|name| !name.contains(' ')).collect();
+    for file in files {
+        let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        if host.files().stays_missing(&file)? {
+            services.shift_remove(name.as_str());
+        } else if !services.contains_key(name.as_str()) {
+            changed.push(name);
+        }
+    }
+    for name in changed {
+        let (state, status) = (Value::unknown(format!("the state of {name}")), Value::unknown(format!("the status of {name}")));
+        let unit = if name.contains('.') { name.clone() } else { format!("{name}.service") };
+        let short = unit.trim_end_matches(".service");
+        if services.contains_key(short) {
+            services.insert(short.into(), Value::map([("name", short.into()), ("state", state.clone()), ("source", "sysv".into())]));
+        }
+        if unit.ends_with(".service") && host.runs_systemd() {
+            let fields = [("name", unit.as_str().into()), ("state", state), ("status", status), ("source", "systemd".into())];
+            services.insert(unit.as_str().into(), Value::map(fields));
+        }
+    }
+    Ok(())
 }
 
 /// Fills in systemd's `ActiveState` for services known only by their unit file: some are aliases of running services.

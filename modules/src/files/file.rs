@@ -68,7 +68,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.warn(format!("Insufficient permissions to access {}. Treating as absent", args.path.display()));
         return Ok(Outcome::new().with("path", lossless_path(&args.path)).with("state", "absent"));
     }
-    if matches!(args.state, Some(State::Absent | State::File)) || args.state.is_none() && !args.recurse {
+    let may_remove = args.state == Some(State::Absent) && !(host.supposes() && host.files().stays_missing(&args.path)?);
+    if may_remove || args.state == Some(State::File) || args.state.is_none() && !args.recurse {
         host.suppose_there();
     }
     let there = host.files().stat(&args.path)?;
@@ -106,6 +107,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Link => link(args, host, there),
         State::Hard => hard(args, host, there),
     }?;
+    let is_now = |given: &Option<String>| given.as_deref().map_or(state == State::Touch, |time| time == "now");
+    let times = [("accessed", &args.access_time), ("modified", &args.modification_time)];
+    times.into_iter().filter(|(_, given)| is_now(given)).for_each(|(field, _)| host.leave_time_open(field));
     let diff = diff(args, host, goes.flatten());
     Ok(outcome.with("_diff", diff))
 }

@@ -182,6 +182,7 @@ impl Search<'_> {
     /// Looks through a directory; the inner error says why the whole search in its path is given up.
     fn directory(&mut self, host: &mut Host, dir: &Path, level: u64) -> Result<Result<(), String>, ModuleError> {
         let mut below = Vec::new();
+        host.files().require_known_entries(dir)?;
         let names = match host.files().names(dir) {
             Ok(names) => names.unwrap_or_default(),
             Err(ModuleError::Failed(failure)) => {

@@ -189,6 +189,8 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
                 host.query(&Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(["ufw", "status", "numbered"]) })?;
             place(insert, args.insert_relative_to, &numbered.require("cannot read the firewall's rules")?.text())
         }
+        // ufw refuses a position past its last rule. Appending puts the rule as close to that position as it can be.
+        Some(insert) if !args.delete && host.is_live() => Some(insert).filter(|insert| *insert <= count_rules(host)),
         insert => insert,
     };
     let words = rule_words(&Args { insert, ..args.clone() }, rule);
@@ -206,6 +208,17 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
     let act = |_: &Value| vec![Command::new(line(args, &words))];
     let name = rule_words(&Args { delete: false, insert: None, ..args.clone() }, rule).join(" ");
     host.converge_setting(Setting { kind: "firewall rule", name: &name, field: "state" }, &wanted, observe, act).map(|_| ())
+}
+
+/// Counts ufw's IPv4 and IPv6 rules. `ufw status` lists none while the firewall is inactive, so this reads the rule files.
+fn count_rules(host: &mut Host) -> i64 {
+    let mut count = 0;
+    for file in ["/etc/ufw/user.rules", "/etc/ufw/user6.rules"] {
+        // If the rules are kept elsewhere, the position is left for ufw to judge.
+        let Ok(Some(rules)) = host.files().read(std::path::Path::new(file)) else { return i64::MAX };
+        count += String::from_utf8_lossy(&rules).lines().filter(|line| line.starts_with("### tuple ###")).count() as i64;
+    }
+    count
 }
 
 /// Converts a relative `insert` into an absolute rule number, by the output of `ufw status numbered`, in which IPv4 rules come first.

@@ -4,6 +4,7 @@ use host::Host;
 use host::packages::{Manager, Waiting};
 use host::state::journal::Steps;
 use protocol::messages::{Request, ToAgent};
+use protocol::review::REVIEW_ARGUMENT;
 use protocol::value::{Map, Value};
 use std::collections::VecDeque;
 use std::sync::mpsc::Receiver;
@@ -56,6 +57,7 @@ fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
         }
     }
     let names: Vec<String> = names.iter().map(|name| name.trim().to_string()).filter(|name| !name.is_empty()).collect();
+    how.shift_remove(REVIEW_ARGUMENT);
     let state = how.shift_remove(&Value::str("state")).map(|state| state.to_string());
     let installs = state.is_none_or(|state| matches!(&*state, "present" | "installed"));
     how.retain(|name, value| !HARMLESS.contains(&name.as_str().unwrap_or_default()) && *value != Value::Null);
@@ -98,6 +100,21 @@ pub(crate) fn wanted_later(request: &Request, waiting: &VecDeque<ToAgent>) -> Ve
     later.filter(|(other, _)| *other == how).flat_map(|(_, names)| names).collect()
 }
 
+/// Adds the reviewed packages of the next `count` waiting tasks to those of a request, since they may share its transaction.
+pub(crate) fn add_reviewed_packages(request: &mut Request, waiting: &VecDeque<ToAgent>, count: usize) {
+    let Some(reviewed) = &mut request.packages else { return };
+    let mut previous = None;
+    for job in waiting.iter().take(count) {
+        // The items of a loop all carry the packages of their task.
+        if let ToAgent::Run(next) = job
+            && let Some(more) = next.packages.as_ref().filter(|more| previous.replace(*more) != Some(more))
+        {
+            reviewed.come.extend(more.come.iter().cloned());
+            reviewed.open |= more.open;
+        }
+    }
+}
+
 /// The tasks right behind this one that want packages in the same way, so that they may come in one transaction; `None` where this one wants
 /// something else, or has to be alone with what it does.
 pub(crate) fn right_behind(request: &Request, waiting: &VecDeque<ToAgent>, steps: &mut Steps) -> Option<Vec<Waiting>> {
@@ -124,7 +141,7 @@ pub(crate) fn right_behind(request: &Request, waiting: &VecDeque<ToAgent>, steps
             && (manager.0.is_some() || next.module == request.module)
             && may_share(next)
             && has_same_lists
-            && next.packages == request.packages
+            && next.packages.is_some() == request.packages.is_some()
             && next.environment == request.environment
             && next.folder == request.folder;
         let Some((_, names)) = wanted(next).filter(|(other, _)| is_alike && *other == how) else { break };

@@ -65,6 +65,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let group = Group::read(program, &args.name, host)?;
     let link = args.link.clone().or(group.link.clone());
     let new = args.state != State::Absent && !group.paths.iter().any(|(p, _)| p == path);
+    if new && !host.is_live() && host.overlay().installs_packages() {
+        return Err(ModuleError::Unknown(format!("a new package may register {path} as an alternative for {}", args.name)));
+    }
     if new && link.is_none() {
         return Err(Failure::new(format!(
             "Needed to install the alternative, but unable to do so as we are missing the link for {}",

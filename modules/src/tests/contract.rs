@@ -122,6 +122,21 @@ fn ending(ran: Ran) -> Result<Vec<Change>, String> {
     }
 }
 
+/// Modules whose examples fail in an empty directory, because they need input files. The playbooks in `tests/contract` provide those.
+const NEED_INPUT_FILES: [&str; 11] = [
+    "assemble",
+    "deploy_helper",
+    "openssl_csr",
+    "openssl_csr_pipe",
+    "openssl_pkcs12",
+    "openssl_privatekey_convert",
+    "openssl_publickey",
+    "openssl_signature",
+    "x509_certificate",
+    "x509_certificate_convert",
+    "x509_certificate_pipe",
+];
+
 #[test]
 fn the_plan_is_what_happens_and_happens_once() {
     let mut run = 0;
@@ -134,8 +149,8 @@ fn the_plan_is_what_happens_and_happens_once() {
         assert_eq!(bench.tree(), untouched, "`{}`: a plan changes nothing: {text}", module.name);
         let applied = ending(bench.run(true, module, given.clone()));
         assert_eq!(planned, applied, "`{}`: the plan is what happens: {text}", module.name);
-        let Ok(changes) = applied else {
-            println!("`{}` fails by itself, planned and applied alike: {text}", module.name);
+        let Ok(changes) = &applied else {
+            assert!(NEED_INPUT_FILES.contains(&module.name), "`{}`: the example fails: {text}: {applied:?}", module.name);
             continue;
         };
         assert_eq!(planned_again, Ok(Vec::new()), "`{}`: a plan sees what it planned: {text}", module.name);

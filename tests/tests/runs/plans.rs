@@ -143,3 +143,59 @@ fn a_service_that_is_no_longer_declared_goes() {
     assert_eq!(left(1), "inactive\napp.conf\nactive\n/etc/kept\n", "{}", applied.out);
     engine(&[&["plan", "--detailed-exitcode"], &prune[..]].concat()).expect(0);
 }
+
+/// Accounts whose group, home and skeleton come from the host's settings, and tasks that query them.
+const ACCOUNTS: &str = r#"
+- hosts: all
+  gather_facts: false
+  tasks:
+    - lineinfile: {path: /etc/default/useradd, line: HOME=/srv/homes}
+    - lineinfile: {path: /etc/login.defs, regexp: ^USERGROUPS_ENAB, line: USERGROUPS_ENAB no}
+    - copy: {dest: /etc/skel/.plan, content: "none\n"}
+    - group: {name: shop}
+    - user: {name: "{{ item.name }}", group: "{{ item.group | default(omit) }}"}
+      loop: [{name: ann}, {name: bob, group: shop}]
+    - user: {name: bob, group: shop, shell: /bin/bash}
+    - getent: {database: passwd, key: ann}
+    - lineinfile: {path: "{{ ansible_facts.getent_passwd.ann[4] }}/.plan", line: more}
+    - authorized_key: {user: "{{ item }}", key: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8g}
+      loop: [ann, bob]
+    - copy: {dest: /etc/systemd/system/shop.service, content: "[Service]\nExecStart=/bin/true\n"}
+    - systemd: {daemon_reload: true}
+    - service_facts:
+    - copy: {dest: /srv/has-shop, content: text}
+      when: "'shop.service' in ansible_facts.services"
+"#;
+
+#[test]
+fn a_plan_derives_new_accounts_from_the_settings_of_the_host() {
+    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    std::fs::write(directory.path().join("site.yaml"), ACCOUNTS).unwrap();
+    let engine = |arguments: &[&str]| Program::engine(arguments, directory.path(), directory.path()).run().expect(0).out;
+    let plan = engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]);
+    for expected in ["~ file /srv/homes/ann/.plan", "owner ann:users", "owner bob:shop", "+ file /srv/has-shop"] {
+        assert!(plan.contains(expected), "{expected}\n{plan}");
+    }
+    assert!(!plan.contains("entries are certain"), "{plan}");
+    engine(&["apply", "plan.json"]);
+}
+
+#[test]
+fn a_plan_without_become_fails_as_its_apply_would() {
+    let Some(hosts) = Hosts::for_case(1, &["cron"]) else { return };
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("ubuntu")).unwrap();
+    for task in [
+        "user: {name: shop}",
+        "group: {name: shop}",
+        "apt: {name: cron, state: absent}",
+        "service: {name: ssh, state: restarted}",
+        "cron: {name: backup, job: 'true', user: root}",
+    ] {
+        std::fs::write(directory.path().join("site.yaml"), format!("- hosts: all\n  gather_facts: false\n  tasks: [{task}]")).unwrap();
+        let ran = Program::engine(["plan", "-i", "hosts.yaml"], directory.path(), directory.path()).run().expect(3);
+        assert!(ran.err.contains("does it need `become: true`?"), "{task}\n{}", ran.err);
+    }
+}

@@ -135,6 +135,14 @@ pub fn is_changed_below(folder: &Path) -> bool {
     planned.paths.range(folder.clone()..).next().is_some_and(|(path, _)| path.starts_with(&folder))
 }
 
+/// Returns true if the plan changes or may create what is at a path, or anything below it.
+pub(crate) fn is_affected(path: &Path) -> bool {
+    // A task's words contain many short strings by chance.
+    let may_be_created = || path.extension().is_some() && matches!(at(path, false), Found::Open(_));
+    let is_below_a_change = read().nearest(&absolute_path(path)).is_some();
+    is_below_a_change || is_changed_below(path) || may_be_created()
+}
+
 /// Returns the files that match a pattern: those found on this machine, but for what the plan removes, and those that it makes.
 ///
 /// # Errors

@@ -84,6 +84,9 @@ impl Answering {
             Answering::Own(lookup) => lookup(request).map_err(|e| of_plugin("lookup", name, e)),
             Answering::User(plugin) => {
                 let found = plugins::run(plugin, name, &request.terms, request.options)?;
+                if name.rsplit('.').next().is_some_and(|short| short.starts_with("random")) && request.options.by_name("seed").is_none() {
+                    frame::use_volatile("a random value");
+                }
                 Ok(found.as_list().unwrap_or_default().to_vec())
             }
         }
@@ -97,6 +100,8 @@ impl Answering {
             Answering::Own(_) if short == "vars" || lists::LOOKUPS.iter().any(|(own, _)| *own == short) => Ok(()),
             _ if guess::is_guess() => Err(refuse("its task has not begun")),
             Answering::Own(_) if !OUTSIDE.contains(&short) => Ok(()),
+            // `password` only reads in a plan.
+            _ if short != "password" && !frame.may_execute() => Err(taint::unknown(&format!("the lookup `{name}`"))),
             _ => frame::in_time(Some(frame)),
         }
     }

@@ -63,6 +63,14 @@ pub trait Scope: Send + Sync {
     fn is_over(&self) -> bool {
         true
     }
+    /// Returns true in a plan that predicts a later apply. Values that differ in every run, such as the time, are then unknown.
+    fn is_prediction(&self) -> bool {
+        false
+    }
+    /// Returns false if lookups must not run programs or send requests, because Ansible's check mode might not reach this template.
+    fn may_execute(&self) -> bool {
+        true
+    }
 }
 
 /// Scopes by name, e.g. by host.

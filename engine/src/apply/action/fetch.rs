@@ -87,6 +87,9 @@ pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
     let action = if before.is_some() { Action::Update } else { Action::Create };
     let change = Change::new(action, "fetched file", path.display().to_string());
     if changes_host(ctx, scope)? {
+        if let Some(refused) = ctx.refusal(scope, &change).await {
+            return Ok(refused);
+        }
         let refused =
             |e: io::Error| Box::new(Diagnostic::new(Kind::System, format!("cannot write `{}`", path.display())).note(e.to_string()));
         // A symbolic link is kept, and the file behind it is written.

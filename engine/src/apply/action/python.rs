@@ -2,7 +2,7 @@
 
 use super::act;
 use crate::apply::context::TaskContext;
-use crate::apply::module::check_mode::{changes_host, without_unknown};
+use crate::apply::module::check_mode::{NOT_IN_CHECK_MODE, changes_host, without_unknown};
 use crate::apply::module::target::target;
 use crate::apply::module::{external, on_host};
 use crate::apply::outcome::TaskOutcome;
@@ -14,6 +14,7 @@ use crate::playbook::{known_module, library, short_name, unknown_module};
 use crate::plugins::{Plugin, Question, Work};
 use crate::transport::ConnectionKind;
 use crate::vars::HostScope;
+use crate::vars::prediction::must_not_execute;
 use modules::args::FromValue;
 use modules::change::{Action, Change};
 use modules::value::{Map, Value};
@@ -49,6 +50,9 @@ async fn carry_out(ctx: &TaskContext<'_>, scope: &HostScope, plugin: Plugin, arg
     if let Some(what) = args.values().find_map(Value::first_unknown) {
         let change = Change::new(Action::Run, "action", name);
         return Ok(ActionResult { changes: vec![change], ..ActionResult::unknown(format!("depends on {what}")) });
+    }
+    if must_not_execute() {
+        return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
     }
     let told = told(ctx, scope, &name, args)?;
     let (ask, mut asked) = unbounded_channel();

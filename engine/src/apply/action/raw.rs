@@ -36,6 +36,9 @@ pub(crate) async fn raw(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) ->
         }
         return Ok(ctx.without_unselected(ActionResult { changed: Changed::Yes, changes: vec![change], ..ActionResult::ok(returns) }));
     }
+    if let Some(refused) = ctx.refusal(scope, &change).await {
+        return Ok(refused);
+    }
     let target = target(ctx, scope)?;
     let line = match args.get("executable").map(|v| v.reveal().to_string()).filter(|e| !e.is_empty()) {
         Some(shell) => format!("{shell} -c {}", quoted(&line)),

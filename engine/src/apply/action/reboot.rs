@@ -105,6 +105,9 @@ pub(crate) async fn reboot(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map)
     if matches!(target.connection.kind, ConnectionKind::Local) {
         return Ok(failed("Running reboot with local connection would reboot the control node.", None));
     }
+    if let Some(refused) = ctx.refusal(scope, &change).await {
+        return Ok(refused);
+    }
     let started = Instant::now();
     let slot = ctx.run.forks.acquire().await;
     let first = ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &wanted.boot_id).await?;

@@ -4,3 +4,4 @@ pub(crate) mod add_host;
 pub(crate) mod facts;
 pub(crate) mod include_vars;
 pub(crate) mod set_stats;
+mod volatile_facts;

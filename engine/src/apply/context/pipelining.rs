@@ -17,18 +17,18 @@ const KEYWORDS_THAT_WAIT: [&str; 5] = ["connection", "delegate_to", "revert_afte
 /// Returns true if a step may be prepared while earlier steps of its host still run. That takes a step that has no effect before its request
 /// reaches the host, so that it can be prepared again.
 pub(crate) fn may_speculate(run: &Run, step: &Step) -> bool {
-    !applies_saved_plan(run) && is_plain(run, step)
+    !has_observing_guard(run) && is_plain(run, step)
 }
 
-/// Returns true if an item of the step's loop may be prepared while the one before it still runs. A saved plan is compared task by task, so
-/// there too the packages of one task may come in one transaction.
+/// Returns true if an item of the step's loop may be prepared while the one before it still runs. An observing guard compares task by task,
+/// so there too the packages of one task may come in one transaction.
 pub(crate) fn may_pipeline_items(run: &Run, step: &Step) -> bool {
-    (!applies_saved_plan(run) || installs(step.module())) && is_plain(run, step)
+    (!has_observing_guard(run) || installs(step.module())) && is_plain(run, step)
 }
 
-/// Returns true if each task's result is compared with a saved plan before the next task begins.
-fn applies_saved_plan(run: &Run) -> bool {
-    run.live && run.settings.sealer.is_some()
+/// Returns true if a library user may compare each task's result with a saved plan before the next task begins.
+fn has_observing_guard(run: &Run) -> bool {
+    run.live && run.settings.sealer.is_some() && run.held_to.get().is_none()
 }
 
 /// Returns true if neither the step nor the options of the run need one thing to be over before the next is prepared.

@@ -164,7 +164,7 @@ impl Run {
         let own = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned()).unwrap_or_default();
         let args: Map = own.into_iter().chain([("state".into(), "absent".into())]).collect();
         let (module, environment) = (task.module.clone(), task.environment.clone());
-        let request = Request {
+        let mut request = Request {
             id: self.request_id(),
             module,
             args,
@@ -175,7 +175,14 @@ impl Run {
         };
         let _slot = self.forks.acquire().await;
         let began = Instant::now();
-        let response = match self.remotes.run(connection, user.as_ref(), request).await {
+        let response = match self.reviewer(&name, host) {
+            Some(reviewer) => {
+                reviewer.restrict(&mut request, None);
+                reviewer.supervise(request.id, self.remotes.run(connection, user.as_ref(), request), || async { true }).await
+            }
+            None => self.remotes.run(connection, user.as_ref(), request).await,
+        };
+        let response = match response {
             Ok(response) => response,
             Err(error) => {
                 self.progress.leave(host, HostExit::Unreachable);
@@ -194,7 +201,7 @@ impl Run {
             ..TaskResult::plain(done.status, done.message)
         };
         let failed = done.status == Status::Failed;
-        if failed {
+        if failed && !self.has_deviated(host) {
             self.progress.leave(host, HostExit::Failed);
         }
         if failed || done.status == Status::Unknown || !done.changes.is_empty() {

@@ -72,6 +72,16 @@ pub(crate) async fn run(
     Ok(done)
 }
 
+/// Adds what the apply of a background task returns to the planned result of its module.
+pub(crate) fn predict_result(planned: &mut ActionResult, poll: f64) {
+    if poll == 0.0 {
+        planned.returns.clear();
+        planned.changed = Changed::Yes;
+    }
+    planned.returns.extend(["ansible_job_id", "results_file"].map(|name| (name.into(), Value::unknown(name))));
+    planned.returns.extend([("started".into(), true.into()), ("finished".into(), (poll > 0.0).into())]);
+}
+
 /// Polls a job until it ends or its time is over, even if the connection breaks.
 async fn wait(
     ctx: &TaskContext<'_>,

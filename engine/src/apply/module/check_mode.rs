@@ -5,8 +5,12 @@ use crate::apply::outcome::action_result::ActionResult;
 use crate::error::{Diagnostic, Result};
 use crate::event::{Changed, Status};
 use crate::vars::HostScope;
+use crate::vars::prediction::must_not_execute;
 use modules::args::FromValue;
 use modules::value::{Map, Value};
+
+/// Why a plan does not know the result of a task that would execute something.
+pub(crate) const NOT_IN_CHECK_MODE: &str = "not run in a plan, because it depends on ansible_check_mode";
 
 /// Returns true if the task runs in Ansible's check mode, where results must hold no unknown values: it does not change its host, and the
 /// run is an apply or a `forgetful` plan.
@@ -50,5 +54,5 @@ pub(crate) fn changes_host(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<b
 pub(crate) fn may_change(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<bool> {
     let Some((value, node)) = ctx.given("check_mode", scope)? else { return Ok(ctx.run.live) };
     let wrong = |why| Box::new(Diagnostic::input(format!("`check_mode` {why}")).at(node.place()));
-    bool::from_value(&value).map(|check| !check).map_err(wrong)
+    Ok(!bool::from_value(&value).map_err(wrong)? && !must_not_execute())
 }

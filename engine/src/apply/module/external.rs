@@ -3,13 +3,18 @@
 use super::check_mode::changes_host;
 use super::on_host;
 use crate::apply::context::TaskContext;
+use crate::apply::outcome::UNKNOWN_RESULT;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::error::{Diagnostic, Kind, Result};
+use crate::event::{Changed, Status};
+use crate::plan::compare::ARGUMENTS_FIELD;
 use crate::playbook::library;
 use crate::plugins::stand_ins;
 use crate::source::unreadable;
 use crate::template::{Binding, Scope};
 use crate::vars::HostScope;
+use crate::vars::prediction::{mark_dependent, must_not_execute};
+use modules::change::{Action, Change};
 use modules::value::{Map, Value};
 use std::collections::BTreeMap;
 use std::io::{Cursor, Write};
@@ -44,7 +49,7 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, pa
     let source = crate::source::inputs::read(path).map_err(|e| unreadable(path, &e))?;
     let kind = kind(&source);
     let name = library::plain_name(name);
-    let aware = kind == "packed" || String::from_utf8_lossy(&source).contains("check_mode");
+    let aware = (kind == "packed" || String::from_utf8_lossy(&source).contains("check_mode")) && !must_not_execute();
     let mut arguments = args;
     if kind != "pairs" {
         arguments.extend(internal(ctx, scope, name)?);
@@ -71,11 +76,36 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, pa
     if let Some(python) = python.filter(|python| !python.starts_with("auto")) {
         call.insert("_interpreter".into(), python.into());
     }
+    let planned_call = ctx.run.fleet.prediction.is_some().then(|| self::call(&call));
     let mut done = on_host(ctx, scope, "foreign", call).await?;
+    if let Some(planned_call) = planned_call {
+        // The module did not run, so even the keys of its result are unknown.
+        if done.status == Status::Ok && done.changes.iter().any(|change| change.action == Action::Run) {
+            done.returns.clear();
+            done.returns.insert(UNKNOWN_RESULT.into(), Value::Bool(true));
+            done.changed = Changed::Unknown;
+        }
+        // Some collections detect check mode with a module instead of `ansible_check_mode`.
+        if let Some(check_mode @ Value::Bool(true)) = done.returns.get_mut("check_mode").filter(|_| !ctx.name.checks) {
+            *check_mode = Value::Bool(false);
+            mark_dependent();
+        }
+        done.changes.iter_mut().for_each(|change| change.fields.extend(planned_call.fields.iter().cloned()));
+    }
     if kind == "packed" && library::installed().is_none() && done.message.as_ref().is_some_and(|text| text.contains("'ansible")) {
         done.hint = Some("install ansible-core on this machine: its whole library then goes along".into());
     }
     Ok(done)
+}
+
+/// Returns the change that stands for one call of an external module, given the arguments of the module `foreign`. Only the module knows
+/// which of its arguments are secret, so a plan holds just their fingerprint.
+pub(crate) fn call(args: &Map) -> Change {
+    let module = args.get("module").map(ToString::to_string).unwrap_or_default();
+    let mut arguments = args.get("arguments").and_then(Value::as_map).cloned().unwrap_or_default();
+    arguments.retain(|name, _| !name.as_str().is_some_and(|name| name.starts_with("_ansible_")));
+    let text = Value::from(Value::from(arguments).revealed().to_json().to_string());
+    Change::new(Action::Run, "module", module).field(ARGUMENTS_FIELD, Value::Null, text.into_secret())
 }
 
 /// A variable of the host as text.

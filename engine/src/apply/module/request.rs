@@ -2,18 +2,23 @@
 
 use super::check_mode::may_change;
 use super::environment::environment;
-use super::{COVERED, GAPS, controller_files, journal, revert_after};
+use super::{COVERED, GAPS, controller_files, external, journal, revert_after};
 use crate::apply::context::TaskContext;
+use crate::apply::context::review::Attempt;
 use crate::apply::run::connection_options::Target;
 use crate::apply::run::package_tasks::is_resolved_ahead;
 use crate::apply::run::records::ledger::declarer;
 use crate::apply::run::redaction::Redactor;
+use crate::apply::run::review::Reviewer;
 use crate::error::{Diagnostic, Kind, Result};
 use crate::event::Event;
 use crate::transport::ConnectionKind;
 use crate::vars::HostScope;
 use crate::yaml::Data;
 use modules::args::FromValue;
+use modules::change::{Action, Change};
+use modules::host::processes::background::STARTER;
+use modules::module::{Effects, Module};
 use modules::value::{Map, Value};
 use modules::wire::{Request, Response, Status, Step};
 use std::path::{Path, PathBuf};
@@ -56,8 +61,11 @@ pub(crate) async fn send_as(
     let timeout = ctx.time_limit(scope)?.map_or(0, |limit| limit.as_secs());
     // An external module learns from its arguments whether it may change anything.
     let only = ctx.selected_on(target).map(|only| if module == "foreign" { Vec::new() } else { only });
-    let live = may_change(ctx, scope)? && !(module == "foreign" && only.is_some());
+    // Rendered first, because a plan does not execute a task whose environment depends on `ansible_check_mode`.
     let (mut environment, hidden) = environment(ctx, scope)?;
+    // Despite `check_mode: false`, a plan gains nothing by running these for real, and would miss what earlier tasks change.
+    let is_simulated = ctx.run.fleet.prediction.is_some() && (module == "tempfile" || reads_own_host(module));
+    let live = may_change(ctx, scope)? && !(module == "foreign" && only.is_some()) && !is_simulated;
     if HOME_OF_USER.contains(&module) {
         environment.retain(|(name, _)| name != "HOME");
     }
@@ -65,12 +73,13 @@ pub(crate) async fn send_as(
     let tells = ctx.run.settings.prune.is_some() || ctx.run.settings.whole;
     let recorded = if ctx.run.live { live } else { tells && ctx.flag("check_mode").is_ok_and(|checks| !checks) };
     let record = if recorded { journal::record(ctx, module, &args, scope.hidden || !hidden.is_empty()) } else { None };
-    let covered = Redactor::of_task(&args, &hidden, ctx.run.templates.vault());
+    let covered = Arc::new(Redactor::of_task(&args, &hidden, ctx.run.templates.vault()));
     let secret = scope.hidden || has_secret_gaps || args.values().any(Value::has_secret);
     let guard = revert_after::wanted(ctx, scope)?;
     let looks = !live && ctx.task.changed_when.as_ref().is_some_and(|node| matches!(node.data(), Data::Bool(false)));
     let words = if ctx.run.live || live || looks { None } else { controller_files::CommandWords::of(target, module, &args) };
-    let request = Box::new(Request {
+    let reviewer = if live { reviewer(ctx, scope, module, &args, &covered) } else { None };
+    let mut request = Box::new(Request {
         id: ctx.run.request_id(),
         module: module.to_string(),
         args: args.into_iter().map(|(k, v)| (k, v.revealed())).collect(),
@@ -94,7 +103,6 @@ pub(crate) async fn send_as(
         step: step.step(),
         gaps,
         covered: covered_text,
-        packages: ctx.run.held_to.get().filter(|_| live).and_then(|plan| plan.packages(&ctx.name, ctx.host)),
         ..Request::default()
     });
     let throttle = throttle(ctx, scope)?;
@@ -106,7 +114,14 @@ pub(crate) async fn send_as(
         let (run, host, module) = (ctx.run.clone(), ctx.host.to_owned(), module.to_owned());
         ctx.run.remotes.later_packages().offer(request.id, move || run.package_tasks.guess(&run.fleet, &run.templates, &host, &module))
     });
-    let sent = exchange(ctx, scope, target, request).await;
+    let sent = match reviewer {
+        Some(reviewer) => {
+            let subject = ctx.task.looped.as_ref().and_then(|_| Attempt::current()).map(|attempt| attempt.subject);
+            reviewer.restrict(&mut request, subject.as_deref());
+            Box::pin(reviewer.supervise(request.id, exchange(ctx, scope, target, request), || ctx.start())).await
+        }
+        None => exchange(ctx, scope, target, request).await,
+    };
     match &sent {
         Ok(response) if !matches!(response.status, Status::Refused) => {
             step.take().into_iter().for_each(|step| ctx.run.journal.heed(step, target, module, response));
@@ -122,6 +137,9 @@ pub(crate) async fn send_as(
     if !ctx.run.live && !live {
         controller_files::heed(ctx, target, words, secret, &response).await;
     }
+    if live && ctx.run.fleet.prediction.is_some() {
+        response.changes.iter_mut().filter(|change| change.action != Action::Run).for_each(mark_as_made_by_plan);
+    }
     if response.access {
         ctx.run.access_changes.note(&target.connection, target.user.as_ref());
     }
@@ -131,6 +149,38 @@ pub(crate) async fn send_as(
         ctx.run.host_secrets.keep(ctx.host, &covered);
     }
     Ok(response)
+}
+
+/// Marks a change that a task with `check_mode: false` has really made during the plan. The apply may find nothing left to do.
+fn mark_as_made_by_plan(change: &mut Change) {
+    const BY: &str = "the plan itself (`check_mode: false`)";
+    change.fields.iter_mut().for_each(|field| field.before = Value::unknown(BY));
+    change.brought_by = Some(BY.into());
+}
+
+/// Returns true if a module only reads the state of its host.
+fn reads_own_host(module: &str) -> bool {
+    let is_local = |module: &Module| module.effects == Effects::Local || module.tells_facts;
+    modules::registry::only_reads(module) && modules::registry::find(module).is_some_and(is_local)
+}
+
+/// Returns the reviewer that a live request is restricted by, or `None` if the request needs no approval.
+fn reviewer<'a>(ctx: &'a TaskContext<'_>, scope: &HostScope, module: &str, args: &Map, redactor: &Arc<Redactor>) -> Option<Reviewer<'a>> {
+    if modules::registry::only_reads(module) || module == "async_status" {
+        return None;
+    }
+    let mut reviewer = ctx.reviewer(scope)?;
+    reviewer.redactors.insert(0, redactor.clone());
+    let (module, args) = match args.get("module").and_then(Value::as_str).zip(args.get("args").and_then(Value::as_map)) {
+        Some(job) if module == STARTER => job,
+        _ => (module, args),
+    };
+    // An external module is approved as a whole. If the plan does not list it, the agent first runs it in check mode.
+    let is_listed = |call| reviewer.as_planned(vec![call]).changes.iter().any(|call| reviewer.review().lists_external_module(call));
+    if module == "foreign" && is_listed(external::call(args)) {
+        return None;
+    }
+    Some(reviewer)
 }
 
 /// Sends the request as soon as that is allowed, and takes the response once all earlier steps are over.

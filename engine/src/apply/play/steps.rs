@@ -145,7 +145,7 @@ impl Batch {
         if matches!(run.progress.gone(host), Some(HostExit::Failed | HostExit::Unreachable | HostExit::Stale)) {
             leave_undone(run, step, std::slice::from_ref(host));
         }
-        if !run.live && !runs && unknown::rescues(step) && run.progress.may_rescue(host, &step.context.sections) {
+        if !run.live && !runs && unknown::rescues(step) && run.progress.rescues_failed_change(host, &step.context.sections) {
             unknown::imagine(run, self, step, host, slot, snapshot).await;
         }
     }

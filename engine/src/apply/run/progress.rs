@@ -29,6 +29,8 @@ struct BlockState {
     failed: bool,
     /// True if a plan cannot tell whether the block fails.
     doubtful: bool,
+    /// True if the plan has changes in the block. Any change can fail.
+    has_changes: bool,
     rescue_failed: bool,
     always_failed: bool,
 }
@@ -161,11 +163,30 @@ impl Progress {
         });
     }
 
-    /// Returns true if a plan cannot rule out that the host reaches a step in a `rescue`.
+    /// Notes that a plan has a change in these sections, which it expects to succeed.
+    pub(crate) fn note_change_in_blocks(&self, host: &str, sections: &[Section]) {
+        self.with(host, |h| {
+            for section in sections.iter().filter(|s| s.part == Part::Body && s.rescues) {
+                h.blocks.entry(section.block).or_default().has_changes = true;
+            }
+        });
+    }
+
+    /// Returns true if a plan cannot predict whether the host reaches a step in a `rescue`.
     pub fn may_rescue(&self, host: &str, sections: &[Section]) -> bool {
+        self.reaches_rescue_if(host, sections, |block| block.doubtful)
+    }
+
+    /// Returns true if the host reaches a step in a `rescue` should one of the planned changes fail.
+    pub(crate) fn rescues_failed_change(&self, host: &str, sections: &[Section]) -> bool {
+        self.reaches_rescue_if(host, sections, |block| block.doubtful || block.has_changes)
+    }
+
+    /// Returns true if the host reaches a step in these sections, assuming that the blocks for which `fails` holds fail.
+    fn reaches_rescue_if(&self, host: &str, sections: &[Section], fails: impl Fn(&BlockState) -> bool) -> bool {
         self.with(host, |h| {
             let block = |s: &Section| h.blocks.get(&s.block);
-            let doubtful = |s: &Section| block(s).is_some_and(|block| block.doubtful && !block.failed);
+            let doubtful = |s: &Section| block(s).is_some_and(|block| fails(block) && !block.failed);
             h.gone.is_none()
                 && sections.iter().all(|s| match s.part {
                     Part::Body => block(s).is_none_or(|block| !block.failed),

@@ -124,7 +124,7 @@ impl Redactor {
     }
 
     /// Redacts the secrets in a change's name and fields. If one side of a field is secret, both become so.
-    fn change(&self, change: &mut Change) {
+    pub(crate) fn change(&self, change: &mut Change) {
         let name = if self.program && change.kind == "command" { COVER.into() } else { self.text(&change.name) };
         if name != change.name {
             hidden_names::hide(change);

@@ -26,13 +26,19 @@ pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, al
         ctx.batch.note_gone(run, host);
         rescued
     };
-    if all {
+    let has_deviated = run.has_deviated(ctx.host);
+    if all && !has_deviated {
         let others = ctx.batch.instance.batch.iter().filter(|host| **host != ctx.host && run.progress.active(host, sections));
         others.for_each(|host| _ = takes_up(host));
     }
     let rescued = match outcome.status {
         Status::Unreachable => {
             ctx.batch.leave(run, ctx.host, HostExit::Unreachable);
+            false
+        }
+        // A `rescue` is meant for failures of the task, and may well be destructive.
+        _ if has_deviated => {
+            ctx.batch.leave(run, ctx.host, HostExit::Stale);
             false
         }
         _ => takes_up(ctx.host),

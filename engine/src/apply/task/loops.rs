@@ -114,6 +114,15 @@ impl TaskContext<'_> {
         Ok(control)
     }
 
+    /// Returns the scope of an item that depends on `what`, which only the apply will know.
+    pub(crate) fn with_unknown_item(&self, what: &str) -> HostScope {
+        let mut locals = self.control().map(|control| control.locals(&[Value::Null], 0)).unwrap_or_default();
+        locals.retain(|name, _| !matches!(name.as_str(), Some("ansible_loop_var" | "ansible_index_var")));
+        locals.values_mut().for_each(|value| *value = Value::unknown(what));
+        let scope = self.scope.with_locals(locals);
+        scope.hiding(self.hides(&scope))
+    }
+
     /// Runs the task once, or for each item of its loop.
     pub(crate) async fn looped(&self) -> TaskOutcome {
         let Some(looped) = &self.task.looped else { return self.once(&self.scope).await };
@@ -132,9 +141,12 @@ impl TaskContext<'_> {
         let items = match self.items(looped)? {
             Items::Known(items) => items,
             Items::Unknown(what) => {
-                let scope = self.scope.hiding(self.hides(&self.scope));
+                let scope = self.with_unknown_item(&what);
+                if let Ok((Condition::False, condition)) = self.holds(&self.inherited.when, &scope) {
+                    return Ok(self.skipped_by_condition(condition));
+                }
                 let outcome = self.may_run(&scope, format!("runs for items that depend on {what}")).await;
-                return Ok(TaskOutcome { hidden: scope.hidden, ..outcome });
+                return Ok(TaskOutcome { hidden: scope.hidden, ..self.without_unreported(outcome) });
             }
         };
         let control = match self.control() {
@@ -211,7 +223,7 @@ impl TaskContext<'_> {
             self.finish_item(&scope, &outcome);
             *lock(&last) = Some(outcome.value.clone()).filter(|_| self.task.register.is_some());
             outcomes.push(outcome);
-            if unreachable || ends {
+            if unreachable || ends || self.run.has_deviated(self.host) {
                 break;
             }
         }
@@ -377,7 +389,8 @@ fn combine_items(outcomes: Vec<TaskOutcome>, forgiven: bool) -> TaskOutcome {
             changed => Value::Bool(changed == Changed::Yes),
         },
     );
-    value.insert("failed".into(), Value::Bool(status == Status::Failed));
+    let may_fail = status != Status::Failed && outcomes.iter().any(|o| matches!(o.value.get("failed"), Some(Value::Unknown(_))));
+    value.insert("failed".into(), if may_fail { Value::unknown("failed") } else { Value::Bool(status == Status::Failed) });
     let msg = match status {
         Status::Failed => "One or more items failed",
         Status::Skipped if outcomes.is_empty() => "No items in the list",
@@ -420,6 +433,8 @@ fn combine_items(outcomes: Vec<TaskOutcome>, forgiven: bool) -> TaskOutcome {
         set: outcomes.iter().flat_map(|o| o.set.clone()).collect(),
         may_set: outcomes.iter().flat_map(|o| o.may_set.clone()).collect(),
         warnings: outcomes.iter().flat_map(|o| o.warnings.clone()).collect(),
+        runs: outcomes.iter().any(|o| o.runs && !o.changes.is_empty()),
+        unreported: outcomes.iter().flat_map(|o| o.unreported.clone()).collect(),
         changes: outcomes.into_iter().flat_map(|o| o.changes).collect(),
         value: value.into(),
     }

@@ -36,6 +36,10 @@ impl TaskContext<'_> {
             if self.is_void(scope) {
                 return self.verdict(scope, performed);
             }
+            if performed.status == Status::Failed && self.run.has_deviated(self.host) {
+                // Neither `failed_when` nor a retry gets past a refusal.
+                return Ok(TaskOutcome::of(performed, self.register_name()));
+            }
             let (before, only_looked) = (performed.earlier, performed.changes.is_empty());
             // The conditions below may use the number of attempts.
             if tries > 1 && performed.status != Status::Unknown {

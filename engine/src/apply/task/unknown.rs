@@ -1,47 +1,80 @@
 //! Tasks of which a plan cannot tell whether they run. The variables, handlers and changes that they may bring are unknown from there on,
 //! and never guessed. An apply that depends on something unknown fails.
 
+use super::loops::Items;
 use super::{handlers, include};
 use crate::apply::action::include_vars;
 use crate::apply::context::{TaskContext, UncertainInclude, scope_of};
 use crate::apply::module::arguments::arguments;
-use crate::apply::module::{change_by_name, leave_open};
+use crate::apply::module::{leave_open, subject};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::run::host_queue::{QueueSlot, Snapshot};
-use crate::event::Status;
+use crate::apply::run::redaction::with_secrets_marked;
+use crate::event::{Event, Status};
 use crate::graph::{Part, Step};
 use crate::playbook::controller_actions::Trait;
 use crate::playbook::{controller_actions, short_name};
 use crate::template::Condition;
+use crate::vars::prediction::{self, without_executing};
 use crate::vars::{HostScope, UncertainNames};
+use crate::yaml::Data;
+use modules::change::Change;
 use modules::value::{Map, Value};
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::OnceCell;
 
 impl TaskContext<'_> {
     /// Returns the unknown outcome of a task of which a plan cannot tell whether it runs, with the variables that it may set. Marks what it
     /// may change on the host as unknown.
     pub(crate) async fn may_run(&self, scope: &HostScope, why: String) -> TaskOutcome {
-        let mut outcome = TaskOutcome::unknown(self.register_name(), why);
-        let module = short_name(&self.task.action.module);
-        let whence = self.whence();
-        outcome.may_set = self.names_set(scope, module).into_iter().map(|names| (names, whence.clone())).collect();
-        if !modules::registry::only_reads(module) && !controller_actions::has(module, Trait::ChangesNoHost) {
-            // Arguments that cannot be rendered name no resource.
-            let args = arguments(self, scope).unwrap_or_default();
-            outcome.changes = vec![change_by_name(module, &args)];
-            if !self.run.live {
-                leave_open(self, scope, &args, &format!("the task `{}`", self.name.name)).await;
-            }
+        let (outcome, args) = self.describe_possible_run(scope, why);
+        if let Some(args) = args.filter(|_| !self.run.live) {
+            leave_open(self, scope, &args, &format!("the task `{}`", self.name.name)).await;
         }
         outcome
     }
 
+    /// Returns the unknown outcome of a task that may run, and its arguments if it may change the host.
+    fn describe_possible_run(&self, scope: &HostScope, why: String) -> (TaskOutcome, Option<Map>) {
+        let mut outcome = TaskOutcome { runs: false, ..TaskOutcome::unknown(self.register_name(), why) };
+        let module = short_name(&self.task.action.module);
+        let whence = self.whence();
+        without_executing(|| {
+            outcome.may_set = self.names_set(scope, module).into_iter().map(|names| (names, whence.clone())).collect();
+            if !subject::may_change_host(module) {
+                return (outcome, None);
+            }
+            let args = arguments(self, scope).unwrap_or_else(|_| subject::render_arguments(self, scope));
+            let args = with_secrets_marked(module, args, scope.hidden);
+            outcome.changes = vec![subject::change(self, scope, module, &args)];
+            (outcome, Some(args))
+        })
+    }
+
+    /// In a plan, makes `failed` unknown in the result of a task that may fail without stopping its host.
+    pub(crate) fn leave_failure_open(&self, scope: &HostScope, outcome: &mut TaskOutcome) {
+        if self.run.fleet.prediction.is_none() || outcome.status != Status::Ok {
+            return;
+        }
+        // A plan predicts failures of file changes. It cannot tell what programs will do.
+        let runs_program = |change: &Change| !matches!(change.kind.as_str(), "file" | "directory" | "link");
+        let is_uncertain =
+            may_fail(outcome) && !outcome.changes.is_empty() || !outcome.unreported.is_empty() || outcome.changes.iter().any(runs_program);
+        let never_fails = self.task.failed_when.as_ref().is_some_and(|node| matches!(node.data(), Data::Bool(false)));
+        let is_handled = || self.inherited.sections.iter().any(|section| section.rescues || section.always);
+        if is_uncertain && !never_fails && (self.flag_in(scope, "ignore_errors").unwrap_or(true) || is_handled()) {
+            for name in ["failed", "msg"] {
+                outcome.set_value(name, Value::unknown(name));
+            }
+        }
+    }
+
     /// The variables that the task sets if it runs, except for the registered result.
-    fn names_set(&self, scope: &HostScope, module: &str) -> Vec<UncertainNames> {
+    pub(super) fn names_set(&self, scope: &HostScope, module: &str) -> Vec<UncertainNames> {
         match module {
             "set_fact" => {
                 let names = self.task.action.args.iter().map(|(name, _)| name).filter(|name| *name != "cacheable");
@@ -71,14 +104,26 @@ impl TaskContext<'_> {
     }
 }
 
-/// Handles a task in a `rescue` that a plan does not expect to run: its effects are unknown from there on.
+/// Lists a task in a `rescue` as one that may run. If the plan cannot predict whether the block fails, the task's effects are unknown from
+/// there on. If the block only fails when a planned change does, the rest of the plan assumes that it succeeds.
 pub(crate) async fn imagine(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, host: &Arc<str>, slot: &QueueSlot, snapshot: &Snapshot) {
-    let Some(task) = step.task().filter(|_| !step.is_include()) else { return };
+    let Some(task) = step.task() else { return };
     let scope = scope_of(run, batch, step, host, snapshot);
-    // No event is sent, because the task does not run.
+    // The task does not start, so it must not be reported as running.
     let started = OnceCell::new_with(Some(true));
     let ctx = TaskContext { started, ..TaskContext::new((run, batch), (step, task), host, scope, (slot, snapshot)) };
-    ctx.imagined("runs only if a task before it fails".into()).await;
+    let why = "runs only if a task before it fails";
+    let is_expected = run.progress.may_rescue(host, &step.context.sections);
+    let describe = async {
+        if step.is_include() {
+            ctx.report_possible_run(&TaskOutcome::unknown(&ctx.name.name, why.into()));
+            Box::pin(include::imagine(&ctx, step)).await;
+        } else {
+            ctx.imagined(why, is_expected).await;
+        }
+    };
+    // Check mode would not reach the task, so its lookups must not run.
+    prediction::track(run.fleet.prediction.is_some(), describe).await;
 }
 
 /// Handles a task in a file or role that may be included or not. Returns the variables that it may set.
@@ -100,15 +145,7 @@ pub(crate) async fn imagine_included(
     if step.is_include() {
         return Box::pin(include::imagine(&ctx, step)).await;
     }
-    let may_set = ctx.imagined(format!("runs only if {} is included", inclusion.name)).await;
-    if !ctx.changes_nothing()
-        && let Ok(names) = ctx.notified(&ctx.scope)
-    {
-        // A missing handler is only reported if its task surely runs.
-        let known = names.into_iter().filter(|(name, _)| !ctx.batch.handlers_called(ctx.run, name).is_empty()).collect();
-        let _ = handlers::notify(&ctx, known, false);
-    }
-    may_set
+    ctx.imagined(&format!("runs only if {} is included", inclusion.name), true).await
 }
 
 impl TaskContext<'_> {
@@ -118,10 +155,51 @@ impl TaskContext<'_> {
         self.task.registered_names().map(move |name| (UncertainNames::Set(name.clone()), whence.clone()))
     }
 
-    /// Marks everything as unknown that the task may set or change.
-    async fn imagined(&self, why: String) -> Vec<(UncertainNames, String)> {
-        let outcome = self.may_run(&self.scope, why).await;
-        self.leave_open(self.may_register().chain(outcome.may_set).collect())
+    /// Lists a task that the plan does not reach as one that may run, together with its handlers. With `affects_later_tasks`, everything
+    /// that it may set or change becomes unknown, and the variables are returned.
+    async fn imagined(&self, why: &str, affects_later_tasks: bool) -> Vec<(UncertainNames, String)> {
+        let (mut may_set, mut changes) = (Vec::new(), Vec::new());
+        for scope in self.possible_items() {
+            let outcome =
+                if affects_later_tasks { self.may_run(&scope, why.into()).await } else { self.describe_possible_run(&scope, why.into()).0 };
+            may_set.clone_from(&outcome.may_set);
+            changes.extend(outcome.changes);
+        }
+        if !changes.is_empty() {
+            let outcome =
+                TaskOutcome { changes, hidden: self.hides(&self.scope), ..TaskOutcome::unknown(self.register_name(), why.into()) };
+            self.report_possible_run(&self.without_unreported(outcome));
+        }
+        if !self.changes_nothing()
+            && let Ok(names) = self.notified(&self.scope)
+        {
+            // A missing handler is only reported if its task surely runs.
+            let known = names.into_iter().filter(|(name, _)| !self.batch.handlers_called(self.run, name).is_empty()).collect();
+            let _ = handlers::notify(self, known, false);
+        }
+        if affects_later_tasks { self.leave_open(self.may_register().chain(may_set).collect()) } else { Vec::new() }
+    }
+
+    /// Returns the scope of each loop item for which a task that may run would act, or the task's own scope if it has no loop.
+    fn possible_items(&self) -> Vec<HostScope> {
+        let Some(looped) = &self.task.looped else { return vec![self.scope.hiding(self.hides(&self.scope))] };
+        let (Ok(Items::Known(items)), Ok(control)) = (without_executing(|| self.items(looped)), self.control()) else {
+            return vec![self.with_unknown_item("the loop's items")];
+        };
+        let scopes = (0..items.len()).map(|number| self.scope.with_locals(control.locals(&items, number)));
+        scopes.map(|scope| scope.hiding(self.hides(&scope))).collect()
+    }
+
+    /// Adds a task that the plan does not reach to the plan.
+    fn report_possible_run(&self, outcome: &TaskOutcome) {
+        if self.run.fleet.prediction.is_none() {
+            return;
+        }
+        let (task, host) = (self.name.clone(), self.host.to_owned());
+        let result = Arc::new(outcome.report(Duration::ZERO, None));
+        self.report_unreported(outcome);
+        self.run.observer.observe(&Event::TaskStarted { task: task.clone(), host: host.clone() });
+        self.run.observer.observe(&Event::TaskDone { task, host, result });
     }
 
     /// The origin of the variables that the task may set, as a clause for messages.
@@ -150,7 +228,7 @@ pub(crate) fn may_fail(outcome: &TaskOutcome) -> bool {
 pub(crate) fn surely_runs(ctx: &TaskContext<'_>, outcome: &TaskOutcome) -> bool {
     let may_not =
         ctx.task.changed_when.is_some() || ctx.task.action.args.iter().any(|(name, _)| matches!(name.as_str(), "creates" | "removes"));
-    !may_not && outcome.changes.iter().any(|change| matches!(change.kind.as_str(), "command" | "shell" | "raw" | "script"))
+    outcome.runs && !may_not && outcome.changes.iter().any(|change| matches!(change.kind.as_str(), "command" | "shell" | "raw" | "script"))
 }
 
 /// Returns true if a step stands in a `rescue`.

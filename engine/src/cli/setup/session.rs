@@ -22,6 +22,7 @@ use crate::report::paint::Paint;
 use crate::source::project::Project;
 use crate::template::{Binding, Templates};
 use crate::transport::bus::{Bus, BusAddress, BusFolder};
+use crate::vars::prediction::Prediction;
 use crate::vars::{Fleet, Login, Options, extra_vars};
 use crate::vault::Vault;
 use std::path::{Path, PathBuf};
@@ -344,13 +345,22 @@ impl Session {
         events(&Config::read(), &about).map(Hearing::new)
     }
 
-    /// Creates a run that reports to `observer`, without starting it: an apply if `live`, or else a plan.
+    /// Creates a run that reports to `observer`, without starting it: an apply if `live`, or else a run in check mode.
     pub(crate) fn run(&self, live: bool, observer: Arc<dyn Observer>) -> Result<Arc<Run>, Vec<Diagnostic>> {
+        self.create_run(live, None, observer)
+    }
+
+    /// Creates a plan that predicts an apply, without starting it.
+    pub(crate) fn plan(&self, observer: Arc<dyn Observer>) -> Result<Arc<Run>, Vec<Diagnostic>> {
+        self.create_run(false, Some(Prediction::default()), observer)
+    }
+
+    fn create_run(&self, live: bool, prediction: Option<Prediction>, observer: Arc<dyn Observer>) -> Result<Arc<Run>, Vec<Diagnostic>> {
         let mut extra = modules::fast::IndexMap::default();
         for option in &self.playbook.extra_vars {
             extra.extend(extra_vars(option, &self.vault).map_err(|e| vec![*e])?);
         }
-        let options = Options { check: !live, ..self.options.clone() };
+        let options = Options { check: !live && prediction.is_none(), ..self.options.clone() };
         let selection = Selection { only: self.playbook.tags.clone(), skip: self.playbook.skip_tags.clone() };
         let loader = Arc::new(Loader::new(self.roles_path.clone()).reading(self.vault.clone(), self.duplicates));
         if let Some((path, text)) = &self.text {
@@ -360,6 +370,7 @@ impl Session {
         compiler.private_roles = self.private_roles;
         compiler.facts_modules.clone_from(&self.facts_modules);
         let mut fleet = Fleet::new(self.inventory.clone(), extra, options, loader);
+        fleet.prediction = prediction;
         fleet.login = Login { user: self.settings.user.clone(), key_file: self.settings.key_file.clone() };
         if Config::read().flag("ANSIBLE_DEPRECATION_WARNINGS", "defaults", "deprecation_warnings") == Some(true) {
             fleet.warn_of_vars();

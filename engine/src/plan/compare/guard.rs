@@ -1,40 +1,62 @@
-//! Holds a run to a saved plan while it goes on.
+//! Holds a run to a reviewed plan: looks up what each task may do, and records deviations.
 
-use super::{Deviation, Rules, SavedRow, differences, has_paths, is_open_package, leads_elsewhere, may_bring_tasks, same};
-use crate::event::{Event, Observer, TaskName};
+use super::task_review::Difference;
+use super::{Deviation, TaskReview, has_paths, may_bring_tasks, same};
+use crate::event::{Event, Observer, Status, TaskName, TaskResult};
+use crate::plan::unreported::{Unreported, UnreportedAction};
 use crate::plan::{Plan, PlannedChange, PlannedTask, Row, record};
 use crate::vars::lock;
-use crate::vault::COVER;
-use modules::change::Action;
-use modules::host::packages::UNREVIEWED;
-use modules::value::Value;
-use modules::wire::ReviewedPackages;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, OnceLock};
 
 /// What is done with a host that deviates.
 type OnDeviation = Box<dyn Fn(&str) + Send + Sync>;
 
+/// Asks the user whether a task may make unreviewed changes, which its only row holds. Blocks until they answer.
+pub(crate) type Confirm = Arc<dyn Fn(&PlannedTask) -> bool + Send + Sync>;
+
+/// The position of a task in a plan: the indexes of its play and of the task.
+type Position = (usize, usize);
+
 /// Holds a run to a saved plan: a host on which something else would change does not go on.
+///
+/// The `engine` command checks each change before it is made. A guard that only observes a run, as created by [`Guard::new`], notices an
+/// unreviewed change once its task is over.
 pub struct Guard {
     saved: Plan,
-    /// The position of each task in the saved plan, by its path, or by its place if the plan has no paths.
-    tasks: HashMap<Arc<str>, Vec<(usize, usize)>>,
+    /// The positions of each task, by its path, or by its place if the plan has no paths.
+    tasks: HashMap<Arc<str>, Vec<Position>>,
     by_path: bool,
+    /// Unreported actions by host and task path. `None` if the plan does not list them.
+    unreported: Option<HashMap<(String, String), Vec<UnreportedAction>>>,
+    checks_ahead: bool,
+    confirm: Option<Confirm>,
     /// The name of the current play.
     play: Mutex<String>,
     /// Called with a host that is not to go on.
     on_deviation: OnceLock<OnDeviation>,
     found: Mutex<Vec<Deviation>>,
-    /// Hosts for which the plan could not tell which tasks follow.
-    open: Mutex<HashMap<String, Vec<PlannedChange>>>,
+    hosts: Mutex<HashMap<String, HostState>>,
+}
+
+#[derive(Default)]
+struct HostState {
+    has_deviated: bool,
+    /// Path prefixes of the tasks of includes that the plan shows as known after apply.
+    unknown_includes: Vec<String>,
+    /// Planned changes of tasks that failed and were ignored or rescued.
+    not_made: Vec<PlannedChange>,
+    /// Handler runs that have happened. Each reviewed run may happen once.
+    used: HashSet<Position>,
+    /// The reviews of running tasks by step ID, which all items of a loop share.
+    running: HashMap<u32, Arc<TaskReview>>,
 }
 
 impl Guard {
     /// A guard for this plan.
     pub fn new(saved: Plan) -> Guard {
         let by_path = has_paths(&saved);
-        let mut tasks: HashMap<Arc<str>, Vec<(usize, usize)>> = HashMap::new();
+        let mut tasks: HashMap<Arc<str>, Vec<Position>> = HashMap::new();
         for (number, play) in saved.plays.iter().enumerate() {
             for (at, task) in play.tasks.iter().enumerate() {
                 let name = if by_path { task.path.clone() } else { task.place.as_str().into() };
@@ -45,11 +67,26 @@ impl Guard {
             saved,
             tasks,
             by_path,
+            unreported: None,
+            checks_ahead: false,
+            confirm: None,
             play: Mutex::default(),
             on_deviation: OnceLock::new(),
             found: Mutex::default(),
-            open: Mutex::default(),
+            hosts: Mutex::default(),
         }
+    }
+
+    /// Creates a guard that the run consults before each change. With `confirm`, the user decides about unreviewed changes.
+    pub(crate) fn checking_ahead(saved: Plan, unreported: Option<Vec<Unreported>>, confirm: Option<Confirm>) -> Guard {
+        let by_host_and_task = |all: Vec<Unreported>| {
+            let mut index: HashMap<(String, String), Vec<UnreportedAction>> = HashMap::new();
+            for Unreported { action, hosts } in all {
+                hosts.into_iter().for_each(|host| index.entry((host, action.path.clone())).or_default().push(action.clone()));
+            }
+            index
+        };
+        Guard { unreported: unreported.map(by_host_and_task), checks_ahead: true, confirm, ..Guard::new(saved) }
     }
 
     /// Returns the saved plan that the run is checked against.
@@ -63,47 +100,118 @@ impl Guard {
         let _ = self.on_deviation.set(Box::new(stop));
     }
 
-    /// Returns the packages that the saved plan lets a task install and remove on a host; it may touch no others. `None` if the plan could
-    /// not tell.
-    pub(crate) fn packages(&self, task: &TaskName, host: &str) -> Option<ReviewedPackages> {
-        if lock(&self.open).contains_key(host) {
-            return None;
-        }
-        let rows: Vec<&Row> = self.named(task).filter_map(|task| task.hosts.get(host)).collect();
-        let changes = || rows.iter().flat_map(|row| &row.changes).filter(|change| change.kind == "package");
-        // What is hidden cannot be compared.
-        if rows.iter().any(|row| row.is_unknown() || row.failed) || changes().any(|change| change.name.contains(COVER)) {
-            return None;
-        }
-        let version = |change: &PlannedChange| {
-            let field = change.fields.iter().find(|field| field.name == "version")?;
-            field.after.as_str().filter(|_| !is_open_package(change)).map(str::to_owned)
-        };
-        let (go, come): (Vec<_>, Vec<_>) = changes().partition(|change| change.action == Action::Delete);
-        Some(ReviewedPackages {
-            come: come.into_iter().map(|change| (change.name.clone(), version(change))).collect(),
-            go: go.into_iter().map(|change| change.name.clone()).collect(),
-            open: changes().any(is_open_package),
-        })
-    }
-
-    /// Returns the entries of the saved plan for this task, matched by path or, in plans without paths, by play and source position.
-    fn named(&self, task: &TaskName) -> impl Iterator<Item = &PlannedTask> {
-        let play = lock(&self.play).clone();
-        let named = self.tasks.get(if self.by_path { &*task.path } else { task.place.as_str() }).into_iter().flatten();
-        let plays = named.map(|(number, at)| (&self.saved.plays[*number], *at));
-        plays.filter(move |(planned, _)| self.by_path || planned.name == play).map(|(play, at)| &play.tasks[at])
-    }
-
     /// Returns the deviations from the saved plan that were found so far.
     pub fn found(&self) -> Vec<Deviation> {
         lock(&self.found).clone()
     }
 
-    /// The planned result for a task on a host, and whether the plan knew only a part of it.
-    fn planned(&self, task: &TaskName, host: &str, found: &Row) -> Option<(SavedRow<'_>, bool)> {
-        let all: Vec<SavedRow<'_>> = self.named(task).filter_map(|task| Some((task, task.hosts.get(host)?))).collect();
-        same(all.iter().map(|(_, row)| *row), found).map(|(at, is_part)| (all[at], is_part))
+    /// Returns true if the host was stopped because it deviated from the plan.
+    pub(crate) fn has_stopped(&self, host: &str) -> bool {
+        lock(&self.hosts).get(host).is_some_and(|state| state.has_deviated)
+    }
+
+    /// Returns what the plan permits a task to do on a host.
+    pub(crate) fn review(&self, task: &TaskName, host: &str) -> Arc<TaskReview> {
+        let mut hosts = lock(&self.hosts);
+        let state = hosts.entry(host.to_owned()).or_default();
+        if let Some(review) = state.running.get(&task.id) {
+            return review.clone();
+        }
+        let review = Arc::new(if state.unknown_includes.iter().any(|prefix| task.path.starts_with(prefix)) {
+            TaskReview::unrestricted()
+        } else {
+            let rows = self.rows(task, host).filter(|(position, _)| !state.used.contains(position)).map(|(_, row)| row);
+            let unreported = self.unreported.as_ref().and_then(|all| all.get(&(host.to_owned(), task.path.to_string())));
+            TaskReview::new(rows, unreported.map_or(&[], Vec::as_slice), &state.not_made, self.unreported.is_none())
+        });
+        state.running.insert(task.id, review.clone());
+        review
+    }
+
+    /// Decides whether a task may make the changes in `found`. If they were not reviewed and the user does not confirm them, records the
+    /// deviation and stops the host.
+    pub(crate) async fn approve(&self, task: &TaskName, host: &str, mut found: Row) -> bool {
+        if self.has_stopped(host) {
+            return false;
+        }
+        let differences = self.retain_unreviewed(task, host, &mut found);
+        if differences.is_empty() {
+            return true;
+        }
+        tracing::debug!(host, task = task.name, changes = found.changes.len(), "changes are not in the reviewed plan");
+        if let Some(confirm) = self.confirm.clone() {
+            let question = PlannedTask { hosts: [(host.to_owned(), found)].into(), ..PlannedTask::of(task) };
+            if tokio::task::spawn_blocking(move || confirm(&question)).await.is_ok_and(|is_confirmed| is_confirmed) {
+                return true;
+            }
+        }
+        self.stop(task, host, differences);
+        false
+    }
+
+    /// Removes the reviewed changes from `found`, and returns how the others differ from the plan.
+    fn retain_unreviewed(&self, task: &TaskName, host: &str, found: &mut Row) -> Vec<Difference> {
+        let review = self.review(task, host);
+        let mut all = Vec::new();
+        found.changes.retain(|change| {
+            let differences = review.differences(change);
+            let is_unreviewed = !differences.is_empty();
+            all.extend(differences);
+            is_unreviewed
+        });
+        all
+    }
+
+    fn stop(&self, task: &TaskName, host: &str, differences: Vec<Difference>) {
+        let task = format!("{} ({})", task.name, task.place);
+        let deviation = |(what, expected, found)| Deviation { host: host.to_owned(), task: task.clone(), what, expected, found };
+        lock(&self.found).extend(differences.into_iter().map(deviation));
+        lock(&self.hosts).entry(host.to_owned()).or_default().has_deviated = true;
+        if let Some(stop) = self.on_deviation.get() {
+            stop(host);
+        }
+    }
+
+    /// Returns the plan's rows for a task on a host, matched by path or, in plans without paths, by play and source position.
+    fn rows<'a>(&'a self, task: &TaskName, host: &'a str) -> impl Iterator<Item = (Position, &'a Row)> {
+        let current_play = (!self.by_path).then(|| lock(&self.play).clone());
+        let positions = self.tasks.get(if self.by_path { &*task.path } else { task.place.as_str() }).into_iter().flatten();
+        positions.filter_map(move |&(play, at)| {
+            let planned = &self.saved.plays[play];
+            let row = planned.tasks[at].hosts.get(host).filter(|_| current_play.as_ref().is_none_or(|name| *name == planned.name))?;
+            Some(((play, at), row))
+        })
+    }
+
+    /// Updates what later tasks may do on a host after one of its tasks has finished.
+    fn finish_task(&self, task: &TaskName, host: &str, result: &TaskResult) {
+        let rows: Vec<(Position, &Row)> = self.rows(task, host).collect();
+        if !self.checks_ahead && !result.is_failure() && !rows.iter().any(|(_, row)| row.is_unknown()) {
+            let is_unrestricted = self.review(task, host).allows_subject("");
+            let differences = self.retain_unreviewed(task, host, &mut Row::of(result));
+            if !is_unrestricted && !differences.is_empty() {
+                self.stop(task, host, differences);
+            }
+        }
+        let failed_in_plan = rows.iter().any(|(_, row)| row.failed && row.status == Status::Failed);
+        if failed_in_plan && !result.is_failure() && self.confirm.is_none() {
+            self.stop(task, host, vec![("the end of the reviewed part".into(), "a failure".into(), "no failure".into())]);
+        }
+        let mut hosts = lock(&self.hosts);
+        let state = hosts.entry(host.to_owned()).or_default();
+        state.running.remove(&task.id);
+        if rows.iter().any(|&((play, at), row)| may_bring_tasks(&self.saved.plays[play].tasks[at], row)) {
+            state.unknown_includes.push(format!("{}[", task.path));
+        }
+        if result.status == Status::Failed && !result.is_failure() {
+            let planned = rows.iter().filter(|(_, row)| !row.is_unknown() && !row.is_forgiven()).flat_map(|(_, row)| &row.changes);
+            state.not_made.extend(planned.filter(|change| change.action != modules::change::Action::Run).cloned());
+        }
+        if task.handler && !result.changes.is_empty() {
+            let unused: Vec<_> = rows.iter().filter(|(position, row)| !state.used.contains(position) && row.says_anything()).collect();
+            let this_run = same(unused.iter().map(|(_, row)| *row), &Row::of(result));
+            state.used.extend(this_run.map(|(at, _)| unused[at].0));
+        }
     }
 }
 
@@ -113,45 +221,11 @@ impl Observer for Guard {
     }
 
     fn observe(&self, event: &Event) {
-        let (task, host, result) = match event {
-            Event::PlayStarted { play, .. } => return lock(&self.play).clone_from(play),
-            Event::PruneStarted { .. } => return lock(&self.play).clone_from(&record::UNDECLARED.to_owned()),
-            Event::TaskDone { task, host, result } => (task, host, result),
-            _ => return,
-        };
-        let row = Row::of(result);
-        let (planned, is_part) = self.planned(task, host, &row).unzip();
-        let expected = planned.map(|(_, row)| row);
-        if planned.is_some_and(|(task, row)| may_bring_tasks(task, row)) {
-            lock(&self.open).entry(host.clone()).or_default();
-        }
-        if leads_elsewhere(expected, &row) {
-            let undone = expected.iter().flat_map(|row| row.changes.clone());
-            lock(&self.open).entry(host.clone()).or_default().extend(undone);
-        }
-        let undone = lock(&self.open).get(host).cloned();
-        let task = format!("{} ({})", task.name, task.place);
-        let of = |(what, expected, found)| Deviation { host: host.clone(), task: task.clone(), what, expected, found };
-        let leave = |found: Vec<(String, String, String)>| {
-            lock(&self.found).extend(found.into_iter().map(of));
-            if let Some(stop) = self.on_deviation.get() {
-                stop(host);
-            }
-        };
-        let items = result.value.get("results").and_then(Value::as_list).unwrap_or_default();
-        let more: Vec<&Value> = items.iter().chain([&result.value]).filter_map(|one| one.get(UNREVIEWED)?.as_list()).flatten().collect();
-        if !more.is_empty() {
-            return leave(more.iter().map(|step| ("packages".into(), "as planned".into(), format!("{step}, and left alone"))).collect());
-        }
-        if row.failed || expected.is_none() && undone.is_some() {
-            return;
-        }
-        let undone: Vec<&PlannedChange> = undone.iter().flatten().collect();
-        // Another host of this run may be the same machine, and may already have made the change.
-        let rules = Rules { all_needed: false, shown: false, is_part: is_part == Some(true) };
-        let differences = differences(expected, &row, rules, &undone);
-        if !differences.is_empty() {
-            leave(differences);
+        match event {
+            Event::PlayStarted { play, .. } => lock(&self.play).clone_from(play),
+            Event::PruneStarted { .. } => record::UNDECLARED.clone_into(&mut lock(&self.play)),
+            Event::TaskDone { task, host, result } => self.finish_task(task, host, result),
+            _ => {}
         }
     }
 }

@@ -1,7 +1,6 @@
 //! What an agent says: responses go to whoever waits for them, and it gets the content that it asks for.
 
-use super::later_packages::LaterPackages;
-use super::{Running, Waiting, gone, lock};
+use super::{Callbacks, Running, Waiting, gone, lock};
 use crate::error::{Diagnostic, Kind};
 use crate::remote::compression::{Compression, Link};
 use crate::remote::contents::Contents;
@@ -9,6 +8,7 @@ use crate::remote::frames::{frame, send_content, send_full_agent};
 use crate::remote::package_files::PackageLists;
 use crate::remote::startup::executable::Executable;
 use crate::transport::{Ending, Tail, lost};
+use modules::protocol::review::{APPROVAL, APPROVED};
 use modules::wire::{self, FromAgent, Response, Status, ToAgent};
 use std::io;
 use std::sync::{Arc, Mutex};
@@ -25,7 +25,7 @@ pub(super) struct Reader {
     pub(super) waiting: Arc<Mutex<Waiting>>,
     pub(super) contents: Arc<Contents>,
     pub(super) packages: Arc<PackageLists>,
-    pub(super) later: Arc<LaterPackages>,
+    pub(super) callbacks: Callbacks,
     /// The full agent for its machine.
     pub(super) full: Option<Arc<Executable>>,
 }
@@ -116,11 +116,28 @@ impl Reader {
             FromAgent::NeedBlob { hash, .. } if hash == wire::LATER_PACKAGES => {
                 // An agent works in order, so it is at the oldest request.
                 let id = lock(&self.waiting).runs.iter().min_by_key(|(number, _)| **number).map(|(_, run)| run.id);
-                let (frames, later) = (self.frames.clone(), self.later.clone());
+                let (frames, later) = (self.frames.clone(), self.callbacks.later_packages.clone());
                 tokio::spawn(async move {
                     let names = tokio::task::spawn_blocking(move || later.names(id)).await.unwrap_or_default();
                     let answer = wire::encode(&ToAgent::Blob { hash, data: names.join("\n").into_bytes(), last: true });
                     if let Some((frames, answer)) = frames.upgrade().zip(answer.ok()) {
+                        let _ = frames.send(answer).await;
+                    }
+                });
+            }
+            FromAgent::NeedBlob { hash, .. } if hash == APPROVAL => {
+                let mut waiting = lock(&self.waiting);
+                let oldest = waiting.runs.iter_mut().min_by_key(|(number, _)| **number);
+                let asking = oldest.map(|(_, run)| (run.id, std::mem::take(&mut run.early)));
+                let (frames, approvals) = (self.frames.clone(), self.callbacks.approvals.clone());
+                tokio::spawn(async move {
+                    let is_approved = match asking {
+                        Some((id, changes)) if !changes.is_empty() => approvals.decide(id, changes).await,
+                        _ => false,
+                    };
+                    let data = if is_approved { APPROVED.to_vec() } else { Vec::new() };
+                    if let Some((frames, answer)) = frames.upgrade().zip(wire::encode(&ToAgent::Blob { hash, data, last: true }).ok()) {
+                        // An agent that is gone waits for nothing.
                         let _ = frames.send(answer).await;
                     }
                 });

@@ -59,7 +59,7 @@ async fn greeted(version: &str, contents: Contents, code: i32) -> (Result<Agent>
         full: None,
     };
     let packages = Arc::new(PackageLists::new(std::sync::Weak::new()));
-    (Agent::greet("web", started, Arc::new(contents), packages, Arc::default()).await, far)
+    (Agent::greet("web", started, Arc::new(contents), packages, Callbacks::default()).await, far)
 }
 
 #[tokio::test]

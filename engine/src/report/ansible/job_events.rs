@@ -245,6 +245,7 @@ impl JobEvents {
                 self.emit_host_event(&format!("runner_on_async_{ending}"), task, host, Map::from_iter([("res".to_owned(), result)]), say);
             }
             Notice::TooManyFailed => self.tell("playbook_on_no_hosts_remaining", json!({}), say),
+            Notice::Unreported { .. } => {}
         }
     }
 

@@ -35,13 +35,16 @@ struct Active {
     bar: Option<ProgressBar>,
 }
 
+/// Returns where progress bars are drawn: on the terminal, or nowhere.
+pub(super) fn draw_target(visible: bool) -> ProgressDrawTarget {
+    if visible { ProgressDrawTarget::term_like_with_hz(Box::new(Screen::default()), 20) } else { ProgressDrawTarget::hidden() }
+}
+
 impl Progress {
     pub(super) fn new(terminal: bool) -> Progress {
-        let target =
-            if terminal { ProgressDrawTarget::term_like_with_hz(Box::new(Screen::default()), 20) } else { ProgressDrawTarget::hidden() };
         let now = Instant::now();
         Progress {
-            bars: MultiProgress::with_draw_target(target),
+            bars: MultiProgress::with_draw_target(draw_target(terminal)),
             terminal,
             hosts: 0,
             active: HashMap::new(),

@@ -4,7 +4,7 @@
 //! known either, what decides it decides both.
 
 use super::outline::Source;
-use crate::plan::{Plan, PlannedTask, Row};
+use crate::plan::{Plan, PlannedChange, PlannedTask, Row};
 use indexmap::IndexMap;
 use modules::change::Action;
 use std::collections::HashMap;
@@ -17,6 +17,8 @@ pub(crate) struct Certainty<'a> {
     /// Entries that are known, and those that are not.
     known: usize,
     open: usize,
+    /// Entries whose result is known, but which an earlier task may have made unnecessary.
+    tentative: usize,
     /// Tasks by how many entries they decide, the most first.
     deciding: Vec<(Source<'a>, usize)>,
     /// What decides each row, by its address.
@@ -44,8 +46,10 @@ impl<'a> Certainty<'a> {
         let mut deciding: Vec<_> = counts.into_iter().collect();
         deciding.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
         let totals = plan.totals();
-        let known = totals.create + totals.update + totals.delete + totals.run;
-        Certainty { known, open: totals.unknown, deciding, decided }
+        let rows = plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values());
+        let tentative: usize = rows.filter(|row| !row.is_unknown()).map(count_tentative).sum();
+        let known = totals.create + totals.update + totals.delete + totals.run - tentative;
+        Certainty { known, open: totals.unknown, tentative, deciding, decided }
     }
 
     /// Returns the earlier task that makes this row unknown until apply, or `None` if the row is known or `task` itself is the cause.
@@ -56,8 +60,8 @@ impl<'a> Certainty<'a> {
     /// Returns a sentence on the share of certain entries, and a line for each task that causes the most unknowns, named by `source`.
     /// Returns `None` if the whole plan is certain.
     pub(crate) fn told(&self, source: impl Fn(Source<'a>) -> String) -> Option<(String, Vec<String>)> {
-        let Certainty { known, open, deciding, .. } = self;
-        let all = known + open;
+        let Certainty { known, open, tentative, deciding, .. } = self;
+        let all = known + open + tentative;
         let line = |(task, count): &(Source<'a>, usize)| format!("{} decides {count} of {open}", source(*task));
         let mut lines: Vec<String> = deciding.iter().take(NAMED).map(line).collect();
         let others = deciding.get(NAMED..).unwrap_or_default();
@@ -65,8 +69,18 @@ impl<'a> Certainty<'a> {
             let count: usize = others.iter().map(|(_, count)| count).sum();
             lines.push(format!("{} more task{} {count} of {open}", others.len(), if others.len() == 1 { " decides" } else { "s decide" }));
         }
-        (*open > 0).then(|| (format!("{known} of {all} entries are certain ({} %).", known * 100 / all), lines))
+        let may_be_done = if *tentative > 0 { format!("; {tentative} may already be done by then") } else { String::new() };
+        (*known < all).then(|| (format!("{known} of {all} entries are certain ({} %){may_be_done}.", known * 100 / all), lines))
     }
+}
+
+/// Counts the entries of a row that carry a note that they may already be done. Consecutive changes to one resource are one entry, as in
+/// `Plan::totals`.
+fn count_tentative(row: &Row) -> usize {
+    let is_same_entry =
+        |a: &PlannedChange, b: &PlannedChange| a.action != Action::Run && (a.action, &a.kind, &a.name) == (b.action, &b.kind, &b.name);
+    let is_tentative = |change: &PlannedChange| change.brought_by.is_some() || change.doubt().is_some();
+    row.changes.chunk_by(is_same_entry).filter(|entry| entry.iter().any(is_tentative)).count()
 }
 
 /// What a host's tasks so far have made that reasons name, each with the task that decides it.
@@ -110,7 +124,7 @@ impl<'a> Earlier<'a> {
 mod tests {
     use super::*;
     use crate::event::{Changed, Status};
-    use crate::plan::{PlannedChange, PlannedPlay};
+    use crate::plan::PlannedPlay;
 
     fn task(name: &str, register: Option<&str>, status: Status, reason: &str, changes: &[(Action, &str, &str)]) -> PlannedTask {
         let change = |(action, kind, name): &(Action, &str, &str)| PlannedChange {

@@ -10,4 +10,5 @@ mod resource;
 pub(crate) mod rolling_update;
 pub(crate) mod settled;
 pub mod text;
+pub(crate) mod unreported;
 pub(crate) mod wrapping;

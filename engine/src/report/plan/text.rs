@@ -277,7 +277,7 @@ impl Writer<'_> {
 
     /// Returns the remarks that follow a change's name: `(will run)`, a doubt, and a footnote mark.
     fn notes(&self, change: &PlannedChange) -> Vec<String> {
-        let runs = change.action == Action::Run && change.kind == "command" && !self.row.is_unknown();
+        let runs = change.action == Action::Run && matches!(change.kind.as_str(), "command" | "module") && !self.row.is_unknown();
         let doubt = change.doubt().map(|doubt| format!("({doubt})"));
         runs.then(|| "(will run)".to_owned()).into_iter().chain(doubt).chain(self.outline.note(change)).collect()
     }

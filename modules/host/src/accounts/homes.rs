@@ -2,49 +2,84 @@
 
 use super::{Accounts, DesiredUser, User};
 use crate::files::{Content, Desired, Entry, FileKind, Mode};
-use crate::overlay::{Node, NodeKind};
+use crate::large_content::LargeContent;
+use crate::overlay::{Node, NodeKind, Supposed};
 use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
 
 impl Accounts<'_> {
-    /// Adds a new user's home folder to the plan's overlay, unless it exists, so that later tasks see it.
-    pub(super) fn predict_home(&mut self, user: &User, desired: &DesiredUser) -> Result<(), ModuleError> {
-        let home = PathBuf::from(&user.entry.home);
-        if self.host.files().stat(&home).is_ok_and(|s| s.is_some()) {
+    /// Adds a new user's home directory, with a copy of the skeleton, to the plan's overlay unless it exists.
+    pub(super) fn predict_home(&mut self, user: &User, desired: &DesiredUser, default_skeleton: &str) -> Result<(), ModuleError> {
+        let home = self.host.files().followed(Path::new(&user.entry.home))?;
+        if self.host.files().look(&home)?.is_some() {
             return Ok(());
         }
+        let group = self.primary_group_of(user);
+        let (uid, gid) = (self.host.names().owner(&user.entry.name)?, self.host.names().owning_group(&group)?);
         let mode = self.home_mode(desired)?;
-        let uid = self.host.names().owner(&user.entry.name)?;
-        let group = desired.group.as_deref().unwrap_or(&user.entry.name);
-        let gid = self.host.names().owning_group(group)?;
         let node = Node { kind: NodeKind::Directory, mode, uid, gid, times: (0.0, 0.0), flags: None, supposed: None };
-        self.host.overlay().nodes.insert(home, Some(node));
+        if let Some(by) = self.host.overlay().plausible_maker_of(&home).map(str::to_owned) {
+            // `useradd` leaves a home alone that exists by then.
+            let supposed = Some(Supposed { by, mode: true, owner: true, group: true });
+            self.host.overlay().nodes.insert(home, Some(Node { supposed, ..node }));
+            return Ok(());
+        }
+        for parent in home.ancestors().skip(1).collect::<Vec<_>>().into_iter().rev() {
+            if self.host.files().look(parent)?.is_none() {
+                self.host.overlay().nodes.insert(parent.to_path_buf(), Some(Node { mode: 0o755, uid: 0, gid: 0, ..node.clone() }));
+            }
+        }
+        self.host.overlay().put(home.clone(), node.clone());
+        let skeleton = self.host.files().followed(Path::new(desired.skeleton.as_deref().unwrap_or(default_skeleton)))?;
+        self.predict_copy(&skeleton, &home, &node)
+    }
+
+    /// Copies a directory's entries in the plan's overlay, with the owner and group of `owner`.
+    fn predict_copy(&mut self, from: &Path, to: &Path, owner: &Node) -> Result<(), ModuleError> {
+        if self.host.files().look(from)?.is_none_or(|stat| stat.kind != FileKind::Directory) {
+            return Ok(());
+        }
+        for name in self.host.files().names(from)?.unwrap_or_default() {
+            let (source, target) = (from.join(&name), to.join(&name));
+            let Some(stat) = self.host.files().look(&source)? else { continue };
+            let unknown_because = self.host.overlay().open.get(&source).cloned();
+            let kind = match stat.kind {
+                FileKind::Directory => NodeKind::Directory,
+                FileKind::Link => NodeKind::Link(stat.target.unwrap_or_default()),
+                FileKind::File if unknown_because.is_some() => NodeKind::File(LargeContent::default()),
+                FileKind::File => NodeKind::File(self.host.files().bulk(&source)?.unwrap_or_default()),
+                _ => continue,
+            };
+            self.host.overlay().put(target.clone(), Node { kind, mode: stat.mode, ..owner.clone() });
+            self.host.overlay().open.extend(unknown_because.map(|why| (target.clone(), why)));
+            self.predict_copy(&source, &target, owner)?;
+        }
         Ok(())
     }
 
-    /// The mode of a new home folder, by the task or /etc/login.defs.
+    /// The mode of a new home directory, by the task or /etc/login.defs.
     fn home_mode(&mut self, desired: &DesiredUser) -> Result<u32, ModuleError> {
-        let defaults = self.text("/etc/login.defs")?;
-        let field = |name: &str| defaults.lines().find_map(|l| l.strip_prefix(name).filter(|r| r.starts_with(char::is_whitespace)));
-        let octal = |text: &str| u32::from_str_radix(text.trim(), 8).ok();
-        let umask = desired.umask.as_deref().or(field("UMASK")).and_then(octal).unwrap_or(0o022);
-        Ok(field("HOME_MODE").filter(|_| desired.umask.is_none()).and_then(octal).unwrap_or(0o777 & !umask))
+        let octal = |text: String| u32::from_str_radix(text.trim(), 8).ok();
+        let umask = desired.umask.clone().or(self.login_setting("UMASK")?).and_then(octal).unwrap_or(0o022);
+        Ok(self.login_setting("HOME_MODE")?.filter(|_| desired.umask.is_none()).and_then(octal).unwrap_or(0o777 & !umask))
     }
 
     /// Makes the home folder that a user lacks, filled as a new one is.
     pub(super) fn restore_home(&mut self, user: &User, desired: &DesiredUser) -> Result<(), ModuleError> {
         let home = PathBuf::from(&user.entry.home);
-        if !desired.create_home || user.planned || !home.is_absolute() || self.host.files().stat_followed(&home)?.is_some() {
+        if !desired.create_home || !home.is_absolute() || self.host.files().stat_followed(&home)?.is_some() {
             return Ok(());
         }
         let mode = self.home_mode(desired)?;
         if let Some(parent) = home.parent() {
             self.host.files().converge(parent, &Desired { entry: Some(Entry::Directory), follow: true, ..Desired::default() })?;
         }
+        let owner = if user.planned { user.entry.name.clone() } else { user.entry.uid.to_string() };
+        let group = self.primary_group_of(user);
         let owned = |entry: Entry, mode: Option<u32>| Desired {
             entry: Some(entry),
-            owner: Some(user.entry.uid.to_string()),
-            group: Some(user.entry.gid.to_string()),
+            owner: Some(owner.clone()),
+            group: Some(group.clone()),
             mode: mode.map(Mode::Bits),
             ..Desired::default()
         };

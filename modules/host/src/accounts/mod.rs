@@ -1,5 +1,6 @@
 //! Users and groups: read from /etc/passwd, /etc/group and /etc/shadow, changed by the system's own programs.
 
+mod defaults;
 mod groups;
 mod homes;
 mod keys;

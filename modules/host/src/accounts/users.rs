@@ -208,7 +208,8 @@ impl Accounts<'_> {
             Some(groups) => self.wanted_groups(&User { planned: true, ..User::default() }, desired, groups)?,
             None => Vec::new(),
         };
-        let home = desired.home.clone().unwrap_or_else(|| format!("/home/{name}"));
+        let defaults = self.user_defaults()?;
+        let home = desired.home.clone().unwrap_or_else(|| format!("{}/{name}", defaults.home_base.trim_end_matches('/')));
         let mut change = Change::new(Action::Create, USER, name).field(
             "uid",
             Value::Null,
@@ -243,20 +244,36 @@ impl Accounts<'_> {
         self.set_password(name, desired)?;
         self.complete_new(name, desired)?;
         if !self.host.is_live() {
-            // Most systems give a new user a group of the same name.
-            if desired.group.is_none() && !own_group {
+            let shared_group = defaults.shared_group.filter(|_| !own_group);
+            if desired.group.is_none() && !own_group && shared_group.is_none() {
                 self.host.overlay().set_state(super::GROUP, name, Value::map([("gid", Value::Null)]));
             }
-            let blank = User { planned: true, planned_group: true, groups, shadow: Some(ShadowEntry::default()), ..User::default() };
-            let shell = desired.shell.clone().unwrap_or_default();
-            let entry = PasswdEntry { name: name.into(), home, shell, ..PasswdEntry::default() };
-            let user = self.predict(name, User { entry, ..blank }, desired);
+            let blank =
+                User { planned: true, planned_group: true, groups, shadow: Some(self.new_shadow_entry(desired)?), ..User::default() };
+            let entry = PasswdEntry { name: name.into(), home, shell: defaults.shell, ..PasswdEntry::default() };
+            let group = desired.group.clone().or(shared_group).unwrap_or_else(|| name.to_owned());
+            let user = self.predict(name, User { entry, ..blank }, &DesiredUser { group: Some(group), ..desired.clone() });
             if desired.create_home {
-                self.predict_home(&user, desired)?;
+                self.predict_home(&user, desired, &defaults.skeleton)?;
             }
             return Ok(user);
         }
         self.user(name)?.ok_or_else(|| did_not_converge("user", name, &["state".into()]))
+    }
+
+    /// Returns the entry that `useradd` writes to `/etc/shadow`: a locked password, and for ordinary users the host's ageing rules.
+    fn new_shadow_entry(&mut self, desired: &DesiredUser) -> Result<ShadowEntry, ModuleError> {
+        let mut days = |name: &str| -> Result<Option<i64>, ModuleError> {
+            Ok(self.login_setting(name)?.and_then(|days| days.parse().ok()).filter(|days| *days >= 0 && !desired.system))
+        };
+        let (least, most, warn) = (days("PASS_MIN_DAYS")?, days("PASS_MAX_DAYS")?, days("PASS_WARN_AGE")?);
+        Ok(ShadowEntry { hash: "!".into(), least, most, warn, ..ShadowEntry::default() })
+    }
+
+    /// Returns a user's primary group: its number, or its name if a plan leaves the number to the system.
+    pub fn primary_group_of(&mut self, user: &User) -> String {
+        let planned = self.host.remembered(USER, &user.entry.name).filter(|_| user.planned_group);
+        planned.and_then(|state| state.get("group").map(Value::to_string)).unwrap_or_else(|| user.entry.gid.to_string())
     }
 
     /// Sets what the creating program could not on a new user: password ageing, days until disabling, and groups. Does nothing in a plan or
@@ -324,9 +341,10 @@ impl Accounts<'_> {
 
     /// Applies `desired` to `user` as the plan expects it, records the result in the overlay, and returns it.
     fn predict(&mut self, name: &str, mut user: User, desired: &DesiredUser) -> User {
-        let group = desired.group.as_deref().or(user.planned_group.then_some(name));
-        if let Some(group) = group.and_then(|g| self.group(g).ok().flatten()) {
-            (user.entry.gid, user.planned_group) = (group.gid.unwrap_or_default(), group.gid.is_none());
+        let group = desired.group.clone().unwrap_or_else(|| self.primary_group_of(&user));
+        if desired.group.is_some() {
+            let gid = self.group(&group).ok().flatten().and_then(|found| found.gid);
+            (user.entry.gid, user.planned_group) = (gid.unwrap_or_default(), gid.is_none());
         }
         if let Some(uid) = desired.uid {
             (user.entry.uid, user.planned) = (uid, false);
@@ -363,7 +381,7 @@ impl Accounts<'_> {
         ] {
             *now = wanted.map_or(*now, |w| Some(w).filter(|d| *d >= 0));
         }
-        self.host.overlay().set_state(USER, name, to_value(&user));
+        self.host.overlay().set_state(USER, name, to_value(&user, &group));
         user
     }
 
@@ -419,7 +437,7 @@ fn bare(hash: &str) -> &str {
     hash.trim_start_matches('!')
 }
 
-fn to_value(user: &User) -> Value {
+fn to_value(user: &User, group: &str) -> Value {
     let PasswdEntry { uid, gid, comment, home, shell, .. } = &user.entry;
     let number = |planned: bool, n: u32| if planned { Value::Null } else { n.into() };
     let shadow = |s: &ShadowEntry| {
@@ -429,6 +447,7 @@ fn to_value(user: &User) -> Value {
     Value::map([
         ("uid", number(user.planned, *uid)),
         ("gid", number(user.planned_group, *gid)),
+        ("group", group.into()),
         ("comment", comment.as_str().into()),
         ("home", home.as_str().into()),
         ("shell", shell.as_str().into()),

@@ -170,8 +170,11 @@ impl Host {
             let body = self.files().bulk(&path)?.ok_or_else(|| ModuleError::failed(format!("{} does not exist", path.display())))?;
             return Ok(Response { url: request.url.clone(), body, ..Response::default() });
         }
-        if !self.is_live() && !matches!(request.method.as_str(), "GET" | "HEAD" | "OPTIONS") {
-            return Err(ModuleError::Unknown(format!("the answer to {} {}", request.method, without_password(&request.url))));
+        if !matches!(request.method.as_str(), "GET" | "HEAD" | "OPTIONS") {
+            if !self.is_live() {
+                return Err(ModuleError::Unknown(format!("the answer to {} {}", request.method, without_password(&request.url))));
+            }
+            self.require_approval()?;
         }
         let request = Request { environment: self.environment.clone(), ..request.clone() };
         (self.http)(&request).map_err(|trouble| self.premature(Failure::new(trouble.to_string()).with("status", -1)))
@@ -205,6 +208,7 @@ impl Host {
         if !self.is_live() {
             return Ok(None);
         }
+        self.require_approval()?;
         self.question(request).map(Some)
     }
 

@@ -8,14 +8,27 @@ use std::path::Path;
 impl Host {
     pub(super) fn local_facts(&mut self, folder: &Path) -> Result<Map, ModuleError> {
         let mut found = Map::default();
-        let mut files: Vec<_> = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|e| e.path()).collect();
-        files.sort();
-        for file in files.into_iter().filter(|f| f.extension().is_some_and(|e| e == "fact")) {
+        // A directory that is missing or unreadable has no facts.
+        let names = self.files().names(folder).ok().flatten().unwrap_or_default();
+        for file in names.iter().map(|name| folder.join(name)).filter(|f| f.extension().is_some_and(|e| e == "fact")) {
             let name = file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-            let value = self.local_fact(&file).unwrap_or_else(Value::from);
+            let value = self.planned_fact(&file).unwrap_or_else(|| self.local_fact(&file)).unwrap_or_else(Value::from);
             found.insert(Value::str(name), value);
         }
         Ok(found)
+    }
+
+    /// Returns what a fact file will say after the planned changes, or `None` if the plan has no changes so far. A script's output is
+    /// unknown, because it may depend on any of them.
+    fn planned_fact(&mut self, file: &Path) -> Option<Result<Value, String>> {
+        if self.is_live() || self.overlay().is_pristine() {
+            return None;
+        }
+        let is_script = self.files().stat_followed(file).ok().flatten()?.mode & 0o111 != 0;
+        Some(match self.files().read(file) {
+            Ok(Some(bytes)) if !is_script => parse_fact(&String::from_utf8_lossy(&bytes), file),
+            _ => Ok(Value::unknown(format!("the local fact {}", file.display()))),
+        })
     }
 
     /// What a file says, or what is wrong with it, in Ansible's words.
@@ -33,12 +46,18 @@ impl Host {
                 Err(_) => return Err(format!("Could not execute fact script ({shown})")),
             },
         };
-        if let Ok(json) = serde_json::from_str::<serde_json::Value>(&text) {
-            return Ok(Value::from_json(&json));
-        }
-        let sections = Ini::read(&text).ok_or_else(|| format!("error loading facts as JSON or ini - please check content: {shown}"))?;
-        sections.facts().map_err(|why| format!("error loading facts as ini - please check content: {shown} ({why})"))
+        parse_fact(&text, file)
     }
+}
+
+/// Parses the content or output of a fact file as JSON or INI. The error is Ansible's message.
+fn parse_fact(text: &str, file: &Path) -> Result<Value, String> {
+    let shown = file.display();
+    if let Ok(json) = serde_json::from_str::<serde_json::Value>(text) {
+        return Ok(Value::from_json(&json));
+    }
+    let sections = Ini::read(text).ok_or_else(|| format!("error loading facts as JSON or ini - please check content: {shown}"))?;
+    sections.facts().map_err(|why| format!("error loading facts as ini - please check content: {shown} ({why})"))
 }
 
 /// An error of the system as Python prints it.

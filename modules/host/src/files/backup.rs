@@ -46,6 +46,7 @@ impl Files<'_> {
         let mut attributes = Attributes { uid, gid, mode, times: (Some(stat.times.0), Some(stat.times.1)), in_place: false, flags: None };
         self.as_made_by_user(&at, &mut attributes, &Desired::default());
         if self.host.live {
+            self.host.require_approval()?;
             system::replace(&copy, &at, &content, &attributes).map_err(|e| failed("back up", path, &e))?;
         } else {
             let Attributes { uid, gid, mode, .. } = attributes;
@@ -80,6 +81,7 @@ impl Files<'_> {
         let at = self.resolve(path, true)?;
         let before = self.look(&at)?;
         let attributes = self.attributes(&at, &Desired::default(), before.as_ref(), FileKind::File)?;
+        self.host.require_approval()?;
         system::write(&at, content, &attributes).map_err(|e| failed("write", path, &e))
     }
 

@@ -36,6 +36,7 @@ impl Files<'_> {
         if differs {
             let follow = desired.follow && !matches!(desired.entry, Some(Entry::Absent | Entry::Link(_) | Entry::Hard(_)));
             self.mind_lure(path, follow, &steps)?;
+            self.host.approve(steps.iter().map(|step| &step.change))?;
         }
         for step in steps {
             let by = self.brought_by(&step);
@@ -47,7 +48,7 @@ impl Files<'_> {
             if !self.host.live {
                 self.declare_attributes(&step.at, desired);
             }
-            self.host.record(change);
+            self.host.record_unchecked(change);
         }
         if !differs && let Some(change) = self.left_open(path, desired)? {
             self.host.record(change);

@@ -4,6 +4,7 @@ use super::system::{self, failed};
 use super::{FileKind, Files, Seen, Stat};
 use crate::formats::digest;
 use crate::large_content::{HELD, LargeContent};
+use crate::overlay::guesses::Assumption;
 use crate::overlay::makers::HostObject;
 use crate::overlay::{Node, NodeKind, OverlayEntry};
 use protocol::outcome::ModuleError;
@@ -187,9 +188,32 @@ impl Files<'_> {
                 None => Err(ModuleError::Unknown(format!("what {} holds depends on {why}", at.display()))),
             };
         }
-        match overlay.maker_of(HostObject::Path(at)).map(str::to_owned) {
-            Some(what) => self.guess(at, &what),
-            None => Ok(None),
+        let Some(possible) = overlay.maker_of(HostObject::Path(at)) else { return Ok(None) };
+        let plausible = overlay.plausible_maker_of(at);
+        let creates_it = self.host.guesses.as_ref().is_some_and(|guesses| guesses.how == Assumption::Missing);
+        if creates_it && plausible.is_none() && at.parent().is_some_and(|parent| matches!(self.look(parent), Ok(Some(_)))) {
+            return Ok(None);
+        }
+        let what = plausible.unwrap_or(possible).to_owned();
+        self.guess(at, &what)
+    }
+
+    /// Returns true in a plan if nothing is at a path, and no earlier task plausibly creates anything there.
+    pub fn stays_missing(&mut self, path: &Path) -> Result<bool, ModuleError> {
+        let at = self.resolve(path, false)?;
+        let overlay = &self.host.overlay;
+        Ok(!self.host.live && self.look(&at)?.is_none() && !overlay.open.contains_key(&at) && overlay.plausible_maker_of(&at).is_none())
+    }
+
+    /// Checks that a plan knows all entries of a directory.
+    ///
+    /// # Errors
+    /// `ModuleError::Unknown` if an earlier task plausibly adds some.
+    pub fn require_known_entries(&mut self, directory: &Path) -> Result<(), ModuleError> {
+        let at = self.resolve(directory, true)?;
+        match self.host.overlay.maker_of_entries(&at).filter(|_| !self.host.live) {
+            Some(what) => Err(ModuleError::Unknown(format!("the entries of {} depend on {what}", directory.display()))),
+            None => Ok(()),
         }
     }
 

@@ -1,6 +1,7 @@
 //! Formats that hosts keep and send: text in many encodings, XML, keys, digests, regular expressions of Python.
 
 pub mod calendar;
+pub mod command_line;
 pub mod digest;
 pub mod openpgp;
 pub mod passwd;

@@ -15,6 +15,9 @@ pub(crate) struct Maker {
     pub(crate) what: String,
     /// What may come of it.
     pub(crate) makes: PossibleEffects,
+    /// For a command: its line and working directory.
+    #[serde(default)]
+    pub(crate) command: Option<String>,
 }
 
 /// What may come of something whose effect is not known in full.

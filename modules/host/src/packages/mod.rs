@@ -153,7 +153,10 @@ fn is_reviewed(reviewed: &ReviewedPackages, step: &Step) -> bool {
 
 impl Packages<'_> {
     /// Refuses what the reviewed plan does not have, before anything changes.
-    fn require_reviewed(&self, steps: &[Step]) -> Result<(), ModuleError> {
+    fn require_reviewed(&mut self, steps: &[Step]) -> Result<(), ModuleError> {
+        if self.host.is_restricted() {
+            return self.host.approve(&steps.iter().map(|step| step.change(None)).collect::<Vec<_>>());
+        }
         let Some(reviewed) = self.host.reviewed.as_ref().filter(|_| self.host.is_live()) else { return Ok(()) };
         let told = |step: &Step| match (&step.before, &step.after) {
             (_, None) if !step.unknown => format!("{} goes", step.name),
@@ -175,6 +178,9 @@ impl Packages<'_> {
     /// Records each step as a change and, in a plan, in the overlay. `asked` are the names as the task gives them: a version pinned there
     /// stays known even if the lists or apt's preferences change first.
     fn record_asked(&mut self, steps: &[Step], asked: &[String]) {
+        if let Some(step) = steps.first() {
+            self.host.needs_root(|| format!("change the package {}", step.name));
+        }
         let foreseen = if self.host.is_live() { &[] } else { steps };
         let is_new = |step: &&Step| step.before.is_none() && (step.after.is_some() || step.unknown);
         // Managers name what is needed before what needs it: where several may have brought a thing, the one that was asked for is told.
@@ -217,6 +223,7 @@ impl Packages<'_> {
     /// Notes in a plan's overlay that the package lists get updated here, so later packages may come in newer versions. Does nothing in an
     /// apply.
     fn expect_new_lists(&mut self) {
+        self.host.needs_root(|| "update the package lists".to_owned());
         if !self.host.is_live() {
             self.host.overlay().set_state(PACKAGE_LISTS, "", Value::Bool(true));
         }

@@ -138,8 +138,12 @@ impl Packages<'_> {
     pub(super) fn take_what_came_along(&mut self, names: &[String]) -> Option<Output> {
         let along = &mut self.host.kept.of::<Together>().came_along;
         let task = along.remove(along.iter().position(|task| task.names == names)?);
-        task.marked.iter().for_each(|name| self.record_mark(name));
-        self.record_asked(&task.steps, names);
+        // They were checked against the reviewed plan when the transaction began.
+        self.host.unrestricted(|host| {
+            let mut packages = host.packages();
+            task.marked.iter().for_each(|name| packages.record_mark(name));
+            packages.record_asked(&task.steps, names);
+        });
         let is_only_marked = task.steps.is_empty() && !task.marked.is_empty();
         (!is_only_marked).then(|| Output { stdout: task.said.into_bytes(), ..Output::default() })
     }

@@ -222,7 +222,7 @@ impl Host {
 
     /// Records the changes of an async job as the current task's own.
     pub fn adopt(&mut self, changes: Vec<Change>) {
-        changes.into_iter().for_each(|change| self.record(change));
+        changes.into_iter().for_each(|change| self.record_unchecked(change));
     }
 
     fn job_file(&self, folder: &str, id: &str) -> Result<PathBuf, ModuleError> {

@@ -56,6 +56,7 @@ impl Host {
             self.would_run(program.name);
             return Ok(None);
         }
+        self.require_approval()?;
         let folder = PrivateFolder::for_programs()?;
         let (file, arguments) = (folder.path().join("program"), folder.path().join("arguments"));
         write_program(&file, program.source)?;
@@ -75,6 +76,15 @@ impl Host {
             }
         };
         self.query(&Command::new(argv)).map(Some)
+    }
+
+    /// Records the change that an external module reports. The module was approved as a whole, so the change is not checked. In a plan, the
+    /// module may have created anything.
+    pub fn record_reported(&mut self, module: &str, change: Change) {
+        self.record_unchecked(change);
+        if !self.is_live() {
+            self.overlay().add_maker(format!("the module `{module}`"), PossibleEffects::Anything);
+        }
     }
 
     /// Records in a plan that this module would run, with unknown effects on the host.

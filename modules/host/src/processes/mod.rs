@@ -5,6 +5,7 @@ pub mod dumps;
 pub mod effects;
 pub mod environment;
 pub mod external_program;
+mod inputs;
 pub mod prompts;
 pub(crate) mod run;
 pub mod shell_words;

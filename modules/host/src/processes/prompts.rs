@@ -66,6 +66,7 @@ impl Host {
             self.overlay().add_maker(format!("`{}`", command.line()), PossibleEffects::Anything);
             return Ok(None);
         }
+        self.require_approval()?;
         let around = Surroundings { environment: &self.environment, deadline: self.deadline, children: &self.children };
         let talked = run_on_terminal(command, dialogue, &around).map(Some);
         self.take_back_unbegun(&talked);

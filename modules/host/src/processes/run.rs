@@ -4,6 +4,7 @@ use crate::Host;
 use crate::command::gate::{Gate, Passage};
 use crate::command::{Answer, Command, Output, Surroundings, TRUE_FOR};
 use crate::files::{FileKind, Stat};
+use crate::formats::command_line::words;
 use crate::overlay::makers::{HostObject, PossibleEffects};
 use protocol::change::Change;
 use protocol::outcome::ModuleError;
@@ -107,14 +108,24 @@ impl Host {
         let left = crate::processes::effects::left_by(&command.argv, &folder);
         let paths: std::collections::BTreeSet<PathBuf> =
             left.paths.into_iter().map(|path| self.files().followed(&path).unwrap_or(path)).collect();
-        let what = format!("`{}`", command.line());
+        let line = command.line();
+        let what = format!("`{line}`");
+        // These programs only read some of the files that they name.
+        if !words(&line).any(|word| matches!(word, "git" | "ln" | "openssl" | "tar" | "touch" | "unzip")) {
+            for path in &paths {
+                if self.files().look(path).is_ok_and(|stat| stat.is_some_and(|stat| stat.kind == FileKind::File)) {
+                    self.overlay.open.insert(path.clone(), what.clone());
+                }
+            }
+        }
+        let line = command.cwd.iter().fold(line, |line, directory| format!("{line} {}", directory.display()));
         let makes = [
             (left.anything, PossibleEffects::Anything),
             (left.starts && !left.anything, PossibleEffects::Started),
             (left.others && !left.anything, PossibleEffects::Other),
             (!paths.is_empty() && !left.anything, PossibleEffects::Paths(paths)),
         ];
-        makes.into_iter().filter(|(may, _)| *may).for_each(|(_, makes)| self.overlay.add_maker(what.clone(), makes));
+        makes.into_iter().filter(|(may, _)| *may).for_each(|(_, makes)| self.overlay.add_command(what.clone(), line.clone(), makes));
     }
 
     /// Removes the last recorded change if `done` says that its command could not even be started.
@@ -130,6 +141,7 @@ impl Host {
         if !self.live {
             return Ok(None);
         }
+        self.require_approval()?;
         self.answers.clear();
         self.watch_program();
         self.expect_change();
@@ -144,10 +156,12 @@ impl Host {
         command: &Command,
         decide: impl FnOnce(&mut Host, &str) -> Result<bool, ModuleError>,
     ) -> Result<(Passage, Output), ModuleError> {
+        self.require_not_refused()?;
         self.require_program(command)?;
         self.watch_program();
         let waiting = gate.start(command, &self.surroundings())?;
         let opens = waiting.told.as_ref().map_or(Ok(false), |told| decide(self, told));
+        let opens = self.require_not_refused().and(opens);
         if matches!(opens, Ok(true)) {
             self.answers.clear();
             self.expect_change();

@@ -34,6 +34,7 @@ impl Host {
             self.overlay().set_state(KIND, "", Value::str(name));
             return Ok(());
         }
+        self.require_approval()?;
         rustix::system::sethostname(name.as_bytes()).map_err(|e| ModuleError::failed(format!("cannot set the host's name to {name}: {e}")))
     }
 }

@@ -100,6 +100,7 @@ impl Host {
             self.overlay().set_state(kind, &format!("{name} {field}"), wanted.clone());
             return Ok(Settled { before, differed: true, outputs: Vec::new() });
         }
+        self.require_approval()?;
         let outputs = work(self, &before)?;
         let after = observe(self)?;
         if after != *wanted {

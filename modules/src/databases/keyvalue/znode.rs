@@ -57,7 +57,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.use_tls || args.auth_scheme == Scheme::Sasl {
         return Err(Failure::new("znode: neither TLS nor SASL is spoken").hint("use a server's plain port, and `digest`").into());
     }
-    let path = args.name.trim_end_matches('/');
+    let path = if args.name == "/" { "/" } else { args.name.trim_end_matches('/') };
     if !path.starts_with('/') || path.contains("//") {
         return Err(ModuleError::failed(format!("znode: {:?} is not the path of a node: it begins with /", args.name)));
     }

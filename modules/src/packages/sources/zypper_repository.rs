@@ -108,11 +108,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("name", wanted.alias.as_str()))
 }
 
+/// Returns a URL without trailing slashes and without an empty host, as zypper prints it: `file:///srv/` becomes `file:/srv`.
+fn normalized_url(url: &str) -> String {
+    url.trim_end_matches('/').replacen(":///", ":/", 1)
+}
+
 /// Builds the repository that the task asks for; if `repo` names a `.repo` file, reads or downloads it for alias and URL.
 fn wanted(args: &Args, host: &mut Host) -> Result<Repository, ModuleError> {
     let mut wanted = Repository {
         alias: args.name.clone().unwrap_or_default(),
-        url: args.repo.clone().unwrap_or_default().trim_end_matches('/').to_string(),
+        url: normalized_url(args.repo.as_deref().unwrap_or_default()),
         description: args.description.clone().unwrap_or_default(),
         priority: args.priority.unwrap_or(99),
         enabled: args.enabled,
@@ -132,7 +137,7 @@ fn wanted(args: &Args, host: &mut Host) -> Result<Repository, ModuleError> {
         let (alias, url) = of_file(&String::from_utf8_lossy(&text))
             .ok_or_else(|| Failure::new(format!("Invalid format, .repo file {repo} could not be parsed")))?;
         wanted.alias = args.name.clone().unwrap_or(alias);
-        wanted.url = url.trim_end_matches('/').to_string();
+        wanted.url = normalized_url(&url);
     }
     match wanted.alias.is_empty() && (args.state == State::Present || wanted.url.is_empty()) {
         true => Err(Failure::new("Name required when adding non-repo files.").into()),
@@ -169,7 +174,7 @@ fn parse_repos(text: &str) -> Result<Vec<Repository>, String> {
             let url = tree.nodes[id].children.iter().find(|child| is(child, "url")).map(|child| tree.string(*child));
             Repository {
                 alias: of("alias").to_string(),
-                url: url.unwrap_or_default().trim_end_matches('/').to_string(),
+                url: normalized_url(&url.unwrap_or_default()),
                 description: of("name").to_string(),
                 priority: of("priority").parse().unwrap_or(99),
                 enabled: of("enabled") == "1",

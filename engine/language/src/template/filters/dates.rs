@@ -2,10 +2,10 @@
 
 use crate::template::datetime::DateTime;
 use crate::template::datetime::moment::{Moment, Zone};
-use crate::template::scope::cache;
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter, float};
 use crate::template::values::convert::argument;
 use crate::template::values::errors::refuse;
+use crate::template::values::frame::use_volatile;
 use minijinja::value::{Rest, ValueOrKwargs};
 use minijinja::{Error, Value as JinjaValue};
 use modules::value::Value;
@@ -15,9 +15,9 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("strftime", strftime)];
 
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[("to_datetime", |_, c| to_datetime(c))];
 
-/// Returns the current Unix time as seconds and microseconds, and keeps the rendering from being cached.
+/// Returns the current Unix time as seconds and microseconds.
 fn unix_time() -> (i64, i64) {
-    cache::do_not_store();
+    use_volatile("the current time");
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     (since.as_secs() as i64, i64::from(since.subsec_micros()))
 }

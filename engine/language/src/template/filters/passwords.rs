@@ -3,9 +3,9 @@
 mod crypt;
 
 use super::containers::random::PythonRandom;
-use crate::template::scope::cache;
 use crate::template::values::call_arguments::{self, DataFilter};
 use crate::template::values::errors::refuse;
+use crate::template::values::frame::use_volatile;
 use crate::template::values::limits;
 use base64::Engine;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig};
@@ -68,7 +68,7 @@ impl Scheme {
 
     /// Returns a new salt.
     pub(crate) fn salt(self) -> Result<String, Error> {
-        cache::do_not_store();
+        use_volatile("a random salt");
         let mut bytes = [0u8; 16];
         let read = std::fs::File::open("/dev/urandom").and_then(|mut f| std::io::Read::read_exact(&mut f, &mut bytes));
         read.map_err(|e| refuse(format!("cannot read /dev/urandom: {e}")))?;
@@ -127,8 +127,8 @@ pub(crate) fn generated(alphabet: &[char], length: usize, seed: Option<&Value>) 
 
 /// Generates a password of `length` characters from an alphabet, using `/dev/urandom`.
 fn from_urandom(alphabet: &[char], length: usize) -> Result<String, Error> {
+    use_volatile("a random password");
     use std::io::Read;
-    cache::do_not_store();
     let mut source = std::fs::File::open("/dev/urandom").map_err(|e| refuse(format!("cannot open /dev/urandom: {e}")))?;
     let limit = u32::MAX - u32::MAX % alphabet.len() as u32;
     let mut out = Vec::with_capacity(length);

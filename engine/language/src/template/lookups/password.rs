@@ -74,7 +74,8 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     };
     let before = text.as_deref().map(Kept::parse);
     let is_complete = before.as_ref().is_some_and(|k| scheme.is_none() || k.salt.is_some());
-    if is_kept && !is_complete && request.frame.lookup("ansible_check_mode").is_some_and(|v| v.is_true()) {
+    let is_plan = || request.frame.is_prediction() || request.frame.lookup("ansible_check_mode").is_some_and(|v| v.is_true());
+    if is_kept && !is_complete && is_plan() {
         planned::leave_open(&path, "the lookup `password`");
         return Err(taint::unknown(&format!("the password in {}", path.display())));
     }

@@ -2,11 +2,15 @@
 
 use super::{Lookup, Request};
 use crate::diagnostic::{Diagnostic, Kind};
+use crate::files::planned;
 use crate::template::filters::text::patterns;
 use crate::template::values::convert::data;
 use crate::template::values::errors::{from_diagnostic, refuse};
+use crate::template::values::frame::use_volatile;
+use crate::template::values::taint;
 use minijinja::Error;
 use modules::args::FromValue;
+use modules::host::formats::command_line::{is_volatile, words};
 use modules::value::Value;
 use protocol::byte_text;
 use std::io::Write;
@@ -71,7 +75,17 @@ fn piped(request: &Request<'_>, command: &str) -> Result<String, Error> {
     let mut shell = Command::new("/bin/sh");
     shell.arg("-c").arg(command);
     // The last folder searched is the playbook's; an empty path is where the program runs already.
-    if let Some(folder) = request.frame.search_path("files").pop().filter(|f| f.is_dir()) {
+    let folder = request.frame.search_path("files").pop().filter(|f| f.is_dir());
+    if request.frame.is_prediction() {
+        let base = folder.clone().unwrap_or_default();
+        if let Some(word) = words(command).find(|word| *word != "/" && planned::is_affected(&base.join(word))) {
+            return Err(taint::unknown(&format!("{word}, which an earlier task changes")));
+        }
+        if is_volatile(command) {
+            use_volatile(&format!("the output of `{}`", words(command).next().unwrap_or_default()));
+        }
+    }
+    if let Some(folder) = folder {
         shell.current_dir(folder);
     }
     let output = ending_with_us(&mut shell, command).map_err(|e| refuse(format!("cannot run `{command}`: {e}")))?;

@@ -128,6 +128,16 @@ impl Frame {
         self.scope.is_over()
     }
 
+    /// Returns true in a plan that predicts a later apply.
+    pub(crate) fn is_prediction(&self) -> bool {
+        self.scope.is_prediction()
+    }
+
+    /// Returns false if lookups must not run programs or send requests.
+    pub(crate) fn may_execute(&self) -> bool {
+        self.scope.may_execute()
+    }
+
     /// Returns the module of the task that asks, if there is one.
     pub(crate) fn module(&self) -> Option<&str> {
         self.scope.module()
@@ -328,11 +338,25 @@ impl Scope for Over {
     fn is_over(&self) -> bool {
         self.below.is_over()
     }
+    fn is_prediction(&self) -> bool {
+        self.below.is_prediction()
+    }
+    fn may_execute(&self) -> bool {
+        self.below.may_execute()
+    }
 }
 
 /// Returns a node's value in a scope, not rendered yet.
 pub(crate) fn pending(node: &Node, frame: &Arc<Frame>) -> LazyValue {
     LazyValue::Source(node.clone(), frame.clone())
+}
+
+/// Notes that the running template uses `what`, which differs in every run. Its result is not cached, and is unknown in a plan.
+pub(crate) fn use_volatile(what: &str) {
+    cache::do_not_store();
+    if Frame::running().is_some_and(|frame| frame.is_prediction()) {
+        taint::touch_unknown(what);
+    }
 }
 
 /// Fails if anything before the rendered task has not finished, so that the outside world is not read or changed too early. Also keeps the

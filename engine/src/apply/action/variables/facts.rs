@@ -99,6 +99,12 @@ pub(crate) async fn gather(ctx: &TaskContext<'_>, scope: &HostScope, mut args: M
     (module.check)(&args).map_err(|e| at_argument(ctx, e))?;
     let response = send(ctx, scope, &target, "setup", args).await?;
     let mut done = performed(response, target.delegate.clone());
+    if let Some(gathered) = done.returns.get_mut("ansible_facts").filter(|_| ctx.run.fleet.prediction.is_some())
+        && let Some(mut facts) = gathered.as_map().cloned()
+    {
+        super::volatile_facts::mark_unknown(&mut facts);
+        *gathered = facts.into();
+    }
     let other = facts_owner(ctx, scope)?;
     if let Some(facts) = done.returns.get("ansible_facts").and_then(Value::as_map) {
         // Remembered now, because the names of the files below may depend on them.

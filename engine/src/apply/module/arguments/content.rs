@@ -298,7 +298,8 @@ fn rendered(ctx: &TaskContext<'_>, scope: &HostScope, source: &str, args: &mut M
     locals.insert("template_mtime".into(), about.mtime.into());
     locals.insert("template_host".into(), rustix::system::uname().nodename().to_string_lossy().into_owned().into());
     let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).map_or(0, |d| d.as_secs());
-    locals.insert("template_run_date".into(), now.into());
+    let now = if ctx.run.fleet.prediction.is_some() { Value::unknown("the current time") } else { now.into() };
+    locals.insert("template_run_date".into(), now);
     let scope = scope.with_locals(locals);
     let options = template_options(ctx, args)?;
     let rendered = ctx.run.templates.file(&text, &options, &scope.shared())?;

@@ -11,6 +11,7 @@ use crate::apply::task::unknown;
 use crate::graph::Step;
 use crate::playbook::{search, short_name};
 use crate::template::Condition;
+use crate::vars::prediction::without_executing;
 use crate::vars::{HostScope, RoleInstance, UncertainNames, read, write};
 use crate::yaml::{Data, Node};
 use modules::value::{Map, Value};
@@ -20,7 +21,7 @@ use std::sync::Arc;
 /// In a plan, marks as unknown whatever the tasks that an uncertain include may bring could set, notify or change. Returns those variables,
 /// each with its origin.
 pub(crate) async fn imagine(ctx: &TaskContext<'_>, step: &Step) -> Vec<(UncertainNames, String)> {
-    let Some(requests) = possible(ctx, step) else { return mark_all_unknown(ctx).await };
+    let Some(requests) = without_executing(|| possible(ctx, step)) else { return mark_all_unknown(ctx).await };
     let mut may_set = Vec::new();
     for request in requests {
         may_set.extend(unfolded(ctx, step, &request).await);

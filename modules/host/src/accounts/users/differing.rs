@@ -35,12 +35,15 @@ impl Accounts<'_> {
         if let Some(uid) = desired.uid.filter(|u| *u != user.entry.uid || user.planned) {
             let uid_text = uid.to_string();
             let options: &[&str] = if desired.non_unique { &["-u", &uid_text, "-o"] } else { &["-u", &uid_text] };
-            differ("uid", user.entry.uid.into(), uid.into(), options);
+            let before = if user.planned { Value::unknown(format!("uid of {}", user.entry.name)) } else { user.entry.uid.into() };
+            differ("uid", before, uid.into(), options);
         }
         if let Some(group) = &desired.group {
             let (group, gid) = self.group_argument(group)?;
-            if gid != Some(user.entry.gid) {
-                let before = self.group_name(user.entry.gid)?.map_or(user.entry.gid.into(), Value::from);
+            let planned_name = user.planned_group.then(|| self.primary_group_of(user));
+            if planned_name.as_ref().map_or(gid != Some(user.entry.gid), |name| *name != group) {
+                let name = if planned_name.is_some() { planned_name } else { self.group_name(user.entry.gid)? };
+                let before = name.map_or(user.entry.gid.into(), Value::from);
                 // lusermod wants the number.
                 let number = gid.filter(|_| desired.local && has("lusermod")).map(|g| g.to_string());
                 differ("group", before, group.as_str().into(), &["-g", number.as_deref().unwrap_or(&group)]);

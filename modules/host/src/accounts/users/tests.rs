@@ -44,7 +44,7 @@ fn planned_users_are_remembered() {
         groups: vec!["adm".into()],
         shadow: Some(ShadowEntry { hash: "!".into(), warn: Some(7), expires: Some(3), ..ShadowEntry::default() }),
     };
-    assert_eq!(from_value("loom", &to_value(&user)), Some(user));
+    assert_eq!(from_value("loom", &to_value(&user, "shop")), Some(user));
     assert_eq!(from_value("loom", &Value::Null), None);
     assert_eq!(date(19782), "2024-02-29");
 }

@@ -28,6 +28,7 @@ impl Host {
 
     /// Runs `work` in an apply and returns true. In a plan, skips it and returns false.
     pub fn attempt(&mut self, work: impl FnOnce(&mut Host) -> Result<(), ModuleError>) -> Result<bool, ModuleError> {
+        self.require_approval()?;
         if self.is_live() { work(self).map(|()| true) } else { Ok(false) }
     }
 

@@ -131,6 +131,7 @@ impl Host {
         if !self.is_live() {
             return Ok(None);
         }
+        self.require_approval()?;
         self.call(engine, call).map(Some)
     }
 
@@ -144,6 +145,7 @@ impl Host {
         let (kind, name) = (change.kind.clone(), change.name.clone());
         self.record(change);
         if self.is_live() {
+            self.require_approval()?;
             return work(self);
         }
         self.overlay().set_state(&kind, &name, becomes);

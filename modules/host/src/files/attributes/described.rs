@@ -53,7 +53,10 @@ impl Host {
         let of_mode = ["mode", "wusr", "rusr", "xusr", "wgrp", "rgrp", "xgrp", "woth", "roth", "xoth", "isuid", "isgid"];
         let of_access = ["readable", "writeable", "executable"];
         let of_content = ["size", "blocks", "checksum", "md5", "md5sum", "mimetype", "charset"];
-        let groups: [(bool, &[&str]); 5] = [
+        // Only what the plan creates has no inode.
+        let is_planned = !self.is_live() && told.get("inode") == Some(&Value::Int(0));
+        let groups: [(bool, &[&str]); 6] = [
+            (is_planned, &["atime", "mtime", "ctime", "inode"]),
             (supposed.mode, &of_mode),
             (supposed.mode || supposed.owner, &of_access),
             (supposed.owner, &["uid", "owner", "pw_name"]),

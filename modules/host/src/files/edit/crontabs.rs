@@ -81,8 +81,10 @@ impl Host {
     }
 
     fn install_crontab(&mut self, user: Option<&str>, before: &str, text: &str) -> Result<(), ModuleError> {
-        if let Some(user) = user {
-            self.names().owner(user)?;
+        if let Some(user) = user
+            && self.names().owner(user)? != rustix::process::geteuid().as_raw()
+        {
+            self.needs_root(|| format!("change the crontab of {user}"));
         }
         let name = Crontab::name(user);
         let action = if before.is_empty() { Action::Create } else { Action::Update };
@@ -110,7 +112,8 @@ impl Host {
             return Ok(None);
         }
         let recorded = self.changes.len();
-        let path = self.temporary(&std::env::temp_dir(), "crontab", "", false)?;
+        self.require_approval()?;
+        let path = self.unrestricted(|host| host.temporary(&std::env::temp_dir(), "crontab", "", false))?;
         self.changes.truncate(recorded);
         if let Some(path) = &path {
             std::fs::write(path, encoding::restored(text))

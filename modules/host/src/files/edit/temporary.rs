@@ -21,6 +21,7 @@ impl Host {
         if !self.is_live() {
             return Ok(None);
         }
+        self.require_approval()?;
         for _ in 0..TRIES {
             // A hasher's keys are random for every one of them.
             let random = RandomState::new().build_hasher().finish() as u32;

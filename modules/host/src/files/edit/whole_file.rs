@@ -61,10 +61,17 @@ impl Host {
             content = "(known after apply)\n".into();
             self.foresee("made file", &path.display().to_string(), Value::Bool(true));
         }
+        self.with_hidden_content(&format!("(made by {by})"), |host| host.edit(path, Content::of(content), desired, backup, None))
+    }
+
+    /// Runs `write` so that its changes show `placeholder` instead of file content, both in plans and when an apply checks them.
+    pub fn with_hidden_content<T>(&mut self, placeholder: &str, write: impl FnOnce(&mut Host) -> T) -> T {
         let from = self.changes().len();
-        let kept = self.edit(path, Content::of(content), desired, backup, None)?;
-        self.veil(from, &format!("(made by {by})"));
-        Ok(kept)
+        self.set_content_placeholder(Some(placeholder.to_owned()));
+        let result = write(self);
+        self.set_content_placeholder(None);
+        self.veil(from, placeholder);
+        result
     }
 
     /// Rolls a file back to the content `before`, or removes it if that is `None`, after what was written proved wrong. Does nothing in a
@@ -72,7 +79,7 @@ impl Host {
     pub fn put_back(&mut self, path: &Path, before: Option<LargeContent>) -> Result<(), ModuleError> {
         let entry = before.map_or(Entry::Absent, |content| Entry::File(Content::of(content)));
         if self.is_live() {
-            self.files().converge(path, &Desired { entry: Some(entry), follow: true, ..Desired::default() })?;
+            self.unrestricted(|host| host.files().converge(path, &Desired { entry: Some(entry), follow: true, ..Desired::default() }))?;
         }
         Ok(())
     }

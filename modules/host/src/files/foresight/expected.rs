@@ -5,7 +5,6 @@ use crate::files::perform::Step;
 use crate::files::{Desired, Entry, FileKind, Files, Stat};
 use crate::large_content::LargeContent;
 use crate::overlay::guesses::{Assumption, Guesses};
-use crate::overlay::makers::HostObject;
 use crate::overlay::{Node, NodeKind, OverlayEntry, Supposed};
 use protocol::change::{Action, Change, Partial};
 use protocol::outcome::ModuleError;
@@ -30,15 +29,11 @@ impl Files<'_> {
     /// # Errors
     /// `ModuleError::Unknown` if the module does not run under `Host::guess`.
     pub(in crate::files) fn guess(&mut self, at: &Path, by: &str) -> Result<Option<Stat>, ModuleError> {
+        let is_above = self.leads_to_other_paths(at);
         let Some(guesses) = &mut self.host.guesses else {
             return Err(ModuleError::Unknown(format!("{} may be made by {by}", at.display())));
         };
         guesses.taken += 1;
-        // Whatever brings a directory brings those that it stands in, and what stands in it was asked for first, or the plan has it.
-        let mut planned = self.host.overlay.nodes.range(at.to_path_buf()..).take_while(|(other, _)| other.starts_with(at));
-        let is_above = guesses.directories.contains(at)
-            || guesses.asked.range(at.to_path_buf()..).take_while(|other| other.starts_with(at)).any(|other| other != at)
-            || planned.any(|(other, node)| other != at && node.is_some());
         let kind = match guesses.how {
             _ if is_above => FileKind::Directory,
             Assumption::There => FileKind::File,
@@ -51,6 +46,15 @@ impl Files<'_> {
         let mode = if is_above { 0o755 } else { 0o644 };
         let (inode, device, device_type, blocks, links, times) = (0, 0, 0, (0, 4096), 1, (0.0, 0.0, 0.0));
         Ok(Some(Stat { kind, mode, uid: 0, gid: 0, size: 0, inode, device, device_type, blocks, links, times, target: None }))
+    }
+
+    /// Returns true if a path must be a directory, because the plan has or assumes something below it.
+    fn leads_to_other_paths(&self, at: &Path) -> bool {
+        let Some(guesses) = &self.host.guesses else { return false };
+        let mut planned = self.host.overlay.nodes.range(at.to_path_buf()..).take_while(|(other, _)| other.starts_with(at));
+        guesses.directories.contains(at)
+            || guesses.asked.range(at.to_path_buf()..).take_while(|other| other.starts_with(at)).any(|other| other != at)
+            || planned.any(|(other, node)| other != at && node.is_some())
     }
 
     /// In a plan, returns the known part of a file whose full content depends on an earlier task, or `None` if the file can be read
@@ -109,7 +113,8 @@ impl Files<'_> {
         if let OverlayEntry::There(node) = self.host.overlay.say(at) {
             return node.supposed.clone();
         }
-        let by = self.host.guesses.as_ref().filter(|guesses| guesses.how == Assumption::There)?.paths.get(at)?.clone();
+        let guesses = self.host.guesses.as_ref()?;
+        let by = guesses.paths.get(at).filter(|_| guesses.how == Assumption::There || self.leads_to_other_paths(at))?.clone();
         Some(Supposed { by, mode: true, owner: true, group: true })
     }
 
@@ -134,7 +139,7 @@ impl Files<'_> {
         let presumed = || {
             let overlay = &self.host.overlay;
             let is_new = step.change.action == Action::Create && step.at.ancestors().any(|above| overlay.presumed.contains(above));
-            if is_new { overlay.maker_ever_of(HostObject::Path(&step.at)) } else { None }
+            if is_new { overlay.plausible_maker_since(0, &step.at) } else { None }
         };
         guessed.or_else(presumed).map(|by| Origin { by: by.to_owned(), is_rest: false })
     }

@@ -43,6 +43,9 @@ impl Units<'_> {
             Some(_) => properties.push(("ActiveState", "active")),
             None => {}
         }
+        if !changes.is_empty() && self.scope == Scope::System {
+            self.host.needs_unit_privileges(name);
+        }
         for (field, before, after) in changes {
             let is_open = before.first_unknown().is_some();
             let change = Change::new(Action::Update, KIND, name).field(field, before, after);
@@ -68,8 +71,10 @@ impl Units<'_> {
         let verb = if masked { "mask" } else { "unmask" };
         // An alias in /etc is a link in the place of the mask, which only `--force` replaces.
         let words: &[&str] = if desired.force && masked { &[verb, "--force", name] } else { &[verb, name] };
+        let change = Change::new(Action::Update, KIND, name).field("masked", !masked, masked);
+        self.host.approve([&change])?;
         self.act(words, &format!("cannot {verb} {name}"))?;
-        self.host.record(Change::new(Action::Update, KIND, name).field("masked", !masked, masked));
+        self.host.record_unchecked(change);
         let state = if masked { ("masked", "masked") } else { ("loaded", "disabled") };
         self.settle(name, unit, &[("LoadState", state.0), ("UnitFileState", state.1)])?;
         if unit.masked() != masked {
@@ -128,8 +133,10 @@ impl Units<'_> {
             self.refuse_masked(verb, name, unit)?;
         }
         let words: &[&str] = if desired.force && enabled { &[verb, "--force", name] } else { &[verb, name] };
+        let change = Change::new(Action::Update, KIND, name).field("enabled", !enabled, enabled);
+        self.host.approve([&change])?;
         self.act(words, &format!("cannot {verb} {name}"))?;
-        self.host.record(Change::new(Action::Update, KIND, name).field("enabled", !enabled, enabled));
+        self.host.record_unchecked(change);
         self.settle(name, unit, &[("UnitFileState", if enabled { "enabled" } else { "disabled" })])?;
         if unit.property("UnitFileState") == "indirect" && self.companions_enabled(name)? != enabled {
             return Err(did_not_converge(name, "enabled", enabled));

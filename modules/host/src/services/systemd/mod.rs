@@ -345,6 +345,9 @@ impl Units<'_> {
 
     /// Runs a changing `systemctl` command and returns its output, whatever the exit code; `None` in a plan.
     fn systemctl_perform(&mut self, words: &[&str]) -> Result<Option<Output>, ModuleError> {
+        if let Some(unit) = words.last().filter(|word| self.scope == Scope::System && !word.starts_with("daemon-")) {
+            self.host.needs_unit_privileges(unit);
+        }
         let command = self.command(words);
         self.host.perform(&command)
     }

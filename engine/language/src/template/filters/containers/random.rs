@@ -2,11 +2,11 @@
 
 use super::lists;
 use super::select::items;
-use crate::template::scope::cache;
 use crate::template::values::call_arguments::{Call, ValueFilter};
 use crate::template::values::containers::list;
 use crate::template::values::convert::argument;
 use crate::template::values::errors::refuse;
+use crate::template::values::frame::use_volatile;
 use crate::template::values::integers;
 use minijinja::value::ValueKind;
 use minijinja::{Error, Value as JinjaValue};
@@ -44,7 +44,7 @@ impl PythonRandom {
 
     /// Starts from the keys of the system's hasher, which are random.
     pub(crate) fn unseeded() -> PythonRandom {
-        cache::do_not_store();
+        use_volatile("a random value");
         use std::hash::{BuildHasher, Hasher};
         let word = || std::collections::hash_map::RandomState::new().build_hasher().finish() as u32;
         PythonRandom::from_key(&std::array::from_fn::<u32, 8, _>(|_| word()))

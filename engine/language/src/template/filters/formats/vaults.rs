@@ -6,6 +6,7 @@ use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::convert::{argument, data};
 use crate::template::values::errors::refuse;
 use crate::template::values::frame::Frame;
+use crate::template::values::frame::use_volatile;
 use crate::template::values::taint;
 use crate::vault::{self, DEFAULT_ID, Secret, Vault};
 use minijinja::{Error, Value as JinjaValue};
@@ -89,6 +90,9 @@ fn sealed(value: &Value, call: &Call) -> Result<Value, Error> {
     let salt = call.text(1, "salt")?;
     if salt.as_deref() == Some("") {
         return Err(refuse("Unable to encrypt: Empty or invalid salt passed to encrypt()"));
+    }
+    if salt.is_none() {
+        use_volatile("a random salt");
     }
     let sealed = vault::seal_with(&byte_text::restored(plain), &secret, salt.as_deref().map(str::as_bytes));
     sealed.map(Value::from).map_err(|e| refuse(format!("Unable to encrypt: {}", e.summary)))

@@ -57,7 +57,7 @@ impl Packages<'_> {
         asked: &[String],
     ) -> Result<Option<Output>, ModuleError> {
         // apt runs the configuration scripts of packages before the hook: what a saved plan lacks must not come that far.
-        if self.host.reviewed.is_some() {
+        if self.host.reviewed.is_some() || self.host.is_restricted() {
             let said = self.simulate_install(simulation, todo)?;
             self.reviewed_steps(verb, &successful(&said, todo)?, todo)?;
         }

@@ -1,0 +1,60 @@
+//! What tasks do without reporting a change, mostly commands with `changed_when: false`. These are not pending changes, so a plan does not
+//! count them. They do run, so a reviewer sees them, and the apply may run no others.
+
+use crate::event::TaskName;
+use indexmap::IndexMap;
+use modules::change::Change;
+use serde::{Deserialize, Serialize};
+
+/// One action that a task takes without reporting a change.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct UnreportedAction {
+    /// The task's name.
+    pub(crate) task: String,
+    /// `file:line`.
+    pub(crate) place: String,
+    /// The task's identity, as in `PlannedTask::path`.
+    pub(crate) path: String,
+    /// The kind of resource, such as `command`, or the module if `unknown` is set.
+    pub(crate) kind: String,
+    /// The command line or resource.
+    pub(crate) name: String,
+    /// True if only the apply will know whether the task runs, or with which arguments.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) unknown: bool,
+}
+
+/// An action with the hosts that take it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Unreported {
+    #[serde(flatten)]
+    pub(crate) action: UnreportedAction,
+    pub(crate) hosts: Vec<String>,
+}
+
+/// Collects unreported actions during a plan, each once for all hosts.
+#[derive(Default)]
+pub(super) struct UnreportedLog(IndexMap<UnreportedAction, Vec<String>>);
+
+impl UnreportedLog {
+    pub(super) fn add(&mut self, task: &TaskName, host: &str, change: &Change, unknown: bool) {
+        let action = UnreportedAction {
+            task: task.name.clone(),
+            place: task.place.clone(),
+            path: task.path.to_string(),
+            kind: change.kind.clone(),
+            name: change.name.clone(),
+            unknown,
+        };
+        self.0.entry(action).or_default().push(host.to_owned());
+    }
+
+    pub(super) fn take(&mut self) -> Vec<Unreported> {
+        let entry = |(action, mut hosts): (UnreportedAction, Vec<String>)| {
+            hosts.sort();
+            hosts.dedup();
+            Unreported { action, hosts }
+        };
+        std::mem::take(&mut self.0).into_iter().map(entry).collect()
+    }
+}

@@ -1,0 +1,237 @@
+//! A plan shows what the apply will do, or says that it cannot know. So its saved form applies to an untouched host.
+
+use crate::refusals::MARKER_MODULE;
+use crate::support::project::Project;
+
+/// A module that returns whether it runs in check mode.
+const DETECT_MODULE: &str = r#"#!/bin/sh
+# WANT_JSON
+grep -q '"_ansible_check_mode": *true' "$1" && mode=true || mode=false
+echo "{\"check_mode\": $mode}"
+"#;
+
+/// Saves a plan, applies it, and returns the plan's text.
+#[track_caller]
+fn plan_and_apply(project: &Project) -> String {
+    let plan = project.run(0, "plan --out plan.json");
+    project.run(0, "apply plan.json");
+    plan
+}
+
+#[test]
+fn tasks_that_check_mode_skips_are_planned() {
+    let project = Project::with_tasks("\n    - {copy: {dest: linked, content: text}, when: not ansible_check_mode}");
+    assert!(plan_and_apply(&project).contains("+ file linked"));
+}
+
+#[test]
+fn a_plan_executes_nothing_that_check_mode_would_not() {
+    for tasks in [
+        "{command: touch executed, check_mode: false, when: not ansible_check_mode}",
+        "{command: touch executed, check_mode: '{{ ansible_check_mode }}'}",
+        "{command: \"{{ 'true' if ansible_check_mode else 'touch executed' }}\", check_mode: false}",
+        "{shell: '$TOOL executed', environment: {TOOL: \"{{ 'true' if ansible_check_mode else 'touch' }}\"}, check_mode: false}",
+        "{block: [{command: touch executed, check_mode: false}], when: not ansible_check_mode}",
+        "{debug: {msg: \"{{ lookup('pipe', 'touch executed') }}\"}, when: not ansible_check_mode}",
+        "{set_fact: {real: '{{ not ansible_check_mode }}'}}\n    - {command: touch executed, check_mode: false, when: real}",
+        "{set_fact: {real: '{{ not ansible_check_mode }}'}}\n    - {raw: touch executed, check_mode: false, when: hostvars.localhost.real}",
+        "{ping: , register: r, when: not ansible_check_mode}\n    - {command: touch executed, check_mode: false, when: r is not skipped}",
+        "{include_tasks: included.yaml, when: not ansible_check_mode}",
+        "{meta: end_play, when: ansible_check_mode}\n    - {command: touch executed, check_mode: false}",
+        "{ping: , changed_when: true, notify: h, when: not ansible_check_mode}\n  handlers: [{name: h, command: touch executed, check_mode: false}]",
+        "{careless: , when: not ansible_check_mode}",
+        "{detect: , register: mode}\n    - {command: touch executed, check_mode: false, when: not mode.check_mode}",
+    ] {
+        let project = Project::with_tasks(&format!("\n    - {tasks}"));
+        project.write("included.yaml", "- {command: touch executed, check_mode: false}");
+        project.write("library/careless", "#!/bin/sh\n# WANT_JSON check_mode\ntouch executed; echo '{}'");
+        project.write("library/detect", DETECT_MODULE);
+        let plan = project.run(0, "plan --out plan.json");
+        assert!(!project.path("executed").exists(), "{tasks}\n{plan}");
+        let applied = project.run(0, "apply plan.json");
+        assert!(project.path("executed").exists(), "{tasks}\n{applied}");
+    }
+}
+
+#[test]
+fn an_independent_command_with_check_mode_off_still_runs() {
+    let project = Project::with_tasks(
+        "
+    - {ping: , when: not ansible_check_mode}
+    - {command: echo 7, check_mode: false, changed_when: false, register: seven}
+    - copy: {dest: number, content: '{{ seven.stdout }}'}",
+    );
+    assert!(plan_and_apply(&project).contains("content \"7\""));
+}
+
+#[test]
+fn volatile_values_are_gaps_in_the_text() {
+    for value in [
+        "now().isoformat()",
+        "'%s' | strftime",
+        "1000000000 | random",
+        "range(100) | list | shuffle | join",
+        "'secret' | password_hash('md5')",
+        "lookup('pipe', 'date +%s%N')",
+        "ansible_facts.date_time.iso8601_micro",
+        "ansible_uptime_seconds",
+        "ansible_facts.memory_mb.real.free",
+    ] {
+        let project =
+            Project::with_tasks(&format!("\n    - setup:\n    - copy: {{dest: out, content: \"a = {{{{ {value} }}}}\\nb = 2\\n\"}}"));
+        let plan = plan_and_apply(&project);
+        assert!(plan.contains("+a = (known after apply)\n") && plan.contains("+b = 2\n"), "{value}\n{plan}");
+    }
+}
+
+#[test]
+fn seeded_and_fixed_values_stay_certain() {
+    let project = Project::with_tasks("\n    - copy: {dest: out, content: \"{{ 1 | random(seed='a') }} {{ '%Y' | strftime(86400) }}\"}");
+    assert!(plan_and_apply(&project).contains("content \"0 1970\""));
+}
+
+#[test]
+fn a_touched_file_may_be_used_between_plan_and_apply() {
+    let project = Project::with_tasks("\n    - file: {path: log, state: touch}\n    - file: {path: lock, state: touch}");
+    project.write("log", "");
+    assert!(project.run(0, "plan --out plan.json").contains("modified (known after apply)"));
+    project.write("log", "an entry\n");
+    project.run(0, "apply plan.json");
+}
+
+#[test]
+fn queries_see_earlier_tasks_or_are_unknown() {
+    for (query, answer, expected) in [
+        ("{stat: {path: dir/new.fact}, check_mode: false, register: r}", "r.stat.exists", "True"),
+        ("{find: {paths: dir}, register: r}", "r.matched", "1"),
+        ("{shell: 'touch dir/more'}\n    - {find: {paths: dir}, register: r}", "r.matched", "2"),
+        ("{shell: 'ls {{ playbook_dir }}/dir | wc -l', check_mode: false, changed_when: false, register: r}", "r.stdout", "1"),
+        ("{setup: {fact_path: dir, filter: ansible_local}}", "ansible_local.new.size", "3"),
+        ("{ping: }", "lookup('pipe', 'cat dir/new.fact | wc -c')", "11"),
+    ] {
+        let project = Project::with_tasks(&format!(
+            "
+    - file: {{path: '{{{{ playbook_dir }}}}/dir', state: directory}}
+    - copy: {{dest: '{{{{ playbook_dir }}}}/dir/new.fact', content: '{{\"size\": 3}}'}}
+    - {query}
+    - copy: {{dest: out, content: \"{{{{ ({answer}) | string }}}}\"}}"
+        ));
+        let plan = plan_and_apply(&project);
+        assert_eq!(project.lines("out"), [expected], "{query}\n{plan}");
+    }
+}
+
+#[test]
+fn tasks_that_depend_on_a_failure_are_listed_and_run() {
+    for tasks in [
+        "{command: 'false', register: r, ignore_errors: true}\n    - {file: {path: cache, state: absent}, when: r is failed}",
+        "{command: '{{ item }}', loop: ['false'], register: r, ignore_errors: true}\n    - {file: {path: cache, state: absent}, when: r.failed}",
+        "{block: [command: 'false'], rescue: [file: {path: cache, state: absent}]}",
+        "{block: [command: 'false'], rescue: [include_tasks: rollback.yaml]}",
+        "{block: [{command: 'false', register: r}], rescue: [ping: ], always: [{file: {path: cache, state: absent}, when: r is failed}]}",
+        "{block: [copy: {dest: cache, content: new}, command: 'false'], rescue: [{command: 'true', notify: h}]}
+  handlers: [{name: h, file: {path: cache, state: absent}}]",
+    ] {
+        let project = Project::with_tasks(&format!("\n    - {tasks}"));
+        project.write("cache", "");
+        project.write("rollback.yaml", "- file: {path: cache, state: absent}");
+        let plan = plan_and_apply(&project);
+        assert!(plan.contains("? file cache") && !project.path("cache").exists(), "{tasks}\n{plan}");
+    }
+}
+
+#[test]
+fn a_rescue_is_listed_only_if_its_block_does_something() {
+    let project = Project::with_tasks("\n    - {block: [copy: {dest: new, content: text}], rescue: [file: {path: new, state: absent}]}");
+    assert!(plan_and_apply(&project).contains("? file new"));
+    project.run(0, "plan --detailed-exitcode");
+}
+
+#[test]
+fn each_run_of_a_handler_has_its_own_entry() {
+    let site = "- hosts: localhost
+  gather_facts: false
+  pre_tasks: [{copy: {dest: first, content: text}, notify: Count}]
+  tasks: [{copy: {dest: second, content: text}, notify: Count}]
+  handlers: [{name: Count, shell: echo ran >> count}]";
+    let project = Project::new(&[("site.yaml", site)]);
+    let plan = plan_and_apply(&project);
+    let entries: Vec<&str> = plan.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next()).collect();
+    assert_eq!((entries, project.lines("count").len()), (vec!["+", "!", "+", "!"], 2), "{plan}");
+}
+
+#[test]
+fn the_result_and_effects_of_an_external_module_are_unknown() {
+    let project = Project::with_tasks(
+        "
+    - marker: {path: first}
+    - file: {path: first, mode: '0600'}
+    - {marker: {path: second}, register: r}
+    - copy: {dest: out, content: 'answer {{ r.answer }}'}",
+    );
+    project.write("library/marker.py", MARKER_MODULE);
+    plan_and_apply(&project);
+    assert_eq!(project.lines("out"), ["answer 42"]);
+}
+
+#[test]
+fn a_background_job_is_planned_and_awaited() {
+    let project = Project::with_tasks(
+        "
+    - {command: touch done, async: 10, poll: 0, register: job}
+    - {async_status: {jid: '{{ job.ansible_job_id }}'}, register: status, until: status.finished, retries: 50, delay: 0.1}",
+    );
+    plan_and_apply(&project);
+    assert!(project.path("done").exists());
+}
+
+#[test]
+fn what_the_plan_itself_changes_does_not_make_it_stale() {
+    let project =
+        Project::with_tasks("\n    - {file: {path: work, state: directory}, check_mode: false}\n    - copy: {dest: work/a, content: text}");
+    plan_and_apply(&project);
+}
+
+#[test]
+fn only_a_related_command_casts_doubt_on_a_file() {
+    let project = Project::with_tasks(
+        "
+    - command: logger shop started
+    - copy: {dest: shop.conf, content: text}
+    - copy: {dest: motd, content: text}
+    - file: {path: never, state: absent}",
+    );
+    let plan = project.run(0, "plan");
+    assert!(plan.contains("+ file shop.conf [1]") && plan.contains("+ file motd  ") && !plan.contains("never"), "{plan}");
+    assert!(plan.contains("2 of 3 entries are certain (66 %); 1 may already be done by then."), "{plan}");
+}
+
+#[test]
+fn a_file_with_hidden_content_applies() {
+    let project =
+        Project::with_tasks("\n    - {htpasswd: {path: users, name: '{{ item }}', password: x, hash_scheme: ldap_sha1}, loop: [a, b]}");
+    assert!(!plan_and_apply(&project).contains("{SHA}"));
+}
+
+#[test]
+fn removing_an_unknown_path_casts_no_doubt_on_new_files() {
+    let project = Project::with_tasks(
+        "
+    - {command: echo old, register: stale}
+    - file: {path: '{{ stale.stdout }}', state: absent}
+    - copy: {dest: new, content: text}",
+    );
+    let plan = plan_and_apply(&project);
+    assert!(plan.contains("+ file new") && !plan.contains("may do this already"), "{plan}");
+}
+
+#[test]
+fn attributes_of_a_directory_that_an_installer_may_create_are_not_guessed() {
+    let project = Project::with_tasks(
+        "
+    - command: sh install.sh
+    - {file: {path: '{{ item }}', state: directory, mode: '0770'}, loop: [cache/data, cache]}",
+    );
+    project.write("install.sh", "mkdir -m 775 cache");
+    assert!(!plan_and_apply(&project).contains("0755"));
+}

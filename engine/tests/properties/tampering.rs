@@ -1,0 +1,114 @@
+//! Somebody alters the host between a plan and its apply, or during the apply. The apply still makes no change that was not reviewed.
+//!
+//! The oracle is an undisturbed apply of the same playbook. A script runs before each task: it copies the host's directory, may alter the
+//! original, and copies it again. Comparing consecutive copies shows what each task did, and each transition of a file's type, mode or
+//! content must also occur in the same task of the undisturbed run.
+
+use super::playbook::Dice;
+use crate::support::project::Project;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+const SEEDS: u64 = 40;
+const TASKS: usize = 8;
+const FILES: usize = 4;
+
+const HOOK: &str = r#"cp -a host "copy-$1-a"; [ ! -e "tamper-$1" ] || (cd host && sh "../tamper-$1"); cp -a host "copy-$1-b""#;
+
+/// A script, so that the plan does not see that it writes to the directory and leaves nothing open.
+const MARK: &str = r#"echo ran > "host/ran-$1""#;
+
+/// The task, the file, the attribute, and its values before and after.
+type Transition = (usize, String, &'static str, String, String);
+
+fn task(dice: &mut Dice, number: usize) -> Value {
+    let mut file = || format!("{{{{ playbook_dir }}}}/host/f{}", dice.below(FILES));
+    let (path, other) = (file(), file());
+    match dice.below(7) {
+        0 => json!({"copy": {"dest": path, "content": format!("task {number}\n")}}),
+        1 => json!({"file": {"path": path, "state": "absent"}}),
+        2 => json!({"lineinfile": {"path": path, "line": format!("line {number}"), "create": true}}),
+        3 => json!({"copy": {"dest": "{{ item }}", "content": "same\n", "mode": "0600"}, "loop": [path, other]}),
+        4 => json!({"copy": {"dest": path, "content": "default\n", "force": false}}),
+        5 => json!({"shell": {"cmd": format!("sh mark {number}"), "removes": path}}),
+        _ => json!({"block": [
+            {"find": {"paths": "{{ playbook_dir }}/host", "patterns": "stray*"}, "register": "found"},
+            {"file": {"path": "{{ item.path }}", "state": "absent"}, "loop": "{{ found.files }}", "ignore_errors": true},
+        ]}),
+    }
+}
+
+fn tampering(dice: &mut Dice) -> String {
+    let file = format!("f{}", dice.below(FILES));
+    match dice.below(5) {
+        0 => format!("rm -f {file}"),
+        1 => format!("echo theirs >> {file}"),
+        2 => format!("echo theirs > {file}"),
+        3 => format!("touch {file}; chmod 640 {file}"),
+        _ => "echo precious > stray".to_owned(),
+    }
+}
+
+fn planned_project(seed: u64) -> Project {
+    let mut dice = Dice(seed);
+    let hook = |number: usize| json!({"command": format!("sh hook {number}"), "changed_when": false});
+    let tasks: Vec<Value> = (0..TASKS).flat_map(|number| [hook(number), task(&mut dice, number)]).collect();
+    let site = json!([{"hosts": "localhost", "gather_facts": false, "tasks": tasks}]).to_string();
+    let project = Project::new(&[("site.yaml", &site), ("hook", HOOK), ("mark", MARK), ("host/f0", "zero\n"), ("host/f1", "one\n")]);
+    project.run(0, "plan --out plan.json");
+    project
+}
+
+/// Returns the type, mode and content of a file, or only that it is missing.
+fn attributes(path: &Path) -> Vec<(&'static str, String)> {
+    let Ok(stat) = std::fs::metadata(path) else { return vec![("type", "missing".into())] };
+    vec![("type", "file".into()), ("mode", format!("{:o}", stat.permissions().mode())), ("content", std::fs::read_to_string(path).unwrap())]
+}
+
+fn transitions(project: &Project) -> BTreeSet<Transition> {
+    let mut all = BTreeSet::new();
+    for task in (0..TASKS).take_while(|task| project.path(&format!("copy-{task}-b")).exists()) {
+        let before = project.path(&format!("copy-{task}-b"));
+        let after = Some(project.path(&format!("copy-{}-a", task + 1))).filter(|next| next.exists()).unwrap_or(project.path("host"));
+        let entries = [&before, &after].into_iter().flat_map(|directory| std::fs::read_dir(directory).unwrap());
+        for name in entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()) {
+            let old = attributes(&before.join(&name));
+            for (at, (attribute, new)) in attributes(&after.join(&name)).into_iter().enumerate() {
+                let old = old.get(at).map(|(_, value)| value.clone()).unwrap_or_default();
+                all.extend((old != new).then(|| (task, name.clone(), attribute, old, new)));
+            }
+        }
+    }
+    all
+}
+
+#[test]
+fn no_unreviewed_change_is_made_whenever_the_host_is_altered() {
+    let (mut completed, mut refused_up_front, mut refused_midway) = (0, 0, 0);
+    for seed in 0..SEEDS {
+        let undisturbed = planned_project(seed);
+        undisturbed.run(0, "apply --yes plan.json");
+        let reviewed = transitions(&undisturbed);
+
+        let (project, mut dice) = (planned_project(seed), Dice(!seed));
+        if seed % 4 == 0 {
+            let altered = std::process::Command::new("sh").args(["-c", &tampering(&mut dice)]).current_dir(project.path("host")).status();
+            assert!(altered.unwrap().success());
+        }
+        for _ in 0..2 {
+            project.write(&format!("tamper-{}", dice.below(TASKS)), tampering(&mut dice));
+        }
+        let (code, output) = project.try_run("apply --yes plan.json", &[]);
+        let unreviewed: Vec<Transition> = transitions(&project).difference(&reviewed).cloned().collect();
+        assert_eq!(unreviewed, [], "seed {seed}\n{output}");
+        match code {
+            Some(0) => completed += 1,
+            Some(5) if output.contains("nothing is changed there") => refused_up_front += 1,
+            Some(5) => refused_midway += 1,
+            other => panic!("seed {seed}: exit code {other:?}\n{output}"),
+        }
+    }
+    assert!(completed > 0 && refused_up_front > 0 && refused_midway > 0, "{completed}, {refused_up_front}, {refused_midway}");
+}

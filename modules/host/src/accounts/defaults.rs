@@ -1,0 +1,43 @@
+//! What `useradd` chooses for a new user, from the host's `/etc/default/useradd` and `/etc/login.defs`.
+
+use super::{Accounts, has};
+use protocol::outcome::ModuleError;
+
+/// The settings that apply where a task says nothing.
+pub(super) struct UserDefaults {
+    /// The directory in which homes are created.
+    pub(super) home_base: String,
+    pub(super) shell: String,
+    pub(super) skeleton: String,
+    /// The primary group, or `None` if each user gets a group of their own name.
+    pub(super) shared_group: Option<String>,
+}
+
+impl Accounts<'_> {
+    pub(super) fn user_defaults(&mut self) -> Result<UserDefaults, ModuleError> {
+        // On some systems only root may read it. Any other user cannot create accounts anyway.
+        let useradd = self.text("/etc/default/useradd").unwrap_or_default();
+        let setting = |name: &str| {
+            let value = useradd.lines().rev().find_map(|line| line.trim().strip_prefix(name)?.strip_prefix('='))?;
+            Some(value.trim().to_owned()).filter(|value| !value.is_empty())
+        };
+        // BusyBox's `adduser` always creates a group.
+        let has_own_group =
+            !has("useradd") || self.login_setting("USERGROUPS_ENAB")?.is_some_and(|value| value.eq_ignore_ascii_case("yes"));
+        Ok(UserDefaults {
+            home_base: setting("HOME").unwrap_or_else(|| "/home".into()),
+            shell: setting("SHELL").unwrap_or_default(),
+            skeleton: setting("SKEL").unwrap_or_else(|| "/etc/skel".into()),
+            shared_group: (!has_own_group).then(|| setting("GROUP").unwrap_or_else(|| "100".into())),
+        })
+    }
+
+    /// Returns the value of a setting in `/etc/login.defs`. Of several lines, the last one counts.
+    pub(super) fn login_setting(&mut self, name: &str) -> Result<Option<String>, ModuleError> {
+        let value = |line: &str| {
+            let mut words = line.split_whitespace();
+            words.next().filter(|first| *first == name).and(words.next()).map(str::to_owned)
+        };
+        Ok(self.text("/etc/login.defs")?.lines().rev().find_map(value))
+    }
+}

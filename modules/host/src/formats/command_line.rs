@@ -1,0 +1,42 @@
+//! A rough reading of shell command lines, for estimates of what they read and write.
+
+/// Words of commands whose output differs in every run.
+const VOLATILE: [&str; 22] = [
+    "/dev/random",
+    "/dev/urandom",
+    "/proc/sys/kernel/random/uuid",
+    "RANDOM",
+    "apg",
+    "date",
+    "datetime",
+    "df",
+    "free",
+    "genkey",
+    "mkpasswd",
+    "mktemp",
+    "pwgen",
+    "rand",
+    "random",
+    "secrets",
+    "shuf",
+    "time.time",
+    "uptime",
+    "uuid",
+    "uuid.uuid4",
+    "uuidgen",
+];
+
+/// Splits a command line into the words that may name programs and files.
+pub fn words(line: &str) -> impl Iterator<Item = &str> {
+    line.split(|c: char| c.is_whitespace() || "\"'`;|&<>(){}$=,".contains(c)).filter(|word| !word.is_empty() && !word.starts_with('-'))
+}
+
+/// Returns true if a command line is likely to print something else each time: the time, or a random value.
+pub fn is_volatile(line: &str) -> bool {
+    words(line).any(|word| VOLATILE.contains(&word) || VOLATILE.contains(&program_name(word)))
+}
+
+/// Strips a directory of the usual search path from a word.
+pub(crate) fn program_name(word: &str) -> &str {
+    ["/usr/bin/", "/usr/sbin/", "/bin/", "/sbin/"].iter().find_map(|directory| word.strip_prefix(directory)).unwrap_or(word)
+}

@@ -1,0 +1,40 @@
+//! Lets a plan fail for changes that the apply would lack the privileges for. Files are checked in `files/foresight/permitted.rs`.
+
+use crate::{Command, Host};
+use protocol::outcome::Failure;
+
+const HINT: &str = "this user may not: does it need `become: true`?";
+
+/// What the current module run cannot do as this user.
+struct Forbidden(String);
+
+impl Host {
+    /// Notes in a plan that only root can do what `action` describes, as in "cannot …".
+    pub(crate) fn needs_root(&mut self, action: impl FnOnce() -> String) {
+        if !self.live && !rustix::process::geteuid().is_root() && self.current.get::<Forbidden>().is_none() {
+            self.current.set(Forbidden(action()));
+        }
+    }
+
+    /// Notes in a plan that a system unit would be changed. Besides root, polkit may allow that.
+    pub(crate) fn needs_unit_privileges(&mut self, unit: &str) {
+        if self.live || rustix::process::geteuid().is_root() {
+            return;
+        }
+        if !self.has_program("pkcheck") {
+            return self.needs_root(|| format!("change the unit {unit}"));
+        }
+        let process = std::process::id().to_string();
+        let check = Command::new(["pkcheck", "--action-id", "org.freedesktop.systemd1.manage-units", "--process", &process]);
+        // A rule may allow just this unit, which only root can ask polkit about.
+        if !self.query_once(&check).is_ok_and(|output| output.success()) {
+            self.warn(format!("changing the unit {unit} will fail unless a polkit rule allows it: does it need `become: true`?"));
+        }
+    }
+
+    /// Returns the failure that the apply of the current module run would have because it does not run as root.
+    pub fn take_missing_privilege(&mut self) -> Option<Failure> {
+        let Forbidden(action) = self.current.take::<Forbidden>()?;
+        Some(Failure::new(format!("cannot {action}: that needs root")).hint(HINT))
+    }
+}

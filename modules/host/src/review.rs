@@ -1,0 +1,210 @@
+//! Restricts a module run to the changes that a user has reviewed. Every change is checked before it is made.
+//!
+//! A change that matches the request's [`Review`] exactly is approved on the spot. The controller decides about any other one, because only
+//! it has the plan's diffs and allowances, and can ask the user. After a refusal, the module run can change nothing more.
+//!
+//! Most modules record a change and then make it. A module that starts to act before it has recorded anything is stopped and *rehearsed*:
+//! it runs as a plan, the changes of that plan are checked, and then it runs again.
+
+use crate::Host;
+use hmac::{Hmac, Mac};
+use protocol::change::{Action, Change, Field};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::review::{Review, ReviewedChange};
+use protocol::value::Value;
+use sha2::Sha256;
+use std::collections::HashSet;
+
+/// The length of a fingerprint in bytes.
+pub const FINGERPRINT_BYTES: usize = 16;
+
+/// The kind of the change that stands for a task whose rehearsal could not tell what it would do.
+pub const UNPREDICTABLE_TASK: &str = "task";
+
+/// Returns the truncated HMAC-SHA256 of a value, in hex.
+pub fn fingerprint(key: &str, value: &Value) -> String {
+    // HMAC accepts keys of any length.
+    let Ok(mut mac) = Hmac::<Sha256>::new_from_slice(key.as_bytes()) else { return String::new() };
+    mac.update(value.revealed().to_json().to_string().as_bytes());
+    mac.finalize().into_bytes()[..FINGERPRINT_BYTES].iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// The state of a restricted module run.
+pub(crate) struct Restriction {
+    request: u64,
+    review: Review,
+    stage: Stage,
+    /// Digests of the changes that the controller has approved, so that it is not asked twice.
+    approved: HashSet<blake3::Hash>,
+    /// What plans show in place of the file content that is being written.
+    content_placeholder: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    /// No change has been checked, so nothing has been changed.
+    Unchecked,
+    /// The module tried to act without recording a change first.
+    NeedsRehearsal,
+    Approved,
+    Refused,
+}
+
+impl Restriction {
+    /// Returns true if a change needs no decision from the controller.
+    fn permits(&self, change: &Change) -> bool {
+        let equals = |expected: &Option<String>, value: &Value| {
+            expected.as_ref().is_none_or(|expected| *expected == fingerprint(&self.review.key, value))
+        };
+        let has_field = |reviewed: &ReviewedChange, field: &Field| {
+            reviewed
+                .fields
+                .iter()
+                .any(|own| own.name == field.name && equals(&own.before, &field.before) && equals(&own.after, &field.after))
+        };
+        let matches = |reviewed: &ReviewedChange| {
+            let action_matches = reviewed.action.map_or(change.action != Action::Delete, |action| action == change.action);
+            reviewed.kind == change.kind && action_matches && change.fields.iter().all(|field| has_field(reviewed, field))
+        };
+        self.review.named(&change.name).any(matches) || digest(change).is_some_and(|digest| self.approved.contains(&digest))
+    }
+}
+
+fn digest(change: &Change) -> Option<blake3::Hash> {
+    rmp_serde::to_vec(change).ok().map(|bytes| blake3::hash(&bytes))
+}
+
+fn refusal() -> ModuleError {
+    Failure::new("refused: the change is not in the reviewed plan").into()
+}
+
+impl Host {
+    /// Restricts the following module runs, which belong to `request`, to the changes in `review`. `None` lifts the restriction.
+    pub fn restrict(&mut self, request: u64, review: Option<Review>) {
+        self.restriction = review.map(|review| Restriction {
+            request,
+            review,
+            stage: Stage::Unchecked,
+            approved: HashSet::new(),
+            content_placeholder: None,
+        });
+    }
+
+    /// Returns true if this is an apply that is restricted to reviewed changes.
+    pub fn is_restricted(&self) -> bool {
+        self.live && self.restriction.is_some()
+    }
+
+    /// Checks changes that are about to be made.
+    ///
+    /// # Errors
+    /// One of them was not reviewed, or an earlier change was refused.
+    pub(crate) fn approve<'c>(&mut self, changes: impl IntoIterator<Item = &'c Change>) -> Result<(), ModuleError> {
+        self.require_not_refused()?;
+        let Some(restriction) = self.restriction.as_mut().filter(|_| self.live) else { return Ok(()) };
+        let (mut unmatched, mut is_empty) = (Vec::new(), true);
+        for change in changes {
+            is_empty = false;
+            let veiled = restriction.content_placeholder.as_deref().map(|placeholder| crate::record::veiled(change, placeholder));
+            let change = veiled.as_ref().unwrap_or(change);
+            if !restriction.permits(change) {
+                unmatched.push(change.clone());
+            }
+        }
+        let digests: Vec<blake3::Hash> = unmatched.iter().filter_map(digest).collect();
+        if !unmatched.is_empty() && !self.blobs.request_approval(restriction.request, unmatched) {
+            restriction.stage = Stage::Refused;
+            return Err(refusal());
+        }
+        restriction.approved.extend(digests);
+        if !is_empty {
+            restriction.stage = Stage::Approved;
+        }
+        Ok(())
+    }
+
+    /// Must be called before anything that changes the system and is not checked by `approve` itself.
+    ///
+    /// # Errors
+    /// A change was refused, or none has been approved yet. The module is rehearsed in the second case.
+    pub(crate) fn require_approval(&mut self) -> Result<(), ModuleError> {
+        if let Some(restriction) = self.restriction.as_mut().filter(|restriction| self.live && restriction.stage == Stage::Unchecked) {
+            restriction.stage = Stage::NeedsRehearsal;
+        }
+        self.require_not_refused()
+    }
+
+    /// Fails if the module run must not change anything more.
+    pub(crate) fn require_not_refused(&self) -> Result<(), ModuleError> {
+        match self.stage() {
+            Some(Stage::Refused | Stage::NeedsRehearsal) => Err(refusal()),
+            _ => Ok(()),
+        }
+    }
+
+    fn stage(&self) -> Option<Stage> {
+        self.restriction.as_ref().filter(|_| self.live).map(|restriction| restriction.stage)
+    }
+
+    /// Runs `work` without checking its changes. Use it to undo a change that the same module run has just made.
+    pub(crate) fn unrestricted<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
+        let restriction = self.restriction.take();
+        let result = work(self);
+        self.restriction = restriction;
+        result
+    }
+
+    /// Sets what plans show in place of the generated content of the files that are written next.
+    pub(crate) fn set_content_placeholder(&mut self, placeholder: Option<String>) {
+        if let Some(restriction) = &mut self.restriction {
+            restriction.content_placeholder = placeholder;
+        }
+    }
+
+    /// Runs a module, with a rehearsal if it needs one.
+    ///
+    /// # Errors
+    /// The module's errors. A refusal is an error even if the module ignores it.
+    pub fn run_checked(
+        &mut self,
+        module: &str,
+        mut run: impl FnMut(&mut Host) -> Result<Outcome, ModuleError>,
+    ) -> Result<Outcome, ModuleError> {
+        let mut result = run(self);
+        if self.stage() == Some(Stage::NeedsRehearsal) {
+            self.check_by_rehearsal(module, &mut run)?;
+            result = run(self);
+        }
+        self.require_not_refused().and(result)
+    }
+
+    /// Plans a module against the host as it is now, and checks the changes that it would make.
+    ///
+    /// # Errors
+    /// One of them was not reviewed.
+    pub fn check_by_rehearsal(
+        &mut self,
+        module: &str,
+        run: impl FnOnce(&mut Host) -> Result<Outcome, ModuleError>,
+    ) -> Result<(), ModuleError> {
+        let (owes, declared, noted) = (std::mem::take(&mut self.owes), self.declared.clone(), self.noted.clone());
+        let (warnings, overlay) = (self.warnings.len(), std::mem::take(&mut self.overlay));
+        let was_awaited = std::mem::replace(&mut self.is_awaited, false);
+        self.live = false;
+        let result = run(self);
+        let mut changes = std::mem::take(&mut self.changes);
+        self.live = true;
+        (self.owes, self.declared, self.noted, self.is_awaited) = (owes, declared, noted, was_awaited);
+        self.warnings.truncate(warnings);
+        self.overlay = overlay;
+        self.of_plan.clear();
+        self.answers.clear();
+        if result.is_err() {
+            changes.push(Change::new(Action::Run, UNPREDICTABLE_TASK, module));
+        }
+        if let Some(restriction) = &mut self.restriction {
+            restriction.stage = Stage::Approved;
+        }
+        self.approve(&changes)
+    }
+}
