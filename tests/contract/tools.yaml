@@ -10,6 +10,13 @@
       synchronize: {src: /etc/skel/, dest: /srv/synchronized}
       # The controller may not have rsync.
       delegate_to: '{{ inventory_hostname }}'
+    - name: Copy a synchronized file
+      copy: {src: /srv/synchronized/.profile, dest: /srv/profile, remote_src: true}
+    - name: Create the destination of the next task
+      file: {path: /srv/prepared, state: directory}
+    - name: Synchronize into a new directory
+      synchronize: {src: /etc/skel/, dest: /srv/prepared}
+      delegate_to: '{{ inventory_hostname }}'
     - name: Clone a Git repository
       git: {repo: /srv/origin, dest: /srv/clone, version: main}
     - name: Set a Git option

@@ -235,3 +235,14 @@ fn attributes_of_a_directory_that_an_installer_may_create_are_not_guessed() {
     project.write("install.sh", "mkdir -m 775 cache");
     assert!(!plan_and_apply(&project).contains("0755"));
 }
+
+#[test]
+fn a_command_that_cannot_start_fails_in_the_apply_as_planned() {
+    for task in ["command: no-such-program status", "shell: {cmd: 'true', chdir: missing}"] {
+        for tolerance in ["failed_when: false, changed_when: false", "ignore_errors: true"] {
+            let project = Project::with_tasks(&format!("\n    - {{{task}, {tolerance}}}\n    - copy: {{dest: after, content: text}}"));
+            plan_and_apply(&project);
+            assert!(project.path("after").exists(), "{task}, {tolerance}");
+        }
+    }
+}

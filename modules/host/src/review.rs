@@ -95,6 +95,11 @@ impl Host {
         self.live && self.restriction.is_some()
     }
 
+    /// Returns true if only the controller can approve a change.
+    pub(crate) fn needs_approval(&self, change: &Change) -> bool {
+        self.live && self.restriction.as_ref().is_some_and(|restriction| !restriction.permits(change))
+    }
+
     /// Checks changes that are about to be made.
     ///
     /// # Errors

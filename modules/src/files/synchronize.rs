@@ -100,6 +100,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let failure = Failure::new("`link_dest` holds `dest`: what is copied would be linked into itself");
         return Err(failure.hint("name a folder beside `dest`").into());
     }
+    if args.mode == Mode::Push || args.remote.is_none() {
+        host.require_unaffected_by_plan(Path::new(&args.src))?;
+    }
     let argv = argv(args);
     let run = |argv: Vec<String>| Command { timeout: Some(Duration::from_secs(24 * 3600)), ..Command::new(argv) };
     let look = run(argv.iter().take(1).cloned().chain(["--dry-run".to_string()]).chain(argv.iter().skip(1).cloned()).collect());

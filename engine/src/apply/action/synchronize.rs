@@ -4,12 +4,14 @@ use crate::apply::context::TaskContext;
 use crate::apply::module::on_target;
 use crate::apply::module::target::{delegate, here, target};
 use crate::apply::outcome::action_result::ActionResult;
-use crate::apply::run::connection_options::ConnectionOptions;
+use crate::apply::run::connection_options::{ConnectionOptions, Target};
 use crate::error::Result;
+use crate::event::Status;
 use crate::template::Scope;
 use crate::transport::{Become, ConnectionKind, remote_shell};
 use crate::vars::HostScope;
 use modules::args::FromValue;
+use modules::change::{Action, Change};
 use modules::value::{Map, Value};
 use std::path::Path;
 
@@ -37,6 +39,8 @@ pub(crate) async fn synchronize(ctx: &TaskContext<'_>, scope: &HostScope, mut ar
         }
     }
     let mut near = near;
+    let is_push = text(&args, "mode").as_deref() != Some("pull");
+    let far_user = user.clone();
     if let Some(ssh) = far.kind.ssh()
         && far != near.connection
     {
@@ -64,7 +68,47 @@ pub(crate) async fn synchronize(ctx: &TaskContext<'_>, scope: &HostScope, mut ar
     } else {
         near.user = user;
     }
-    on_target(ctx, scope, &near, "synchronize", args).await
+    let dest = text(&args, "dest").filter(|dest| !dest.contains("://"));
+    let mut done = on_target(ctx, scope, &near, "synchronize", args).await?;
+    if let Some(dest) = dest.filter(|_| ctx.run.fleet.prediction.is_some()) {
+        let receiver = if is_push { Target { connection: far, user: far_user, delegate: None } } else { near };
+        allow_for_planned_destination(ctx, scope, &receiver, &dest, &mut done).await?;
+        leave_destination_open(ctx, &receiver, &dest, &done).await?;
+    }
+    Ok(done)
+}
+
+/// rsync's dry run cannot see a destination directory that an earlier task of the plan creates. The apply only sets its attributes.
+async fn allow_for_planned_destination(
+    ctx: &TaskContext<'_>,
+    scope: &HostScope,
+    receiver: &Target,
+    dest: &str,
+    done: &mut ActionResult,
+) -> Result<()> {
+    let creates_dest = |change: &&mut Change| change.action == Action::Create && change.kind == "directory" && change.name == dest;
+    let Some(change) = done.changes.iter_mut().find(creates_dest) else { return Ok(()) };
+    let found = on_target(ctx, scope, receiver, "stat", Map::from_iter([("path".into(), Value::str(dest))])).await?;
+    let exists = found.returns.get("stat").and_then(Value::as_map).and_then(|stat| stat.get("exists"));
+    if exists != Some(&Value::Bool(false)) {
+        let update = Change::new(Action::Update, "directory", dest);
+        let add = |update: Change, name: &&str| update.field(name, Value::unknown("an earlier task"), "(as the source has it)");
+        *change = ["time", "mode", "owner", "group"].iter().fold(update, add);
+    }
+    Ok(())
+}
+
+/// Tells the plan of the receiving host what rsync writes, because the module may have run on another host.
+async fn leave_destination_open(ctx: &TaskContext<'_>, receiver: &Target, dest: &str, done: &ActionResult) -> Result<()> {
+    if done.changes.is_empty() && done.status != Status::Unknown {
+        return Ok(());
+    }
+    let why = format!("the task `{}`", ctx.name.name);
+    let existing_files = done.changes.iter().filter(|change| change.kind == "file" && change.action != Action::Create);
+    for path in existing_files.map(|change| change.name.clone()).chain([format!("{}/", dest.trim_end_matches('/'))]) {
+        ctx.run.remotes.leave_open(&receiver.connection, receiver.user.as_ref(), Some(path), why.clone()).await?;
+    }
+    Ok(())
 }
 
 /// Returns the command that runs the remote rsync as the `become` user, or `None` for methods other than `sudo` and `doas`.

@@ -86,7 +86,9 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, pa
             done.changed = Changed::Unknown;
         }
         // Some collections detect check mode with a module instead of `ansible_check_mode`.
-        if let Some(check_mode @ Value::Bool(true)) = done.returns.get_mut("check_mode").filter(|_| !ctx.name.checks) {
+        if let Some(check_mode @ Value::Bool(true)) =
+            done.returns.get_mut("check_mode").filter(|_| ctx.inherited.nearest("check_mode").is_none())
+        {
             *check_mode = Value::Bool(false);
             mark_dependent();
         }

@@ -5,6 +5,7 @@ use crate::Host;
 use crate::formats::command_line::{is_volatile, program_name, words};
 use crate::overlay::Overlay;
 use crate::overlay::makers::HostObject;
+use protocol::outcome::ModuleError;
 use protocol::value::Map;
 use std::path::{Path, PathBuf};
 
@@ -41,6 +42,17 @@ impl Host {
                 || !word.contains('/') && (is_planned_program(word) || plan.states.keys().any(|(_, planned)| planned == word))
         };
         is_volatile(line) || words(line).any(is_affected) || plan.ran_same_program(line)
+    }
+
+    /// Checks that another program finds the same below `path` now as it will during the apply.
+    ///
+    /// # Errors
+    /// `ModuleError::Unknown` in a plan whose earlier tasks change something there.
+    pub fn require_unaffected_by_plan(&self, path: &Path) -> Result<(), ModuleError> {
+        if !self.live && is_affected_path(&self.overlay, path, true) {
+            return Err(ModuleError::Unknown(format!("earlier tasks change {}", path.display())));
+        }
+        Ok(())
     }
 }
 

@@ -63,10 +63,12 @@ impl Host {
     /// Under the overlay it does not run and the answer is `None`: known after apply. From then on, what is missing
     /// on this host is *unknown*, not absent, because the program may make it.
     pub fn execute(&mut self, command: &Command) -> Result<Option<Output>, ModuleError> {
-        if !self.live {
+        let change = Change::new(protocol::change::Action::Run, "command", command.line());
+        // A plan has no entry for a command that cannot start. Its apply must report that failure, and not a refusal.
+        if !self.live || self.needs_approval(&change) {
             self.require_startable(command)?;
         }
-        self.record(Change::new(protocol::change::Action::Run, "command", command.line()));
+        self.record(change);
         if !self.live {
             self.note_possible_effects(command);
         }
