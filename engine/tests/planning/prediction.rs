@@ -246,3 +246,18 @@ fn a_command_that_cannot_start_fails_in_the_apply_as_planned() {
         }
     }
 }
+
+#[test]
+fn parent_directories_that_an_installer_may_not_create_are_listed() {
+    for script in ["true", "mkdir -m 2750 shop"] {
+        let project = Project::with_tasks(
+            "
+    - command: sh install.sh
+    - file: {path: shop/keys/new, state: directory}
+    - file: {path: shop, state: directory, mode: '0755'}",
+        );
+        project.write("install.sh", script);
+        let plan = plan_and_apply(&project);
+        assert!(plan.contains("shop [1]") && plan.contains("shop/keys, "), "{script}\n{plan}");
+    }
+}

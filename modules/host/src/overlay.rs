@@ -5,6 +5,7 @@ pub mod makers;
 mod package_archive;
 mod package_lists;
 mod package_names;
+mod package_scripts;
 mod plausibility;
 mod searches;
 

@@ -13,7 +13,8 @@ use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::review::{Review, ReviewedChange};
 use protocol::value::Value;
 use sha2::Sha256;
-use std::collections::HashSet;
+use std::borrow::Cow;
+use std::collections::{HashMap, HashSet};
 
 /// The length of a fingerprint in bytes.
 pub const FINGERPRINT_BYTES: usize = 16;
@@ -38,6 +39,8 @@ pub(crate) struct Restriction {
     approved: HashSet<blake3::Hash>,
     /// What plans show in place of the file content that is being written.
     content_placeholder: Option<String>,
+    /// The names under which the plan knows resources, by their real names.
+    aliases: HashMap<String, String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -51,6 +54,18 @@ enum Stage {
 }
 
 impl Restriction {
+    /// Returns a change in the form in which a plan has it.
+    fn as_planned<'c>(&self, change: &'c Change) -> Cow<'c, Change> {
+        let mut change = match &self.content_placeholder {
+            Some(placeholder) => Cow::Owned(crate::record::veiled(change, placeholder)),
+            None => Cow::Borrowed(change),
+        };
+        if let Some(alias) = self.aliases.get(&change.name) {
+            change.to_mut().name.clone_from(alias);
+        }
+        change
+    }
+
     /// Returns true if a change needs no decision from the controller.
     fn permits(&self, change: &Change) -> bool {
         let equals = |expected: &Option<String>, value: &Value| {
@@ -87,6 +102,7 @@ impl Host {
             stage: Stage::Unchecked,
             approved: HashSet::new(),
             content_placeholder: None,
+            aliases: HashMap::new(),
         });
     }
 
@@ -110,10 +126,9 @@ impl Host {
         let (mut unmatched, mut is_empty) = (Vec::new(), true);
         for change in changes {
             is_empty = false;
-            let veiled = restriction.content_placeholder.as_deref().map(|placeholder| crate::record::veiled(change, placeholder));
-            let change = veiled.as_ref().unwrap_or(change);
-            if !restriction.permits(change) {
-                unmatched.push(change.clone());
+            let change = restriction.as_planned(change);
+            if !restriction.permits(&change) {
+                unmatched.push(change.into_owned());
             }
         }
         let digests: Vec<blake3::Hash> = unmatched.iter().filter_map(digest).collect();
@@ -163,6 +178,15 @@ impl Host {
     pub(crate) fn set_content_placeholder(&mut self, placeholder: Option<String>) {
         if let Some(restriction) = &mut self.restriction {
             restriction.content_placeholder = placeholder;
+        }
+    }
+
+    /// Notes that the task's name for a resource is an alias of `target`. A plan cannot resolve an alias that a package has yet to
+    /// install, so changes to the target are checked under the alias if only that was reviewed.
+    pub(crate) fn note_alias(&mut self, alias: &str, target: &str) {
+        let Some(restriction) = &mut self.restriction else { return };
+        if restriction.review.named(target).next().is_none() && restriction.review.named(alias).next().is_some() {
+            restriction.aliases.insert(target.to_owned(), alias.to_owned());
         }
     }
 

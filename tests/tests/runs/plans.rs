@@ -199,3 +199,29 @@ fn a_plan_without_become_fails_as_its_apply_would() {
         assert!(ran.err.contains("does it need `become: true`?"), "{task}\n{}", ran.err);
     }
 }
+
+/// Units and files about which a plan can only guess, because a package or a script comes first.
+const AFTER_INSTALLS: &str = r#"
+- hosts: all
+  gather_facts: false
+  tasks:
+    - shell: |
+        printf '[Service]\nExecStart=/bin/sleep infinity\n' > /etc/systemd/system/shop.service
+        ln -s shop.service /etc/systemd/system/store.service
+        systemctl daemon-reload
+    - service: {name: store, state: restarted}
+    - apt: {name: libpam-tmpdir, update_cache: true}
+    - lineinfile: {path: /etc/pam.d/common-session, line: '# Reviewed'}
+"#;
+
+#[test]
+fn a_saved_plan_applies_to_what_scripts_and_packages_leave() {
+    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    std::fs::write(directory.path().join("site.yaml"), AFTER_INSTALLS).unwrap();
+    let engine = |arguments: &[&str]| Program::engine(arguments, directory.path(), directory.path()).run().expect(0).out;
+    let plan = engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]);
+    assert!(plan.contains("~ unit store.service") && !plan.contains("\n    ? "), "{plan}");
+    engine(&["apply", "plan.json"]);
+}

@@ -38,9 +38,14 @@ impl Files<'_> {
             self.mind_lure(path, follow, &steps)?;
             self.host.approve(steps.iter().map(|step| &step.change))?;
         }
-        for step in steps {
+        let parents = if matches!(desired.entry, Some(Entry::Directory)) { steps.len().saturating_sub(1) } else { 0 };
+        for (number, step) in steps.into_iter().enumerate() {
             let by = self.brought_by(&step);
-            self.perform(&step)?;
+            // Such a directory stays out of the overlay, so that later tasks still expect whatever may come with it.
+            let is_assumed_parent = number < parents && self.is_assumed(&step.at)?;
+            if !is_assumed_parent {
+                self.perform(&step)?;
+            }
             let change = match by {
                 Some(by) => self.marked(&step, by),
                 None => step.change,
@@ -231,6 +236,8 @@ impl Files<'_> {
         for above in at.ancestors().skip(1) {
             match self.look_or_unknown(above)? {
                 None => missing.push(above.to_path_buf()),
+                // The apply creates it, unless an earlier task has.
+                Some(_) if self.is_assumed(above)? && !self.has_planned_entries(above) => missing.push(above.to_path_buf()),
                 Some(stat) if stat.kind == FileKind::Directory => break,
                 Some(other) => {
                     let why = format!("{} is a {}", above.display(), other.kind.word());
@@ -459,6 +466,10 @@ impl Files<'_> {
             let found = before.map(|b| self.host.names().group_name(b.gid)).transpose()?;
             let will = self.host.names().group_name(after.gid)?;
             change = change.field("group", was(supposed.group, found.into()), will);
+        }
+        if before.is_none() && self.may_inherit_group(at) {
+            let inherits_mode = kind == FileKind::Directory && desired.mode.is_none();
+            change.fields.retain(|field| !(field.name == "group" && desired.group.is_none() || field.name == "mode" && inherits_mode));
         }
         let times = [("accessed", after.times.0, before.map(|b| b.times.0)), ("modified", after.times.1, before.map(|b| b.times.1))];
         for (name, after, before) in times {

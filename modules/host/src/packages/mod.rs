@@ -194,7 +194,9 @@ impl Packages<'_> {
             if let Some(found) = elsewhere.iter().find(|found| found.name == step.name) {
                 package = package.holding(found.paths.iter().map(PathBuf::from).collect());
             }
-            self.host.overlay().add_maker(format!("the package {}", step.name), PossibleEffects::Package(package));
+            let what = format!("the package {}", step.name);
+            self.host.overlay().leave_rewritten_files_open(name, &what);
+            self.host.overlay().add_maker(what, PossibleEffects::Package(package));
         }
         let open = !self.host.is_live() && self.awaits_new_lists();
         let others = !self.host.is_live() && self.awaits_other_preferences();

@@ -48,13 +48,32 @@ impl Files<'_> {
         Ok(Some(Stat { kind, mode, uid: 0, gid: 0, size: 0, inode, device, device_type, blocks, links, times, target: None }))
     }
 
+    /// Returns true if the plan only assumes that a path exists.
+    ///
+    /// # Errors
+    /// Failures of the system.
+    pub(in crate::files) fn is_assumed(&self, at: &Path) -> Result<bool, ModuleError> {
+        Ok(self.host.guesses.as_ref().is_some_and(|guesses| guesses.paths.contains_key(at)) && self.look(at)?.is_none())
+    }
+
+    /// Returns true if the plan does not know whether the directory of a new path has the setgid bit, because an earlier task may bring both.
+    pub(in crate::files) fn may_inherit_group(&self, at: &Path) -> bool {
+        let is_guessed = self.host.guesses.as_ref().is_some_and(|guesses| guesses.paths.contains_key(at));
+        is_guessed && at.parent().and_then(|parent| self.supposed(parent)).is_some_and(|supposed| supposed.mode)
+    }
+
     /// Returns true if a path must be a directory, because the plan has or assumes something below it.
     fn leads_to_other_paths(&self, at: &Path) -> bool {
         let Some(guesses) = &self.host.guesses else { return false };
-        let mut planned = self.host.overlay.nodes.range(at.to_path_buf()..).take_while(|(other, _)| other.starts_with(at));
         guesses.directories.contains(at)
             || guesses.asked.range(at.to_path_buf()..).take_while(|other| other.starts_with(at)).any(|other| other != at)
-            || planned.any(|(other, node)| other != at && node.is_some())
+            || self.has_planned_entries(at)
+    }
+
+    /// Returns true if earlier tasks of the plan create something below a path.
+    pub(in crate::files) fn has_planned_entries(&self, at: &Path) -> bool {
+        let mut planned = self.host.overlay.nodes.range(at.to_path_buf()..).take_while(|(other, _)| other.starts_with(at));
+        planned.any(|(other, node)| other != at && node.is_some())
     }
 
     /// In a plan, returns the known part of a file whose full content depends on an earlier task, or `None` if the file can be read

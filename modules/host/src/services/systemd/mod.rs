@@ -201,6 +201,7 @@ impl Units<'_> {
     /// Converges a unit through its alias. Enabling creates and removes aliases, so the target is enabled and started by its own name. A
     /// mask applies to the name that the task gives: masking `ctrl-alt-del.target` must not mask `reboot.target`.
     fn converge_alias(&mut self, alias: &str, target: &str, found: Unit, desired: &DesiredUnit) -> Result<Converged, ModuleError> {
+        self.host.note_alias(alias, target);
         if desired.masked != Some(true) || found.masked() {
             return self.converge(target, &DesiredUnit { masked: None, ..desired.clone() });
         }

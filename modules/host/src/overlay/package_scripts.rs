@@ -1,0 +1,34 @@
+//! Existing files that the maintainer scripts of other packages rewrite. No file list names them.
+
+use super::Overlay;
+use std::path::Path;
+
+const PAM_STACKS: &[&str] = &[
+    "/etc/pam.d/common-account",
+    "/etc/pam.d/common-auth",
+    "/etc/pam.d/common-password",
+    "/etc/pam.d/common-session",
+    "/etc/pam.d/common-session-noninteractive",
+];
+
+/// Prefixes of package names, with the files that installing such a package rewrites.
+const REWRITTEN_FILES: [(&[&str], &[&str]); 6] = [
+    (&["libpam-"], PAM_STACKS),
+    (&["libnss-", "libsss-sudo", "sudo-ldap"], &["/etc/nsswitch.conf"]),
+    (&["csh", "fish", "ksh", "mksh", "screen", "tcsh", "tmux", "zsh"], &["/etc/shells"]),
+    (&["exim4", "postfix", "sendmail"], &["/etc/aliases", "/etc/mailname"]),
+    (&["openresolv", "resolvconf", "systemd-resolved"], &["/etc/resolv.conf"]),
+    (&["locales"], &["/etc/default/locale"]),
+];
+
+impl Overlay {
+    /// Marks the content of the files that installing a package rewrites as unknown. `what` names the package in messages.
+    pub(crate) fn leave_rewritten_files_open(&mut self, package: &str, what: &str) {
+        let rules = REWRITTEN_FILES.iter().filter(|(prefixes, _)| prefixes.iter().any(|prefix| package.starts_with(prefix)));
+        for path in rules.flat_map(|(_, paths)| *paths).map(Path::new) {
+            if self.nodes.get(path).map_or_else(|| path.exists(), Option::is_some) {
+                self.open.insert(path.to_owned(), what.to_owned());
+            }
+        }
+    }
+}
