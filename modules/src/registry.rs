@@ -1,8 +1,9 @@
 //! The list of modules: one line each.
 
 use crate::module::{Foresight, Module};
+use protocol::arguments::FromValue;
 use protocol::hash_map::HashMap;
-use protocol::value::Map;
+use protocol::value::{Map, Value};
 use std::sync::OnceLock;
 
 /// Every module, by name.
@@ -218,6 +219,13 @@ pub fn find(name: &str) -> Option<&'static Module> {
 /// Whether a name is that of a module that only looks, whatever it is told.
 pub fn only_reads(name: &str) -> bool {
     find(name).is_some_and(|module| module.foresight == Foresight::Reads)
+}
+
+/// Returns true if a task with this module, given by its short name, stops, disables or masks the unit in its argument `name`.
+pub fn stops_unit(module: &str, args: &Map) -> bool {
+    let is = |name: &str, wanted: bool| args.get(name).is_some_and(|value| bool::from_value(value).is_ok_and(|flag| flag == wanted));
+    let stops = args.get("state").and_then(Value::as_str) == Some("stopped") || is("enabled", false) || is("masked", true);
+    stops && matches!(module, "service" | "systemd" | "systemd_service")
 }
 
 /// Modules that fill a folder with what a plan may not know: a copy of one, a checkout, an archive's files, libraries.

@@ -213,8 +213,10 @@ pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &
         controller_files::leave_open(&target, path.as_deref(), why);
         let (connection, user, what) = (&target.connection, target.user.as_ref(), why.to_owned());
         let known = modules::registry::find(&ctx.task.action.module).filter(|_| path.is_none());
-        // The known words of a command mostly tell what it writes.
-        let args = without_executing(|| with_gaps_for(ctx, scope, args, &["_raw_params", "cmd"])).map(|sketch| sketch.args);
+        // The known words of a command mostly tell what it writes, and the known part of a name which units may be stopped.
+        let stops_unit = known.is_some_and(|known| modules::registry::stops_unit(known.name, args));
+        let partly_known: &[&str] = if stops_unit { &["name"] } else { &["_raw_params", "cmd"] };
+        let args = without_executing(|| with_gaps_for(ctx, scope, args, partly_known)).map(|sketch| sketch.args);
         let args = args.filter(|args| known.is_some_and(|known| (known.check)(args).is_ok()));
         // If the host cannot be reached, the task itself reports it.
         let _ = match known.zip(args) {

@@ -8,6 +8,7 @@ mod package_names;
 mod package_scripts;
 mod plausibility;
 mod searches;
+mod units;
 
 use crate::formats::path_serialization;
 use crate::large_content::LargeContent;
@@ -162,8 +163,10 @@ impl Overlay {
                 "file" | "directory" | "link" => drop(self.open.insert(change.name.clone().into(), what.to_owned())),
                 PACKAGE_LISTS => self.set_state(PACKAGE_LISTS, &change.name, Value::Bool(true)),
                 "user" | "group" => self.add_maker(what, PossibleEffects::Account(change.name.clone())),
-                // Their makers are known.
-                "command" | "package" | "unit" => {}
+                "unit" => self.may_change_unit(change, what),
+                "command" => self.may_stop_units(&change.name, what),
+                // Its maker is known.
+                "package" => {}
                 _ => self.add_maker(what, PossibleEffects::Other),
             }
         }

@@ -19,7 +19,7 @@ use protocol::messages::RetainedResource;
 use protocol::messages::{Earlier, Request, Response, Status, Undo};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::review::Review;
-use protocol::value::{Map, Value};
+use protocol::value::{GAP, Map, Value};
 use serde::{Deserialize, Serialize};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -402,6 +402,10 @@ fn run_with_guesses(find: Find, host: &mut Host, name: &str, args: &Map) -> Resu
 
 /// Plans a task whose condition is unknown, and records in the overlay that what it would create may exist. `what` names it in messages.
 pub(super) fn may_run(find: Find, host: &mut Host, request: Request, what: &str) {
+    let pattern = request.args.get("name").and_then(Value::as_str).filter(|name| name.contains(GAP));
+    if let Some(pattern) = pattern.filter(|_| registry::stops_unit(&request.module, &request.args)) {
+        return host.overlay().leave_units_open(pattern, what);
+    }
     let before = host.overlay().clone();
     host.begin(false, request.environment);
     let done = run(find, host, &request.module, &request.args);

@@ -157,11 +157,7 @@ fn a_saved_plan_installs_together_what_was_reviewed_and_nothing_else() {
     let removes = json!({"apt": {"name": "x-b", "state": "absent"}});
     save(json!([each(&["x-a", "x-new", "x-b", "x-watch"]), each(&["x-old", "x-part"]), removes]));
     engine(&["apply", "plan.json"]).expect(0);
-    assert_eq!(
-        hosts.sh(0, "grep -c Start-Date /var/log/apt/history.log").trim(),
-        "4",
-        "the removal waits for its turn, and so does the next task"
-    );
+    assert_eq!(hosts.sh(0, "grep -c Start-Date /var/log/apt/history.log").trim(), "3", "the removal waits for its turn");
 
     // The first task changes what the last item brings, in a way that no plan can foresee.
     let needs_more = "s/^Package: x-e$/&\\nDepends: x-f/";
@@ -169,7 +165,7 @@ fn a_saved_plan_installs_together_what_was_reviewed_and_nothing_else() {
     save(json!([spoil, each(&["x-c", "x-d", "x-e"])]));
     hosts.sh(0, r#"echo 'DPkg::Pre-Install-Pkgs { "cat >>/run/offered"; };' >/etc/apt/apt.conf.d/99own"#);
     let refused = engine(&["apply", "plan.json"]).expect(5);
-    assert!(refused.err.contains("x-f 1 comes"), "{}", refused.err);
+    assert!(refused.err.contains("package x-f: expected no change"), "{}", refused.err);
     assert_eq!(hosts.sh(0, "xargs -n1 basename </run/offered").trim(), "x-c_1_all.deb\nx-d_1_all.deb", "no hook has seen more");
 }
 

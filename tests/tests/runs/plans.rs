@@ -200,8 +200,15 @@ fn a_plan_without_become_fails_as_its_apply_would() {
     }
 }
 
-/// Units and files about which a plan can only guess, because a package or a script comes first.
-const AFTER_INSTALLS: &str = r#"
+/// Builds a package whose script rewrites an existing file, and starts a service.
+const PAM_PACKAGE_AND_SERVICE: &str = r#"set -e; cd /root; mkdir -p pam/DEBIAN
+printf 'Package: libpam-shop\nVersion: 1\nArchitecture: all\nMaintainer: a <a@example.org>\nDescription: test\n' >pam/DEBIAN/control
+printf '#!/bin/sh\necho session optional pam_permit.so >>/etc/pam.d/common-session\n' >pam/DEBIAN/postinst; chmod 755 pam/DEBIAN/postinst
+dpkg-deb -b pam pam.deb
+printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/web-1.service; systemctl start web-1"#;
+
+/// Tasks whose starting point depends on a script, a package or a task that may run.
+const AFTER_UNCERTAIN_TASKS: &str = r#"
 - hosts: all
   gather_facts: false
   tasks:
@@ -209,19 +216,35 @@ const AFTER_INSTALLS: &str = r#"
         printf '[Service]\nExecStart=/bin/sleep infinity\n' > /etc/systemd/system/shop.service
         ln -s shop.service /etc/systemd/system/store.service
         systemctl daemon-reload
+        echo 1
+      register: number
     - service: {name: store, state: restarted}
-    - apt: {name: libpam-tmpdir, update_cache: true}
+    - apt: {deb: /root/pam.deb}
     - lineinfile: {path: /etc/pam.d/common-session, line: '# Reviewed'}
+    - command: systemctl stop web-1
+    - service: {name: web-1, state: started}
+    - {service: {name: web-1, state: stopped}, when: number.stdout == '1'}
+    - service: {name: web-1, state: started}
+    - service: {name: 'web-{{ number.stdout }}', state: stopped}
+    - service: {name: web-1, state: started}
+    - user: {name: clerk}
+    - {command: id, become: true, become_method: su, become_user: clerk, check_mode: false, changed_when: false}
 "#;
 
 #[test]
-fn a_saved_plan_applies_to_what_scripts_and_packages_leave() {
+fn a_saved_plan_applies_after_tasks_with_uncertain_effects() {
     let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    hosts.forget_debian(0);
+    hosts.sh(0, PAM_PACKAGE_AND_SERVICE);
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
-    std::fs::write(directory.path().join("site.yaml"), AFTER_INSTALLS).unwrap();
+    std::fs::write(directory.path().join("site.yaml"), AFTER_UNCERTAIN_TASKS).unwrap();
     let engine = |arguments: &[&str]| Program::engine(arguments, directory.path(), directory.path()).run().expect(0).out;
     let plan = engine(&["plan", "-i", "hosts.yaml", "--out", "plan.json"]);
-    assert!(plan.contains("~ unit store.service") && !plan.contains("\n    ? "), "{plan}");
+    assert!(plan.contains("~ unit store.service") && plan.contains("2 known after apply"), "{plan}");
     engine(&["apply", "plan.json"]);
+    assert_eq!(
+        hosts.sh(0, "tail -n2 /etc/pam.d/common-session; systemctl is-active web-1"),
+        "session optional pam_permit.so\n# Reviewed\nactive\n"
+    );
 }

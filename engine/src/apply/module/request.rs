@@ -14,6 +14,7 @@ use crate::error::{Diagnostic, Kind, Result};
 use crate::event::Event;
 use crate::transport::ConnectionKind;
 use crate::vars::HostScope;
+use crate::vars::prediction::mark_dependent;
 use crate::yaml::Data;
 use modules::args::FromValue;
 use modules::change::{Action, Change};
@@ -37,7 +38,16 @@ pub(crate) async fn send(ctx: &TaskContext<'_>, scope: &HostScope, target: &Targ
     let covered = args.shift_remove(COVERED);
     let step = journal::step(ctx, scope, module, &args)?;
     args.extend(covered.map(|text| (COVERED.into(), text)));
-    send_as(ctx, scope, target, module, args, step).await
+    let executes_in_plan = ctx.run.fleet.prediction.is_some() && target.user.is_some() && may_change(ctx, scope)?;
+    let args_to_simulate = executes_in_plan.then(|| args.clone());
+    match (send_as(ctx, scope, target, module, args, step).await, args_to_simulate) {
+        // An earlier task may create the user. Check mode would fail here, so the task is only simulated.
+        (Err(error), Some(args)) if error.kind == Kind::NoUser => {
+            mark_dependent();
+            Box::pin(send_as(ctx, scope, target, module, args, None)).await
+        }
+        (response, _) => response,
+    }
 }
 
 /// In these modules' paths, `~` is the home folder of the user whom the task runs as, whatever its `environment` says.

@@ -206,6 +206,8 @@ impl Guard {
         if result.status == Status::Failed && !result.is_failure() {
             let planned = rows.iter().filter(|(_, row)| !row.is_unknown() && !row.is_forgiven()).flat_map(|(_, row)| &row.changes);
             state.not_made.extend(planned.filter(|change| change.action != modules::change::Action::Run).cloned());
+            // Later tasks may have been prepared ahead.
+            state.running.clear();
         }
         if task.handler && !result.changes.is_empty() {
             let unused: Vec<_> = rows.iter().filter(|(position, row)| !state.used.contains(position) && row.says_anything()).collect();

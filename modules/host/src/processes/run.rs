@@ -112,6 +112,7 @@ impl Host {
             left.paths.into_iter().map(|path| self.files().followed(&path).unwrap_or(path)).collect();
         let line = command.line();
         let what = format!("`{line}`");
+        self.overlay.may_stop_units(&line, &what);
         // These programs only read some of the files that they name.
         if !words(&line).any(|word| matches!(word, "git" | "ln" | "openssl" | "tar" | "touch" | "unzip")) {
             for path in &paths {

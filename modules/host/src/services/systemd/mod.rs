@@ -111,7 +111,8 @@ impl Units<'_> {
         let unit = if self.offline()? { self.by_files(name)? } else { self.show(name)? };
         // What runs is there, though its file may be gone.
         if unit.exists() || unit.stoppable() {
-            return Ok(self.perhaps_started(name, unit));
+            let unit = self.perhaps_started(name, unit);
+            return Ok(self.perhaps_changed(name, unit));
         }
         if let Some(own) = self.owner_of_alias(name) {
             let mut unit = self.observe(&own)?;
@@ -141,6 +142,17 @@ impl Units<'_> {
                 unit.properties.shift_remove("ActiveState");
                 unit.properties.insert(BROUGHT_BY.into(), by);
             }
+        }
+        unit
+    }
+
+    /// In a plan, marks a unit's state as unknown if an earlier task may change it.
+    fn perhaps_changed(&mut self, name: &str, mut unit: Unit) -> Unit {
+        let is_predicted = !self.host.is_live() && self.scope == Scope::System && alias_target(name, &unit).is_none();
+        if let Some(by) = self.host.overlay().possible_change_of_unit(name).filter(|_| is_predicted) {
+            unit.properties.shift_remove("ActiveState");
+            unit.properties.shift_remove("UnitFileState");
+            unit.properties.insert(BROUGHT_BY.into(), by);
         }
         unit
     }

@@ -1,0 +1,49 @@
+//! Systemd units whose state a plan cannot know, because an earlier task may or may not change it.
+
+use super::Overlay;
+use crate::formats::command_line::{program_name, words};
+use protocol::change::Change;
+use protocol::value::{GAP, Value};
+
+const UNIT: &str = "unit";
+
+/// The kind of the states that map a pattern of unit names to the task that may change those units.
+const UNCERTAIN_UNITS: &str = "uncertain units";
+
+/// Returns true if a unit's name matches a pattern, in which gaps stand for any text. Both may omit `.service`.
+fn matches(pattern: &str, name: &str) -> bool {
+    let (pattern, name) = (pattern.trim_end_matches(".service"), name.trim_end_matches(".service"));
+    match pattern.split_once(GAP).zip(pattern.rsplit_once(GAP)) {
+        Some(((prefix, _), (_, suffix))) => name.starts_with(prefix) && name.ends_with(suffix),
+        None => pattern == name,
+    }
+}
+
+impl Overlay {
+    /// Marks the state of the system units that match `pattern` as unknown. `what` names the task that may change them.
+    pub fn leave_units_open(&mut self, pattern: &str, what: &str) {
+        self.states.retain(|(kind, name), _| kind != UNIT || !matches(pattern, name));
+        self.set_state(UNCERTAIN_UNITS, pattern, Value::str(what));
+    }
+
+    /// Marks a unit as unknown after a change that may or may not be made. A restart or reload leaves the unit as it was.
+    pub(super) fn may_change_unit(&mut self, change: &Change, what: &str) {
+        if !change.fields.iter().all(|field| matches!(field.after.as_str(), Some("restarted" | "reloaded"))) {
+            self.leave_units_open(&change.name, what);
+        }
+    }
+
+    /// Marks the units that a command line names as unknown, if it stops or disables any.
+    pub(crate) fn may_stop_units(&mut self, line: &str, what: &str) {
+        let arguments = words(line).skip_while(|word| !matches!(program_name(word), "service" | "systemctl")).skip(1);
+        let (verbs, names): (Vec<&str>, Vec<&str>) = arguments.partition(|word| matches!(*word, "disable" | "kill" | "mask" | "stop"));
+        if !verbs.is_empty() {
+            names.into_iter().filter(|name| !name.starts_with('-')).for_each(|name| self.leave_units_open(name, what));
+        }
+    }
+
+    /// Returns the description of an earlier task that may have changed a system unit.
+    pub(crate) fn possible_change_of_unit(&self, name: &str) -> Option<String> {
+        self.states_of(UNCERTAIN_UNITS).find(|(pattern, _)| matches(pattern, name)).map(|(_, what)| what.to_string())
+    }
+}
