@@ -261,3 +261,14 @@ fn parent_directories_that_an_installer_may_not_create_are_listed() {
         assert!(plan.contains("shop [1]") && plan.contains("shop/keys, "), "{script}\n{plan}");
     }
 }
+
+#[test]
+fn a_nested_include_is_found_beside_the_template_of_the_task() {
+    let project = Project::with_tasks("\n    - template: {src: nginx/site.j2, dest: out}");
+    project.write("templates/nginx/site.j2", "{% include 'inc/http.j2' %}");
+    project.write("templates/nginx/inc/http.j2", "{% include 'inc/log.j2' %} {% include 'both.j2' %}");
+    project.write("templates/nginx/inc/log.j2", "log");
+    project.write("templates/nginx/both.j2", "outer");
+    project.write("templates/nginx/inc/both.j2", "inner");
+    assert!(plan_and_apply(&project).contains("content \"log outer\""));
+}

@@ -40,12 +40,12 @@ pub(crate) fn find(name: &str, parent: &str) -> Option<(PathBuf, String)> {
     if crate::template::scope::guess::is_guess() {
         return None;
     }
-    let beside = template_name::file_of(parent)
-        .and_then(|(path, _)| path.parent().map(Path::to_owned))
-        .or_else(|| FOLDERS.with_borrow(|f| f.last().cloned()));
+    // Ansible searches beside the task's own template, however deep the include is nested.
+    let beside_outermost = FOLDERS.with_borrow(|folders| folders.last().cloned());
+    let beside_parent = template_name::file_of(parent).and_then(|(path, _)| path.parent().map(Path::to_owned));
     let frame = Frame::running();
     let folders = frame.as_ref().map(|f| f.search_path("templates")).unwrap_or_default();
-    folders.into_iter().chain(beside).find_map(|folder| {
+    folders.into_iter().chain(beside_outermost).chain(beside_parent).find_map(|folder| {
         let path = folder.join(name);
         let mut source = Source::read(&path).ok()?;
         if let Some(frame) = &frame {
