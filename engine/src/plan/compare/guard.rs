@@ -100,7 +100,7 @@ impl Guard {
         let _ = self.on_deviation.set(Box::new(stop));
     }
 
-    /// Returns the deviations from the saved plan that were found so far.
+    /// Returns the recorded deviations from the saved plan.
     pub fn found(&self) -> Vec<Deviation> {
         lock(&self.found).clone()
     }

@@ -18,7 +18,7 @@ impl Host {
         Ok(found)
     }
 
-    /// Returns what a fact file will say after the planned changes, or `None` if the plan has no changes so far. A script's output is
+    /// Returns a fact file's value after the planned changes, or `None` if no earlier task changes anything. A script's output is
     /// unknown, because it may depend on any of them.
     fn planned_fact(&mut self, file: &Path) -> Option<Result<Value, String>> {
         if self.is_live() || self.overlay().is_pristine() {
