@@ -20,7 +20,9 @@ use std::sync::Arc;
 
 pub use crate::event::{Counts, UnfinishedHost};
 pub use maintenance::disturb::Disturbed;
+pub(crate) use maintenance::drift::{DriftGaps, PENDING_HANDLER, Unchecked};
 pub use maintenance::drift::{UnknownDrift, UnknownDriftReason};
+pub(crate) use maintenance::ledgers::UserLedger;
 pub use run::batch::prompts::{Ask, Prompts};
 pub use run::confirmation::Confirmation;
 pub use run::progress::{HostExit, Progress};

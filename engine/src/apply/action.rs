@@ -46,7 +46,11 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     if ctx.task.action.stray {
         return Err(Box::new(crate::graph::check::stray_text(ctx.task)));
     }
-    let args = with_secrets_marked(name, arguments(ctx, scope)?, scope.hidden);
+    let mut args = with_secrets_marked(name, arguments(ctx, scope)?, scope.hidden);
+    ctx.run.host_secrets.mark(ctx.host, &mut args);
+    if name == "fetch" {
+        ctx.run.host_secrets.share(ctx.host);
+    }
     let covered = Arc::new(Redactor::of_task(&args, &[], ctx.run.templates.vault()));
     let may_be_unknown = !ctx.run.live || !ctx.run.settings.aims.is_empty();
     let subject_argument = may_be_unknown.then(|| subject::arguments(&args));

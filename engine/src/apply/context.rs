@@ -2,6 +2,7 @@
 
 pub(crate) mod handlers;
 pub(crate) mod keywords;
+mod ledger;
 pub(crate) mod name;
 pub(crate) mod pipelining;
 pub(crate) mod results;

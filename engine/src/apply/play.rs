@@ -15,7 +15,7 @@ use crate::event::Event;
 use crate::graph::dag::{Dag, Strategy};
 use crate::graph::dependencies::Dependencies;
 use crate::graph::scheduler::{walk, walk_in_chains};
-use crate::graph::{Context, Step, dag};
+use crate::graph::{Context, Step, StepKind, dag};
 use crate::plan::Wave;
 use crate::playbook::Vars;
 use crate::template::Scope;
@@ -23,6 +23,7 @@ use crate::vars::{HostScope, PlayInstance, lock};
 use crate::yaml::Node;
 use futures::FutureExt;
 use hosts::{batches, empty, order, pattern_text, refuse_unmatched, select};
+use indexmap::{IndexMap, IndexSet};
 use modules::args::FromValue;
 use modules::value::Value;
 use order::{is_here, waiting_rules};
@@ -102,11 +103,13 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
         return Ok(());
     }
     hosts.iter().for_each(|h| run.progress.enter_play(h));
+    hosts.iter().filter(|_| run.settings.project.is_some()).for_each(|host| run.ledger_use.note_play(host, &name));
     hosts.retain(|h| run.progress.gone(h).is_none());
     hosts.iter().try_for_each(|host| run.fleet.require_variables(host))?;
     let batches = batches(run, used.play.serial.as_ref(), &hosts, &scope)?;
     let (of, most_failed) = (batches.len(), most_failed(run, used, &scope)?);
-    for (number, hosts_of_batch) in batches.into_iter().enumerate() {
+    let mut batches = batches.into_iter().enumerate();
+    while let Some((number, hosts_of_batch)) = batches.next() {
         if run.stopped() {
             hosts_of_batch.iter().for_each(|host| run.progress.leave_undone(host, || name.clone()));
             continue;
@@ -121,12 +124,15 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
             checks: used.play.keywords.other("check_mode").map_or(!run.live, |node| run.says_yes(node, &scope)),
             wave: (of > 1).then_some(Wave { number: number + 1, of, most_failed }),
         });
-        let (failed, ended) = walk_batch(run, batch, steps).await;
+        let (failed, ended) = walk_batch(run, batch, steps.clone()).await;
         if failed == size {
             // As in Ansible, the run ends when all hosts of a batch have failed.
             run.stop();
         }
         if ended {
+            for host in batches.flat_map(|(_, hosts)| hosts) {
+                steps.iter().for_each(|step| run.note_unreached(&host, step));
+            }
             break;
         }
     }
@@ -151,23 +157,52 @@ async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) ->
     if !run.live {
         run.package_tasks.begin_batch(&batch.instance, &steps);
     }
+    let flush = steps.iter().rfind(|step| run.settings.prune.is_some() && matches!(step.kind, StepKind::Flush(None))).cloned();
+    walk_steps(run, &batch, steps, batch.hosts()).await;
+    batch.settle(run).await;
+    lock(&run.finished_batches).extend(flush.map(|flush| (batch.clone(), flush)));
+    (count_failed(run, &batch.instance.batch), batch.play_ended.load(Ordering::Relaxed))
+}
+
+fn count_failed(run: &Run, hosts: &[String]) -> usize {
+    hosts.iter().filter(|host| run.progress.gone(host).is_some_and(|exit| exit != HostExit::Ended)).count()
+}
+
+async fn walk_steps(run: &Arc<Run>, batch: &Arc<Batch>, steps: Steps, hosts: dag::Hosts) {
     let (shared, inside) = (run.clone(), batch.clone());
     // Steps that act on the controller for several hosts run in the order of these hosts as far as possible.
-    let spread = !is_here(run, &batch);
+    let spread = !is_here(run, batch);
     // The walk runs on a worker thread itself, so that no step has to wake another thread.
     let mut walking = JoinSet::new();
     walking.spawn(async move {
         let mut dag = Dag::new();
-        dag::append(&mut dag, &[(steps, inside.hosts())], None, &waiting_rules(&shared, &inside));
+        dag::append(&mut dag, &[(steps, hosts)], None, &waiting_rules(&shared, &inside));
         let visit = move |vertex, way| visit(shared.clone(), inside.clone(), vertex, way).boxed();
         if spread { walk_in_chains(dag, visit).await } else { walk(&mut dag, false, visit).await }
     });
     if let Some(Err(broken)) = walking.join_next().await {
         std::panic::resume_unwind(broken.into_panic());
     }
-    batch.settle(run).await;
-    let failed = batch.instance.batch.iter().filter(|h| run.progress.gone(h).is_some_and(|g| g != HostExit::Ended)).count();
-    (failed, batch.play_ended.load(Ordering::Relaxed))
+}
+
+/// Runs handlers of a batch that is over. `notified` has the names for each host, and `flush` is the batch's last step.
+pub(crate) async fn run_handlers(run: &Arc<Run>, batch: &Arc<Batch>, flush: &Arc<Step>, notified: &IndexMap<String, IndexSet<String>>) {
+    let hosts: Vec<String> = notified.keys().cloned().collect();
+    let (play, free) = (batch.instance.name.clone(), batch.strategy == Strategy::Free);
+    run.observer.observe(&Event::PlayStarted { play, hosts: hosts.clone(), free, checks: !run.live, wave: None });
+    for (host, names) in notified {
+        run.progress.enter_play(host);
+        names.iter().for_each(|name| run.progress.notify(host, name, &batch.handlers_called(run, name), true));
+    }
+    // A handler may notify one that is defined before it.
+    walk_steps(run, batch, vec![flush.clone(), flush.clone()], hosts.iter().map(|host| Arc::from(host.as_str())).collect()).await;
+    for host in &hosts {
+        batch.settle_host(run, host, true).await;
+    }
+    if count_failed(run, &hosts) == batch.instance.batch.len() {
+        // As in a play, a rolling update ends when a whole batch has failed.
+        run.stop();
+    }
 }
 
 /// The steps of a batch, in order.

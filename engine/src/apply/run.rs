@@ -6,6 +6,7 @@ pub(crate) mod confirmation;
 pub(crate) mod connection_options;
 pub(crate) mod grouped_warnings;
 pub(crate) mod host_queue;
+pub(crate) mod known_secrets;
 pub(crate) mod package_tasks;
 pub(crate) mod progress;
 pub(crate) mod records;
@@ -16,6 +17,7 @@ pub(crate) mod settings;
 
 use crate::error::{Diagnostic, Result};
 use crate::event::{Event, Observer};
+use crate::graph::Step;
 use crate::graph::compile::Compiler;
 use crate::graph::dependencies::Dependencies;
 use crate::plan::compare::Guard;
@@ -27,19 +29,23 @@ use crate::transport::bus::KeptRun;
 use crate::vars::Fleet;
 use crate::yaml::Node;
 use access::AccessChanges;
+use batch::Batch;
 use host_queue::HostQueues;
+use known_secrets::HostSecrets;
 use modules::args::FromValue;
 use package_tasks::PackageTasks;
 use progress::{HostExit, Progress};
+use records::commit::CommitProbe;
 use records::former_names::FormerNames;
 use records::journal::Journal;
 use records::ledger::RunStart;
-use redaction::{HostSecrets, Redactor};
+use records::queries::LedgerUse;
+use redaction::Redactor;
 use selection::MatchedTargets;
 use settings::{MoreSettings, Settings};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use tokio::sync::Semaphore;
 
 /// How many action plugins in Python may run at a time. Each is a process of the controller.
@@ -61,6 +67,7 @@ pub struct Run {
     pub live: bool,
     /// Options.
     pub settings: Settings,
+    this: Weak<Run>,
     /// Further options.
     pub(crate) more: MoreSettings,
     /// The state of each host: failures, notified handlers, counts.
@@ -77,6 +84,12 @@ pub struct Run {
     pub(crate) kept: tokio::sync::Mutex<Option<KeptRun>>,
     /// Earlier names of hosts and of the project in the ledgers of hosts.
     pub(crate) former_names: FormerNames,
+    /// Where tasks have declared resources.
+    pub(crate) ledger_use: LedgerUse,
+    /// The git commit of the playbooks.
+    pub(crate) commit: CommitProbe,
+    /// With `--prune`, the batches that have run, each with the step that flushes its handlers.
+    pub(crate) finished_batches: Mutex<Vec<(Arc<Batch>, Arc<Step>)>>,
     /// The saved plan that is applied: nothing but its changes is made.
     pub(crate) held_to: OnceLock<Arc<Guard>>,
     /// Connections over which the run has changed who can log in.
@@ -169,7 +182,13 @@ impl Run {
         crate::transport::make_room(crate::vars::read(&setup.fleet.inventory).hosts.len());
         let observer = setup.observer.clone();
         setup.remotes.hear(move |warning| tell(&*observer, warning));
-        Arc::new(Run {
+        let playbook = more.playbook.as_deref().filter(|_| setup.settings.project.is_some());
+        let commit = playbook.map(CommitProbe::start).unwrap_or_default();
+        Arc::new_cyclic(|this| Run {
+            this: this.clone(),
+            commit,
+            ledger_use: LedgerUse::default(),
+            finished_batches: Mutex::default(),
             templates: setup.compiler.templates.clone(),
             forks: Arc::new(Semaphore::new(setup.settings.forks.max(1))),
             python_actions: Semaphore::new(setup.settings.forks.clamp(1, MOST_SCRIPTS)),
@@ -203,6 +222,11 @@ impl Run {
             became: AtomicBool::new(false),
             errors: Mutex::default(),
         })
+    }
+
+    /// Returns the shared handle on this run, for released methods that take `&self`.
+    pub(crate) fn shared(&self) -> Option<Arc<Run>> {
+        self.this.upgrade()
     }
 
     /// Ends the agents on all hosts.

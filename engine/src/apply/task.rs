@@ -279,7 +279,7 @@ impl TaskContext<'_> {
 
     /// The result if the condition does not hold. The task still counts as declared.
     pub(crate) fn skipped_by_condition(&self, condition: Option<String>) -> TaskOutcome {
-        self.run.progress.pass(self.host, self.task, &self.name.name, &self.name.place);
+        self.note_unevaluated();
         TaskOutcome::skipped(condition)
     }
 
@@ -309,6 +309,8 @@ impl TaskContext<'_> {
                 let warning = Diagnostic::input("this kind of `meta` knows no condition: it runs whatever `when` says");
                 self.run.warn(warning.at(&self.task.place));
             }
+            // The loop notes which items it has skipped.
+            Ok((Condition::False, condition)) if self.task.looped.is_some() => return TaskOutcome::skipped(condition),
             Ok((Condition::False, condition)) => return self.skipped_by_condition(condition),
             Ok((Condition::Unknown(what), _)) => {
                 return self.may_run(scope, format!("may run: its condition depends on {what}")).await;

@@ -2,7 +2,7 @@
 
 use super::confirm::{self, agreed, confirmed};
 use super::exit::Done;
-use super::plan::{code, observed};
+use super::plan::{code, commit_line, observed};
 use super::saved::{self, ReviewedPlan};
 use super::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions, ProfileOptions, PruneOptions, TargetOptions};
 use super::setup::session::{Session, runtime};
@@ -134,9 +134,9 @@ impl Apply {
             if !self.check {
                 session.seal(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
             }
-            let ((plan, unreported), run) = observed(&session, &self.profile.only_if(self.check), |plan, unreported| {
-                print(&text::styled(&plan, Style::stdout(session.verbosity > 0)));
-                Ok((plan, unreported))
+            let ((plan, unreported), run) = observed(&session, &self.profile.only_if(self.check), |plan, extras| {
+                print(&(text::styled(&plan, Style::stdout(session.verbosity > 0)) + &commit_line(&extras)));
+                Ok((plan, extras.unreported.unwrap_or_default()))
             })?;
             let code = code(&run);
             if self.check || !plan.totals().any() {
@@ -232,7 +232,7 @@ impl Apply {
             return Ok(if stale.is_empty() { EXIT_DONE } else { EXIT_STALE });
         }
         if self.asks() {
-            print(&text::render(&plan, Paint::stdout()));
+            print(&(text::render(&plan, Paint::stdout()) + &commit_line(&extras)));
             if !agreed("Apply these changes?", &plan, extras.unreported.as_deref().unwrap_or_default())? {
                 tell("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);

@@ -8,8 +8,8 @@ use crate::apply::{HostExit, Run};
 use crate::error::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING, EXIT_STALE, EXIT_UNREACHABLE};
 use crate::event::{Observer, Observers};
 use crate::plan::Recorder;
+use crate::plan::saved::Commits;
 use crate::plan::saved::{Extras, Saved};
-use crate::plan::unreported::Unreported;
 use crate::report::legible;
 use crate::report::live::Live;
 use crate::report::output::print;
@@ -92,16 +92,29 @@ impl ShowOptions {
     pub(super) fn print(&self, saved: &Saved, extras: &Extras, all: bool, graph: impl FnOnce() -> Option<String>) {
         let (unreported, host_count) = (extras.unreported.as_deref().unwrap_or_default(), saved.plan.hosts().len());
         print(&match self.format {
-            Format::Text => text::styled(&saved.plan, Style::stdout(all)) + &unreported::text(unreported, host_count, Paint::stdout()),
+            Format::Text => {
+                text::styled(&saved.plan, Style::stdout(all))
+                    + &commit_line(extras)
+                    + &unreported::text(unreported, host_count, Paint::stdout())
+            }
             Format::Json => saved.text_with(extras),
             Format::Junit => junit::render(&saved.plan),
             Format::Markdown => {
-                let unreported = unreported::markdown(unreported, host_count, self.max_bytes / 10);
-                markdown::render(&saved.plan, self.max_bytes.saturating_sub(unreported.len())) + &unreported
+                let commits = extras.commits.sentence().map(|text| format!("\n{}\n", legible::markdown::words(&text))).unwrap_or_default();
+                let footer = unreported::markdown(unreported, host_count, self.max_bytes / 10) + &commits;
+                markdown::render(&saved.plan, self.max_bytes.saturating_sub(footer.len())) + &footer
             }
-            Format::Html => html::Page { plan: &saved.plan, about: saved::about(saved), graph: graph(), timeline: None }.render(),
+            Format::Html => {
+                let about = saved::about(saved) + &extras.commits.sentence().map(|text| format!(". {text}")).unwrap_or_default();
+                html::Page { plan: &saved.plan, about, graph: graph(), timeline: None }.render()
+            }
         });
     }
+}
+
+/// Returns the line that names a plan's commits, or an empty string.
+pub(super) fn commit_line(extras: &Extras) -> String {
+    extras.commits.sentence().map(|text| format!("{}\n", legible::line(&text))).unwrap_or_default()
 }
 
 impl Plan {
@@ -113,7 +126,7 @@ impl Plan {
         // Seals take their time: only what is kept has them.
         let sealer = (self.out.is_some() || self.show.format == Format::Json).then_some(sealer);
         sealer.iter().for_each(|sealer| session.seal(sealer.clone()));
-        let (plan, run) = observed(&session, &self.profile, |plan, unreported| {
+        let (plan, run) = observed(&session, &self.profile, |plan, extras| {
             let mut command = saved::command(&session, &self.hosts, &self.playbook, &self.connection, sealer.as_deref())?;
             self.prune.save(&mut command);
             command.target.clone_from(&self.target.target);
@@ -121,7 +134,6 @@ impl Plan {
                 saved::tell_outside(&command);
             }
             let saved = saved::of(plan, command, &key);
-            let extras = Extras { unreported: Some(unreported), whole: false };
             self.show.print(&saved, &extras, session.verbosity > 0 || self.diff, || super::inspection::graph::small(&session));
             self.out.as_ref().map_or(Ok(()), |path| saved.write_with(path, &extras))?;
             Ok(saved.plan)
@@ -153,12 +165,12 @@ fn saved_message(path: &Path, plan: &crate::plan::Plan) -> String {
     }
 }
 
-/// Plans the session's playbooks on the hosts' overlays, passes the plan and its unreported actions to `show`, and prints what failed.
+/// Plans the session's playbooks on the hosts' overlays, passes the plan and its extras to `show`, and prints what failed.
 /// Returns what `show` returns, and the run.
 pub(super) fn observed<T>(
     session: &Session,
     profile: &ProfileOptions,
-    show: impl FnOnce(crate::plan::Plan, Vec<Unreported>) -> Result<T, Vec<Diagnostic>>,
+    show: impl FnOnce(crate::plan::Plan, Extras) -> Result<T, Vec<Diagnostic>>,
 ) -> Result<(T, Arc<Run>), Vec<Diagnostic>> {
     let recorder = Arc::new(Recorder::default());
     let live = Arc::new(Live::new(session.verbosity, true));
@@ -179,7 +191,8 @@ pub(super) fn observed<T>(
     });
     recorder.contests().into_iter().for_each(|contest| run.warn(contest));
     let plan = crate::plan::Plan { left: run.left(), ..recorder.take_plan() };
-    let shown = done.and_then(|()| show(plan, recorder.take_unreported()));
+    let commits = Commits { commit: run.commit.get(), last_applied: run.last_commits() };
+    let shown = done.and_then(|()| show(plan, Extras { unreported: Some(recorder.take_unreported()), whole: false, commits }));
     tell(&live.failures());
     profile.tell(profiler.as_deref(), &run)?;
     let plan = shown?;

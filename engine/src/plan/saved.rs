@@ -6,6 +6,7 @@ use crate::error::{Diagnostic, Kind, Result};
 use crate::source::inputs::Inputs;
 use crate::source::place;
 use crate::source::written::private;
+use modules::host::ledger::Commit;
 use modules::value::Value;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -70,6 +71,30 @@ pub(crate) struct Extras {
     /// True if the plan was applied in full, on every host that it is for.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) whole: bool,
+    #[serde(flatten)]
+    pub(crate) commits: Commits,
+}
+
+/// The git commits that a plan compares.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(crate) struct Commits {
+    /// The commit that was planned.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) commit: Option<Commit>,
+    /// The commits that the hosts were last applied from.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) last_applied: Vec<Commit>,
+}
+
+impl Commits {
+    /// Returns a sentence that names the commits, or `None` outside a git repository. The text is not escaped.
+    pub(crate) fn sentence(&self) -> Option<String> {
+        const MAX_NAMED: usize = 3;
+        let mut applied: Vec<String> = self.last_applied.iter().take(MAX_NAMED).map(ToString::to_string).collect();
+        applied.extend((self.last_applied.len() > MAX_NAMED).then(|| "others".to_owned()));
+        let applied = if applied.is_empty() { String::new() } else { format!(" Last applied: {}.", applied.join(", ")) };
+        Some(format!("Commit: {}.{applied}", self.commit.as_ref()?))
+    }
 }
 
 impl Extras {

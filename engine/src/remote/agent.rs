@@ -290,7 +290,7 @@ impl Agent {
     /// The ledger of its user.
     pub(crate) async fn ledger(&self, host: &str) -> Result<HostLedger> {
         match self.question(&ToAgent::ReadLedger).await? {
-            FromAgent::Ledger { damaged: Some(why), .. } => Err(unknown(host, &why)),
+            FromAgent::Ledger { damaged: Some(why), .. } => Err(unreadable_ledger(host, &why)),
             FromAgent::Ledger { ledger, roots, .. } => Ok(HostLedger { user: self.user.clone(), ledger, roots }),
             _ => Err(gone()),
         }
@@ -398,7 +398,7 @@ impl Agent {
 }
 
 /// The error for a ledger that exists but cannot be read.
-fn unknown(host: &str, why: &str) -> Box<Diagnostic> {
+pub(crate) fn unreadable_ledger(host: &str, why: &str) -> Box<Diagnostic> {
     let error = Diagnostic::new(Kind::Failed, format!("what was applied to {host} is not known: {why}"));
     Box::new(error.hint("the next apply keeps that file under another name and begins a new ledger"))
 }

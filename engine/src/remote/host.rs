@@ -72,6 +72,20 @@ impl Host {
         Ok(PendingResponse { answer, here: agent.is_here() })
     }
 
+    /// Sends a request to every agent that still responds.
+    pub(crate) async fn ask_running_agents(&self, request: &Request) -> Vec<PendingResponse> {
+        let mut pending = Vec::new();
+        for agent in self.live_agents() {
+            let request = Box::new(request.clone());
+            let asked = if request.live { agent.ask(request).await } else { self.plan(&agent, request).await };
+            pending.push(
+                asked
+                    .map_or_else(|error| PendingResponse::answered(Err(error)), |answer| PendingResponse { answer, here: agent.is_here() }),
+            );
+        }
+        pending
+    }
+
     /// Ends the agents that run as a user: an account with processes cannot be removed.
     async fn release(&self, name: &str) {
         let is_theirs = |user: &Option<Become>| user.as_ref().is_some_and(|user| user.user == name);
@@ -116,7 +130,7 @@ impl Host {
 
     /// Returns the resources in a user's ledger that would be left undeclared if the run ended now.
     pub(crate) async fn undeclared(self: &Arc<Self>, shared: &Arc<Shared>, user: Option<&Become>, run: ledger::Run) -> Result<Undeclared> {
-        self.agent(shared, self.other(user)).await?.ask_undeclared(&self.connection.host, run).await.answer().await
+        self.agent(shared, self.other(user)).await?.undeclared(&self.connection.host, run).await
     }
 
     /// Returns the ids of a project's runs that were interrupted on this host, as the agent of `user` sees them.

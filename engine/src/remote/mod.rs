@@ -18,7 +18,7 @@ pub(crate) use startup::escalation;
 use startup::{bootstrap, program};
 
 pub use agent::HostLedger;
-pub(crate) use agent::undeclared::PendingUndeclared;
+pub(crate) use agent::unreadable_ledger;
 pub use contents::Contents;
 pub use run_lock::LockingRun;
 pub(crate) use run_lock::{ResumedRun, somebody};
@@ -337,9 +337,13 @@ impl Remotes {
         let own = run.hosts.iter().filter(|host| host.host == connection.host).cloned().collect();
         self.host(connection).undeclared(&self.shared, user, with_hosts(run, own)).await
     }
-    /// Asks every live agent of a host what `undeclared` asks one, and returns without waiting for the answers. `run` has this host alone.
-    pub(crate) async fn ask_undeclared(&self, host: &str, run: &ledger::Run) -> Vec<PendingUndeclared> {
-        futures::future::join_all(self.live_agents(host).iter().map(|agent| agent.ask_undeclared(host, run.clone()))).await
+    /// Sends a request to every live agent of a host, and returns without waiting for the responses.
+    pub(crate) async fn ask_running_agents(&self, host: &str, request: &Request) -> Vec<PendingResponse> {
+        let (hosts, mut pending) = (self.hosts().named(host).to_vec(), Vec::new());
+        for host in hosts {
+            pending.extend(host.ask_running_agents(request).await);
+        }
+        pending
     }
     /// Takes the projects and hosts under which the ledgers of a host's live agents have tasks. Agents tell them when they have locked it,
     /// so they are not known in a plan.

@@ -298,6 +298,7 @@ impl Observer for Live {
             Event::PlayStarted { hosts, .. } if self.quiet => self.begin_play(hosts),
             Event::PlayStarted { play, hosts, wave, .. } => {
                 self.begin_play(hosts);
+                lock(&self.state).prunes = false;
                 let hosts = if hosts.len() > 8 { format!("{} hosts", hosts.len()) } else { hosts.join(", ") };
                 let wave = wave.as_ref().map(|wave| format!(", wave {} of {}", wave.number, wave.of)).unwrap_or_default();
                 self.say(&format!("{} {}", self.paint.bold(play), self.paint.dim(&format!("on {hosts}{wave}"))));

@@ -109,33 +109,13 @@ impl Host {
 
     /// Notes a resource that the task declares, whether or not it differs; what changes is noted with its change.
     pub fn declare(&mut self, kind: &str, name: impl Into<String>, absent: bool) {
-        self.note(Resource { kind: kind.to_owned(), name: name.into(), absent, made: false, whole: false, mark: None, secret: false });
-    }
-
-    /// Whether a secret was written into a file, by this run or one that the ledger knows of.
-    pub(crate) fn holds_secret(&mut self, path: &Path) -> bool {
-        if self.secret_files.is_none() {
-            let known = crate::state::ledger_file::read();
-            if let Err(why) = &known {
-                self.hides_all = true;
-                self.warn(format!("what files hold is not shown, since it may be secret: {why}"));
-            }
-            self.secret_files = Some(known.unwrap_or_default().secret_files().map(str::to_owned).collect());
-        }
-        self.hides_all || self.secret_files.as_ref().is_some_and(|files| files.contains(&tidy(path)))
-    }
-
-    /// Marks a file as holding a secret, so that its content is redacted from now on.
-    pub(crate) fn hold_secret(&mut self, path: &Path) {
-        self.holds_secret(path);
-        self.secret_files.get_or_insert_default().insert(tidy(path));
-        let resource =
-            Resource { kind: "file".into(), name: tidy(path), absent: false, made: false, whole: false, mark: None, secret: true };
-        self.note(resource);
+        let name = name.into();
+        self.track_declared(kind, &name, absent);
+        self.note(Resource { kind: kind.to_owned(), name, absent, made: false, whole: false, mark: None, secret: false });
     }
 
     /// Adds a resource to those that the task manages, merging it with an earlier entry of the same kind and name.
-    fn note(&mut self, mut resource: Resource) {
+    pub(crate) fn note(&mut self, mut resource: Resource) {
         if self.is_uncounted {
             return;
         }
@@ -184,6 +164,7 @@ impl Host {
     /// the system fails.
     pub fn record(&mut self, change: Change) {
         if self.approve([&change]).is_ok() {
+            self.track_external_path_change(&change);
             self.record_unchecked(change);
         }
     }
@@ -203,6 +184,7 @@ impl Host {
         if matches!(change.kind.as_str(), "user" | "group" | "hostname" | "mount") {
             self.needs_root(|| format!("change the {} {}", change.kind, change.name));
         }
+        self.track_change(&change);
         self.expect_change();
         self.mind_passage(&change);
         self.forget_searches();

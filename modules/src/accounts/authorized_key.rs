@@ -7,6 +7,8 @@ use host::files::edit::lines;
 use host::files::edit::lines::Lines;
 use host::files::encoding;
 use host::files::{Content, Desired, Entry, Mode};
+use host::formats::authorized_keys::Key;
+use host::ledger::{Part, PartKind};
 use protocol::arguments::Nullable;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
@@ -82,6 +84,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("is the list that it is made of empty? To remove keys, name them with `state: absent`")
             .into());
     }
+    let text = there.whole();
+    for key in keys.iter().filter(|_| args.state == State::Present) {
+        let name = if key.comment.is_empty() { &key.content } else { &key.comment };
+        host.declare_part(&file, &text, &Part::new(PartKind::SshKey, &key.content, "SSH key", name))?;
+    }
     let after = edit(there.clone(), &keys, args.state == State::Present, args.exclusive)?;
     if after != there || (args.state == State::Present && before.is_none()) {
         let group = host.accounts().primary_group_of(&user);
@@ -128,51 +135,6 @@ fn write(args: &Args, group: Option<String>, host: &mut Host, file: &Path, fresh
         Desired { entry: Some(content), follow: args.follow, ..Desired::default() }
     };
     host.files().converge(&PathBuf::from(file), &desired).map(|_| ())
-}
-
-/// One key of the file.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Key {
-    options: String,
-    kind: String,
-    /// The type is part of it, too: it alone makes two keys the same.
-    content: String,
-    comment: String,
-}
-
-impl Key {
-    fn parse(line: &str) -> Option<Key> {
-        let is_type = |w: &str| ["ssh-", "ecdsa-", "sk-ssh-", "sk-ecdsa-"].iter().any(|p| w.starts_with(p));
-        // Options may hold quoted spaces, so the type is looked for at each space outside quotes.
-        let mut quoted = false;
-        let mut start = 0;
-        for (at, c) in line.char_indices().chain([(line.len(), ' ')]) {
-            quoted ^= c == '"' && !line[..at].ends_with('\\');
-            if c.is_whitespace() && !quoted {
-                if is_type(&line[start..at]) {
-                    let rest = line[at..].trim_start();
-                    let (content, comment) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
-                    return (!content.is_empty()).then(|| Key {
-                        options: line[..start].trim().to_string(),
-                        kind: line[start..at].to_string(),
-                        content: content.to_string(),
-                        comment: comment.trim().to_string(),
-                    });
-                }
-                start = at + c.len_utf8();
-            }
-        }
-        None
-    }
-
-    fn text(&self) -> String {
-        [&self.options, &self.kind, &self.content, &self.comment]
-            .into_iter()
-            .filter(|p| !p.is_empty())
-            .map(String::as_str)
-            .collect::<Vec<_>>()
-            .join(" ")
-    }
 }
 
 /// Parses a public key line and applies the task's `key_options` and `comment`. Fails if the result would not be read back as the same key.

@@ -6,6 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use host::files::Content;
 use host::files::edit::lines::{field, one};
+use host::ledger::{Part, PartKind};
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use sha1::{Digest, Sha1};
@@ -70,6 +71,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !exists && !args.create {
         return Err(Failure::new(format!("Destination {shown} does not exist")).into());
     }
+    host.declare_part(&path, &lines.whole(), &Part::new(PartKind::Password, &args.name, "password of", &args.name))?;
     let msg = match (&args.password, &there) {
         (None, None) => return Err(Failure::new("password is required when adding a new user").into()),
         (None, Some(_)) => format!("{} already present", args.name),

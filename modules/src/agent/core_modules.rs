@@ -37,7 +37,7 @@ pub(super) fn find(name: &str) -> Option<&'static Module> {
 /// Returns true if the core agent can do what a request asks for. It downloads nothing, so an argument with an address is beyond it.
 pub(super) fn suffice(request: &Request) -> bool {
     let has_address = request.args.values().filter_map(|value| value.reveal().as_str()).any(|text| text.contains("://"));
-    request.undo.is_none() && find(&request.module).is_some() && !has_address
+    request.undo.is_none() && !host::ledger::needs_full_agent(request) && find(&request.module).is_some() && !has_address
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Disturbs what a task manages, as a careless hand would: for `engine test`, which looks whether that is found and mended.
 
-use crate::agent::{Find, undo};
+use crate::agent::Find;
 use host::Host;
 use host::files::{Content, Desired, Entry, FileKind};
 use protocol::ledger::{Resource, Task};
@@ -30,7 +30,25 @@ pub(crate) fn disturb(find: Find, task: &Task, host: &mut Host) -> Result<(), Mo
         let made = task.resources.iter().filter(|resource| resource.made && !resource.absent);
         return made.rev().try_for_each(|resource| touch(resource, WHOLE.contains(&module), host));
     }
-    undo::say_opposite(find, task, host)
+    remove(find, task, host)
+}
+
+/// Runs a task again with the argument that removes what it has created, if its module has one.
+fn remove(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
+    let args = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned());
+    let has_created = task.resources.iter().any(|resource| resource.made && !resource.absent);
+    let Some((module, mut args)) = find(&task.module).zip(args).filter(|_| has_created) else { return Ok(()) };
+    let (argument, value) = match module.name {
+        // The line may have replaced another one.
+        "lineinfile" if ["regexp", "search_string", "regex"].iter().any(|name| args.contains_key(*name)) => return Ok(()),
+        "apt_repository" | "authorized_key" | "blockinfile" | "cron" | "deb822_repository" | "docker_container" | "firewall"
+        | "htpasswd" | "iptables" | "known_hosts" | "lineinfile" | "systemd_unit" | "yum_repository" => ("state", "absent"),
+        "firewalld" => ("state", "disabled"),
+        "ufw" => ("delete", "true"),
+        _ => return Ok(()),
+    };
+    args.insert(argument.into(), value.into());
+    (module.converge)(&args, host).map(drop)
 }
 
 /// Stops a service that the task has running, and keeps it from starting with the system where that is declared.

@@ -134,9 +134,7 @@ pub(super) fn run_all(
                 }
             }
             ToAgent::Close { run, well } => {
-                let (seen, undone) = (log.declared(&run), std::mem::take(&mut log.undone));
-                log.seen.clear();
-                let closed = ledger_file::close(run, seen, &undone);
+                let closed = log.ledger.close(&mut host, &|host, name, args| work::run(find, host, name, args), &mut log.steps, run);
                 log.steps.close(well);
                 rollback::clean_up();
                 // Who asks does not wait for the end of this process.
@@ -162,7 +160,10 @@ pub(super) fn run_all(
                 continue;
             }
             ToAgent::FindUndeclared(run) if run == Run::default() => Event::say(FromAgent::Undeclared(ledger_file::names(user))),
-            ToAgent::FindUndeclared(run) => Event::say(FromAgent::Undeclared(ledger_file::undeclared(user, &run, log.declared(&run)))),
+            ToAgent::FindUndeclared(run) => {
+                let seen = log.ledger.as_version1(&mut log.steps, &run);
+                Event::say(FromAgent::Undeclared(ledger_file::undeclared(user, &run, seen)))
+            }
             ToAgent::RenameProject { project, to } => Event::say(FromAgent::ProjectRenamed(ledger_file::rename(&project, to.as_deref()))),
             ToAgent::Lock(claim) => {
                 let claimed = claimed(&claim);

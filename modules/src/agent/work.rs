@@ -1,22 +1,20 @@
 //! What a request comes to on this host: done, planned, undone, or taken as an earlier run left it.
 
 use super::Find;
-use crate::agent::undo;
 use crate::agent::{disturb, panics};
 use crate::commands::command;
 use crate::module::{Effects, Foresight, Module};
 use crate::registry;
 use host::Host;
 use host::files::sync_new_files;
+use host::ledger::{self, RunLog, TaskSecrets, TrackedTask};
 use host::overlay::makers::{HostObject, PossibleEffects};
 use host::processes::background;
 use host::processes::background::Job;
 use host::state::journal::{Beginning, Finished, StepTraces, Steps};
 use host::state::{ledger_file, leftovers, store};
 use protocol::change::{Action, Change, Named};
-use protocol::ledger::{Resource, Run, Seen, Undone};
-use protocol::messages::RetainedResource;
-use protocol::messages::{Earlier, Request, Response, Status, Undo};
+use protocol::messages::{Earlier, Request, Response, Status};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::review::Review;
 use protocol::value::{GAP, Map, Value};
@@ -27,24 +25,14 @@ use std::time::Duration;
 /// What this run has done so far, for the ledger and for a run that resumes it.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Log {
-    pub(super) seen: Vec<Seen>,
-    pub(super) undone: Vec<Undone>,
+    pub(super) ledger: RunLog,
     pub(super) steps: Steps,
     /// The step that is about to be taken.
     #[serde(skip)]
     beginning: Option<Beginning>,
-}
-
-impl Log {
-    /// What the tasks of a run declare here, with those that earlier agents have done.
-    pub(super) fn declared(&mut self, run: &Run) -> Vec<Seen> {
-        let mut seen = self.steps.seen_before(run);
-        // Of a run that goes on, this agent has met some of it again.
-        let is_same = |one: &Seen, other: &Seen| (&one.record, &one.module, &one.args) == (&other.record, &other.module, &other.args);
-        seen.retain(|earlier| !self.seen.iter().any(|now| is_same(earlier, now)));
-        seen.extend(self.seen.iter().cloned());
-        seen
-    }
+    /// The secrets in the arguments of the current request.
+    #[serde(skip)]
+    secrets: TaskSecrets,
 }
 
 /// Plans a task, and applies a live request only if it touches one of the resources in `request.only`. Otherwise no changes are reported,
@@ -76,7 +64,12 @@ pub(super) fn answer(find: Find, host: &mut Host, mut request: Request, limit: O
         leftovers::watch();
     }
     host.restrict(request.id, Review::take_from(&mut request));
-    let mut response = run_or_resume(find, host, request, limit, log);
+    log.secrets = TaskSecrets::take_from(&mut request);
+    let mut response = if ledger::is_query(&request) {
+        log.ledger.answer(host, &|host, name, args| run(find, host, name, args), &mut log.steps, &request)
+    } else {
+        run_or_resume(find, host, request, limit, log)
+    };
     host.restrict(response.id, None);
     response.warnings.extend(store::take_notices());
     response
@@ -99,8 +92,7 @@ fn run_or_resume(find: Find, host: &mut Host, request: Request, limit: Option<Du
     let earlier = finished.as_ref().and_then(|finished| finished.response.earlier);
     match finished {
         Some(finished) if still_holds(find, host, &request, &finished) => {
-            let again = |seen: Seen| Seen { changed: false, record: request.record.clone().unwrap_or(seen.record.clone()), ..seen };
-            log.seen.extend(finished.seen.map(again));
+            log.steps.declaration(&step).into_iter().for_each(|declaration| log.ledger.push(declaration.repeated()));
             return Response { id, ..finished.response };
         }
         None if step.asks => return Response { id, ..Response::default() },
@@ -152,7 +144,8 @@ fn perform(find: Find, host: &mut Host, request: Request, limit: Option<Duration
     };
     let (module, live) = (request.module.clone(), request.live);
     let plan = live.then(|| host.set_plan_aside());
-    let planned = Request { live: false, aside: false, record: None, owes: Vec::new(), ..request.clone() };
+    let planned =
+        Request { live: false, aside: false, record: request.record.clone().filter(|_| !live), owes: Vec::new(), ..request.clone() };
     let (response, left) = act(find, host, planned, limit, log);
     plan.into_iter().for_each(|plan| host.go_on_with_plan(plan));
     let changes = response.changes.clone();
@@ -182,6 +175,7 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
     if request.module == background::STARTER {
         return (begin_job(find, host, request), StepTraces::default());
     }
+    let tracked = TrackedTask::of(&request, log.secrets.clone());
     let Request {
         id,
         module,
@@ -191,7 +185,6 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
         aside,
         environment,
         owes,
-        record,
         remembered,
         undo,
         secret,
@@ -209,8 +202,8 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
     } = request;
     let planned = aside.then(|| host.set_plan_aside());
     let mut response = Response { id, ..Response::default() };
-    let record = record.map(|record| (record, environment.clone()));
     host.begin(live, environment);
+    tracked.into_iter().for_each(|task| host.track(task));
     host.owes = owes;
     access.into_iter().for_each(|run| host.keep_who_gets_in(run));
     host.secret = secret;
@@ -224,7 +217,7 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
     // What is looked at once more below has to be here as a whole.
     if !live && !aside && !looks && !remembered && gaps.is_none() && undo.is_none() && only.is_none() && guard.is_none() {
         host.may_tell_early(id);
-        host.is_uncounted = record.is_none();
+        host.is_uncounted = true;
     }
     if remembered {
         host.remember();
@@ -236,11 +229,7 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
         host.limit(limit);
     }
     let result = match undo {
-        Some(undo) if undo.disturbs => disturb::disturb(find, &undo.task, host).map(|()| Outcome::new()),
-        Some(undo) => take_back(find, host, *undo, live.then_some(&mut log.undone)).map(|kept| {
-            response.kept = kept;
-            Outcome::new()
-        }),
+        Some(undo) => disturb::disturb(find, &undo.task, host).map(|()| Outcome::new()),
         None => host.run_checked(&module, |host| run(find, host, &module, &args)),
     };
     // A drift check or a check-mode task only compares, which any user may do.
@@ -262,20 +251,13 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
     }
     response.access = host.take_access();
     response.warnings = host.take_warnings();
-    let mut left = (host.take_declared(), None);
+    let left = (host.take_declared(), None);
+    let is_read_only = find(&module).is_some_and(|module| module.foresight == Foresight::Reads);
+    let declaration = host.take_tracked().and_then(|task| task.finish(&args, is_read_only, result.is_err()));
+    log.steps.declare_next(declaration.clone().filter(|_| live));
+    declaration.into_iter().for_each(|declaration| log.ledger.push(declaration));
     match result {
         Ok(outcome) => {
-            if let Some((record, environment)) = record {
-                let (args, changed) = (Some(Value::from(args).to_json()), !response.changes.is_empty());
-                // A plan leaves no traces, and may have hundreds of thousands of them.
-                let mut resources = if live { left.0.clone() } else { std::mem::take(&mut left.0) };
-                if changed && undo::adds_a_part(find, &module) {
-                    resources.iter_mut().for_each(Resource::gets_a_part);
-                }
-                let seen = Seen { record, module, args, environment, changed, resources };
-                left.1 = live.then(|| seen.clone());
-                log.seen.push(seen);
-            }
             response.status = if outcome.skipped { Status::Skipped } else { Status::Done };
             response.returns = outcome.returns;
             if gaps.is_some() {
@@ -416,20 +398,6 @@ pub(super) fn may_run(find: Find, host: &mut Host, request: Request, what: &str)
         Ok(_) => host.overlay().may_become(after, &changes, what),
         Err(_) => host.overlay().add_maker(what, PossibleEffects::Anything),
     }
-}
-
-/// Undoes a task and returns the resources left in place. Adds it to `undone`, if given, for the ledger.
-fn take_back(find: Find, host: &mut Host, undo: Undo, undone: Option<&mut Vec<Undone>>) -> Result<Vec<RetainedResource>, ModuleError> {
-    let mut kept = Vec::new();
-    host.run_checked(&undo.task.module, |host| {
-        kept = guarded(&undo.task.module, || undo::undo(find, &undo, host))?;
-        Ok(Outcome::new())
-    })?;
-    if let Some(undone) = undone {
-        let left = kept.iter().filter(|kept| !kept.given_up).map(|kept| kept.resource.clone()).collect();
-        undone.push(Undone { task: undo.task, left });
-    }
-    Ok(kept)
 }
 
 /// Runs a module once, with the task's variables in effect for path arguments; a panic becomes a failure.

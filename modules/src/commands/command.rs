@@ -274,6 +274,7 @@ pub(crate) fn run(
     returns.insert(Value::str("start"), clock(start).into());
     returns.insert(Value::str("end"), clock(end).into());
     returns.insert(Value::str("delta"), delta(end.duration_since(start).unwrap_or_default()).into());
+    host.redact_output(&mut returns);
     if output.success() {
         returns.insert(Value::str("msg"), "".into());
         return Ok(Outcome { returns, ..Outcome::default() });

@@ -92,6 +92,7 @@ fn fragments(args: &Args, host: &mut Host) -> Result<Vec<(String, Content)>, Mod
         let path = args.src.join(&name);
         let name = name.to_string_lossy().into_owned();
         if host.files().stat_followed(&path)?.is_some_and(|stat| stat.kind == FileKind::File) {
+            host.inherit_secrecy(&path);
             found.push((name, Content::of(host.files().read(&path)?.unwrap_or_default())));
         }
     }

@@ -266,6 +266,7 @@ fn copy_one_file(
     let src = args.src.clone().or_else(|| name.map(str::to_string));
     let mut outcome = Outcome::new().with("dest", dest.display().to_string()).with("src", src);
     if !args.force && host.files().stat(&dest)?.is_some() {
+        host.declare_path(&dest)?;
         return host.describe(&dest, outcome.with("msg", "file already exists"));
     }
     if let Some(stat) = host.files().stat_followed(&dest)?
@@ -325,6 +326,7 @@ fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, M
         return Err(ModuleError::failed(format!("Cannot copy invalid source '{src}': not a file")));
     }
     if stat.kind == FileKind::File {
+        host.inherit_secrecy(&path);
         let bytes = host.files().bulk(&path)?.unwrap_or_default();
         let mode = host.files().plain_mode(&path, &stat)?;
         return copy_one_file(args, host, Content::of(bytes), name.as_deref(), Some(Mode::Bits(mode)));

@@ -271,7 +271,7 @@ fn directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     host.files().converge(&path, &made)?;
     if args.recurse {
-        beneath(host, &path, &attributes, args.follow, &mut BTreeSet::new())?;
+        host.untracked(|host| beneath(host, &path, &attributes, args.follow, &mut BTreeSet::new()))?;
         let all = [args.owner.clone(), args.group.clone(), args.mode.as_ref().map(Mode::shown)];
         let all: Vec<String> = all.into_iter().flatten().collect();
         if !all.is_empty() {

@@ -7,6 +7,7 @@ use flate2::write::ZlibEncoder;
 use host::Host;
 use host::files::FileKind;
 use protocol::outcome::{Failure, ModuleError, Outcome};
+use protocol::value::Value;
 use std::io::Write;
 use std::path::PathBuf;
 
@@ -48,15 +49,17 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         Some(_) => {}
     }
+    let is_secret = host.holds_secret(&args.src);
+    let marked = |content: String| if is_secret { Value::from(content).into_secret() } else { Value::from(content) };
     if !args.armor {
         let content = String::from_utf8(host.files().read(&args.src)?.unwrap_or_default());
         let hint = "leave out `armor: false`, and read `content` by `b64decode`";
         let content = content.map_err(|_| Failure::new(format!("{shown} is not text in UTF-8")).hint(hint))?;
-        return Ok(Outcome::new().with("source", shown).with("encoding", "utf-8").with("content", content));
+        return Ok(Outcome::new().with("source", shown).with("encoding", "utf-8").with("content", marked(content)));
     }
     let outcome = Outcome::new().with("source", shown).with("encoding", "base64");
     let Some(most) = args.most else {
-        return Ok(outcome.with("content", STANDARD.encode(host.files().read(&args.src)?.unwrap_or_default())));
+        return Ok(outcome.with("content", marked(STANDARD.encode(host.files().read(&args.src)?.unwrap_or_default()))));
     };
     let part = host.files().part(&args.src, args.from, most)?;
     let outcome = match args.packs.then(|| packed(&part)).flatten() {

@@ -9,6 +9,7 @@ use host::files::edit::lines::Lines;
 use host::files::encoding;
 use host::files::{Content, Desired, Entry};
 use host::formats::digest;
+use host::ledger::Part;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::PathBuf;
@@ -113,8 +114,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if given.is_empty() {
         remove_host(&mut lines, &name, |_| true)?;
     }
-    for line in given {
+    for line in &given {
         converge_key(args, &name, line, &mut lines)?;
+    }
+    for entry in given.iter().filter_map(|line| Known::parse(line)).filter(|_| args.state == State::Present) {
+        // The file may have the key with other host names, or had another key of this type.
+        let is_slot = |line: &&str| {
+            Known::parse(line).is_some_and(|there| there.is_of(&name) && (there.marker, there.kind) == (entry.marker, entry.kind))
+        };
+        let before = before.as_deref().unwrap_or_default();
+        let replaced = before.lines().find(is_slot).filter(|_| entry.marker.is_none());
+        if let Some(line) = lines.texts().filter(is_slot).find(|line| line.contains(entry.key)) {
+            host.declare_part(&args.path, before, &Part::lines(line).replacing(replaced))?;
+        }
     }
     let after = lines.whole();
     if before.as_deref().unwrap_or_default() != after {

@@ -1,6 +1,7 @@
 //! Packages that waiting tasks ask for, so that a package manager can be asked for all of them at once.
 
 use host::Host;
+use host::ledger::TaskSecrets;
 use host::packages::{Manager, Waiting};
 use host::state::journal::Steps;
 use protocol::messages::{Request, ToAgent};
@@ -58,6 +59,7 @@ fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
     }
     let names: Vec<String> = names.iter().map(|name| name.trim().to_string()).filter(|name| !name.is_empty()).collect();
     how.shift_remove(REVIEW_ARGUMENT);
+    how.shift_remove(TaskSecrets::ARGUMENT);
     let state = how.shift_remove(&Value::str("state")).map(|state| state.to_string());
     let installs = state.is_none_or(|state| matches!(&*state, "present" | "installed"));
     how.retain(|name, value| !HARMLESS.contains(&name.as_str().unwrap_or_default()) && *value != Value::Null);

@@ -8,6 +8,7 @@ use host::files::edit::crontabs::Crontab;
 use host::files::edit::lines;
 use host::files::edit::lines::Lines;
 use host::files::encoding;
+use host::ledger::{Part, PartKind};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::{Path, PathBuf};
 
@@ -100,6 +101,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let after = edited(&before, args)?;
     if let Some(file) = args.cron_file.as_ref().filter(|_| args.state == State::Present) {
         entry::tell_unreadable(file, &after, host);
+    }
+    if args.state == State::Present {
+        let part =
+            if args.env { Part::setting(None, &args.name) } else { Part::new(PartKind::CronJob, &args.name, "cron job", &args.name) };
+        host.declare_cron_part(&of, &before, &part)?;
     }
     let kept = host.converge_crontab(&of, &after, args.backup)?;
     let names = |prefix: fn(&str) -> Option<&str>| after.lines().filter_map(prefix).map(encoding::legible).collect::<Vec<_>>();

@@ -4,6 +4,7 @@ use crate::{arguments, choices, module};
 use host::files::edit::lines::{Lines, one};
 use host::files::edit::whole_file::normal;
 use host::files::{Content, Desired, Entry};
+use host::ledger::{Part, PartKind};
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::{Path, PathBuf};
@@ -61,6 +62,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let before = host.files().read(&file)?;
     let there = Lines::of(before.as_deref().unwrap_or_default());
     let after = edit(there.clone(), &args.name, wanted.as_deref())?;
+    if wanted.is_some() {
+        host.declare_part(&file, &there.whole(), &Part::new(PartKind::KernelParameter, &dotted(&args.name), "setting", &args.name))?;
+    }
     let mut written = false;
     if after != there || (before.is_none() && wanted.is_some()) {
         let desired = Desired { entry: Some(Entry::File(Content::of(after.bytes()))), follow: true, ..Desired::default() };

@@ -48,6 +48,11 @@ impl Redaction {
         Some(Redaction { texts })
     }
 
+    /// Returns the secret texts, longest first.
+    pub fn texts(&self) -> impl Iterator<Item = &str> {
+        self.texts.iter().map(String::as_str)
+    }
+
     /// Returns true if there is nothing to cover.
     pub fn is_empty(&self) -> bool {
         self.texts.is_empty()

@@ -51,7 +51,9 @@ pub(crate) async fn raw(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) ->
     let _slot = ctx.run.forks.acquire().await;
     let done = ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &line).await;
     let output = done.inspect_err(|error| ctx.run.check_lost(&target.connection.host, error))?;
-    ctx.run.note_raw(&target.connection, target.user.as_ref(), &line);
+    if ctx.access(scope, &target.connection)?.is_some() {
+        ctx.run.note_raw(&target.connection, target.user.as_ref(), &line);
+    }
     returns.insert("rc".into(), output.code.into());
     returns.insert("stdout".into(), protocol::byte_text::lossless(&output.stdout).into());
     returns.insert("stderr".into(), output.errors().into());

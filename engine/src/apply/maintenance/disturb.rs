@@ -1,5 +1,6 @@
 //! Changes on purpose what a project manages on hosts, so that `engine test` can check that an apply repairs it.
 
+use super::ledgers::UserLedger;
 use crate::apply::outcome::action_result::performed;
 use crate::apply::run::Run;
 use crate::event::Status;
@@ -21,12 +22,11 @@ pub struct Disturbed {
 impl Run {
     /// Changes, stops or removes what a project manages on hosts, as far as its own tasks can repair it.
     pub async fn disturb(&self, hosts: &[String]) -> Vec<Disturbed> {
-        let ledgers = self.ledgers_with_users(hosts).await;
+        let ledgers = self.read_ledgers(hosts).await;
         let mut all = Vec::new();
         for (host, kept) in ledgers {
             let mut disturbed = Disturbed { host: host.clone(), changes: Vec::new(), troubles: Vec::new() };
-            let Ok((connection, _)) = self.way(&host) else { continue };
-            for (kept, user) in kept.into_iter().flatten() {
+            for UserLedger { content: kept, login: (connection, user), .. } in kept.into_iter().flat_map(|ledgers| ledgers.users) {
                 let is_own = |task: &&modules::ledger::Task| {
                     task.host == host && task.dropped.is_none() && self.settings.project.as_ref() == Some(&task.project)
                 };

@@ -1,252 +1,235 @@
-//! `--prune`: removes what a project no longer declares on a host. The ledger of the host lists it, and it is undone task by task, the
-//! newest first.
+//! `--prune`: removes the resources that a project created on a host and no longer declares, then runs the handlers that their tasks
+//! notified. The host's ledger decides what may be removed, and in which order.
 
-use super::drift::number;
+mod handlers;
+mod search;
+
+use super::recorded_task_name;
 use crate::apply::outcome::action_result::performed;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
+use crate::apply::run::redaction::Redactor;
 use crate::apply::run::settings::Prune;
 use crate::apply::task::statistics;
-use crate::error::{Kind, Result};
+use crate::error::Result;
 use crate::event::{Changed, Event, Status, TaskName, TaskResult};
-use crate::transport::{Become, Connection};
-use crate::vars::lock;
-use indexmap::IndexMap;
-use modules::ledger::{Resource, Task};
-use modules::prune::RetainedResource;
-use modules::value::{Map, Value};
-use modules::wire::{Request, Undeclared, Undo};
+use handlers::Notifications;
+use indexmap::{IndexMap, IndexSet};
+use modules::change::Change;
+use modules::fast::HashMap;
+use modules::host::ledger::{KeptResource, Orphan, Query, TaskSummary};
+use modules::ledger::Name;
+use modules::wire::Response;
+use search::LedgerOrphans;
+use std::collections::HashSet;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-/// More resources than this are only removed with `--prune-max`, and so is more than a third of them if there are more than a few.
-const MOST: usize = 10;
-const SHARE: usize = 3;
-const FEW: usize = 3;
+/// Without `--prune-max`, a host loses at most `MAX_REMOVALS` resources, and beyond `ALWAYS_ALLOWED` at most a third of them.
+const MAX_REMOVALS: usize = 10;
+const ALWAYS_ALLOWED: usize = 3;
+/// How many resources a warning names, unless `-v` is given.
+const MAX_NAMED: usize = 10;
 
-/// The undeclared tasks in the ledger of one user of a host, and the connection to it.
-struct UndeclaredTasks {
-    host: String,
-    connection: Connection,
-    user: Option<Become>,
-    said: Undeclared,
+/// The pruning of one host.
+struct HostPrune<'a> {
+    run: &'a Run,
+    options: &'a Prune,
+    host: &'a str,
+    notifications: &'a Notifications,
+    warnings: &'a GroupedWarnings,
+    /// The resources that stay, by reason.
+    kept: IndexMap<String, Vec<String>>,
+}
+
+/// The removals of one task, which may take several requests and are reported together.
+struct TaskRemovals {
+    name: Arc<TaskName>,
+    requests_left: usize,
+    changes: Vec<Change>,
+    elapsed: Duration,
 }
 
 impl Run {
-    /// Undoes, or plans to undo, what this project no longer declares on the hosts of the inventory. Does nothing for a host on which not
-    /// everything was done that is declared.
+    /// Removes, or plans to remove, what this project no longer declares on the hosts of the inventory. Does nothing on a host where the
+    /// run was incomplete.
     pub async fn prune(&self) {
-        let Some(prune) = &self.settings.prune else { return };
-        let notes = GroupedWarnings::default();
+        let Some(options) = &self.settings.prune else { return };
+        let warnings = GroupedWarnings::default();
         let hosts: Vec<String> = crate::vars::read(&self.fleet.inventory).hosts.keys().cloned().collect();
-        let all = futures::future::join_all(hosts.iter().map(|host| self.undeclared(host, &notes))).await;
-        let found: Vec<UndeclaredTasks> = all.into_iter().flatten().filter(|found| !found.said.tasks.is_empty()).collect();
+        let found = futures::future::join_all(hosts.iter().map(|host| self.find_orphans(host, &warnings))).await;
+        let found = hosts.iter().zip(found).filter(|(_, ledgers)| ledgers.iter().any(|ledger| !ledger.orphans.is_empty()));
+        let found: Vec<(&String, Vec<LedgerOrphans>)> = found.collect();
         if !found.is_empty() {
-            let hosts: indexmap::IndexSet<String> = found.iter().map(|found| found.host.clone()).collect();
-            self.observer.observe(&Event::PruneStarted { hosts: hosts.into_iter().collect() });
+            self.observer.observe(&Event::PruneStarted { hosts: found.iter().map(|(host, _)| (*host).clone()).collect() });
         }
-        futures::future::join_all(found.iter().map(|found| self.prune_of(found, prune, &notes))).await;
-        notes.tell(self);
+        let notifications = Notifications::of(self);
+        let prune = async |(host, ledgers): &(&String, Vec<LedgerOrphans>)| {
+            let mut prune =
+                HostPrune { run: self, options, host, notifications: &notifications, warnings: &warnings, kept: IndexMap::new() };
+            prune.remove_all(ledgers).await;
+            prune.warn_of_kept();
+        };
+        futures::future::join_all(found.iter().map(prune)).await;
+        warnings.tell(self);
+        notifications.run_handlers(self).await;
     }
+}
 
-    /// Returns the tasks in a host's ledgers, per user, that are no longer declared. Returns none, with a warning, if the run was
-    /// incomplete there or the query fails, which also fails the host.
-    async fn undeclared(&self, host: &str, notes: &GroupedWarnings) -> Vec<UndeclaredTasks> {
-        let Some(run) = self.ledger_run_of(host) else { return Vec::new() };
-        let own = run.hosts.first();
-        if self.stopped() || own.is_some_and(|own| !own.complete) {
-            let unknown = !self.live && self.progress.counts_of(host).is_some_and(|(counts, _)| counts.undecided > 0);
-            notes.add(
-                host,
-                match unknown {
-                    true => "some tasks are known only after apply: what is no longer declared can be told only then".into(),
-                    false => "nothing that is no longer declared is removed: not all that is declared was done".into(),
-                },
-            );
-            return Vec::new();
+impl HostPrune<'_> {
+    async fn remove_all(&mut self, ledgers: &[LedgerOrphans]) {
+        if !self.is_within_limit(ledgers) {
+            return;
         }
-        let found = self.ask_undeclared(host, &run, notes).await;
-        found.unwrap_or_else(|error| {
-            match error.kind {
-                Kind::Failed => {
-                    self.progress.leave(host, HostExit::Failed);
-                    self.progress.count(host, |counts| counts.failed += 1);
-                }
-                _ => {
-                    self.progress.leave(host, HostExit::Unreachable);
-                    self.progress.count(host, |counts| counts.unreachable += 1);
-                }
-            }
-            notes.add(host, format!("what is no longer declared is not known: {}", error.summary));
-            Vec::new()
-        })
-    }
-
-    /// Asks the host, as each user that may keep a ledger there, which recorded tasks `run` no longer declares.
-    async fn ask_undeclared(&self, host: &str, run: &modules::ledger::Run, notes: &GroupedWarnings) -> Result<Vec<UndeclaredTasks>> {
-        let (connection, user) = self.way(host)?;
-        let mut ways = self.remotes.ways(host);
-        // The user who logs in and the user to become may keep ledgers too, whoever the plays became.
-        let connection = ways.first().map_or(connection, |(connection, _)| connection.clone());
-        ways.extend([None, user].into_iter().map(|user| (connection.clone(), user)));
-        let mut all: Vec<UndeclaredTasks> = Vec::new();
-        for (connection, user) in ways {
-            let _slot = self.forks.acquire().await;
-            let said = self.remotes.undeclared(&connection, user.as_ref(), run).await?;
-            if !all.iter().any(|found| found.said.user == said.user) {
-                all.push(UndeclaredTasks { host: host.to_owned(), connection, user, said });
-            }
-        }
-        let why = "another repository that is cloned to a folder of this name may declare it: name this project with `--project`";
-        let doubtful = all.iter().flat_map(|found| &found.said.doubtful).cloned();
-        let doubtful: Vec<RetainedResource> =
-            doubtful.map(|resource| RetainedResource { resource, why: why.into(), given_up: false }).collect();
-        told(&doubtful).into_iter().for_each(|text| notes.add(host, text));
-        all.sort_by(|one, other| one.said.user.cmp(&other.said.user));
-        if all.iter().all(|found| found.said.roots) {
-            notes.add(host, "what was applied as root was not read: add `-K` if becoming root takes a password".into());
-        }
-        Ok(all)
-    }
-
-    /// Undoes the undeclared tasks of one ledger, newest first, except those that a condition or tag merely skipped. Fails the host instead
-    /// if more resources would go than `--prune-max` or the default limit allows.
-    async fn prune_of(&self, found: &UndeclaredTasks, prune: &Prune, notes: &GroupedWarnings) {
-        let UndeclaredTasks { host, said, .. } = found;
-        let is_made = |resource: &&Resource| resource.made && !resource.absent;
-        let mut declared = self.progress.declared(host);
-        for task in lock(&self.compiler.left_out).iter() {
-            let name = task.name.as_ref().map_or_else(|| task.action.module.clone(), |name| name.raw().to_string());
-            let place = format!("{}:{}", task.place.source.path().display(), task.place.line);
-            declared.pass(task, &name, &place);
-        }
-        let (held, tasks): (Vec<&Task>, Vec<&Task>) = said.tasks.iter().partition(|task| declared.may_hold(&task.name, &task.place));
-        for resource in held.into_iter().flat_map(|task| &task.resources).filter(is_made) {
-            let why = "the task is still there, under a condition or a tag that keeps it from running".to_string();
-            told(&[RetainedResource { resource: resource.clone(), why, given_up: false }])
-                .into_iter()
-                .for_each(|text| notes.add(host, text));
-        }
-        let goes: Vec<&Resource> = tasks.iter().flat_map(|task| &task.resources).filter(is_made).collect();
-        let few = goes.len() <= MOST && (goes.len() <= FEW || goes.len() * SHARE <= said.managed);
-        if prune.reviewed.is_none() && !prune.most.map_or(few, |most| goes.len() <= most) {
-            let name = task_name("remove what is no longer declared", "prune", host, "");
-            let names: Vec<String> = goes.iter().map(|resource| format!("{} {}", resource.kind, resource.name)).collect();
-            let summary = format!("{} of {} resources are no longer declared:\n{}", goes.len(), said.managed, names.join("\n"));
-            let hint = format!("they go only with `--prune-max {}`; is it the right inventory and playbook?", goes.len());
-            self.progress.leave(host, HostExit::Failed);
-            return self.report_undone(name, host, TaskResult { hint: Some(hint), ..TaskResult::plain(Status::Failed, Some(summary)) });
-        }
-        let files: Vec<String> = goes.iter().filter(|resource| resource.kind == "file").map(|resource| resource.name.clone()).collect();
-        for task in tasks.into_iter().rev() {
-            let planned = |resource: &Resource| {
-                let key = (host.clone(), resource.kind.clone(), resource.name.clone());
-                prune.reviewed.as_ref().is_none_or(|reviewed| reviewed.contains(&key))
-            };
-            if !task.resources.iter().any(planned) {
-                continue;
-            }
-            let undo =
-                Undo { task: task.clone(), files: files.clone(), packages: prune.packages, others: said.others.clone(), disturbs: false };
-            if !self.undo(found, undo, notes).await {
+        for ledger in ledgers {
+            if !self.remove_from(ledger).await {
                 return;
             }
         }
     }
 
-    /// Undoes one task. Returns false if the host cannot go on.
-    async fn undo(&self, found: &UndeclaredTasks, undo: Undo, notes: &GroupedWarnings) -> bool {
-        let UndeclaredTasks { host, connection, user, .. } = found;
-        let task = &undo.task;
-        let name = task_name(&task.name, &task.module, &task.place, &task.identity);
-        // The agents of an account have to end before it can be removed. They are found by this argument.
-        let own = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned()).unwrap_or_default();
-        let args: Map = own.into_iter().chain([("state".into(), "absent".into())]).collect();
-        let (module, environment) = (task.module.clone(), task.environment.clone());
-        let mut request = Request {
-            id: self.request_id(),
-            module,
-            args,
-            live: self.live,
-            environment,
-            undo: Some(Box::new(undo.clone())),
-            ..Request::default()
-        };
-        let _slot = self.forks.acquire().await;
-        let began = Instant::now();
-        let response = match self.reviewer(&name, host) {
-            Some(reviewer) => {
-                reviewer.restrict(&mut request, None);
-                reviewer.supervise(request.id, self.remotes.run(connection, user.as_ref(), request), || async { true }).await
+    /// Fails the host if it would lose so much that the inventory or playbook may be the wrong one.
+    fn is_within_limit(&self, ledgers: &[LedgerOrphans]) -> bool {
+        let counts =
+            |orphan: &&Orphan| orphan.retention.is_none() && !orphan.is_companion && (self.options.packages || !orphan.is_package());
+        let removals: Vec<&str> = ledgers.iter().flat_map(|ledger| &ledger.orphans).filter(counts).map(|orphan| &*orphan.label).collect();
+        let (count, managed) = (removals.len(), ledgers.iter().map(|ledger| ledger.managed).sum::<usize>());
+        let is_small = count <= MAX_REMOVALS && (count <= ALWAYS_ALLOWED || count * 3 <= managed);
+        if self.options.reviewed.is_some() || self.options.most.map_or(is_small, |most| count <= most) {
+            return true;
+        }
+        let summary = format!("{count} of {managed} resources are no longer declared:\n{}", removals.join("\n"));
+        let hint = format!("check the inventory and the playbook; to remove them, add `--prune-max {count}`");
+        self.run.progress.leave(self.host, HostExit::Failed);
+        let name = recorded_task_name("remove what is no longer declared", "prune", self.host, "", false);
+        self.report(name, TaskResult { hint: Some(hint), ..TaskResult::plain(Status::Failed, Some(summary)) });
+        false
+    }
+
+    /// Returns the orphans to send to the host. A saved plan removes only what it lists.
+    fn selected(&mut self, ledger: &LedgerOrphans) -> Vec<Orphan> {
+        let reviewed = self.options.reviewed.as_ref().map(|all| all.iter().filter(|(host, ..)| host == self.host).map(|(.., name)| name));
+        let reviewed: Option<HashSet<&String>> = reviewed.map(Iterator::collect);
+        let mut selected = Vec::new();
+        for orphan in &ledger.orphans {
+            match &orphan.retention {
+                Some(retention) if !retention.is_final => self.keep(&ledger.redactor, orphan, &retention.reason),
+                None if reviewed.as_ref().is_some_and(|names| !names.contains(&ledger.redactor.text(&orphan.change_name))) => {}
+                _ => selected.push(orphan.clone()),
             }
-            None => self.remotes.run(connection, user.as_ref(), request).await,
-        };
-        let response = match response {
-            Ok(response) => response,
-            Err(error) => {
-                self.progress.leave(host, HostExit::Unreachable);
-                self.report_undone(name, host, TaskResult::plain(Status::Unreachable, Some(error.summary.clone())));
-                return false;
+        }
+        selected
+    }
+
+    /// Removes the orphans of one ledger. Returns false if the host cannot continue.
+    async fn remove_from(&mut self, ledger: &LedgerOrphans) -> bool {
+        let orphans = self.selected(ledger);
+        // A request that removes a user ends that user's agents first, so it must not be shared.
+        let batches: Vec<&[Orphan]> = orphans.chunk_by(|a, b| a.task == b.task && a.user().is_none() && b.user().is_none()).collect();
+        let mut tasks: HashMap<&TaskSummary, TaskRemovals> = HashMap::default();
+        for task in batches.iter().map(|batch| &batch[0].task) {
+            let name = || recorded_task_name(&task.name, &task.module, &task.place, &task.identity, false);
+            let new = || TaskRemovals { name: name(), requests_left: 0, changes: Vec::new(), elapsed: Duration::ZERO };
+            tasks.entry(task).or_insert_with(new).requests_left += 1;
+        }
+        let mut can_continue = true;
+        for batch in batches {
+            let Some(task) = tasks.get_mut(&batch[0].task).filter(|_| can_continue && !self.run.stopped()) else { break };
+            let began = Instant::now();
+            let mut result = match self.send(ledger, &task.name, batch).await {
+                Ok(response) => self.result_of(ledger, batch, response),
+                Err(error) => TaskResult::plain(Status::Unreachable, Some(error.summary.clone())),
+            };
+            task.changes.append(&mut result.changes);
+            (task.requests_left, task.elapsed) = (task.requests_left - 1, task.elapsed + began.elapsed());
+            can_continue = !matches!(result.status, Status::Failed | Status::Unreachable);
+            if !can_continue && !self.run.has_deviated(self.host) {
+                self.run.progress.leave(self.host, if result.status == Status::Failed { HostExit::Failed } else { HostExit::Unreachable });
             }
-        };
-        told(&response.kept).into_iter().for_each(|text| notes.add(host, text));
+            if task.requests_left == 0 || result.status != Status::Ok {
+                self.report_task(task, result);
+            }
+        }
+        for task in tasks.values_mut() {
+            self.report_task(task, TaskResult::plain(Status::Ok, None));
+        }
+        can_continue
+    }
+
+    async fn send(&self, ledger: &LedgerOrphans, name: &TaskName, orphans: &[Orphan]) -> Result<Response> {
+        let (run, (connection, user)) = (self.run, &ledger.login);
+        let owner = Name { project: run.settings.project.clone().unwrap_or_default(), host: self.host.to_owned() };
+        let query = Query::Remove { owner, orphans: orphans.to_vec(), removes_packages: self.options.packages };
+        let mut request = query.request(run.request_id(), run.live);
+        request.module.clone_from(&name.module);
+        request.owes = self.notifications.pending(run, self.host, orphans);
+        request.access = run.access(connection);
+        if let Some(account) = orphans.iter().find_map(|orphan| orphan.user().filter(|_| orphan.retention.is_none())) {
+            // These arguments identify the agents that have to end first.
+            request.module = "user".into();
+            request.args.extend([("name".into(), account.into()), ("state".into(), "absent".into())]);
+        }
+        let _slot = run.forks.acquire().await;
+        let Some(mut reviewer) = run.reviewer(name, self.host) else { return run.remotes.run(connection, user.as_ref(), request).await };
+        reviewer.redactors.push(ledger.redactor.clone());
+        reviewer.restrict(&mut request, None);
+        reviewer.supervise(request.id, run.remotes.run(connection, user.as_ref(), request), || async { true }).await
+    }
+
+    fn result_of(&mut self, ledger: &LedgerOrphans, orphans: &[Orphan], mut response: Response) -> TaskResult {
+        // The response of a failed request reports the failure instead.
+        let kept: Vec<KeptResource> = Query::answer(&response).unwrap_or_default();
+        kept.iter().for_each(|kept| self.keep(&ledger.redactor, &orphans[kept.index], &kept.reason));
+        if response.access {
+            self.run.access_changes.note(&ledger.login.0, ledger.login.1.as_ref());
+        }
+        if !response.changes.is_empty() {
+            let kept: HashSet<usize> = kept.iter().map(|kept| kept.index).collect();
+            let removed = orphans.iter().enumerate().filter(|(index, _)| !kept.contains(index));
+            removed.for_each(|(_, orphan)| self.notifications.notify(self.run, self.host, orphan, self.warnings));
+        }
+        response.returns.clear();
+        for redactor in [&ledger.redactor].into_iter().chain(&self.run.host_secrets.of(self.host)) {
+            redactor.cover(&mut response);
+        }
+        std::mem::take(&mut response.warnings).into_iter().for_each(|warning| self.warnings.add(self.host, warning));
         let done = performed(response, None);
-        let changed = if done.changes.is_empty() { done.changed } else { Changed::Yes };
-        let done = TaskResult {
-            changes: done.changes,
-            changed,
-            hint: done.hint,
-            elapsed: began.elapsed(),
-            ..TaskResult::plain(done.status, done.message)
-        };
-        let failed = done.status == Status::Failed;
-        if failed && !self.has_deviated(host) {
-            self.progress.leave(host, HostExit::Failed);
+        TaskResult { changes: done.changes, changed: done.changed, hint: done.hint, ..TaskResult::plain(done.status, done.message) }
+    }
+
+    fn keep(&mut self, redactor: &Redactor, orphan: &Orphan, reason: &str) {
+        if !reason.is_empty() {
+            self.kept.entry(redactor.text(reason)).or_default().push(orphan.label.clone());
         }
-        if failed || done.status == Status::Unknown || !done.changes.is_empty() {
-            self.report_undone(name, host, done);
+    }
+
+    fn report_task(&self, task: &mut TaskRemovals, result: TaskResult) {
+        let changes = std::mem::take(&mut task.changes);
+        if !changes.is_empty() || result.status != Status::Ok {
+            let changed = if changes.is_empty() { result.changed } else { Changed::Yes };
+            self.report(task.name.clone(), TaskResult { changes, changed, elapsed: task.elapsed, ..result });
         }
-        !failed
     }
 
-    /// Counts the result of a pruning step and emits its events, with the seals of its changes if the run makes any.
-    fn report_undone(&self, name: Arc<TaskName>, host: &str, mut done: TaskResult) {
-        done.seals = self.settings.sealer.as_ref().map(|sealer| sealer.seals(&done.changes, false)).unwrap_or_default();
-        statistics::count(self, host, &name.module, &done);
-        self.observer.observe(&Event::TaskStarted { task: name.clone(), host: host.to_owned() });
-        self.observer.observe(&Event::TaskDone { task: name, host: host.to_owned(), result: Arc::new(done) });
+    /// Counts a result and emits its events, with the fingerprints of its changes if the run makes any.
+    fn report(&self, name: Arc<TaskName>, mut result: TaskResult) {
+        result.seals = self.run.settings.sealer.as_ref().map(|sealer| sealer.seals(&result.changes, false)).unwrap_or_default();
+        statistics::count(self.run, self.host, &name.module, &result);
+        super::report_result(self.run, name, self.host, result);
     }
-}
 
-/// Returns one warning per reason for the undeclared resources that are not removed.
-fn told(kept: &[RetainedResource]) -> Vec<String> {
-    let mut by_reason: IndexMap<&str, Vec<String>> = IndexMap::new();
-    for RetainedResource { resource, why, .. } in kept {
-        by_reason.entry(why).or_default().push(format!("{} {}", resource.kind, resource.name));
+    fn warn_of_kept(&self) {
+        let limit = if self.run.fleet.options.verbosity > 0 { usize::MAX } else { MAX_NAMED };
+        for (reason, labels) in &self.kept {
+            let labels: IndexSet<&str> = labels.iter().map(String::as_str).collect();
+            let named = labels.iter().copied().take(limit).collect::<Vec<_>>().join(", ");
+            let warning = match labels.len() {
+                1 => format!("{named} is no longer declared and stays: {reason}"),
+                count if count <= limit => format!("{named} are no longer declared and stay: {reason}"),
+                count => format!("{named} and {} more (listed with `-v`) are no longer declared and stay: {reason}", count - limit),
+            };
+            self.warnings.add(self.host, warning);
+        }
     }
-    let told = |(why, names): (&str, Vec<String>)| match names.as_slice() {
-        [one] => format!("{one} is no longer declared and stays: {why}"),
-        [first, more @ ..] => format!("{first} and {} more are no longer declared and stay: {why}", more.len()),
-        [] => String::new(),
-    };
-    by_reason.into_iter().map(told).collect()
-}
-
-/// Builds the name under which events show a pruning step.
-fn task_name(name: &str, module: &str, place: &str, identity: &str) -> Arc<TaskName> {
-    let id = number(&(name, module, place, identity));
-    let (path, place) = (format!("undeclared/{module} {identity}").into(), place.into());
-    Arc::new(TaskName {
-        id,
-        name: name.into(),
-        module: module.into(),
-        place,
-        path,
-        at: None,
-        handler: false,
-        checks: false,
-        register: None,
-        task: None,
-    })
 }

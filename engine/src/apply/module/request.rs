@@ -18,6 +18,7 @@ use crate::vars::prediction::mark_dependent;
 use crate::yaml::Data;
 use modules::args::FromValue;
 use modules::change::{Action, Change};
+use modules::host::ledger::{self, TaskSecrets};
 use modules::host::processes::background::STARTER;
 use modules::module::{Effects, Module};
 use modules::value::{Map, Value};
@@ -79,11 +80,19 @@ pub(crate) async fn send_as(
     if HOME_OF_USER.contains(&module) {
         environment.retain(|(name, _)| name != "HOME");
     }
-    // To tell what is no longer declared, even a plan has to record what is.
-    let tells = ctx.run.settings.prune.is_some() || ctx.run.settings.whole;
-    let recorded = if ctx.run.live { live } else { tells && ctx.flag("check_mode").is_ok_and(|checks| !checks) };
+    // To find orphans and conflicts with other projects, even a plan has to record what is declared.
+    let recorded = if ctx.run.live { live } else { !ctx.run.settings.forgetful && ctx.flag("check_mode").is_ok_and(|checks| !checks) };
     let record = if recorded { journal::record(ctx, module, &args, scope.hidden || !hidden.is_empty()) } else { None };
     let covered = Arc::new(Redactor::of_task(&args, &hidden, ctx.run.templates.vault()));
+    let used_secrets = Redactor::of_strings(&crate::vars::lock(&scope.secrets), ctx.run.templates.vault());
+    if !scope.hidden {
+        ctx.run.host_secrets.keep_values(ctx.host, &used_secrets);
+    }
+    let may_declare = !ctx.name.handler && !modules::registry::only_reads(module) && !ledger::declares_nothing(module);
+    let is_recorded = record.is_some() && module != STARTER;
+    if may_declare && is_recorded {
+        ctx.run.ledger_use.note_task(ctx.host, &ctx.name.name, target);
+    }
     let secret = scope.hidden || has_secret_gaps || args.values().any(Value::has_secret);
     let guard = revert_after::wanted(ctx, scope)?;
     let looks = !live && ctx.task.changed_when.as_ref().is_some_and(|node| matches!(node.data(), Data::Bool(false)));
@@ -108,13 +117,16 @@ pub(crate) async fn send_as(
         unseen: ctx.task.register.is_none() && !ctx.task.reads_own_results && !ctx.run.observer.is_curious(),
         only,
         // A task with `revert_after` is guarded by that.
-        access: if (live || !ctx.run.live) && guard.is_none() { ctx.run.access(&target.connection) } else { None },
+        access: if (live || !ctx.run.live) && guard.is_none() { ctx.access(scope, &target.connection)? } else { None },
         guard,
         step: step.step(),
         gaps,
         covered: covered_text,
         ..Request::default()
     });
+    if request.record.as_ref().is_some_and(|record| record.secret) {
+        TaskSecrets::attach(&mut request, covered.texts().chain(used_secrets.texts()), scope.hidden);
+    }
     let throttle = throttle(ctx, scope)?;
     let _turn = match &throttle {
         Some(semaphore) => semaphore.acquire().await.ok(),
@@ -142,6 +154,14 @@ pub(crate) async fn send_as(
         }
         // It was sent too early, and will be sent again.
         _ => {}
+    }
+    // The host records nothing for a task that fails, runs in check mode or in the background, even if the run goes on.
+    let has_failed = match &sent {
+        Ok(response) => matches!(response.status, Status::Failed(_) | Status::Unknown(_)),
+        Err(error) => error.kind != Kind::Unknown,
+    };
+    if may_declare && (has_failed || !is_recorded) {
+        ctx.note_unevaluated();
     }
     let mut response = sent?;
     if !ctx.run.live && !live {

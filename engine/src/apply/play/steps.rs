@@ -44,6 +44,7 @@ pub(crate) async fn visit(run: Arc<Run>, batch: Arc<Batch>, vertex: Vertex, way:
         Vertex::Once { step, hosts } => {
             run.queues.drain(&hosts).await;
             let active: Vec<Arc<str>> = hosts.iter().filter(|h| takes_part(&run, &step, h)).cloned().collect();
+            hosts.iter().filter(|host| active.first() != Some(host)).for_each(|host| run.note_unreached(host, &step));
             if let Some(first) = active.first().cloned() {
                 let slot = run.queues.push(&first, None, true);
                 batch.step(&run, &step, &first, &active, &slot).await;
@@ -144,6 +145,8 @@ impl Batch {
     ) {
         if matches!(run.progress.gone(host), Some(HostExit::Failed | HostExit::Unreachable | HostExit::Stale)) {
             leave_undone(run, step, std::slice::from_ref(host));
+        } else if !runs && !run.progress.has_run(host, step.context.role.as_ref()) {
+            run.note_unreached(host, step);
         }
         if !run.live && !runs && unknown::rescues(step) && run.progress.rescues_failed_change(host, &step.context.sections) {
             unknown::imagine(run, self, step, host, slot, snapshot).await;

@@ -1,12 +1,16 @@
 //! Checks that `engine` can still log in to hosts, before a run ends that may have changed that: firewalls, sshd, keys or accounts. It
 //! takes a new connection, because an existing one survives such changes.
 
+mod other_accounts;
+
 use super::Run;
 use super::progress::HostExit;
+use super::records::queries::Login;
 use crate::error::{Diagnostic, Kind};
 use crate::transport::{Become, Connection};
 use crate::vars::lock;
 use modules::host::RollbackState;
+use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
@@ -20,8 +24,8 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// Prints the ports that sshd listens on.
 const PORTS: &str = "PATH=$PATH:/usr/sbin:/sbin; sshd -T 2>/dev/null | sed -n 's/^port //p'";
 
-/// A connection, and the user that the change was made as.
-type Login = (Connection, Option<Become>);
+/// The variable that turns the guard off for a host.
+pub(crate) const ALLOW_LOCKOUT: &str = "engine_allow_lockout";
 
 /// What became of a login that was tried while the run went on, if a host has put back what the run had changed.
 type EarlyCheck = JoinHandle<Option<Diagnostic>>;
@@ -31,6 +35,8 @@ type EarlyCheck = JoinHandle<Option<Diagnostic>>;
 pub(crate) struct AccessChanges {
     unchecked: Mutex<Vec<Login>>,
     early: Mutex<Vec<EarlyCheck>>,
+    /// The hosts on which a task had `ALLOW_LOCKOUT`.
+    allowed: Mutex<HashSet<String>>,
     /// The lockouts that checks have found. It is locked during a check, because a signal can start a second one.
     lockouts: tokio::sync::Mutex<Vec<Diagnostic>>,
 }
@@ -42,6 +48,10 @@ impl AccessChanges {
         if !all.iter().any(|(known, by)| known == connection && by.as_ref() == user) {
             all.push((connection.clone(), user.cloned()));
         }
+    }
+
+    pub(crate) fn allow_lockout(&self, host: &str) {
+        lock(&self.allowed).insert(host.to_owned());
     }
 
     /// Removes and returns all unchecked logins, grouped by host.
@@ -156,6 +166,10 @@ impl Run {
     /// Checks that a host still accepts new logins. If not, tries opening its firewall for SSH, then sshd's other ports, then rolls the
     /// changes back. Returns an error if it was locked out, or `None`, perhaps with a warning.
     async fn check_logins(&self, host: &str, ways: &[Login], may_open_port: bool) -> Option<Diagnostic> {
+        if lock(&self.access_changes.allowed).contains(host) {
+            let restored = self.keep_changes(ways).await;
+            return (!restored.is_empty()).then(|| self.shut(host, &restored, None));
+        }
         let why = match self.enter(ways, None).await {
             Ok(kept) if kept.is_empty() => return None,
             // The host itself has noticed that it was cut off, and has undone the changes.
@@ -179,15 +193,28 @@ impl Run {
             self.warn(warning.hint("add a task that opens it before the firewall is turned on"));
             return None;
         }
+        // sshd listens on these ports, but does not let this user in, or the user cannot become root.
+        let mut refusing_ports: Vec<Option<u16>> = is_refusal(&why).then_some(None).into_iter().collect();
         for port in self.other_ssh_ports(ways).await {
-            if let Ok(kept) = self.enter(ways, Some(port)).await {
-                if !kept.is_empty() {
-                    return Some(self.shut(host, &kept, None));
+            match self.enter(ways, Some(port)).await {
+                Ok(kept) if !kept.is_empty() => return Some(self.shut(host, &kept, None)),
+                Ok(_) => {
+                    let warning = Diagnostic::input(format!("{host} lets nobody in where this run came in, but does at port {port}"));
+                    self.warn(warning.hint(format!("set `ansible_port: {port}` for it")));
+                    return None;
                 }
-                let warning = Diagnostic::input(format!("{host} lets nobody in where this run came in, but does at port {port}"));
-                self.warn(warning.hint(format!("set `ansible_port: {port}` for it")));
-                return None;
+                Err(why) => refusing_ports.extend(is_refusal(&why).then_some(Some(port))),
             }
+        }
+        if let Some((user, port)) = self.other_account(ways, &refusing_ports).await {
+            let restored = self.keep_changes(ways).await;
+            if !restored.is_empty() {
+                return Some(self.shut(host, &restored, None));
+            }
+            let warning = Diagnostic::input(format!("{host} no longer accepts the login that this run used, but `{user}` can log in"));
+            let port = port.map(|port| format!(" and `ansible_port: {port}`")).unwrap_or_default();
+            self.warn(warning.hint(format!("set `ansible_user: {user}`{port} for later runs")));
+            return None;
         }
         let name = self.access_name();
         let mut kept = Vec::new();
@@ -229,7 +256,7 @@ impl Run {
                 }
             }
             // If sshd refuses a login once, it will again, and it blocks clients that try too often.
-            let is_final = refused.as_ref().is_none_or(|why| why.notes.iter().any(|line| line.contains("Permission denied")));
+            let is_final = refused.as_ref().is_none_or(|why| is_denied(why));
             if is_final || began.elapsed() >= PATIENCE {
                 return Err(refused.unwrap_or_else(|| Box::new(Diagnostic::new(Kind::Unreachable, "no way is known"))));
             }
@@ -248,6 +275,18 @@ impl Run {
             }
         }
         Ok(kept)
+    }
+
+    /// Cancels the pending rollback over the existing connections. Returns what the host has rolled back already.
+    async fn keep_changes(&self, ways: &[Login]) -> Vec<String> {
+        let mut restored = Vec::new();
+        for way in ways.iter().filter(|way| self.remotes.ways(&way.0.host).iter().any(|(connection, _)| *connection == way.0)) {
+            match self.log_in_over(&way.0, std::slice::from_ref(way)).await {
+                Ok(resources) => restored.extend(resources),
+                Err(error) => tracing::debug!(host = way.0.host, error = error.summary, "the rollback was not cancelled"),
+            }
+        }
+        restored
     }
 
     /// Opens the firewall for SSH. Returns which port of which firewall was opened.
@@ -289,6 +328,19 @@ impl Run {
         let error = Diagnostic::new(Kind::Failed, format!("{host} let nobody in any more after this run's changes, {did}"));
         let error = kept.iter().fold(error, |error, what| error.note(format!("as before: {what}")));
         let error = still.iter().fold(error, |error, why| error.note(format!("a new connection: {why}")));
-        error.hint("do the changes let ssh in, from here, as the user who logs in?")
+        error.hint("do the changes let ssh in, from here, as the user who logs in?").hint(format!(
+            "if the lockout is intended, set `{ALLOW_LOCKOUT}: true` for the host or the play, or pass `-e {ALLOW_LOCKOUT}=true`"
+        ))
     }
+}
+
+/// Returns true if ssh reported that the server denied the login.
+fn is_denied(error: &Diagnostic) -> bool {
+    error.notes.iter().any(|line| line.contains("Permission denied"))
+}
+
+/// Returns true if sshd responded, so that another account may get in. An account without a shell, or an expired one, ends the session.
+fn is_refusal(error: &Diagnostic) -> bool {
+    let is_network_error = |line: &String| ["timed out", "Connection refused", "No route"].iter().any(|words| line.contains(words));
+    is_denied(error) || !error.notes.iter().any(is_network_error)
 }

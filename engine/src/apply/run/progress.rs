@@ -1,5 +1,6 @@
 //! The state of each host in a run: failures, blocks, notified handlers, counts.
 
+pub use super::records::skipped::DeclaredTasks;
 use crate::event::{Counts, TaskName, UnfinishedHost};
 use crate::graph::{Part, Section};
 use crate::playbook::Task;
@@ -33,49 +34,6 @@ struct BlockState {
     has_changes: bool,
     rescue_failed: bool,
     always_failed: bool,
-}
-
-/// The tasks of a project that a run has seen for a host without running them. They count as declared.
-#[derive(Debug, Clone, Default)]
-pub struct DeclaredTasks {
-    /// The names and places of skipped tasks: their condition or their tags keep them from running now.
-    passed: BTreeSet<String>,
-    /// True if one of them is an include, which would have brought more tasks.
-    passed_more: bool,
-    /// Files with at least one task that has run.
-    files: BTreeSet<String>,
-}
-
-impl DeclaredTasks {
-    /// Adds a skipped task. A task without a name is known by its module within its file.
-    pub fn pass(&mut self, task: &Task, name: &str, place: &str) {
-        let name = if task.name.is_some() { name.to_string() } else { name_in_file(name, place) };
-        self.passed.extend([name, place.to_string()]);
-        self.passed_more |= crate::playbook::short_name(&task.action.module).starts_with("include");
-    }
-
-    /// Returns true if a recorded task that has not run may still be declared: it was skipped, or a skipped include may hold its file.
-    pub fn may_hold(&self, name: &str, place: &str) -> bool {
-        let own = name.rsplit(" : ").next().unwrap_or(name);
-        let elsewhere = || !self.files.contains(file_of(place));
-        let passed = |key: &str| self.passed.contains(key);
-        passed(name)
-            || passed(own)
-            || passed(place)
-            || passed(&name_in_file(name, place))
-            || passed(&name_in_file(own, place))
-            || self.passed_more && elsewhere()
-    }
-}
-
-/// Returns the file of a `file:line` location.
-fn file_of(place: &str) -> &str {
-    place.rsplit_once(':').map_or(place, |(file, _)| file)
-}
-
-/// Returns the key `NAME in FILE` by which a task without a name is known.
-fn name_in_file(name: &str, place: &str) -> String {
-    format!("{name} in {}", file_of(place))
 }
 
 #[derive(Debug, Default)]
@@ -383,9 +341,7 @@ impl Progress {
     pub fn begin(&self, host: &str, task: &Arc<TaskName>) {
         self.with(host, |h| {
             h.current = Some(task.clone());
-            if !h.declared.files.contains(file_of(&task.place)) {
-                h.declared.files.insert(file_of(&task.place).to_string());
-            }
+            h.declared.visit(&task.place);
         });
     }
 
@@ -419,6 +375,11 @@ impl Progress {
     /// Notes a skipped task.
     pub fn pass(&self, host: &str, task: &Task, name: &str, place: &str) {
         self.with(host, |h| h.declared.pass(task, name, place));
+    }
+
+    /// Notes an item that a loop has skipped, while it ran others.
+    pub(crate) fn pass_item(&self, host: &str, task: &Task, name: &TaskName, item: &str) {
+        self.with(host, |h| h.declared.pass_item(task, name, item));
     }
 
     /// The tasks that were seen but not run.

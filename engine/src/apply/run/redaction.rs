@@ -3,15 +3,16 @@
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::hidden_names;
 use crate::error::Result;
-use crate::vars::lock;
 use crate::vault::{COVER, Cover, Vault};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use modules::args::FromValue;
 use modules::change::Change;
-use modules::fast::HashMap;
 use modules::value::{Map, Value};
 use modules::wire::{Response, Status};
+use std::collections::HashSet;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 /// Arguments that make up a program. Its output may contain anything that was derived from them.
 const PROGRAM: [&str; 4] = ["_raw_params", "cmd", "argv", "stdin"];
@@ -78,6 +79,26 @@ impl Redactor {
         Redactor { secrets: Cover::of(values, vault), program: false }
     }
 
+    /// A redactor for those of the secrets that are strings. Secret lists and dictionaries mostly hold ordinary words too.
+    pub(crate) fn of_strings(secrets: &HashSet<Value>, vault: &Vault) -> Redactor {
+        Redactor::of(secrets.iter().filter(|secret| secret.as_str().is_some()), vault)
+    }
+
+    /// A redactor for the secret parts of names that a ledger has reported.
+    pub(crate) fn of_names<'a>(names: impl IntoIterator<Item = &'a String>) -> Redactor {
+        let names: Vec<Value> = names.into_iter().map(|name| Value::str(name).into_secret()).collect();
+        Redactor::of(&names, &Vault::default())
+    }
+
+    /// Returns this redactor with the longer secrets of another, or `None` if it has them already.
+    pub(super) fn extended(&self, other: &Redactor) -> Option<Redactor> {
+        self.secrets.with_long(&other.secrets).map(|secrets| Redactor { secrets, program: false })
+    }
+
+    pub(crate) fn texts(&self) -> impl Iterator<Item = &str> {
+        self.secrets.texts()
+    }
+
     /// A redactor for the secrets in the arguments of a task, and in `others`.
     pub(crate) fn of_task(args: &Map, others: &[Value], vault: &Vault) -> Redactor {
         let program = args.iter().any(|(name, value)| value.has_secret() && name.as_str().is_some_and(|n| PROGRAM.contains(&n)));
@@ -119,7 +140,7 @@ impl Redactor {
     }
 
     /// Returns the text with the secrets redacted.
-    fn text(&self, text: &str) -> String {
+    pub(crate) fn text(&self, text: &str) -> String {
         self.secrets.text(text)
     }
 
@@ -150,33 +171,20 @@ impl Redactor {
         *map = std::mem::take(map).into_iter().map(cover).collect();
     }
 
+    /// Returns true if a text is Base64, as `slurp` returns it, and decodes to something with a secret.
+    fn is_in_base64(&self, text: &str) -> bool {
+        // Shorter words are often valid Base64 by chance.
+        text.len() >= SHORTEST && STANDARD.decode(text.trim_end()).is_ok_and(|bytes| self.secrets.repeats(&String::from_utf8_lossy(&bytes)))
+    }
+
     /// Returns the value with every string that contains a secret marked as secret, at any depth.
     fn value(&self, value: &Value) -> Value {
         match value {
-            Value::Str(text) if self.secrets.repeats(text) => value.clone().into_secret(),
+            Value::Str(text) if self.secrets.repeats(text) || self.is_in_base64(text) => value.clone().into_secret(),
             Value::List(items) => Value::list(items.iter().map(|v| self.value(v))),
             Value::Map(map) => map.iter().map(|(k, v)| (self.value(k), self.value(v))).collect::<Map>().into(),
             other => other.clone(),
         }
-    }
-}
-
-/// Secrets of all tasks that changed a host. Later tasks may read them there, and have to hide them as well.
-#[derive(Debug, Default)]
-pub(crate) struct HostSecrets(Mutex<HashMap<String, Arc<Redactor>>>);
-
-impl HostSecrets {
-    /// Remembers the secrets of a task.
-    pub(crate) fn keep(&self, host: &str, given: &Redactor) {
-        let mut hosts = lock(&self.0);
-        let earlier = hosts.entry(host.to_owned()).or_default();
-        let more = earlier.secrets.with_long(&given.secrets);
-        more.into_iter().for_each(|secrets| *earlier = Arc::new(Redactor { secrets, program: false }));
-    }
-
-    /// The redactor for later tasks of the host.
-    pub(crate) fn of(&self, host: &str) -> Option<Arc<Redactor>> {
-        lock(&self.0).get(host).cloned()
     }
 }
 

@@ -101,6 +101,8 @@ pub struct MoreSettings {
     pub formerly: Vec<String>,
     /// What tells this clone from others, if only the name of its folder identifies the project.
     pub clone: Option<String>,
+    /// The first playbook, whose repository's commit is recorded.
+    pub(crate) playbook: Option<PathBuf>,
     /// The saved plan that is applied.
     pub plan: Option<ReviewedPlan>,
     /// The command by which another controller would take up the run, if one may.

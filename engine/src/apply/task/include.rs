@@ -85,6 +85,9 @@ fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
             unknown => return Ok(unknown),
         }
     }
+    if skipped.is_some() {
+        ctx.note_unevaluated();
+    }
     Ok(match (wanted.is_empty(), skipped) {
         (true, Some(condition)) => IncludeDecision::Skipped(condition),
         _ => IncludeDecision::Wanted(wanted),

@@ -227,6 +227,13 @@ impl TaskContext<'_> {
                 break;
             }
         }
+        let skipped = items.iter().zip(&outcomes).filter(|(_, outcome)| outcome.status == Status::Skipped).map(|(item, _)| item);
+        let skipped: Vec<&Value> = skipped.collect();
+        if outcomes.len() < items.len() && self.start().await || !items.is_empty() && skipped.len() == items.len() {
+            self.note_unevaluated();
+        } else {
+            skipped.into_iter().for_each(|item| self.note_skipped_item(item));
+        }
         Ok(combine_items(outcomes, forgiven))
     }
 

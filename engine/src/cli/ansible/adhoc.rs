@@ -202,7 +202,7 @@ impl AdHoc {
         let config = Config::read();
         let module = self.module(&config);
         let mut session = self.at.session("Ansible Ad-Hoc", self.playbook_dir.as_deref(), self.task(&module, &self.args(&config)), true)?;
-        session.familiar();
+        session.familiar(false);
         if self.flush_cache {
             session.flush_cache();
         }

@@ -99,7 +99,9 @@ impl Options {
     fn run(&self) -> Result<u8, Vec<Diagnostic>> {
         let hosts = InventoryOptions { lenient: true, ..self.hosts.clone() };
         let mut session = Session::open(&hosts, &self.playbook, &self.connection, self.diff)?;
-        session.familiar();
+        let config = Config::read();
+        let keeps_ledger = self.changes() && config.flag("ENGINE_KEEP_LEDGER", "engine", "keep_ledger") == Some(true);
+        session.familiar(keeps_ledger);
         if self.step {
             session.confirm_steps();
         }
@@ -109,7 +111,6 @@ impl Options {
         if self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check {
             session.ask_nobody();
         }
-        let config = Config::read();
         let layout = result_layout(&config)?;
         let lists = self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check;
         let events = if lists { None } else { callbacks::events(&config, &self.about(&config)) };
@@ -134,8 +135,13 @@ impl Options {
                 session.playbooks.iter().filter_map(|path| Some(run.flatten(path, &[], 0).ok()?.into_iter().zip(run.listings(path).ok()?)));
             used.flatten().map(|(used, listing)| (listing.name, pattern(&used.play.hosts))).collect()
         });
+        run.claim_hosts();
         let done = runtime()?.block_on(async {
             let done = run.playbooks(&session.playbooks).await;
+            if keeps_ledger {
+                run.recognise().await;
+                run.write_down(done.is_ok() && run.ended_well()).await;
+            }
             run.remotes.close().await;
             done
         });

@@ -1,6 +1,6 @@
 //! `engine drift`: where hosts are not as they were told to be.
 
-use crate::apply::{UnknownDrift, UnknownDriftReason};
+use crate::apply::{DriftGaps, PENDING_HANDLER, Unchecked, UnknownDrift, UnknownDriftReason};
 use crate::cli::exit::Done;
 use crate::cli::plan::code;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
@@ -8,23 +8,28 @@ use crate::cli::setup::session::{Session, runtime};
 use crate::error::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_PENDING};
 use crate::event::Observers;
 use crate::plan::{Plan, Recorder};
+use crate::report::legible::line;
 use crate::report::live::Live;
 use crate::report::output::{print, print_json, tell};
 use crate::report::paint::Paint;
 use crate::report::plan::text;
+use indexmap::{IndexMap, IndexSet};
 use modules::change::Named;
+use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+/// How many unchecked tasks are named for each reason, unless `-v` is given.
+const MAX_NAMED_TASKS: usize = 5;
+
 /// Detect changes made to hosts since the last apply.
 ///
-/// No playbook is needed: each host keeps a record of the resources that `engine apply` declared on it. This command plans those
-/// declarations again and shows each difference as the change that would correct it, from the current state to the declared state, along
-/// with the run that last set the resource.
+/// No playbook is needed: each host records the state in which `engine apply` left its resources. This command shows each difference as the
+/// change that would correct it, along with the run that last set the resource. It also lists handlers that were notified and have not run.
 ///
-/// Arguments of tasks that contain secrets or large files are not recorded. To check those tasks, run `engine plan` with their playbook.
+/// Tasks that cannot be checked without their playbook are listed. To check them, run `engine plan`.
 ///
-/// Exits with code 2 if any resource has drifted.
+/// Exits with code 2 if any resource has drifted or a handler is pending.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Drift {
     /// Host pattern, such as `web` or `web:&production`
@@ -56,6 +61,14 @@ enum Format {
     Json,
 }
 
+#[derive(serde::Serialize)]
+struct Json<'a> {
+    #[serde(flatten)]
+    plan: Plan,
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    unchecked: &'a [Unchecked],
+}
+
 impl Drift {
     pub(in crate::cli) fn run(&self) -> Done {
         let ignored = self.ignored()?;
@@ -63,22 +76,23 @@ impl Drift {
         let hosts = session.some_selected(&self.pattern)?;
         let (recorder, live) = (Arc::new(Recorder::default()), Arc::new(Live::new(session.verbosity, true)));
         let run = session.run(false, Arc::new(Observers(vec![recorder.clone(), live.clone()])))?;
-        let (unseen, unanswered) = runtime()?.block_on(async {
-            let told = run.drift(&hosts, self.project.as_deref(), &ignored).await;
+        let gaps = runtime()?.block_on(async {
+            let gaps = run.check_drift(&hosts, self.project.as_deref(), &ignored).await;
             run.remotes.close().await;
-            told
+            gaps
         });
-        let plan = recorder.plan();
+        let (plan, unanswered) = (recorder.plan(), &gaps.unknown_hosts);
         match self.format {
             Format::Text => {
-                let found = without_unread(&plan, &unanswered);
+                let found = without_partly_checked(&plan, &gaps);
                 let (changes, bare) = (text::found(&found, Paint::stdout()), text::found(&found, Paint { colour: false }));
                 let shows_lines = bare.lines().any(|line| line.trim_start().starts_with('-'));
-                print(&format!("{changes}{}{}\n", told(&unanswered), summary(&plan, unseen, &unanswered, shows_lines)));
+                let unchecked = unchecked_tasks(&gaps.unchecked, session.verbosity > 0);
+                print(&format!("{changes}{}{}\n{unchecked}", self.unknown_hosts(unanswered), summary(&plan, &gaps, shows_lines)));
             }
             Format::Json => {
-                print_json(&only_drift(&plan));
-                tell(&told(&unanswered));
+                print_json(&Json { plan: only_drift(&plan), unchecked: &gaps.unchecked });
+                tell(&self.unknown_hosts(unanswered));
             }
         }
         tell(&live.failures());
@@ -87,6 +101,15 @@ impl Drift {
             EXIT_DONE if unanswered.iter().any(|one| one.why == UnknownDriftReason::Unread) => EXIT_FAILED,
             code => code,
         })
+    }
+
+    /// Returns a paragraph that names the hosts to which nothing was applied, or an empty string. Warnings report other reasons.
+    fn unknown_hosts(&self, unknown: &[UnknownDrift]) -> String {
+        let hosts = unknown.iter().filter(|one| one.why == UnknownDriftReason::NothingApplied);
+        let hosts: Vec<&str> = hosts.map(|one| one.host.as_str()).collect();
+        let reason =
+            self.project.as_ref().map_or("nothing was applied there".into(), |name| format!("the project {name} was never applied there"));
+        if hosts.is_empty() { String::new() } else { format!("nothing is known of {}: {}\n\n", text::names(&hosts), line(&reason)) }
     }
 
     /// Returns the rules of `--ignore`, and those read from `--ignore-file`.
@@ -112,69 +135,74 @@ fn only_drift(plan: &Plan) -> Plan {
     plan
 }
 
-/// The plan without hosts of which a part was not read and the rest is as declared: "no changes" would say too much.
-fn without_unread(plan: &Plan, unanswered: &[UnknownDrift]) -> Plan {
+/// Returns the plan without the hosts that show no drift but were only partly checked, for which "no changes" would claim too much.
+fn without_partly_checked(plan: &Plan, gaps: &DriftGaps) -> Plan {
     let mut plan = plan.clone();
-    let is_unread = |host: &str| unanswered.iter().any(|one| one.host == host && one.why == UnknownDriftReason::Unread);
-    let silent: Vec<String> = plan
-        .hosts()
-        .into_iter()
-        .filter(|host| is_unread(host) && plan.of_host(host).all(|(_, row)| !row.says_anything()))
-        .map(str::to_owned)
-        .collect();
-    plan.plays.iter_mut().for_each(|play| play.hosts.retain(|host| !silent.contains(host)));
+    let unread = gaps.unknown_hosts.iter().filter(|one| one.why == UnknownDriftReason::Unread).map(|one| one.host.as_str());
+    let mut hosts: HashSet<&str> = unread.chain(gaps.unchecked.iter().map(|one| one.host.as_str())).collect();
+    hosts.retain(|host| plan.of_host(host).all(|(_, row)| !row.says_anything()));
+    plan.plays.iter_mut().for_each(|play| play.hosts.retain(|host| !hosts.contains(host.as_str())));
     plan
 }
 
-/// Returns a paragraph that names the hosts to which nothing was ever applied, or an empty text. Other reasons for unknown drift are
-/// reported elsewhere.
-fn told(unanswered: &[UnknownDrift]) -> String {
-    let mut out = String::new();
-    // What was applied as root and not read is told by a warning, with what helps.
-    let untouched = unanswered.iter().filter(|one| one.why == UnknownDriftReason::NothingApplied);
-    let hosts: Vec<&str> = untouched.map(|one| one.host.as_str()).collect();
-    if !hosts.is_empty() {
-        out += &format!("nothing is known of {}: nothing was applied there\n", text::names(&hosts));
+/// Counts the drifted resources, the pending handlers, and the hosts whose drift is unknown.
+fn summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
+    let unknown = &gaps.unknown_hosts;
+    let changes = |host| plan.of_host(host).flat_map(|(_, row)| &row.changes);
+    let is_known = |host: &&str| plan.of_host(host).any(|(_, row)| !row.changes.is_empty()) || !unknown.iter().any(|one| one.host == *host);
+    let hosts: Vec<&str> = plan.hosts().into_iter().filter(is_known).collect();
+    let resources_of =
+        |host| changes(host).filter(|change| change.kind != PENDING_HANDLER).map(|c| (&c.kind, &c.name)).collect::<HashSet<_>>().len();
+    let resources: usize = hosts.iter().map(|host| resources_of(host)).sum();
+    let handlers = hosts.iter().flat_map(|host| changes(host)).filter(|change| change.kind == PENDING_HANDLER).count();
+    let drifted_hosts = hosts.iter().filter(|host| changes(host).next().is_some()).count();
+    let totals = plan.totals();
+    // Hosts whose ledger could not be read are counted separately.
+    let failed =
+        (totals.failed + totals.unreachable).saturating_sub(unknown.iter().filter(|one| one.why == UnknownDriftReason::Failed).count());
+    let found = [(resources, "resource"), (handlers, "pending handler")];
+    let found: Vec<String> = found.into_iter().filter(|(count, _)| *count > 0).map(|(count, noun)| counted(count, noun)).collect();
+    let host_count = counted(hosts.len(), "host");
+    let mut text = match (found.is_empty(), failed) {
+        (true, 0) if hosts.is_empty() && !unknown.is_empty() => String::new(),
+        (true, 0) if gaps.unchecked.is_empty() => format!("Drift: none on {host_count}."),
+        (true, 0) => format!("Drift: no differences in what was checked on {host_count}."),
+        (true, _) => format!("Drift: not known, {} could not be checked.", counted(failed, "task")),
+        (false, _) => format!("Drift: {} on {drifted_hosts} of {host_count}.", found.join(" and ")),
+    };
+    if !unknown.is_empty() {
+        let start = if text.is_empty() { "Drift: not" } else { " Not" };
+        text += &format!("{start} known of {}.", counted(unknown.len(), "host"));
     }
-    if out.is_empty() { out } else { out + "\n" }
+    if !found.is_empty() && failed > 0 {
+        text += &format!(" {} could not be checked.", counted(failed, "task"));
+    }
+    if !found.is_empty() {
+        let legend = if shows_lines { "`-` is the current state, `+` the recorded one. " } else { "" };
+        text += &format!("\n{legend}To see more, plan the playbook. To correct it, apply the playbook.");
+    }
+    text
 }
 
-/// How much of what was compared drifted, of how many hosts that is not known, and how many tasks could not be compared.
-fn summary(plan: &Plan, unseen: usize, unanswered: &[UnknownDrift], shows_lines: bool) -> String {
-    let is_known =
-        |host: &&str| plan.of_host(host).any(|(_, row)| !row.changes.is_empty()) || !unanswered.iter().any(|one| one.host == *host);
-    let hosts: Vec<&str> = plan.hosts().into_iter().filter(is_known).collect();
-    let drifted: Vec<usize> = hosts.iter().map(|host| plan.of_host(host).map(|(_, row)| row.changes.len()).sum()).collect();
-    let (resources, count) = (drifted.iter().sum::<usize>(), drifted.iter().filter(|n| **n > 0).count());
-    let totals = plan.totals();
-    // Hosts whose ledger could not be read are counted as such.
-    let unread = unanswered.iter().filter(|one| one.why == UnknownDriftReason::Failed).count();
-    let failed = (totals.failed + totals.unreachable).saturating_sub(unread);
-    let mut told = match (resources, failed) {
-        (0, 0) if hosts.is_empty() && !unanswered.is_empty() => String::new(),
-        (0, 0) => format!("Drift: none on {}.", counted(hosts.len(), "host")),
-        // Nothing can be said of what was not seen.
-        (0, _) => format!("Drift: not known, {} could not be looked at.", counted(failed, "task")),
-        (n, _) => format!("Drift: {} on {count} of {}.", counted(n, "resource"), counted(hosts.len(), "host")),
+/// Lists the tasks that were not checked, by reason. `lists_all` turns off the limit on names.
+fn unchecked_tasks(unchecked: &[Unchecked], lists_all: bool) -> String {
+    let mut by_reason: IndexMap<&str, IndexSet<&str>> = IndexMap::new();
+    unchecked.iter().for_each(|one| drop(by_reason.entry(&one.reason).or_default().insert(&one.task)));
+    let count = by_reason.values().map(IndexSet::len).sum();
+    if count == 0 {
+        return String::new();
+    }
+    let limit = if lists_all { usize::MAX } else { MAX_NAMED_TASKS };
+    let paragraph = |(reason, tasks): (&str, IndexSet<&str>)| {
+        let named: String = tasks.iter().take(limit).map(|task| format!("    {}\n", line(task))).collect();
+        let more = if tasks.len() > limit { format!("    and {} more (listed with `-v`)\n", tasks.len() - limit) } else { String::new() };
+        format!("  {}:\n{named}{more}", line(reason))
     };
-    if !unanswered.is_empty() {
-        let start = if told.is_empty() { "Drift: not" } else { " Not" };
-        told += &format!("{start} known of {}.", counted(unanswered.len(), "host"));
-    }
-    if resources > 0 && failed > 0 {
-        told += &format!(" {} could not be looked at.", counted(failed, "task"));
-    }
-    if resources > 0 {
-        let legend = if shows_lines { "`-` is how it is, `+` how it was declared. " } else { "" };
-        told += &format!("\n{legend}A plan of the playbook shows more, an apply puts it back.");
-    }
-    if unseen > 0 {
-        told += &format!(
-            "\nNot looked at: {}, of which secrets or large files are not written down. A plan of the playbook tells.",
-            counted(unseen, "task")
-        );
-    }
-    told
+    format!(
+        "Not checked: {}. To check them, plan the playbook.\n{}",
+        counted(count, "task"),
+        by_reason.into_iter().map(paragraph).collect::<String>()
+    )
 }
 
 /// Formats a count with its noun, in the plural unless it is 1.

@@ -1,24 +1,26 @@
 //! `engine history`: what was applied to hosts.
 
+use crate::apply::UserLedger;
 use crate::cli::exit::Done;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};
 use crate::cli::setup::session::{Session, runtime};
 use crate::error::{EXIT_DONE, EXIT_FAILED, EXIT_UNREACHABLE, Kind, render_all};
-use crate::remote::HostLedger;
 use crate::report::legible::line;
 use crate::report::live::Live;
 use crate::report::output::{print, print_json, tell};
 use crate::report::paint::Paint;
 use crate::report::plan::text;
 use indexmap::IndexMap;
+use modules::host::ledger::Commit;
 use modules::ledger::{HostRun, Run};
 use std::fmt::Write;
 use std::sync::Arc;
 
 /// Show past runs on each host, with their time and user.
 ///
-/// Each host records the last 100 runs that changed something or failed. The history shows each run's project, its numbers of changed and
-/// failed tasks, and whether it applied the whole project (no limit, no tags and no failures).
+/// For each project, a host records the last 100 runs that changed something, failed, or applied a new commit. The history shows each
+/// run's project, its numbers of changed and failed tasks, whether it applied the whole project (no limit, no tags and no failures), and
+/// its git commit.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct History {
     /// Host pattern, such as `web` or `web:&production`
@@ -39,14 +41,14 @@ impl History {
         let hosts = session.some_selected(&self.pattern)?;
         let run = session.run(false, Arc::new(Live::new(session.verbosity, true)))?;
         let ledgers = runtime()?.block_on(async {
-            let ledgers = run.ledgers(&hosts).await;
+            let ledgers = run.read_ledgers(&hosts).await;
             run.remotes.close().await;
             ledgers
         });
         let (mut known, mut errors) = (Vec::new(), Vec::new());
         for (host, kept) in ledgers {
             match kept {
-                Ok(kept) => known.push((host, kept)),
+                Ok(kept) => known.push((host, kept.users)),
                 Err(error) => errors.push(*error),
             }
         }
@@ -66,8 +68,8 @@ impl History {
 
 /// The runs that were for a host, in order: what is managed as other hosts' delegate is not its own. One run may have been there as
 /// several users.
-fn runs<'a>(host: &str, kept: &'a [HostLedger]) -> Vec<(&'a Run, &'a HostRun)> {
-    let all = kept.iter().flat_map(|kept| &kept.ledger.runs);
+fn runs<'a>(host: &str, kept: &'a [UserLedger]) -> Vec<(&'a Run, &'a HostRun)> {
+    let all = kept.iter().flat_map(|kept| &kept.content.ledger.runs);
     let mut runs: Vec<_> = all.filter_map(|run| Some((run, run.hosts.iter().find(|own| own.host == host)?))).collect();
     // Runs of the same second stay as their ledger has them: IDs end with the number of a process, which tells no order.
     runs.sort_by_key(|(run, _)| &run.began);
@@ -76,8 +78,12 @@ fn runs<'a>(host: &str, kept: &'a [HostLedger]) -> Vec<(&'a Run, &'a HostRun)> {
     runs
 }
 
+fn commit_of<'a>(run: &Run, ledgers: &'a [UserLedger]) -> Option<&'a Commit> {
+    ledgers.iter().find_map(|ledger| ledger.summary.commits.get(&run.id))
+}
+
 /// Formats the history of hosts as text, grouping hosts with the same runs. `all` adds the tasks that each run last applied.
-fn text(known: &[(String, Vec<HostLedger>)], paint: Paint, all: bool) -> String {
+fn text(known: &[(String, Vec<UserLedger>)], paint: Paint, all: bool) -> String {
     let mut groups: IndexMap<String, Vec<&str>> = IndexMap::new();
     for (host, kept) in known {
         groups.entry(of_host(host, kept, paint, all)).or_default().push(host);
@@ -86,7 +92,7 @@ fn text(known: &[(String, Vec<HostLedger>)], paint: Paint, all: bool) -> String 
 }
 
 /// Formats a host's runs, one line each. `all` adds below each run the resources and tasks that it was the last to apply.
-fn of_host(host: &str, kept: &[HostLedger], paint: Paint, all: bool) -> String {
+fn of_host(host: &str, kept: &[UserLedger], paint: Paint, all: bool) -> String {
     let mut out = String::new();
     let rows = runs(host, kept);
     let width = rows.iter().map(|(run, _)| run.project.len()).max().unwrap_or(0);
@@ -96,8 +102,9 @@ fn of_host(host: &str, kept: &[HostLedger], paint: Paint, all: bool) -> String {
         said.extend((own.failed > 0).then(|| paint.red(&format!("{} failed", own.failed))));
         // A failure says as much.
         said.extend((!own.complete && own.failed == 0).then(|| paint.dim("in part")));
-        let _ = writeln!(out, "  {}  {:width$}  {}  {}", line(&run.began), line(&run.project), line(&run.by), said.join(", "));
-        let tasks = kept.iter().flat_map(|kept| &kept.ledger.tasks).filter(|task| all && task.set == run.id && task.host == host);
+        let commit = commit_of(run, kept).map(|commit| format!("  commit {}", line(&commit.to_string()))).unwrap_or_default();
+        let _ = writeln!(out, "  {}  {:width$}  {}  {}{commit}", line(&run.began), line(&run.project), line(&run.by), said.join(", "));
+        let tasks = kept.iter().flat_map(|kept| &kept.content.ledger.tasks).filter(|task| all && task.set == run.id && task.host == host);
         for task in tasks {
             let resources: Vec<String> = task.resources.iter().map(|resource| format!("{} {}", resource.kind, resource.name)).collect();
             let _ = writeln!(out, "      {}  {}", line(&resources.join(", ")), paint.dim(&format!("# {}", line(&task.name))));
@@ -109,12 +116,14 @@ fn of_host(host: &str, kept: &[HostLedger], paint: Paint, all: bool) -> String {
     out
 }
 
-fn json(known: &[(String, Vec<HostLedger>)]) -> serde_json::Map<String, serde_json::Value> {
-    let of_host = |(host, kept): &(String, Vec<HostLedger>)| {
+fn json(known: &[(String, Vec<UserLedger>)]) -> serde_json::Map<String, serde_json::Value> {
+    let of_host = |(host, kept): &(String, Vec<UserLedger>)| {
         let runs = runs(host, kept).into_iter().map(|(run, own)| {
+            let commit = commit_of(run, kept);
             serde_json::json!({
                 "id": run.id, "project": run.project, "by": run.by, "began": run.began, "ended": run.ended,
                 "ok": own.ok, "changed": own.changed, "failed": own.failed, "complete": own.complete,
+                "commit": commit.map(|commit| &commit.id), "dirty": commit.and_then(|commit| commit.dirty),
             })
         });
         (host.clone(), serde_json::Value::from(runs.collect::<Vec<_>>()))

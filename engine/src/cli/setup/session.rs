@@ -87,6 +87,7 @@ impl Session {
         session.settings.project = Some(project.name);
         session.more.formerly = project.formerly;
         session.more.clone = project.clone;
+        session.more.playbook = playbook.playbooks.first().cloned();
         Ok(session)
     }
 
@@ -317,12 +318,14 @@ impl Session {
         self.settings.project = None;
     }
 
-    /// Switches to Ansible's behaviour: hosts go through tasks in lockstep, check mode has no overlay, no ledger is kept, and prompted
-    /// values are not secret.
-    pub(crate) fn familiar(&mut self) {
+    /// Switches to Ansible's behaviour: hosts go through tasks in lockstep, check mode has no overlay, and prompted values are not secret.
+    /// No ledger is kept, unless `keeps_ledger` is true.
+    pub(crate) fn familiar(&mut self, keeps_ledger: bool) {
         self.settings.lockstep = true;
         self.settings.forgetful = true;
-        self.declare_nothing();
+        if !keeps_ledger {
+            self.declare_nothing();
+        }
         // What was typed is an ordinary variable there.
         self.settings.prompts.covers = false;
     }

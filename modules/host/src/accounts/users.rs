@@ -10,6 +10,7 @@ use differing::{Difference, Means, date, expiry};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
+use std::path::{Path, PathBuf};
 
 /// One user.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -148,7 +149,7 @@ impl Accounts<'_> {
         }
         if desired.move_home && differences.iter().any(|d| d.name == "home") {
             // On another disk it is copied, and then removed with all that is mounted in it.
-            self.host.files().require_no_mounts(std::path::Path::new(&user.entry.home))?;
+            self.host.files().require_no_mounts(Path::new(&user.entry.home))?;
         }
         let doing = format!("cannot change the user {name}");
         for (means, local, usual) in [(Means::Account, "lusermod", "usermod"), (Means::Ageing, "lchage", "chage")] {
@@ -235,7 +236,11 @@ impl Accounts<'_> {
         self.host.record(change);
         let own_group = group.is_none() && self.group(name)?.is_some();
         let argv = self.useradd(name, desired, group.map(|g| g.0).or(own_group.then(|| name.to_string())), &groups);
+        // Depending on its configuration, useradd also creates a mailbox.
+        let companions = [PathBuf::from(&home), Path::new("/var/mail").join(name)];
+        let missing: Vec<&PathBuf> = companions.iter().filter(|path| self.host.is_live() && path.symlink_metadata().is_err()).collect();
         self.act(argv, None, &format!("cannot create the user {name}"))?;
+        missing.into_iter().for_each(|path| self.host.track_created_tree(path));
         if !has("useradd") {
             for group in &groups {
                 self.act(vec!["addgroup".into(), name.into(), group.clone()], None, &format!("cannot add {name} to the group {group}"))?;
@@ -389,7 +394,7 @@ impl Accounts<'_> {
     pub fn remove_user(&mut self, name: &str, with_home: bool, force: bool, local: bool) -> Result<(), ModuleError> {
         self.host.declare(USER, name, true);
         let Some(user) = self.user(name)? else { return Ok(()) };
-        let home = std::path::PathBuf::from(&user.entry.home);
+        let home = PathBuf::from(&user.entry.home);
         // userdel leaves a home that is another user's, unless it is forced.
         let owner = self.host.files().stat(&home).ok().flatten().map(|stat| stat.uid);
         let stays = !force && owner.is_some_and(|owner| owner != user.entry.uid) && !user.planned;

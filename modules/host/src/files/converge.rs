@@ -26,6 +26,7 @@ impl Files<'_> {
     pub fn converge(&mut self, path: &Path, desired: &Desired) -> Result<bool, ModuleError> {
         let steps = self.steps(path, desired)?;
         let differs = !steps.is_empty();
+        self.host.track_path(path, desired)?;
         let much = steps.iter().any(|step| matches!(&step.act, Act::Write(written) if written.size() > HELD as u64));
         if let Some((kind, absent)) = desired.entry.as_ref().and_then(Entry::declared) {
             self.host.declare(kind, shown_path(path), absent);
@@ -46,6 +47,7 @@ impl Files<'_> {
             if !is_assumed_parent {
                 self.perform(&step)?;
             }
+            self.host.track_path_change(&step.at, &step.change);
             let change = match by {
                 Some(by) => self.marked(&step, by),
                 None => step.change,

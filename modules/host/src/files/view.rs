@@ -94,6 +94,7 @@ impl Files<'_> {
     /// The content of the file `at`, which is `path` without links on the way.
     fn content_at(&mut self, path: &Path, at: &Path, stat: &Stat) -> Result<LargeContent, ModuleError> {
         require_file(path, stat)?;
+        self.host.track_read(at);
         if let Some(known) = self.known_part(at)? {
             return Ok(known);
         }
@@ -249,7 +250,7 @@ impl Files<'_> {
     }
 
     /// As `resolve`; notes the links on the way, each with its owner.
-    pub(super) fn resolve_by(&self, path: &Path, follow: bool, by: &mut Vec<(PathBuf, u32)>) -> Result<PathBuf, ModuleError> {
+    pub(crate) fn resolve_by(&self, path: &Path, follow: bool, by: &mut Vec<(PathBuf, u32)>) -> Result<PathBuf, ModuleError> {
         let before = by.len();
         if let Some((folder, name)) = self.known_folder(path) {
             let at = folder.join(name);

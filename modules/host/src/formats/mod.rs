@@ -1,5 +1,6 @@
 //! Formats that hosts keep and send: text in many encodings, XML, keys, digests, regular expressions of Python.
 
+pub mod authorized_keys;
 pub mod calendar;
 pub mod command_line;
 pub mod digest;

@@ -9,8 +9,9 @@ mod seal;
 pub use seal::own_key;
 
 use crate::formats::shell::words_of;
+use crate::ledger::{Declaration, storage, version1};
 use crate::state::store::PUT_BACK;
-use crate::state::{ledger_file, run_lock, store};
+use crate::state::{run_lock, store};
 use protocol::change::Action;
 use protocol::ledger::{HostRun, Resource, Run, Seen};
 use protocol::messages;
@@ -62,8 +63,11 @@ struct Done {
     /// Whether something ran whose effect cannot be foretold.
     ran: bool,
     resources: Vec<Resource>,
-    /// What the ledger is to keep of it.
+    /// What the ledger is to keep of it, in journals of earlier releases.
     seen: Option<Seen>,
+    /// What the ledger is to keep of it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    declaration: Option<Declaration>,
     // What follows is found out when a file is read, and never stands in one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     stands: bool,
@@ -112,6 +116,8 @@ pub struct Steps {
     logs: HashMap<PathBuf, Log>,
     /// The run.
     pub claim: Option<RunIdentity>,
+    #[serde(skip)]
+    next_declaration: Option<Declaration>,
 }
 
 /// One file.
@@ -131,7 +137,7 @@ struct Log {
     /// Whether a guard has put something back since the run began.
     undone: bool,
     /// What earlier processes of the same run have done, for the ledger: a connection may be reset in the middle, or the machine booted.
-    before: Option<Vec<Seen>>,
+    before: Option<Vec<Declaration>>,
     #[serde(skip)]
     out: Option<File>,
     /// Whether this process has begun to write to it.
@@ -213,6 +219,11 @@ impl Steps {
 
     /// Returns the ledger entries that earlier agent processes of this same run wrote to the journal.
     pub fn seen_before(&mut self, run: &Run) -> Vec<Seen> {
+        self.declared_before(run).iter().filter_map(version1::seen_of).collect()
+    }
+
+    /// Returns the declarations that earlier agent processes of this same run wrote to the journal.
+    pub(crate) fn declared_before(&mut self, run: &Run) -> Vec<Declaration> {
         // This one may have been asked for nothing yet.
         let names = run.hosts.iter().map(|host| format!("{}.{}.", short_hash(&run.project), short_hash(&host.host))).collect::<Vec<_>>();
         let is_its = |name: &str| !name.ends_with(DONE) && !name.contains(store::DAMAGED) && names.iter().any(|own| name.starts_with(own));
@@ -238,6 +249,16 @@ impl Steps {
         self.log(step)?.1.finished(step)
     }
 
+    /// Returns what a finished step has declared.
+    pub fn declaration(&mut self, step: &Step) -> Option<Declaration> {
+        self.log(step)?.1.done.iter().find(|done| done.id == step.id)?.declaration()
+    }
+
+    /// Sets the declaration that the next call of `write` stores with its step.
+    pub fn declare_next(&mut self, declaration: Option<Declaration>) {
+        self.next_declaration = declaration;
+    }
+
     /// Whether a step had begun to change something when its run broke off.
     pub fn had_begun(&mut self, step: &Step) -> bool {
         self.log(step).is_some_and(|(_, log)| log.open.contains(&step.id))
@@ -258,9 +279,11 @@ impl Steps {
     /// # Errors
     /// Why it cannot be written.
     pub fn write(&mut self, step: &Step, response: &Response, left: StepTraces, changed: bool, anew: bool) -> Result<(), String> {
+        let declaration = self.next_declaration.take();
         let Some(claim) = self.claim.clone() else { return Ok(()) };
         let Some(mut done) = Done::of(step, response, left) else { return Ok(()) };
         done.changed |= changed;
+        done.declaration = declaration;
         // Nothing is kept for users without a home of their own.
         let Some((file, log)) = self.log(step) else { return Ok(()) };
         let written = log.open(&file, claim).and_then(|()| log.add(done, anew));
@@ -310,11 +333,16 @@ impl Done {
             ran: response.changes.iter().any(|change| change.action == Action::Run),
             resources,
             seen: seen.map(Seen::trimmed),
+            declaration: None,
             stands: false,
             closed: false,
             resumed: false,
             met: false,
         })
+    }
+
+    fn declaration(&self) -> Option<Declaration> {
+        self.declaration.clone().or_else(|| self.seen.clone().map(version1::declaration_of))
     }
 
     fn response(&self, step: &Step) -> Option<Response> {
@@ -356,7 +384,7 @@ impl Log {
     fn of_run(mut self, run: Option<&str>) -> Log {
         if run.is_some() && self.begun.as_ref().map(|(claim, _)| claim.run.as_str()) == run {
             self.done.iter_mut().for_each(|done| done.met = true);
-            self.before = Some(self.done.iter().filter_map(|done| done.seen.clone()).collect());
+            self.before = Some(self.done.iter().filter_map(Done::declaration).collect());
         }
         self
     }
@@ -450,14 +478,15 @@ impl Log {
     /// Enters the finished steps of an interrupted run in the ledger, where they are still missing.
     fn catch_up(&mut self) {
         let open: Vec<&Done> = self.done.iter().filter(|done| !done.closed).collect();
-        let seen: Vec<Seen> = open.iter().filter_map(|done| done.seen.clone()).collect();
-        let (Some((claim, _)), Some(first)) = (&self.begun, seen.first()) else { return };
+        let declarations: Vec<Declaration> = open.iter().filter_map(|done| done.declaration()).collect();
+        let (Some((claim, _)), Some(first)) = (&self.begun, declarations.iter().find_map(version1::seen_of)) else { return };
         let count = |which: fn(&Done) -> bool| open.iter().filter(|done| which(done)).count();
         let (ok, changed, failed) = (count(|done| !done.failed), count(|done| done.changed), count(|done| done.failed));
-        let hosts = vec![HostRun { host: first.record.host.clone(), ok, changed, failed, ..HostRun::default() }];
+        let hosts = vec![HostRun { host: first.record.host, ok, changed, failed, ..HostRun::default() }];
         let RunIdentity { run, project, by, since } = claim.clone();
         // Should the ledger not be writable, the run that begins will say so when it ends.
-        let _ = ledger_file::close(Run { id: run, project, by, began: since.clone(), ended: since, hosts, clone: None }, seen, &[]);
+        let run = Run { id: run, project, by, began: since.clone(), ended: since, hosts, clone: None };
+        let _ = storage::record_past_run(run, &declarations, &[]);
         self.done.iter_mut().for_each(|done| done.closed = true);
     }
 

@@ -1,22 +1,17 @@
-//! The ledger's file, and how resources are left: whether somebody touched them since.
+//! The ledger in the terms of format 1, for the messages and functions of released versions. See [`crate::ledger`] for the ledger itself.
 
-use crate::state::store;
+use crate::ledger::{storage, version1};
 use protocol::change::{Action, Change};
-use protocol::ledger::{Known, Ledger, Name, Resource, Run, Seen, Task, Undone, VERSION};
+use protocol::ledger::{Ledger, Resource, Run, Seen, Task, Undone};
 use protocol::messages::Undeclared;
 use std::os::unix::fs::MetadataExt;
-use std::path::PathBuf;
-
-fn file() -> Option<PathBuf> {
-    store::place("ledger.json")
-}
 
 /// Reads this user's ledger of managed resources; empty if there is none.
 ///
 /// # Errors
 /// The file exists but cannot be read or parsed.
 pub fn read() -> Result<Ledger, String> {
-    file().map_or_else(|| Ok(Ledger::default()), |file| store::read(&file))
+    storage::read().map(|ledger| ledger.to_version1())
 }
 
 /// Returns true if this process is not root and root has a ledger on this host.
@@ -28,20 +23,8 @@ pub fn is_kept_by_root() -> bool {
 ///
 /// # Errors
 /// Where and why it cannot be written.
-pub fn close(run: Run, mut seen: Vec<Seen>, undone: &[Undone]) -> Result<(), String> {
-    // Nothing is kept for users without a home of their own.
-    let Some(file) = file() else { return Ok(()) };
-    if let Some(newer) = read().ok().as_ref().and_then(newer) {
-        return Err(format!("{} was written by a newer version of this program ({newer})", file.display()));
-    }
-    for resource in seen.iter_mut().flat_map(|task| &mut task.resources) {
-        resource.mark = mark(resource);
-    }
-    let write = |ledger: &mut Ledger| {
-        ledger.close(run, seen);
-        undone.iter().for_each(|undone| ledger.forget(undone));
-    };
-    store::change(&file, write, |_| false)
+pub fn close(run: Run, seen: Vec<Seen>, undone: &[Undone]) -> Result<(), String> {
+    storage::record_past_run(run, &seen.into_iter().map(version1::declaration_of).collect::<Vec<_>>(), undone)
 }
 
 /// Returns the ledger's tasks and resources that the project would not declare any more if the run ended with the tasks `seen`. The ledger
@@ -68,16 +51,8 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
 
 /// Returns the projects and hosts under which the ledger has tasks, as the `names` of an answer that is otherwise empty.
 pub fn names(user: &str) -> Undeclared {
-    let mut names: Vec<Known> = Vec::new();
     // Nothing is taken over from a ledger that cannot be read.
-    for Task { project, host, .. } in read().unwrap_or_default().tasks.into_iter().filter(|task| task.dropped.is_none()) {
-        let name = Name { project, host };
-        // The tasks of a name stand together, so that it is mostly the last one.
-        match names.iter_mut().rev().find(|known| known.name == name) {
-            Some(known) => known.tasks += 1,
-            None => names.push(Known { name, tasks: 1, same: 0, missing: 0, last: String::new() }),
-        }
-    }
+    let names = storage::read().map(|ledger| ledger.names()).unwrap_or_default();
     Undeclared { user: user.to_owned(), names, ..Undeclared::default() }
 }
 
@@ -92,18 +67,7 @@ fn is_there(resource: &Resource) -> bool {
 /// # Errors
 /// Where and why it cannot be written.
 pub fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
-    let Some(file) = file().filter(|file| file.exists()) else { return Ok(0) };
-    if let Some(newer) = newer(&read()?) {
-        return Err(format!("{} was written by a newer version of this program ({newer})", file.display()));
-    }
-    let mut count = 0;
-    store::change(&file, |ledger: &mut Ledger| count = ledger.rename(project, to), |_| false)?;
-    Ok(count)
-}
-
-/// Returns the ledger's format version if it is newer than this program supports.
-fn newer(ledger: &Ledger) -> Option<u32> {
-    (ledger.version > VERSION).then_some(ledger.version)
+    storage::rename(project, to)
 }
 
 /// Drops content differences from the changes of a task replayed from the ledger, for files that are still as the last run left them: a

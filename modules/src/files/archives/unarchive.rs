@@ -193,7 +193,7 @@ fn extract_member(args: &Args, host: &mut Host, member: Member, strip: usize) ->
         && stat.times.1 > modified
         && stat.kind == FileKind::File
     {
-        return Ok(());
+        return host.declare_path(&path);
     }
     // Only the folders of a zip may be where links lead.
     let mut desired = Desired { follow: member.kind == Kind::Directory, packed: true, ..args.desired() };

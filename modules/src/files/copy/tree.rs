@@ -135,7 +135,7 @@ fn copy_outcome(args: &Args, host: &mut Host, dest: &Path) -> Result<Outcome, Mo
 fn put(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<(), ModuleError> {
     let path = dest.join(&item.path);
     if !args.force && host.files().stat(&path)?.is_some() {
-        return Ok(());
+        return host.declare_path(&path);
     }
     let content = match item.entry {
         ItemKind::Directory => return host.files().converge(&path, &directories(args)).map(|_| ()),
@@ -147,7 +147,10 @@ fn put(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<(), Modu
             return host.files().converge(&path, &desired).map(|_| ());
         }
         ItemKind::File(content) => content,
-        ItemKind::As(other) => Content::of(host.files().bulk(&other)?.unwrap_or_default()),
+        ItemKind::As(other) => {
+            host.inherit_secrecy(&other);
+            Content::of(host.files().bulk(&other)?.unwrap_or_default())
+        }
     };
     let desired = Desired { brief: item.brief, ..attributes(args, item.mode) };
     host.edit(&path, content, desired, args.backup, args.validate.as_deref()).map(|_| ())

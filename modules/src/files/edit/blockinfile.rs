@@ -5,6 +5,7 @@ use host::Host;
 use host::files::Content;
 use host::files::edit::lines::{bare, end_of, one};
 use host::formats::python_regex::{Flags, Pattern};
+use host::ledger::Part;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::PathBuf;
 
@@ -79,6 +80,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.in_words(|| format!("without the block between {:?} and its end", args.marker.replace("{mark}", &args.marker_begin)));
     }
     let after = apply_block(args, before.as_deref().unwrap_or_default())?;
+    if args.state == State::Present && !args.block.is_empty() && host::files::encoding::is_utf8(&args.encoding) {
+        let marker = |mark: &str| bare(&args.marker).replace("{mark}", bare(mark));
+        host.declare_part(
+            &path,
+            before.as_deref().unwrap_or_default(),
+            &Part::block(&marker(&args.marker_begin), &marker(&args.marker_end)),
+        )?;
+    }
     let message = match &before {
         Some(before) if *before == after => "",
         None => "File created",

@@ -7,6 +7,7 @@ use entries::{Entry, read};
 use host::Host;
 use host::files::edit::lines::{bare, field, one, refused};
 use host::files::{Content, Desired, FileKind, Mode};
+use host::ledger::Part;
 use indexmap::IndexSet;
 use protocol::arguments::FromValue;
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -113,6 +114,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let there = before.as_deref().unwrap_or_default();
     let (mark, there) = there.split_at(there.len() - there.trim_start_matches('\u{feff}').len());
     let (entries, message) = apply_edit(args, &had, read(there), &values)?;
+    // Without `exclusive`, the option's other values belong to somebody else.
+    if let Some(option) = args.option.as_deref().filter(|_| args.state == State::Present && args.exclusive && had.is_empty()) {
+        host.declare_part(&path, there, &Part::setting(args.section.as_deref().filter(|name| !name.is_empty()), option))?;
+    }
     let text: String = std::iter::once(mark).chain(entries.iter().flat_map(|entry| &entry.lines).map(String::as_str)).collect();
     let content = Content::of(host::files::encoding::restored(&text));
     let link = host.files().stat(&path)?.filter(|stat| stat.kind == FileKind::Link);

@@ -5,6 +5,7 @@ use host::files::edit::lines::{bare, end_of};
 use host::files::encoding;
 use host::files::{Content, FileKind};
 use host::formats::python_regex::{Flags, Pattern, expand};
+use host::ledger::Part;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
@@ -83,6 +84,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             if args.backrefs {
                 host.in_words(|| format!("{} becomes {:?}", args.sought(), args.line.as_deref().unwrap_or_default()));
             }
+            if let Some(part) = declared_part(args, &lines)? {
+                host.declare_part(&path, before.as_deref().unwrap_or_default(), &part)?;
+            }
             let (after, message) = ensure_line(args, lines)?;
             (after, message.to_string(), None)
         }
@@ -103,6 +107,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(found) => outcome.with("found", found),
         None => outcome,
     })
+}
+
+/// Returns the line that the task declares. There is none if `backrefs` matches nothing, or if the ledger cannot decode the file.
+fn declared_part(args: &Args, lines: &[String]) -> Result<Option<Part>, ModuleError> {
+    let text = args.line.as_deref().unwrap_or_default();
+    let is_searched = args.regexp.is_some() || args.search_string.is_some();
+    let (spot, filled) = if is_searched { find(args, lines, text)? } else { (Spot::Nowhere, None) };
+    let replaced = if let Spot::At(at) = spot { Some(lines[at].as_str()) } else { None };
+    let has_line = encoding::is_utf8(&args.encoding) && (replaced.is_some() || !args.backrefs);
+    Ok(has_line.then(|| Part::lines(filled.as_deref().unwrap_or(text)).replacing(replaced)))
 }
 
 impl Args {

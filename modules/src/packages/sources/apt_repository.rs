@@ -5,6 +5,7 @@ use host::Host;
 use host::files::edit::lines::{one, word};
 use host::files::{Content, Desired, Entry, Mode};
 use host::formats::openpgp;
+use host::ledger::Part;
 use host::packages::{AptOptions, Retries};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::{Path, PathBuf};
@@ -160,9 +161,10 @@ fn restore(host: &mut Host, before: &[(PathBuf, Vec<u8>)], made: &[String]) -> R
 fn add(args: &Args, host: &mut Host, source: &Source, files: &[PathBuf], own: &Path) -> Result<Vec<String>, ModuleError> {
     let mut disabled = None;
     for file in files {
-        for (at, line) in host.lines(file)?.texts().enumerate() {
+        let lines = host.lines(file)?;
+        for (at, line) in lines.texts().enumerate() {
             match Source::parse(line).filter(|s| s.line == source.line) {
-                Some(found) if found.enabled => return Ok(Vec::new()),
+                Some(found) if found.enabled => return host.declare_part(file, &lines.whole(), &Part::lines(line)).map(|()| Vec::new()),
                 Some(_) => disabled = disabled.or(Some((file.clone(), at))),
                 None => {}
             }
@@ -171,11 +173,13 @@ fn add(args: &Args, host: &mut Host, source: &Source, files: &[PathBuf], own: &P
     let (file, lines) = match disabled {
         Some((file, at)) => {
             let mut lines = host.lines(&file)?;
+            host.declare_part(&file, &lines.whole(), &Part::lines(&source.written()).replacing(lines.text(at)))?;
             lines.set(at, &source.written())?;
             (file, lines)
         }
         None => {
             let mut lines = host.lines(own)?;
+            host.declare_part(own, &lines.whole(), &Part::lines(&source.written()))?;
             lines.push(&source.written())?;
             (own.to_path_buf(), lines)
         }

@@ -5,6 +5,7 @@ use host::Host;
 use host::files::edit::lines::{end_of, field, one};
 use host::files::encoding;
 use host::files::{Content, Desired, Entry};
+use host::ledger::{Part, PartKind};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::PathBuf;
 
@@ -143,6 +144,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let before = host.lines(&path)?.whole();
     let section = if present { Some(section(args)?) } else { None };
     let after = replaced(&before, &args.name, section.as_deref());
+    if present {
+        host.declare_part(&path, &before, &Part::new(PartKind::Section, &args.name, "repository", &args.name))?;
+    }
     if after.trim().is_empty() {
         host.files().converge(&path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
     } else {

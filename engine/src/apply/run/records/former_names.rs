@@ -1,17 +1,19 @@
 //! Recognises hosts and projects in ledgers that know them by an earlier name, and finds what is declared no longer.
 
+use super::queries::inspections;
 use crate::apply::run::Run;
 use crate::apply::run::grouped_warnings::GroupedWarnings;
 use crate::apply::run::progress::HostExit;
+use crate::apply::run::redaction::Redactor;
 use crate::error::Diagnostic;
 use crate::inventory::Inventory;
 use crate::plan::Left;
-use crate::remote::PendingUndeclared;
+use crate::remote::PendingResponse;
 use crate::vars::lock;
 use modules::fast::HashMap;
-use modules::ledger;
-use modules::ledger::{Known, Ledger, Name, Resource};
-use modules::wire::Undeclared;
+use modules::host::ledger::{Commit, Inspection, Orphan, Query, RunReport};
+use modules::ledger::{Known, Ledger, Name};
+use std::collections::HashSet;
 use std::sync::Mutex;
 
 /// What the ledgers of hosts have told.
@@ -20,8 +22,10 @@ pub(crate) struct FormerNames {
     /// The earlier names under which a host has entries that are taken over.
     formerly: Mutex<HashMap<String, Vec<Name>>>,
     left: Mutex<Vec<Left>>,
-    /// Names that may be earlier ones of the project.
+    /// Names that may be earlier ones of the project, and resources that other projects declare differently.
     likely: GroupedWarnings,
+    /// The commits of the project's last runs on the hosts.
+    last_commits: Mutex<Vec<Commit>>,
 }
 
 impl FormerNames {
@@ -62,7 +66,7 @@ fn earlier_name(ledgers: &[&mut Ledger], host: &str, inventory: &Inventory) -> O
 /// The hosts that were asked what is no longer declared, and whose answers do not change what is written down there.
 #[derive(Default)]
 #[must_use]
-pub(crate) struct PendingAnswers(Vec<(String, Vec<PendingUndeclared>)>);
+pub(crate) struct PendingAnswers(Vec<(String, Vec<PendingResponse>)>);
 
 impl Run {
     /// Asks the hosts of this run for earlier names of what is declared, and for what is declared no longer. Entries of the same project or
@@ -74,7 +78,7 @@ impl Run {
     /// Does as much of `recognise` as has to be done before the run is written down. Mostly that is only to ask, so that the answers share
     /// a round trip with the writing.
     pub(crate) async fn begin_recognising(&self) -> PendingAnswers {
-        if self.stopped() || !self.settings.whole || self.settings.project.is_none() {
+        if self.stopped() || self.settings.project.is_none() {
             return PendingAnswers::default();
         }
         let hosts = self.progress.counts().into_iter().map(async |(host, ..)| self.recognise_on(&host).await.map(|asked| (host, asked)));
@@ -84,9 +88,8 @@ impl Run {
     /// Waits for the answers that `begin_recognising` has left, and reports doubtful names.
     pub(crate) async fn finish_recognising(&self, pending: PendingAnswers) {
         for (host, asked) in pending.0 {
-            let said = answers(asked).await;
-            said.iter().flat_map(|said| &said.names).for_each(|known| self.note_if_likely(&host, known));
-            self.note_left(&host, &said);
+            let found = inspections(&host, asked).await;
+            self.note_inspections(&host, &found, self.live).await;
         }
         self.former_names.likely.tell(self);
     }
@@ -96,48 +99,67 @@ impl Run {
         lock(&self.former_names.left).clone()
     }
 
-    /// For a host on which the run was complete, records the former names whose ledger entries it takes over and, without `--prune`, the
-    /// resources that are no longer declared. If no name can be taken over, it only asks, and returns the pending answers.
-    async fn recognise_on(&self, host: &str) -> Option<Vec<PendingUndeclared>> {
-        let own = |run: &ledger::Run| run.hosts.iter().any(|own| own.host == host && own.complete);
-        let run = self.ledger_run_of(host).filter(own)?;
-        if !matches!(self.progress.gone(host), None | Some(HostExit::Ended)) {
-            return None;
+    /// Returns the distinct commits that the project was last applied from.
+    pub(crate) fn last_commits(&self) -> Vec<Commit> {
+        let mut commits = lock(&self.former_names.last_commits).clone();
+        commits.sort_by_key(ToString::to_string);
+        commits
+    }
+
+    /// Inspects the ledgers of a host, and records the former names whose entries a complete run takes over. If no name can be taken
+    /// over, it only asks, and returns the pending answers.
+    async fn recognise_on(&self, host: &str) -> Option<Vec<PendingResponse>> {
+        let report = self.report_of(host).filter(|_| matches!(self.progress.gone(host), None | Some(HostExit::Ended)))?;
+        let inspect = async |mut report: RunReport| {
+            // `prune` looks for orphans itself.
+            report.run.hosts.iter_mut().for_each(|own| own.complete &= self.settings.prune.is_none());
+            self.query_running_agents(host, &Query::Inspect(report)).await
+        };
+        let has_no_former_name =
+            async || self.remotes.take_ledger_names(host).await.is_some_and(|names| !names.iter().any(|name| self.may_be_own(host, name)));
+        if !is_complete(&report) || has_no_former_name().await {
+            return Some(inspect(report).await);
         }
-        if self.remotes.take_ledger_names(host).await.is_some_and(|names| !names.iter().any(|name| self.may_be_own(host, name))) {
-            return Some(self.remotes.ask_undeclared(host, &run).await);
-        }
-        let mut said = self.undeclared_on(host, &run).await;
-        let (own, others): (Vec<&Known>, Vec<&Known>) =
-            said.iter().flat_map(|said| &said.names).partition(|known| self.is_own(host, known));
-        others.into_iter().for_each(|known| self.note_if_likely(host, known));
+        let slot = self.forks.acquire().await;
+        let mut found = inspections(host, inspect(report).await).await;
+        let own = found.iter().flat_map(|found| &found.similar).filter(|known| self.is_own(host, known));
+        let own: Vec<Name> = own.map(|known| known.name.clone()).collect();
         if !own.is_empty() {
-            lock(&self.former_names.formerly).insert(host.to_owned(), own.into_iter().map(|known| known.name.clone()).collect());
-            said = self.undeclared_on(host, &self.ledger_run_of(host)?).await;
+            lock(&self.former_names.formerly).insert(host.to_owned(), own);
+            found = inspections(host, inspect(self.report_of(host)?).await).await;
         }
-        self.note_left(host, &said);
+        drop(slot);
+        self.note_inspections(host, &found, false).await;
         None
     }
 
-    /// Returns what is no longer declared on a host, for every user that the run became there.
-    async fn undeclared_on(&self, host: &str, run: &ledger::Run) -> Vec<Undeclared> {
-        let _slot = self.forks.acquire().await;
-        answers(self.remotes.ask_undeclared(host, run).await).await
-    }
-
-    /// Records the resources of a host that are no longer declared, unless `--prune` sees to them.
-    fn note_left(&self, host: &str, said: &[Undeclared]) {
-        if self.settings.prune.is_some() {
-            return;
+    /// Notes what a host's ledgers show. `is_recorded` is true if the agents have already written this run into them.
+    async fn note_inspections(&self, host: &str, found: &[Inspection], is_recorded: bool) {
+        let Some(mut report) = self.report_of(host) else { return };
+        let formerly = self.former_names.formerly(host);
+        for inspection in found {
+            let similar = inspection.similar.iter().filter(|known| is_complete(&report) && !formerly.contains(&known.name));
+            similar.for_each(|known| self.note_if_likely(host, known));
+            let redactor = Redactor::of_names(&inspection.secrets);
+            inspection.conflicts.iter().for_each(|conflict| self.former_names.likely.add(host, redactor.text(conflict)));
+            let mut commits = lock(&self.former_names.last_commits);
+            let new = inspection.last_commit.clone().filter(|commit| !commits.contains(commit));
+            commits.extend(new);
         }
-        let declared = self.progress.declared(host);
-        let gone = said.iter().flat_map(|said| said.tasks.iter().map(move |task| (said, task)));
-        let gone = gone.filter(|(_, task)| !declared.may_hold(&task.name, &task.place));
-        let stays = |said: &Undeclared, resource: &Resource| {
-            said.left.iter().any(|left| left.is(resource)) && !said.others.iter().any(|(other, _)| other.is(resource))
+        let is_left = |orphan: &&Orphan| {
+            orphan.is_created && !orphan.is_companion && orphan.retention.as_ref().is_none_or(|retention| retention.is_final)
         };
-        let resources = gone.flat_map(|(said, task)| task.resources.iter().filter(move |resource| stays(said, resource)));
-        let resources: Vec<String> = resources.map(|resource| format!("{} {}", resource.kind, resource.name)).collect();
+        let orphans: Vec<Orphan> = found.iter().flat_map(|found| &found.orphans).filter(is_left).cloned().collect();
+        let mut needed: HashSet<usize> = HashSet::new();
+        if found.len() > 1 && !orphans.is_empty() {
+            // A task may now declare the resource as another user. After `Close`, agents no longer have the run's declarations to merge.
+            report.run.hosts.iter_mut().for_each(|own| own.complete &= !is_recorded);
+            for pending in self.query_running_agents(host, &Query::Needed(report, orphans.clone())).await {
+                needed.extend(pending.answer().await.iter().flat_map(Query::answer::<Vec<usize>>).flatten());
+            }
+        }
+        let left = orphans.into_iter().enumerate().filter(|(index, _)| !needed.contains(index));
+        let resources: Vec<String> = left.map(|(_, orphan)| orphan.label).collect();
         if !resources.is_empty() {
             lock(&self.former_names.left).push(Left { host: host.to_owned(), resources });
         }
@@ -185,15 +207,6 @@ impl Run {
     }
 }
 
-/// Waits for what the agents of one host say, once for each user. A user who cannot be asked is left to the next run.
-async fn answers(asked: Vec<PendingUndeclared>) -> Vec<Undeclared> {
-    let mut all: Vec<Undeclared> = Vec::new();
-    for pending in asked {
-        if let Ok(said) = pending.answer().await
-            && all.iter().all(|other| other.user != said.user)
-        {
-            all.push(said);
-        }
-    }
-    all
+fn is_complete(report: &RunReport) -> bool {
+    report.run.hosts.iter().any(|own| own.complete)
 }

@@ -8,6 +8,7 @@ use crate::event::Counts;
 use crate::playbook::short_name;
 use crate::remote::{self, LockingRun};
 use indexmap::IndexSet;
+use modules::host::ledger::Query;
 use modules::ledger;
 use modules::ledger::HostRun;
 use modules::wire::{PlanUse, RunIdentity};
@@ -185,10 +186,29 @@ impl Run {
         futures::future::join_all(hosts.iter().map(one)).await
     }
 
+    /// Sends a host's agents what they need to record the run.
+    async fn send_report(&self, host: &str) {
+        let Some(mut report) = self.report_of(host) else { return };
+        report.commit = self.commit.get();
+        let (query, running) = (Query::Finish(report), self.remotes.ways(host));
+        // A reboot or `reset_connection` has ended these agents. Their declarations are in the journal.
+        let mut ended = self.ledger_use.logins(host);
+        ended.retain(|(_, user)| !running.iter().any(|(_, other)| other == user));
+        for (connection, user) in ended.into_iter().filter(|_| !self.stopped() && self.progress.gone(host) != Some(HostExit::Unreachable)) {
+            let connection = running.first().map_or(connection, |(connection, _)| connection.clone());
+            if let Err(error) = self.query::<()>(&(connection, user), &query).await {
+                tracing::debug!(host, error = error.summary, "the next run will record this one from its journal");
+            }
+        }
+        // Agents answer in order, so the reply to `Close` covers these too.
+        drop(self.query_running_agents(host, &query).await);
+    }
+
     /// Records the end of this run in the ledgers of its hosts. `well` says that nothing is left to do; then a saved plan is marked as
     /// wholly applied.
     pub async fn write_down(&self, well: bool) {
         let Some(run) = self.ledger_run() else { return };
+        futures::future::join_all(run.hosts.iter().map(|own| self.send_report(&own.host))).await;
         for trouble in self.remotes.write_down(&run, well).await {
             self.warn(crate::error::Diagnostic::input(trouble));
         }

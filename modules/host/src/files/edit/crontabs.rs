@@ -26,7 +26,7 @@ impl Crontab {
         Command::new(["crontab"].into_iter().chain(user).chain([option]))
     }
 
-    fn name(user: Option<&str>) -> String {
+    pub(crate) fn name(user: Option<&str>) -> String {
         user.map_or_else(|| format!("uid {}", rustix::process::geteuid().as_raw()), str::to_string)
     }
 }
@@ -78,6 +78,13 @@ impl Host {
             Crontab::User(user) => self.install_crontab(user.as_deref(), &before, text)?,
         }
         Ok(kept)
+    }
+
+    /// Removes a user's crontab that has no entries. That changes nothing that cron does, so no change is recorded.
+    pub(crate) fn remove_empty_crontab(&mut self, of: &Crontab) -> Result<(), ModuleError> {
+        let Crontab::User(user) = of else { return Ok(()) };
+        // The command fails if there is no crontab, which is as good.
+        self.unrestricted(|host| host.perform(&Crontab::command(user.as_deref(), "-r"))).map(drop)
     }
 
     fn install_crontab(&mut self, user: Option<&str>, before: &str, text: &str) -> Result<(), ModuleError> {

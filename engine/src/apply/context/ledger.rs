@@ -1,0 +1,41 @@
+//! What a task contributes to the ledger and to the lockout guard, beyond its request.
+
+use super::TaskContext;
+use crate::apply::run::access::ALLOW_LOCKOUT;
+use crate::error::{Diagnostic, Result};
+use crate::template::{Binding, Scope};
+use crate::transport::Connection;
+use crate::vars::HostScope;
+use modules::args::FromValue;
+use modules::value::Value;
+
+impl TaskContext<'_> {
+    /// Notes that the run proves nothing about this task's resources.
+    pub(crate) fn note_unevaluated(&self) {
+        if self.run.tracks_skipped_tasks() && !self.name.handler {
+            self.run.progress.pass(self.host, self.task, &self.name.name, &self.name.place);
+        }
+    }
+
+    /// Notes an item that the task's loop has skipped, while it ran others.
+    pub(crate) fn note_skipped_item(&self, item: &Value) {
+        if self.run.tracks_skipped_tasks() && !self.name.handler {
+            self.run.progress.pass_item(self.host, self.task, &self.name, &item.redacted().to_string());
+        }
+    }
+
+    /// Returns the ID under which the host keeps what it needs to undo a lockout, or `None` if the task is not guarded.
+    pub(crate) fn access(&self, scope: &HostScope, connection: &Connection) -> Result<Option<String>> {
+        let Some(id) = self.run.access(connection) else { return Ok(None) };
+        let value = match scope.lookup(ALLOW_LOCKOUT) {
+            Some(Binding::Value(value)) => value,
+            Some(Binding::Source(node)) => self.run.templates.value(&node, &scope.shared())?,
+            _ => return Ok(Some(id)),
+        };
+        if !bool::from_value(&value).map_err(|why| Box::new(Diagnostic::input(format!("`{ALLOW_LOCKOUT}` {why}"))))? {
+            return Ok(Some(id));
+        }
+        self.run.access_changes.allow_lockout(&connection.host);
+        Ok(None)
+    }
+}

@@ -1,0 +1,111 @@
+//! Collects a host's orphans from the ledgers of all users that the project has used there.
+
+use crate::apply::run::Run;
+use crate::apply::run::grouped_warnings::GroupedWarnings;
+use crate::apply::run::progress::HostExit;
+use crate::apply::run::records::queries::Login;
+use crate::apply::run::redaction::Redactor;
+use crate::error::{Kind, Result};
+use modules::host::ledger::{Inspection, Orphan, Query, RunReport};
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
+
+/// The orphans in one user's ledger.
+pub(super) struct LedgerOrphans {
+    pub(super) login: Login,
+    pub(super) orphans: Vec<Orphan>,
+    /// How many resources the project has in this ledger.
+    pub(super) managed: usize,
+    /// Masks the secrets in names.
+    pub(super) redactor: Arc<Redactor>,
+}
+
+impl Run {
+    /// Returns a host's orphans. Returns none, with a warning, if the run was incomplete there or a ledger cannot be read. The latter also
+    /// fails the host.
+    pub(super) async fn find_orphans(&self, host: &str, warnings: &GroupedWarnings) -> Vec<LedgerOrphans> {
+        let Some(report) = self.report_of(host) else { return Vec::new() };
+        if self.stopped() || report.run.hosts.iter().any(|own| !own.complete) {
+            let has_unknown_tasks = !self.live && self.progress.counts_of(host).is_some_and(|(counts, _)| counts.undecided > 0);
+            let warning = if has_unknown_tasks {
+                "some tasks are known only after apply, so the plan cannot show what is no longer declared"
+            } else {
+                "nothing is pruned, because the run did not complete every task"
+            };
+            warnings.add(host, warning.into());
+            return Vec::new();
+        }
+        self.search_ledgers(host, &report, warnings).await.unwrap_or_else(|error| {
+            let has_failed = error.kind == Kind::Failed;
+            self.progress.leave(host, if has_failed { HostExit::Failed } else { HostExit::Unreachable });
+            self.progress.count(host, |counts| if has_failed { counts.failed += 1 } else { counts.unreachable += 1 });
+            warnings.add(host, format!("nothing is pruned: {}", error.summary));
+            Vec::new()
+        })
+    }
+
+    async fn search_ledgers(&self, host: &str, report: &RunReport, warnings: &GroupedWarnings) -> Result<Vec<LedgerOrphans>> {
+        let mut ledgers = self.inspect_ledgers(host, report, warnings).await?;
+        // Root comes last, since it may remove the other users and the directories around their files.
+        ledgers.sort_by_key(|(_, inspection)| (inspection.user == "root", inspection.user.clone()));
+        let logins: Vec<Login> = ledgers.iter().map(|(login, _)| login.clone()).collect();
+        let mut all = Vec::new();
+        for (login, Inspection { mut orphans, managed, secrets, .. }) in ledgers {
+            for other in logins.iter().filter(|other| **other != login) {
+                if !orphans.is_empty() {
+                    let needed: HashSet<usize> = self.query(other, &Query::Needed(report.clone(), orphans.clone())).await?;
+                    orphans =
+                        orphans.into_iter().enumerate().filter(|(index, _)| !needed.contains(index)).map(|(_, orphan)| orphan).collect();
+                }
+            }
+            let secret_names = orphans.iter().filter(|orphan| orphan.has_secret_name()).map(|orphan| &orphan.change_name);
+            let redactor = Arc::new(Redactor::of_names(secrets.iter().chain(secret_names)));
+            all.push(LedgerOrphans { login, orphans, managed, redactor });
+        }
+        Ok(all)
+    }
+
+    async fn inspect_ledgers(&self, host: &str, report: &RunReport, warnings: &GroupedWarnings) -> Result<Vec<(Login, Inspection)>> {
+        let (connection, user) = self.way(host)?;
+        let mut logins = self.remotes.ways(host);
+        // The login user and the `become` user may have ledgers too, whoever the plays became.
+        let connection = logins.first().map_or(connection, |(connection, _)| connection.clone());
+        logins.extend([None, user].map(|user| (connection.clone(), user)));
+        let query = Query::Inspect(report.clone());
+        let mut ledgers: Vec<(Login, Inspection)> = Vec::new();
+        for login in logins {
+            if !ledgers
+                .iter()
+                .any(|(known, inspection)| *known == login || login.1.as_ref().is_some_and(|user| user.user == inspection.user))
+            {
+                let inspection: Inspection = self.query(&login, &query).await?;
+                if ledgers.iter().all(|(_, known)| known.user != inspection.user) {
+                    ledgers.push((login, inspection));
+                }
+            }
+        }
+        let mut users: BTreeSet<String> = ledgers.iter().flat_map(|(_, inspection)| inspection.users.clone()).collect();
+        users.extend(report.users.iter().cloned());
+        users.extend(ledgers.iter().all(|(_, inspection)| inspection.root_has_ledger).then(|| "root".to_owned()));
+        while let Some(user) = users.pop_first() {
+            if ledgers.iter().any(|(_, inspection)| inspection.user == user) {
+                continue;
+            }
+            let login = self.login_as(&connection, &user)?;
+            match self.query::<Inspection>(&login, &query).await {
+                Ok(inspection) if ledgers.iter().all(|(_, known)| known.user != inspection.user) => {
+                    users.extend(inspection.users.iter().filter(|other| **other > user).cloned());
+                    ledgers.push((login, inspection));
+                }
+                Ok(_) => {}
+                Err(error) if error.kind == Kind::NoUser => {}
+                // This run's own declarations are there, and may protect an orphan of another ledger.
+                Err(error) if report.users.contains(&user) => return Err(error),
+                Err(_) => {
+                    warnings.add(host, format!("what was applied as {user} was not read: add `-K` if becoming {user} takes a password"))
+                }
+            }
+        }
+        Ok(ledgers)
+    }
+}

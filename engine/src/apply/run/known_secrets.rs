@@ -1,0 +1,87 @@
+//! The secrets that a run has sent to each host. A value loses its mark on the host, so later tasks are searched for these.
+
+use super::redaction::Redactor;
+use crate::vars::lock;
+use modules::fast::HashMap;
+use modules::value::{Map, Value};
+use std::sync::{Arc, Mutex};
+
+/// Every task of every host is searched for the shared secrets, so their number must not grow with the fleet.
+const MAX_SHARED_SECRETS: usize = 256;
+
+#[derive(Debug, Default)]
+pub(crate) struct HostSecrets {
+    hosts: Mutex<HashMap<String, Known>>,
+    /// The secrets of hosts from which files were fetched. A lookup may read them for any host.
+    shared: Mutex<Arc<Redactor>>,
+}
+
+#[derive(Debug, Default)]
+struct Known {
+    /// For results. It also has the other lines of texts with a secret that tasks have written.
+    results: Arc<Redactor>,
+    /// For arguments. It has only the secret values themselves.
+    values: Arc<Redactor>,
+}
+
+fn extend(redactor: &mut Arc<Redactor>, more: &Redactor) {
+    if let Some(extended) = redactor.extended(more) {
+        *redactor = Arc::new(extended);
+    }
+}
+
+impl HostSecrets {
+    /// Remembers the secret arguments of a task that has changed a host.
+    pub(crate) fn keep(&self, host: &str, arguments: &Redactor) {
+        extend(&mut lock(&self.hosts).entry(host.to_owned()).or_default().results, arguments);
+    }
+
+    /// Remembers the secret values that a task uses. They are on the host even if the task changes nothing.
+    pub(crate) fn keep_values(&self, host: &str, values: &Redactor) {
+        if values.texts().next().is_some() {
+            let mut hosts = lock(&self.hosts);
+            let known = hosts.entry(host.to_owned()).or_default();
+            extend(&mut known.results, values);
+            extend(&mut known.values, values);
+        }
+    }
+
+    /// Makes a host's secret values known for all hosts.
+    pub(crate) fn share(&self, host: &str) {
+        let Some(values) = lock(&self.hosts).get(host).map(|known| known.values.clone()) else { return };
+        let mut shared = lock(&self.shared);
+        if shared.texts().count() < MAX_SHARED_SECRETS {
+            extend(&mut shared, &values);
+        }
+    }
+
+    /// Returns the redactor for the results of a host's later tasks.
+    pub(crate) fn of(&self, host: &str) -> Option<Arc<Redactor>> {
+        lock(&self.hosts).get(host).map(|known| known.results.clone())
+    }
+
+    /// Marks the arguments in which a known secret reappears.
+    pub(crate) fn mark(&self, host: &str, args: &mut Map) {
+        let (own, shared) = (lock(&self.hosts).get(host).map(|known| known.values.clone()), lock(&self.shared).clone());
+        let secrets: Vec<&str> = own.iter().chain([&shared]).flat_map(|redactor| redactor.texts()).collect();
+        if !secrets.is_empty() {
+            args.values_mut().for_each(|value| *value = marked(value, &secrets));
+        }
+    }
+}
+
+fn marked(value: &Value, secrets: &[&str]) -> Value {
+    match value {
+        Value::Str(text) if secrets.iter().any(|secret| contains_word(text, secret)) => value.clone().into_secret(),
+        Value::List(items) => Value::list(items.iter().map(|item| marked(item, secrets))),
+        Value::Map(map) => map.iter().map(|(name, value)| (name.clone(), marked(value, secrets))).collect::<Map>().into(),
+        other => other.clone(),
+    }
+}
+
+/// Vaults also hold ordinary names: the user `postgres` must not hide the package `postgresql`.
+fn contains_word(text: &str, word: &str) -> bool {
+    let is_boundary = |neighbour: Option<char>| neighbour.is_none_or(|c| !c.is_alphanumeric());
+    text.match_indices(word)
+        .any(|(at, _)| is_boundary(text[..at].chars().next_back()) && is_boundary(text[at + word.len()..].chars().next()))
+}

@@ -1,0 +1,39 @@
+//! The ledger: which resources each project manages on this host, whether it created them, and the state that its last run left them in.
+//!
+//! While a task runs, `tracker` collects the resources that it declares. When the run ends, `merge` enters them in the ledger and
+//! `final_state` records their state. `drift`, `conflicts` and `prune` compare that record with the host. The controller sends its
+//! questions as [`Query`] values.
+//!
+//! Paths and parts of files are compared with their recorded state. Only a module can inspect other resources, such as services and
+//! databases, so their task is planned again (`replay`), and the differences that already existed when the run ended are ignored.
+
+mod compare;
+mod conflicts;
+mod drift;
+mod final_state;
+mod merge;
+mod model;
+mod parts;
+mod policy;
+mod prune;
+mod queries;
+mod removal;
+mod replay;
+mod run_log;
+mod secret_names;
+mod skipped;
+pub(crate) mod storage;
+mod tracker;
+pub(crate) mod version1;
+
+pub use drift::{DriftReport, TaskDrift, UncheckedTask};
+pub use model::{Commit, TaskSummary};
+pub use parts::{Part, PartKind};
+pub use policy::declares_nothing;
+pub use prune::{Orphan, Retention};
+pub use queries::{Inspection, KeptResource, Query, RunReport, Summary, is_query, needs_full_agent};
+pub use replay::RunModule;
+pub use run_log::RunLog;
+pub use secret_names::TaskSecrets;
+pub use skipped::{SkippedTask, SkippedTasks};
+pub use tracker::{Declaration, TrackedTask};

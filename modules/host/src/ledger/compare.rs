@@ -1,0 +1,220 @@
+//! Compares paths and parts with their recorded state. In a plan, the planned changes count as made.
+
+use super::model::{Aspects, CRONTAB, Content, Deployment, Entry, Profile, ResourceId, TaskRecord, digest};
+use super::parts::PartIndex;
+use super::secret_names::MASK;
+use super::tracker::mark;
+use crate::Host;
+use crate::accounts::{parse_group, parse_passwd};
+use crate::files::attributes::described::mode_text;
+use crate::files::content::wanted::{AS_DECLARED, shown_bytes};
+use crate::files::edit::crontabs::Crontab;
+use crate::files::{FileKind, Stat, encoding};
+use crate::formats::digest as file_digest;
+use crate::overlay::OverlayEntry;
+use protocol::change::{Action, Change};
+use protocol::outcome::ModuleError;
+use protocol::value::Value;
+use std::collections::HashMap;
+use std::ops::Range;
+use std::path::Path;
+
+/// Returns what is at a path, or `None` also if a parent is no longer a directory.
+pub(super) fn stat(host: &mut Host, path: &Path) -> Result<Option<Stat>, ModuleError> {
+    host.files().look(path).or_else(|error| {
+        let is_below_file = path.ancestors().skip(1).any(|parent| std::fs::metadata(parent).is_ok_and(|parent| !parent.is_dir()));
+        if is_below_file { Ok(None) } else { Err(error) }
+    })
+}
+
+pub(super) fn link_target(stat: &Stat) -> String {
+    stat.target.as_ref().map(|target| encoding::lossless(target.as_os_str().as_encoded_bytes())).unwrap_or_default()
+}
+
+/// Returns true if a file or link still has the recorded content.
+pub(super) fn has_content(host: &mut Host, path: &Path, stat: &Stat, content: &Content) -> Result<bool, ModuleError> {
+    if stat.kind == FileKind::Link {
+        return Ok(content.is_text(&link_target(stat)));
+    }
+    match &content.digest {
+        Some(recorded) => Ok(host.files().digest(path, file_digest::CONTENT)?.as_ref() == Some(recorded)),
+        None => Ok(content.mark.is_some() && content.mark == mark(path) && matches!(host.overlay.say(path), OverlayEntry::Nothing)),
+    }
+}
+
+/// Returns the real name of an account or a crontab's owner, even if the ledger has masked it. `None` if the account is gone.
+pub(super) fn account_name(host: &mut Host, id: &ResourceId, recorded_name: &str) -> Result<Option<String>, ModuleError> {
+    let ResourceId::Named { kind, key } = id else { return Ok(None) };
+    let name = if digest(recorded_name) == *key {
+        Some(recorded_name.to_owned())
+    } else {
+        let text = host.files().read_now(Path::new(if kind == "group" { "/etc/group" } else { "/etc/passwd" }))?.unwrap_or_default();
+        let text = String::from_utf8_lossy(&text);
+        let names: Vec<String> = if kind == "group" {
+            parse_group(&text).into_iter().map(|group| group.name).collect()
+        } else {
+            parse_passwd(&text).into_iter().map(|user| user.name).collect()
+        };
+        names.into_iter().find(|name| digest(name) == *key)
+    };
+    let Some(name) = name else { return Ok(None) };
+    // The crontab of a removed user remains.
+    let exists = match kind.as_str() {
+        "group" => host.accounts().group(&name)?.is_some(),
+        _ => host.accounts().user(&name)?.is_some(),
+    };
+    Ok(exists.then_some(name))
+}
+
+pub(super) fn profile(host: &mut Host, user: &str) -> Result<Option<Profile>, ModuleError> {
+    Ok(host.accounts().user(user)?.map(|user| {
+        let entry = &user.entry;
+        let fields = digest(format!("{}:{}:{}:{}", entry.uid, entry.home, entry.shell, entry.comment));
+        Profile { fields, groups: user.groups.iter().map(digest).collect() }
+    }))
+}
+
+/// Returns the crontab that a container is, addressed as its task did. `None` if its user is gone.
+pub(super) fn crontab(host: &mut Host, id: &ResourceId, recorded_name: &str) -> Result<Option<Crontab>, ModuleError> {
+    if recorded_name == Crontab::name(None) {
+        return Ok(Some(Crontab::User(None)));
+    }
+    Ok(account_name(host, id, recorded_name)?.map(|user| Crontab::User(Some(user))))
+}
+
+/// Reads a file or crontab that holds parts. `None` if it does not exist.
+pub(super) fn read_container(host: &mut Host, id: &ResourceId, recorded_name: &str) -> Result<Option<PartIndex>, ModuleError> {
+    let text = match id.path() {
+        Some(path) if stat(host, &path)?.is_some_and(|stat| stat.kind != FileKind::Directory) => {
+            host.files().read_now(&path)?.map(|bytes| encoding::lossless(&bytes))
+        }
+        Some(_) => None,
+        None => crontab(host, id, recorded_name)?.map(|crontab| host.crontab(&crontab)).transpose()?.filter(|text| !text.is_empty()),
+    };
+    Ok(text.as_deref().map(PartIndex::new))
+}
+
+/// The containers that were read, so that each is read once for all of its parts.
+#[derive(Default)]
+pub(super) struct Containers(HashMap<ResourceId, Option<PartIndex>>);
+
+/// A part as it is now. `ranges` is empty if it is missing.
+pub(super) struct FoundPart<'c> {
+    pub(super) container: &'c PartIndex,
+    pub(super) ranges: Vec<Range<usize>>,
+}
+
+impl FoundPart<'_> {
+    pub(super) fn text(&self) -> Option<String> {
+        (!self.ranges.is_empty()).then(|| self.container.text_of(&self.ranges))
+    }
+}
+
+impl Containers {
+    /// Looks for a part. Returns `None` if its container does not exist.
+    pub(super) fn find(&mut self, host: &mut Host, deployment: &Deployment, id: &ResourceId) -> Result<Option<FoundPart<'_>>, ModuleError> {
+        let ResourceId::Part { container, kind, key } = id else { return Ok(None) };
+        if !self.0.contains_key(container) {
+            let name = deployment.resources.get(&**container).map_or("", |entry| &entry.name);
+            self.0.insert((**container).clone(), read_container(host, container, name)?);
+        }
+        Ok(self.0.get_mut(container).and_then(Option::as_mut).map(|index| FoundPart { ranges: index.find(kind, key), container: index }))
+    }
+
+    /// Returns false if a resource is certainly gone.
+    pub(super) fn may_exist(&mut self, host: &mut Host, deployment: &Deployment, id: &ResourceId, entry: &Entry) -> bool {
+        let exists = match id {
+            ResourceId::Path(path) => stat(host, &super::model::to_path(path)).map(|stat| stat.is_some()),
+            ResourceId::Part { .. } => self.find(host, deployment, id).map(|found| found.is_some_and(|found| !found.ranges.is_empty())),
+            ResourceId::Named { kind, .. } if kind == "user" || kind == "group" => {
+                account_name(host, id, &entry.name).map(|name| name.is_some())
+            }
+            ResourceId::Named { kind, .. } if kind == CRONTAB => read_container(host, id, &entry.name).map(|text| text.is_some()),
+            ResourceId::Named { .. } => Ok(true),
+        };
+        exists.unwrap_or(true)
+    }
+
+    /// Returns the change to its container that would restore a part, if the part differs from its record.
+    pub(super) fn part_difference(
+        &mut self,
+        host: &mut Host,
+        deployment: &Deployment,
+        id: &ResourceId,
+    ) -> Result<Option<Change>, ModuleError> {
+        let Some((container_id, entry)) = id.container().zip(deployment.resources.get(id)) else { return Ok(None) };
+        let Some((container, recorded)) = deployment.resources.get(container_id).zip(entry.content.as_ref()) else { return Ok(None) };
+        let is_secret = entry.secret || container.secret || container_id.path().is_some_and(|path| host.holds_secret(&path));
+        let Some(found) = self.find(host, deployment, id)? else {
+            return Ok(Some(Change::new(Action::Create, &container.kind, &*container.name).field("state", "absent", &*container.kind)));
+        };
+        let text = found.text();
+        if text.as_ref().is_some_and(|text| recorded.is_text(text)) {
+            return Ok(None);
+        }
+        let change = Change::new(Action::Update, &container.kind, &*container.name);
+        Ok(Some(match recorded.text.as_ref().filter(|_| !is_secret) {
+            Some(text) => {
+                let shown = |text: String| shown_bytes(&encoding::restored(&text), false);
+                change.field("content", shown(found.container.whole()), shown(found.container.with_part(&found.ranges, Some(text))))
+            }
+            None => change.field(&entry.kind, if text.is_some() { "(changed)" } else { "(missing)" }, AS_DECLARED),
+        }))
+    }
+}
+
+/// Returns the change that would restore a path, if the declared `aspects` differ from its record. `task` has declared it last.
+pub(super) fn path_difference(
+    host: &mut Host,
+    path: &Path,
+    entry: &Entry,
+    aspects: Aspects,
+    task: &TaskRecord,
+) -> Result<Option<Change>, ModuleError> {
+    let change = |action, kind: &str| Change::new(action, kind, &*entry.name);
+    let found = match stat(host, path)? {
+        None if entry.absent => return Ok(None),
+        None => return Ok(Some(change(Action::Create, &entry.kind).field("state", "absent", &*entry.kind))),
+        Some(found) if entry.absent => {
+            return Ok(Some(change(Action::Delete, found.kind.word()).field("state", found.kind.word(), "absent")));
+        }
+        Some(found) if found.kind.word() != entry.kind => {
+            return Ok(Some(change(Action::Update, &entry.kind).field("state", found.kind.word(), &*entry.kind)));
+        }
+        Some(found) => found,
+    };
+    let mut change = change(Action::Update, &entry.kind);
+    if let Some(content) = entry.content.as_ref().filter(|_| aspects.content)
+        && !has_content(host, path, &found, content)?
+    {
+        change = if found.kind == FileKind::Link {
+            let now = if entry.secret { "(changed)".to_owned() } else { link_target(&found) };
+            change.field("target", now, content.text.as_deref().unwrap_or(MASK))
+        } else {
+            let (before, after) = shown_content(host, path, content, task)?;
+            change.field("content", before, after)
+        };
+    }
+    if let Some(recorded) = entry.permissions {
+        if aspects.mode && found.mode != recorded.mode {
+            change = change.field("mode", mode_text(found.mode), mode_text(recorded.mode));
+        }
+        if aspects.owner && found.uid != recorded.uid {
+            change = change.field("owner", host.names().user_name(found.uid)?, host.names().user_name(recorded.uid)?);
+        }
+        if aspects.group && found.gid != recorded.gid {
+            change = change.field("group", host.names().group_name(found.gid)?, host.names().group_name(recorded.gid)?);
+        }
+    }
+    Ok((!change.fields.is_empty()).then_some(change))
+}
+
+/// Returns a file's current and recorded content. The ledger has the text only if it is the task's `content` argument.
+fn shown_content(host: &mut Host, path: &Path, content: &Content, task: &TaskRecord) -> Result<(Value, Value), ModuleError> {
+    let declared = task.argument("content").map(encoding::restored).filter(|bytes| content.digest == Some(file_digest::content(bytes)));
+    let is_small = stat(host, path)?.is_some_and(|stat| stat.size <= crate::files::content::wanted::SHOWN);
+    Ok(match declared.filter(|_| is_small && !host.holds_secret(path)) {
+        Some(declared) => (shown_bytes(&host.files().read_now(path)?.unwrap_or_default(), false), shown_bytes(&declared, false)),
+        None => ("(changed)".into(), AS_DECLARED.into()),
+    })
+}

@@ -1,0 +1,252 @@
+//! Records the state in which a run has left its resources, after all tasks and handlers.
+
+use super::compare::{self, Containers};
+use super::merge::Positions;
+use super::model::{Aspects, Check, Content, Deployment, Entry, Origin, Permissions, Removal, ResourceId, Status, TaskRecord};
+use super::policy;
+use super::replay::{self, RunModule};
+use super::tracker::{Declaration, mark};
+use crate::Host;
+use crate::files::FileKind;
+use crate::formats::digest;
+use protocol::outcome::ModuleError;
+use std::collections::{HashMap, HashSet};
+use std::path::Path;
+
+/// What a run did to one resource.
+#[derive(Default)]
+struct Activity {
+    is_declared: bool,
+    is_created: bool,
+    sets_content: bool,
+    aspects: Aspects,
+    /// The position of the last declaration that changed it.
+    last_change: Option<usize>,
+    first_mark: Option<String>,
+    last_mark: Option<String>,
+}
+
+/// What a run did on this host.
+pub(super) struct RunActivity<'r> {
+    declarations: &'r [Declaration],
+    resources: HashMap<&'r ResourceId, Activity>,
+    /// The position of the last command or package change, which may have altered anything.
+    last_side_effect: Option<usize>,
+    last_change: Option<usize>,
+    /// True if the run was interrupted earlier, so that somebody may have changed its files since.
+    is_past: bool,
+}
+
+impl<'r> RunActivity<'r> {
+    /// `changed_tasks` is the controller's count for this host, which includes the tasks that ran as other users.
+    pub(super) fn new(declarations: &'r [Declaration], changed_tasks: usize, is_past: bool) -> RunActivity<'r> {
+        let mut resources: HashMap<&ResourceId, Activity> = HashMap::new();
+        for (position, declaration) in declarations.iter().enumerate() {
+            for finding in &declaration.findings {
+                let first = || Activity { first_mark: finding.marks.0.clone(), ..Activity::default() };
+                let activity = resources.entry(&finding.claim.id).or_insert_with(first);
+                activity.is_declared |= declaration.owner.is_some();
+                activity.is_created |= !finding.existed;
+                activity.sets_content |= finding.sets_content;
+                activity.aspects |= finding.claim.aspects;
+                activity.last_change = if finding.changed { Some(position) } else { activity.last_change };
+                activity.last_mark.clone_from(&finding.marks.1);
+            }
+        }
+        let acted = |declaration: &Declaration| declaration.changed || declaration.ran_command;
+        let has_side_effects = |one: &Declaration| {
+            let starts_or_installs = one.findings.iter().any(|finding| finding.changed && finding.kind == "package");
+            one.ran_command || starts_or_installs
+        };
+        let mut run = RunActivity {
+            last_side_effect: declarations.iter().rposition(has_side_effects),
+            last_change: declarations.iter().rposition(acted),
+            declarations,
+            resources,
+            is_past,
+        };
+        if changed_tasks > declarations.iter().filter(|declaration| acted(declaration)).count() {
+            (run.last_side_effect, run.last_change) = (Some(usize::MAX), Some(usize::MAX));
+        }
+        run
+    }
+
+    /// Updates the entries of the resources that the run has visited, and forgets those that no longer exist. Returns the files that the
+    /// run has changed, and that nobody else had changed since the previous run.
+    pub(super) fn record_state(&self, host: &mut Host, deployment: &mut Deployment, is_complete: bool) -> HashSet<ResourceId> {
+        let is_own_edit = |(id, activity): &(&&ResourceId, &Activity)| {
+            activity.last_change.is_some()
+                && deployment.resources.get(**id).is_some_and(|entry| !id.is_path() || entry.mark == activity.first_mark)
+        };
+        let edited: HashSet<ResourceId> = self.resources.iter().filter(is_own_edit).map(|(id, _)| (*id).clone()).collect();
+        let declared: HashSet<ResourceId> = deployment.declared_ids().into_iter().cloned().collect();
+        let (mut containers, mut gone, mut unverified) = (Containers::default(), HashSet::new(), HashSet::new());
+        for index in 0..deployment.resources.len() {
+            let Some((id, entry)) = deployment.resources.get_index(index) else { break };
+            let activity = self.resources.get(id);
+            let is_in_edited_file = id.container().is_some_and(|container| container.is_path() && edited.contains(container));
+            if activity.is_none() && declared.contains(id) && !is_in_edited_file {
+                continue;
+            }
+            let mut entry = entry.clone();
+            let exists = match (activity, id.path()) {
+                (Some(activity), Some(path)) => self.observe_path(host, &path, &mut entry, activity, is_complete).map(|state| {
+                    if state == PathState::OtherContent {
+                        unverified.insert(id.clone());
+                    }
+                    state != PathState::Gone
+                }),
+                (Some(activity), None) if activity.is_declared && id.container().is_some() => {
+                    containers.find(host, deployment, id).map(|found| {
+                        entry.content = found.and_then(|found| found.text()).map(|text| Content::of_text(&text, entry.secret));
+                        entry.content.is_some()
+                    })
+                }
+                (Some(activity), None) if id.is_named() && declared.contains(id) => observe_named(host, id, &mut entry, activity),
+                _ => Ok(entry.absent || containers.may_exist(host, deployment, id, &entry)),
+            };
+            // A resource that cannot be inspected keeps its entry, so that drift reports the error.
+            if exists.is_ok_and(|exists| !exists) {
+                gone.insert(id.clone());
+            }
+            deployment.resources[index] = entry;
+        }
+        for claim in deployment.tasks.iter_mut().flat_map(|task| &mut task.claims).filter(|claim| unverified.contains(&claim.id)) {
+            claim.aspects.content = false;
+        }
+        deployment.forget(&gone);
+        edited
+    }
+
+    fn observe_path(
+        &self,
+        host: &mut Host,
+        path: &Path,
+        entry: &mut Entry,
+        activity: &Activity,
+        is_complete: bool,
+    ) -> Result<PathState, ModuleError> {
+        let found = match compare::stat(host, path)? {
+            // A command or handler has reversed the task.
+            found if found.is_some() == entry.absent => return Ok(PathState::Gone),
+            None => return Ok(PathState::Recorded),
+            Some(found) => found,
+        };
+        if found.kind.word() != entry.kind {
+            if !activity.is_declared {
+                return Ok(PathState::Recorded);
+            }
+            (entry.kind, entry.origin, entry.content) = (found.kind.word().to_owned(), Origin::Existing, None);
+        }
+        // A run that did not set an attribute must not hide a change that somebody made to it.
+        let now = Permissions { mode: found.mode, uid: found.uid, gid: found.gid };
+        let (old, set) = (entry.permissions.filter(|_| !is_complete).unwrap_or(now), activity.aspects);
+        let choose = |is_set: bool, now: u32, old: u32| if is_set { now } else { old };
+        entry.permissions = Some(Permissions {
+            mode: choose(set.mode, now.mode, old.mode),
+            uid: choose(set.owner, now.uid, old.uid),
+            gid: choose(set.group, now.gid, old.gid),
+        });
+        match found.kind {
+            FileKind::Link if activity.sets_content || activity.is_created => {
+                entry.content = Some(Content::of_text(&compare::link_target(&found), entry.secret));
+            }
+            FileKind::File => return self.observe_content(host, path, entry, activity),
+            _ => {}
+        }
+        Ok(PathState::Recorded)
+    }
+
+    /// Records a file's content, unless it may include data from somebody else. Prune would then remove that data as unchanged.
+    fn observe_content(&self, host: &mut Host, path: &Path, entry: &mut Entry, activity: &Activity) -> Result<PathState, ModuleError> {
+        entry.mark = mark(path);
+        if entry.removal != Removal::IfUnchanged && !activity.aspects.content {
+            return Ok(PathState::Recorded);
+        }
+        let recorded = entry.content.clone().unwrap_or_default();
+        if recorded.digest.is_some() && recorded.mark == entry.mark && activity.last_change.is_none() {
+            return Ok(PathState::Recorded);
+        }
+        let is_declared_whole = activity.sets_content && activity.aspects.content && !self.is_past;
+        let was_ours = activity.sets_content || activity.is_created || recorded.mark.is_some() && recorded.mark == activity.first_mark;
+        let is_adopted = entry.content.is_none() && entry.origin != Origin::Created && activity.aspects.content;
+        let is_ours = is_declared_whole || (was_ours || is_adopted) && entry.mark == activity.last_mark;
+        if !is_ours && !activity.aspects.content {
+            return Ok(PathState::Recorded);
+        }
+        let now = host.files().digest(path, digest::CONTENT)?;
+        if !is_ours && now != recorded.digest {
+            return Ok(PathState::OtherContent);
+        }
+        entry.content = Some(Content { digest: now, text: None, mark: entry.mark.clone() });
+        Ok(PathState::Recorded)
+    }
+
+    /// Replays the tasks whose result the rest of the run may have altered, and records the differences as accepted. `edited` is the
+    /// result of `record_state`.
+    pub(super) fn record_baselines(
+        &self,
+        host: &mut Host,
+        modules: RunModule<'_>,
+        deployment: &mut Deployment,
+        positions: &HashMap<(String, String), usize>,
+        edited: &HashSet<ResourceId>,
+    ) {
+        for task in deployment.tasks.iter_mut().filter(|task| task.status == Status::Declared && task.check == Check::Replay) {
+            let position = positions.get(&(task.identity.clone(), task.place.clone())).copied();
+            let is_needed = match position {
+                Some(position) => self.may_have_altered(task, position),
+                None => task.claims.iter().any(|claim| edited.contains(&claim.id)),
+            };
+            match is_needed.then(|| replay::baseline(host, modules, task)).flatten() {
+                Some(Ok(accepted)) => task.accepted = accepted,
+                Some(Err(_)) if position.is_some() => task.check = Check::Impossible,
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns true if the task at `position` may find something to change after this run.
+    fn may_have_altered(&self, task: &TaskRecord, position: usize) -> bool {
+        let declaration = &self.declarations[position];
+        let is_later = |other: Option<usize>| other.is_some_and(|other| other > position);
+        let is_altered = |id: &ResourceId| match id {
+            ResourceId::Named { kind, .. } if policy::is_local_kind(kind) && is_later(self.last_side_effect) => true,
+            _ => self.resources.get(id).is_some_and(|activity| is_later(activity.last_change)),
+        };
+        let is_rewritten = |(id, left): (&ResourceId, &Option<String>)| id.path().is_some_and(|path| mark(&path) != *left);
+        let marks = declaration.findings.iter().map(|finding| (&finding.claim.id, &finding.marks.1));
+        let arguments = task.args.iter().filter_map(serde_json::Value::as_object).flat_map(|args| args.values());
+        let mut paths = arguments.filter_map(serde_json::Value::as_str).filter(|text| text.starts_with('/'));
+        let covers_tree = task.arguments().is_some_and(|args| policy::sets_unrecorded_state(&args));
+        // A task that has changed something may not be idempotent.
+        declaration.changed
+            || task.claims.iter().map(|claim| &claim.id).chain(&declaration.reads).any(is_altered)
+            || marks.into_iter().any(is_rewritten)
+            || is_later(self.last_change) && (covers_tree || paths.any(|path| std::fs::symlink_metadata(path).is_err()))
+    }
+}
+
+#[derive(PartialEq, Eq)]
+enum PathState {
+    Recorded,
+    /// The task has accepted content that the project did not write.
+    OtherContent,
+    Gone,
+}
+
+/// Records the state of an account. Returns false if the resource is certainly gone.
+fn observe_named(host: &mut Host, id: &ResourceId, entry: &mut Entry, activity: &Activity) -> Result<bool, ModuleError> {
+    if entry.kind == "user" && !entry.absent && (activity.last_change.is_some() || entry.profile.is_none()) {
+        entry.profile = compare::account_name(host, id, &entry.name)?.map(|user| compare::profile(host, &user)).transpose()?.flatten();
+    }
+    // Such as a checkout that was removed after a build.
+    let is_removed_path = entry.kind == "checkout" && !entry.absent && entry.name.starts_with('/') && !Path::new(&entry.name).exists();
+    Ok(!is_removed_path)
+}
+
+/// Indexes the positions of a run's tasks by identity and place, which stay valid when other tasks are forgotten.
+pub(super) fn positions_by_task(deployment: &Deployment, positions: &Positions) -> HashMap<(String, String), usize> {
+    let key = |task: &TaskRecord| (task.identity.clone(), task.place.clone());
+    positions.iter().map(|&(index, position)| (key(&deployment.tasks[index]), position)).collect()
+}

@@ -1,0 +1,227 @@
+//! Finds parts in the text of a file: lines, blocks, keys, cron jobs and settings.
+
+use super::model::digest;
+use crate::files::edit::lines::bare;
+use crate::formats::authorized_keys::Key;
+use serde::{Deserialize, Serialize};
+use std::collections::HashMap;
+use std::ops::Range;
+
+/// How a part is recognised.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum PartKind {
+    /// So many consecutive lines, by their text.
+    Lines(usize),
+    /// A block, by its first marker line. The value is the digest of the last one.
+    Block(String),
+    /// A line of `authorized_keys`, by the key's data.
+    SshKey,
+    /// A cron job and the comment above it, by the job's name.
+    CronJob,
+    /// `name=value` lines, by `[section]name`.
+    Setting,
+    /// A line of a sysctl file, by the parameter's dotted name.
+    KernelParameter,
+    /// A line of an htpasswd file, by the user's name.
+    Password,
+    /// An INI section, by its name.
+    Section,
+}
+
+/// A part of a file that a task declares.
+#[derive(Debug, Clone)]
+pub struct Part {
+    pub(super) kind: PartKind,
+    pub(super) key: String,
+    /// The kind and name for reports.
+    pub(super) label: (&'static str, String),
+    /// The line that the task overwrites.
+    pub(super) replaces: Option<String>,
+}
+
+/// The longest name of a part in reports, in characters.
+const MAX_NAME_CHARS: usize = 60;
+
+impl Part {
+    /// Describes a part by the text that `kind` recognises it by. `noun` and `name` are shown to users.
+    pub fn new(kind: PartKind, key: &str, noun: &'static str, name: &str) -> Part {
+        Part { kind, key: key.to_owned(), label: (noun, name.to_owned()), replaces: None }
+    }
+
+    /// Describes one or more whole lines.
+    pub fn lines(text: &str) -> Part {
+        let lines: Vec<&str> = text.split_inclusive('\n').map(bare).collect();
+        Part::new(PartKind::Lines(lines.len().max(1)), &lines.join("\n"), "line", lines.first().copied().unwrap_or_default())
+    }
+
+    /// Describes a block by its marker lines.
+    pub fn block(begin: &str, end: &str) -> Part {
+        Part::new(PartKind::Block(digest(end)), begin, "block", begin)
+    }
+
+    /// Describes an option of an INI file or a variable of a crontab.
+    pub fn setting(section: Option<&str>, name: &str) -> Part {
+        let key = section.map_or_else(|| name.trim().to_owned(), |section| format!("[{}]{}", section.trim(), name.trim()));
+        Part::new(PartKind::Setting, &key, "setting", &key)
+    }
+
+    /// Notes the line that this part overwrites, if any.
+    #[must_use]
+    pub fn replacing(self, line: Option<&str>) -> Part {
+        Part { replaces: line.map(|line| bare(line).to_owned()), ..self }
+    }
+
+    pub(super) fn is_in(&self, text: &str) -> bool {
+        let lines: Vec<&str> = text.split_inclusive('\n').collect();
+        keys(&self.kind, &lines).any(|key| key.is_some_and(|key| key == self.key))
+    }
+}
+
+/// Quotes a part's name, shortened if necessary.
+pub(super) fn quoted(name: &str) -> String {
+    let shown: String = protocol::byte_text::legible(name).chars().take(MAX_NAME_CHARS).collect();
+    format!("\"{shown}{}\"", if name.chars().count() > MAX_NAME_CHARS { "…" } else { "" })
+}
+
+/// Returns, for each line, the key of the part of this kind that starts there.
+fn keys<'t>(kind: &'t PartKind, lines: &'t [&'t str]) -> impl Iterator<Item = Option<String>> + 't {
+    let mut section = None;
+    lines.iter().enumerate().map(move |(at, line)| {
+        let line = bare(line);
+        let is_comment = line.trim_start().starts_with(['#', ';']);
+        let name = || line.split('=').next().map(str::trim).filter(|name| !is_comment && !name.is_empty());
+        match kind {
+            PartKind::Lines(count) => Some(lines.get(at..at + count)?.iter().map(|line| bare(line)).collect::<Vec<_>>().join("\n")),
+            PartKind::Block(_) => Some(line.to_owned()),
+            PartKind::SshKey => Key::parse(line).filter(|_| !is_comment).map(|key| key.content),
+            PartKind::CronJob => line.strip_prefix("#Ansible: ").map(str::to_owned),
+            PartKind::Setting => match section_name(line) {
+                Some(name) => {
+                    section = Some(name);
+                    None
+                }
+                None => name().map(|name| Part::setting(section, name).key),
+            },
+            PartKind::KernelParameter => name().map(|name| name.trim_start_matches('-').replace('/', ".")),
+            PartKind::Password => line.split_once(':').map(|(user, _)| user.to_owned()),
+            PartKind::Section => section_name(line).map(str::to_owned),
+        }
+    })
+}
+
+fn section_name(line: &str) -> Option<&str> {
+    Some(line.trim_start_matches('\u{feff}').trim().strip_prefix('[')?.split_once(']')?.0.trim())
+}
+
+/// The text of a file, indexed so that many parts can be found in it.
+pub(super) struct PartIndex {
+    lines: Vec<String>,
+    /// For each kind, the lines at which parts start, by the digest of their key.
+    starts: HashMap<PartKind, HashMap<String, Vec<usize>>>,
+}
+
+impl PartIndex {
+    pub(super) fn new(text: &str) -> PartIndex {
+        PartIndex { lines: text.split_inclusive('\n').map(str::to_owned).collect(), starts: HashMap::new() }
+    }
+
+    fn starts(&mut self, kind: &PartKind, key: &str) -> Vec<usize> {
+        // Markers are whole lines, so that all blocks can share one index.
+        let kind = if matches!(kind, PartKind::Block(_)) { &PartKind::Lines(1) } else { kind };
+        let index = self.starts.entry(kind.clone()).or_insert_with(|| {
+            let lines: Vec<&str> = self.lines.iter().map(String::as_str).collect();
+            let mut index: HashMap<String, Vec<usize>> = HashMap::new();
+            for (at, key) in keys(kind, &lines).enumerate().filter_map(|(at, key)| Some((at, key?))) {
+                index.entry(digest(key)).or_default().push(at);
+            }
+            index
+        });
+        index.get(key).cloned().unwrap_or_default()
+    }
+
+    /// Returns the line ranges of a part, in order. Of identical lines or blocks only the last one counts, as for their modules.
+    pub(super) fn find(&mut self, kind: &PartKind, key: &str) -> Vec<Range<usize>> {
+        let starts = self.starts(kind, key);
+        match kind {
+            PartKind::Lines(count) => starts.last().map(|at| *at..at + count).into_iter().collect(),
+            PartKind::Block(end) => {
+                let ends = self.starts(kind, end);
+                let block = |start: &usize| ends.iter().find(|end| *end > start).map(|end| *start..end + 1);
+                starts.iter().rev().find_map(block).into_iter().collect()
+            }
+            PartKind::CronJob => {
+                let has_job = |at: usize| self.lines.get(at + 1).is_some_and(|next| !next.starts_with("#Ansible: "));
+                starts.into_iter().map(|at| at..at + 1 + usize::from(has_job(at))).collect()
+            }
+            PartKind::Section => {
+                let length = |at: usize| self.lines[at + 1..].iter().take_while(|line| section_name(line).is_none()).count();
+                starts.into_iter().map(|at| at..at + 1 + length(at)).collect()
+            }
+            _ => starts.into_iter().map(|at| at..at + 1).collect(),
+        }
+    }
+
+    /// Returns the text of a part, without line endings and trailing blank lines. Both change when another part is added after it.
+    pub(super) fn text_of(&self, ranges: &[Range<usize>]) -> String {
+        let lines: Vec<&str> = ranges.iter().flat_map(|range| &self.lines[range.clone()]).map(|line| bare(line)).collect();
+        lines.join("\n").trim_end_matches('\n').to_owned()
+    }
+
+    /// Returns the whole text with a part removed, or replaced by `text`. The replacement of a missing part is appended.
+    pub(super) fn with_part(&self, ranges: &[Range<usize>], text: Option<&str>) -> String {
+        let mut lines = self.lines.clone();
+        for range in ranges.iter().rev() {
+            lines.drain(range.clone());
+        }
+        if let Some(text) = text {
+            let at = ranges.first().map_or(lines.len(), |range| range.start);
+            let separator = if at > 0 && !lines[at - 1].ends_with('\n') { "\n" } else { "" };
+            lines.insert(at, format!("{separator}{text}\n"));
+        }
+        lines.concat()
+    }
+
+    pub(super) fn whole(&self) -> String {
+        self.lines.concat()
+    }
+
+    /// Returns true if only blank lines and the headers of empty sections are left.
+    pub(super) fn is_empty(&self) -> bool {
+        self.lines.iter().all(|line| line.trim().is_empty() || section_name(line).is_some() && line.trim_end().ends_with(']'))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_part_is_removed_without_its_neighbours() {
+        let key = |data| Part::new(PartKind::SshKey, data, "", "");
+        for (part, before, after) in [
+            (Part::lines("a"), "a\r\nab\r\na\r\n", "a\r\nab\r\n"),
+            (Part::lines("a\nb\n"), "a\nc\na\nb", "a\nc\n"),
+            (Part::block("<", ">"), "x\n<\n1\n>\n>\n", "x\n>\n"),
+            (key("BBB"), "# ssh-rsa BBB\nno-pty ssh-rsa BBB b\nssh-rsa AAA BBB\n", "# ssh-rsa BBB\nssh-rsa AAA BBB\n"),
+            (Part::new(PartKind::CronJob, "a", "", ""), "#Ansible: a\n@daily a\n#Ansible: ab\n@daily b\n", "#Ansible: ab\n@daily b\n"),
+            (Part::setting(Some("b"), "x"), "x=0\n[a]\nx=1\n[b]\n;x=2\nx = 3\n", "x=0\n[a]\nx=1\n[b]\n;x=2\n"),
+            (Part::setting(None, "x"), "x=0\n[a]\nx=1\n", "[a]\nx=1\n"),
+            (Part::new(PartKind::KernelParameter, "vm.a", "", ""), "vm/a = 1\nvm.ab=2\n", "vm.ab=2\n"),
+            (Part::new(PartKind::Password, "ann", "", ""), "ann:x\nanne:y\n", "anne:y\n"),
+            (Part::new(PartKind::Section, "a", "", ""), "[a]\nx=1\n\n[b]\ny=2\n", "[b]\ny=2\n"),
+        ] {
+            assert!(part.is_in(before), "{part:?}");
+            let mut index = PartIndex::new(before);
+            let ranges = index.find(&part.kind, &digest(&part.key));
+            assert_eq!(index.with_part(&ranges, None), after, "{part:?}");
+        }
+    }
+
+    #[test]
+    fn a_block_without_its_end_marker_is_not_found() {
+        let part = Part::block("<", ">");
+        assert!(PartIndex::new(">\n<\nrest of the file\n").find(&part.kind, &digest(&part.key)).is_empty());
+    }
+}

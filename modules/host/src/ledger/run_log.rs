@@ -1,0 +1,295 @@
+//! An agent's part of the current run: it answers queries, and writes the run into the ledger when it ends.
+
+use super::compare::Containers;
+use super::final_state::{RunActivity, positions_by_task};
+use super::model::{Deployment, Ledger, RecordedRun, ResourceId};
+use super::prune::{Needs, Orphan};
+use super::queries::{Inspection, KeptResource, Query, RunReport, Summary, with_answer};
+use super::replay::RunModule;
+use super::secret_names::TaskSecrets;
+use super::tracker::{Declaration, TrackedTask};
+use super::{conflicts, removal, storage, version1};
+use crate::Host;
+use crate::state::journal::Steps;
+use crate::state::{ledger_file, pending_handlers, store};
+use protocol::ledger::{Name, Run};
+use protocol::messages::{PendingHandler, Request, Response, Status};
+use protocol::outcome::{Failure, ModuleError, Outcome};
+use serde::{Deserialize, Serialize};
+use std::collections::{HashMap, HashSet};
+
+/// How many runs of each project the history keeps.
+const MAX_RUNS_PER_PROJECT: usize = 100;
+
+/// What an agent has declared and removed in the current run.
+#[derive(Default, Serialize, Deserialize)]
+pub struct RunLog {
+    declarations: Vec<Declaration>,
+    /// The orphans that were removed, or that will never be.
+    settled: Vec<(Name, ResourceId)>,
+    report: Option<RunReport>,
+    /// True once the declarations of this run's earlier agents were read from the journal.
+    has_earlier: bool,
+}
+
+impl RunLog {
+    /// Adds what a request has declared.
+    pub fn push(&mut self, declaration: Declaration) {
+        self.declarations.push(declaration);
+    }
+
+    /// Prepends what earlier agents of the same run have declared, before a reboot or `reset_connection`.
+    fn add_earlier(&mut self, steps: &mut Steps, run: &Run) {
+        if !std::mem::replace(&mut self.has_earlier, true) {
+            self.declarations.splice(..0, steps.declared_before(run));
+        }
+    }
+
+    /// Returns the run's declarations as the tasks of format 1.
+    pub fn as_version1(&mut self, steps: &mut Steps, run: &Run) -> Vec<protocol::ledger::Seen> {
+        self.add_earlier(steps, run);
+        self.declarations.iter().filter_map(version1::seen_of).collect()
+    }
+
+    /// Answers a request for which `is_query` holds.
+    pub fn answer(&mut self, host: &mut Host, modules: RunModule<'_>, steps: &mut Steps, request: &Request) -> Response {
+        let response = Response { id: request.id, ..Response::default() };
+        // This drops what earlier tasks have cached, and in an apply what check mode has simulated.
+        host.begin(request.live, Vec::new());
+        host.begin(false, Vec::new());
+        if let Some(undo) = &request.undo {
+            return self.undo_version1_task(host, modules, request, undo);
+        }
+        let answer = Query::of(request).and_then(|query| match query {
+            Query::Summary(name) => Ok(with_answer(response, &storage::read()?.summary(&name))),
+            Query::Drift(name, project) => Ok(with_answer(response, &storage::read()?.drift(host, modules, &name, project.as_deref()))),
+            Query::Inspect(report) => Ok(with_answer(response, &self.inspect(host, modules, steps, &report)?)),
+            Query::Needed(report, orphans) => Ok(with_answer(response, &self.needed(host, steps, &report, &orphans)?)),
+            Query::Remove { owner, orphans, removes_packages } => {
+                let (response, kept) = self.remove(host, modules, request, (&owner, &orphans), removes_packages);
+                Ok(with_answer(response, &kept))
+            }
+            Query::Finish(report) => {
+                self.report = Some(report);
+                Ok(with_answer(response, &()))
+            }
+        });
+        answer.unwrap_or_else(|why| Response { id: request.id, status: Status::Failed(Failure::new(why)), ..Response::default() })
+    }
+
+    fn inspect(&mut self, host: &mut Host, modules: RunModule<'_>, steps: &mut Steps, report: &RunReport) -> Result<Inspection, String> {
+        let run = &report.run;
+        self.add_earlier(steps, run);
+        let mut ledger = storage::read()?;
+        let user = host.names().user_name(rustix::process::geteuid().as_raw()).unwrap_or_default();
+        let mut inspection = Inspection { user, root_has_ledger: ledger_file::is_kept_by_root(), ..Inspection::default() };
+        let Some(own) = run.hosts.first() else { return Ok(inspection) };
+        let name = Name { project: run.project.clone(), host: own.host.clone() };
+        let is_own =
+            |other: &&Deployment| [&name].into_iter().chain(&own.formerly).any(|n| n.project == other.project && n.host == other.host);
+        inspection.managed = ledger.deployments.iter().filter(is_own).map(count_resources).sum();
+        inspection.similar = ledger.similar_deployments(&name, &self.declarations);
+        inspection.last_commit = ledger.last_run(&name).and_then(|recorded| recorded.commit.clone());
+        ledger.merge(report, &self.declarations);
+        let index = ledger.deployment_index(&name.project, &name.host);
+        let deployment = &ledger.deployments[index];
+        inspection.users = deployment.users.union(&deployment.former_users).cloned().collect();
+        inspection.conflicts = conflicts::with_run(host, modules, &ledger, deployment);
+        if own.complete {
+            inspection.orphans = ledger.orphans(host, modules, index, run, &self.declarations);
+        }
+        if !inspection.orphans.is_empty() || !inspection.conflicts.is_empty() {
+            inspection.secrets = ledger.secret_names();
+        }
+        Ok(inspection)
+    }
+
+    fn needed(&mut self, host: &mut Host, steps: &mut Steps, report: &RunReport, orphans: &[Orphan]) -> Result<Vec<usize>, String> {
+        self.add_earlier(steps, &report.run);
+        let mut ledger = storage::read()?;
+        ledger.merge(report, &self.declarations);
+        let mut needs: Vec<Needs<'_>> = ledger.deployments.iter().map(Needs::of_remaining_tasks).collect();
+        let (mut containers, unknown_owner) = (Containers::default(), Deployment::default());
+        let mut is_needed =
+            |orphan: &Orphan| needs.iter_mut().any(|needs| needs.include(host, &mut containers, &unknown_owner, &orphan.id));
+        Ok((0..orphans.len()).filter(|index| is_needed(&orphans[*index])).collect())
+    }
+
+    fn remove(
+        &mut self,
+        host: &mut Host,
+        modules: RunModule<'_>,
+        request: &Request,
+        (owner, orphans): (&Name, &[Orphan]),
+        removes_packages: bool,
+    ) -> (Response, Vec<KeptResource>) {
+        let steps = removal::prepare(host, modules, orphans, removes_packages);
+        host.begin(request.live, orphans.first().map(|orphan| orphan.record.environment.clone()).unwrap_or_default());
+        host.owes.clone_from(&request.owes);
+        host.reviewed.clone_from(&request.packages);
+        request.access.iter().for_each(|run| host.keep_who_gets_in(run.clone()));
+        TrackedTask::of(request, TaskSecrets::default()).into_iter().for_each(|task| host.track(task));
+        let mut results = Vec::new();
+        let result = steps.and_then(|steps| {
+            host.run_checked(&request.module, |host| {
+                results.clear();
+                for (orphan, step) in orphans.iter().zip(&steps) {
+                    results.push(removal::perform(host, modules, orphan, step)?);
+                }
+                Ok(Outcome::new())
+            })
+        });
+        let result = host.take_missing_privilege().filter(|_| !request.live).map_or(result, |failure| Err(failure.into()));
+        self.declarations.extend(host.take_tracked().and_then(|task| task.finish(&request.args, true, false)));
+        let status = match result {
+            Ok(_) => Status::Done,
+            Err(ModuleError::Unknown(why)) if !request.live => Status::Unknown(why),
+            Err(ModuleError::Unknown(why)) => Status::Failed(Failure::new(why)),
+            Err(ModuleError::Failed(failure)) => Status::Failed(*failure),
+        };
+        if request.live && matches!(status, Status::Done) {
+            let settled = orphans.iter().zip(&results).filter(|(_, kept)| kept.as_ref().is_none_or(|kept| kept.is_final));
+            self.settled.extend(settled.map(|(orphan, _)| (owner.clone(), orphan.id.clone())));
+        }
+        let kept = results.into_iter().enumerate().filter_map(|(index, kept)| Some(KeptResource { index, reason: kept?.reason })).collect();
+        let changes = host.finish();
+        (
+            Response { id: request.id, status, changes, access: host.take_access(), warnings: host.take_warnings(), ..Response::default() },
+            kept,
+        )
+    }
+
+    /// Prunes a task of format 1, for programs that send `Request::undo`.
+    fn undo_version1_task(
+        &mut self,
+        host: &mut Host,
+        modules: RunModule<'_>,
+        request: &Request,
+        undo: &protocol::messages::Undo,
+    ) -> Response {
+        let owner = Name { project: undo.task.project.clone(), host: undo.task.host.clone() };
+        let orphans = version1::ledger_for_undo(undo).orphans(host, modules, 0, &Run::default(), &[]);
+        let (response, kept) = self.remove(host, modules, request, (&owner, &orphans), undo.packages);
+        Response { kept: kept.into_iter().map(|kept| version1::retained(&orphans[kept.index], kept.reason)).collect(), ..response }
+    }
+
+    /// Writes the run into the ledger.
+    ///
+    /// # Errors
+    /// The ledger cannot be written.
+    pub fn close(&mut self, host: &mut Host, modules: RunModule<'_>, steps: &mut Steps, run: Run) -> Result<(), String> {
+        self.add_earlier(steps, &run);
+        let log = std::mem::take(self);
+        // The journal still has the declarations that were just taken.
+        self.has_earlier = true;
+        let report = RunReport { run, ..log.report.unwrap_or_default() };
+        let has_succeeded = !report.is_interrupted && report.run.hosts.iter().all(|own| own.failed == 0);
+        host.begin(true, Vec::new());
+        host.begin(false, Vec::new());
+        let ending = if has_succeeded { Ending::Succeeded(modules) } else { Ending::Failed };
+        let unreachable = storage::update(|ledger| {
+            ledger.record_run(host, &report, &log.declarations, &log.settled, ending);
+            unreachable_handlers(ledger, &report)
+        })?;
+        let Some((file, unreachable)) = pending_handlers::place().zip(unreachable.filter(|all| !all.is_empty())) else { return Ok(()) };
+        for PendingHandler { handler, play, .. } in &unreachable {
+            store::note(format!("the pending handler `{handler}` will not run: its play `{play}` no longer exists"));
+        }
+        pending_handlers::settle(&file, &unreachable)
+    }
+}
+
+/// How a run has ended on this host.
+#[derive(Clone, Copy)]
+pub(super) enum Ending<'a> {
+    Succeeded(RunModule<'a>),
+    Failed,
+    /// It was killed, and a later run has found its journal.
+    Earlier,
+}
+
+fn count_resources(deployment: &Deployment) -> usize {
+    let named = deployment.tasks.iter().flat_map(|task| {
+        let has_primary = task.primary_claims().next().is_some();
+        task.claims.iter().filter(move |claim| !claim.incidental || !has_primary)
+    });
+    let present = named.filter(|claim| deployment.resources.get(&claim.id).is_some_and(|entry| !entry.absent));
+    present.map(|claim| &claim.id).collect::<HashSet<_>>().len()
+}
+
+/// Returns the project's pending handlers whose play no longer exists, so that no run would ever clear them.
+fn unreachable_handlers(ledger: &Ledger, report: &RunReport) -> Vec<PendingHandler> {
+    let Some(own) = report.run.hosts.first().filter(|own| own.complete && !report.plays.is_empty()) else { return Vec::new() };
+    let is_of_project = |pending: &PendingHandler| ledger.run(&pending.run).is_some_and(|run| run.project == report.run.project);
+    let mut all = pending_handlers::known(false);
+    all.retain(|pending| pending.host == own.host && !report.plays.contains(&pending.play) && is_of_project(pending));
+    all
+}
+
+impl Ledger {
+    fn summary(&self, host: &str) -> Summary {
+        let commits = self.runs.iter().filter_map(|recorded| Some((recorded.run.id.clone(), recorded.commit.clone()?))).collect();
+        let deployments = self.deployments.iter().filter(|deployment| deployment.host == host);
+        Summary { commits, users: deployments.map(|deployment| (deployment.project.clone(), deployment.users.clone())).collect() }
+    }
+
+    fn last_run(&self, name: &Name) -> Option<&RecordedRun> {
+        self.runs
+            .iter()
+            .rev()
+            .find(|recorded| recorded.run.project == name.project && recorded.run.hosts.iter().any(|own| own.host == name.host))
+    }
+
+    pub(super) fn record_run(
+        &mut self,
+        host: &mut Host,
+        report: &RunReport,
+        declarations: &[Declaration],
+        settled: &[(Name, ResourceId)],
+        ending: Ending<'_>,
+    ) {
+        let run = &report.run;
+        let declared = |ledger: &Ledger| -> HashSet<(String, String)> {
+            let own = ledger.deployments.iter().filter(|deployment| deployment.project == run.project);
+            own.flat_map(|own| {
+                own.declared_tasks().filter(|task| !task.claims.is_empty()).map(|task| (own.host.clone(), task.identity.clone()))
+            })
+            .collect()
+        };
+        let declared_before = declared(self);
+        let activity = RunActivity::new(declarations, run.hosts.iter().map(|own| own.changed).sum(), matches!(ending, Ending::Earlier));
+        for (index, positions) in self.merge(report, declarations) {
+            let deployment = &mut self.deployments[index];
+            let positions = positions_by_task(deployment, &positions);
+            let is_own = |name: &Name| name.project == deployment.project && name.host == deployment.host;
+            let settled = settled.iter().filter(|(name, _)| is_own(name)).map(|(_, id)| id.clone()).collect();
+            deployment.forget(&settled);
+            let is_complete = run.hosts.iter().any(|own| own.host == deployment.host && own.complete);
+            let edited = activity.record_state(host, deployment, is_complete);
+            if let Ending::Succeeded(modules) = ending {
+                activity.record_baselines(host, modules, deployment, &positions, &edited);
+            }
+        }
+        self.deployments
+            .retain(|one| !(one.tasks.is_empty() && one.users.is_empty() && one.former_users.is_empty() && one.delegated_tasks.is_empty()));
+        let is_new_commit = |own: &protocol::ledger::HostRun| {
+            let last = self.last_run(&Name { project: run.project.clone(), host: own.host.clone() });
+            report.commit.is_some() && last.is_some_and(|last| last.commit != report.commit)
+        };
+        if run.hosts.iter().any(|own| own.changed + own.failed > 0 || is_new_commit(own)) || declared_before != declared(self) {
+            self.runs.push(RecordedRun { run: run.clone(), commit: report.commit.clone() });
+            self.trim_history();
+        }
+    }
+
+    fn trim_history(&mut self) {
+        let mut counts: HashMap<String, usize> = HashMap::new();
+        self.runs.reverse();
+        self.runs.retain(|recorded| {
+            let count = counts.entry(recorded.run.project.clone()).or_default();
+            *count += 1;
+            *count <= MAX_RUNS_PER_PROJECT
+        });
+        self.runs.reverse();
+    }
+}

@@ -1,0 +1,139 @@
+//! Reads and writes `ledger.json`.
+
+use super::model::{Deployment, Ledger, Origin, ResourceId, VERSION, to_path};
+use super::queries::RunReport;
+use super::run_log::Ending;
+use super::tracker::{Declaration, mark};
+use crate::large_content::LargeContent;
+use crate::state::store;
+use crate::{Blobs, Host};
+use protocol::ledger::{Known, Name, Run, Undone};
+use protocol::outcome::ModuleError;
+use serde::Deserialize;
+use std::collections::{HashMap, HashSet};
+use std::path::{Path, PathBuf};
+
+const FILE_NAME: &str = "ledger.json";
+
+/// The only field that every format has.
+#[derive(Default, Deserialize)]
+struct Head {
+    version: u32,
+}
+
+/// Fails if a later release has written the file. It must not be mistaken for a damaged file and set aside.
+fn refuse_newer(file: &Path) -> Result<(), String> {
+    match store::read::<Head>(file) {
+        Ok(Head { version }) if version > VERSION => {
+            Err(format!("{} was written by a newer version of this program ({version})", file.display()))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Reads this user's ledger, which is empty if there is none.
+pub(crate) fn read() -> Result<Ledger, String> {
+    let Some(file) = store::place(FILE_NAME) else { return Ok(Ledger::default()) };
+    let ledger = store::read::<Ledger>(&file);
+    if !ledger.as_ref().is_ok_and(|ledger| ledger.version <= VERSION) {
+        refuse_newer(&file)?;
+    }
+    let mut ledger = ledger?;
+    ledger.prepare();
+    Ok(ledger)
+}
+
+/// Changes this user's ledger. Returns `None` for a user without a home of their own, who has no ledger.
+pub(super) fn update<T>(change: impl FnOnce(&mut Ledger) -> T) -> Result<Option<T>, String> {
+    let Some(file) = store::place(FILE_NAME) else { return Ok(None) };
+    refuse_newer(&file)?;
+    let mut result = None;
+    let change = |ledger: &mut Ledger| {
+        ledger.prepare();
+        result = Some(change(ledger));
+        ledger.hide_secret_paths();
+    };
+    store::change(&file, change, |_| false)?;
+    Ok(result)
+}
+
+struct NoContent;
+
+impl Blobs for NoContent {
+    fn fetch(&mut self, _hash: &str) -> Result<LargeContent, ModuleError> {
+        Err(ModuleError::Unknown(crate::ONLY_ITS_PLAYBOOK.into()))
+    }
+}
+
+/// Records a run that no agent is working for: one that was killed, or one that a program passes in format 1.
+pub(crate) fn record_past_run(run: Run, declarations: &[Declaration], undone: &[Undone]) -> Result<(), String> {
+    let mut host = Host::without_http(Box::new(NoContent));
+    let settled: Vec<(Name, ResourceId)> = undone.iter().flat_map(super::version1::removed_resources).collect();
+    update(|ledger| ledger.record_run(&mut host, &RunReport::of(run), declarations, &settled, Ending::Earlier)).map(drop)
+}
+
+/// Renames a project, or forgets it if `to` is `None`. Returns the number of its tasks.
+pub(crate) fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
+    if read()?.deployments.iter().all(|deployment| deployment.project != project) {
+        return Ok(0);
+    }
+    let count = update(|ledger| {
+        let own = ledger.deployments.iter().filter(|deployment| deployment.project == project);
+        let own: Vec<(String, usize)> = own.map(|deployment| (deployment.host.clone(), deployment.tasks.len())).collect();
+        for (host, to) in own.iter().filter_map(|(host, _)| Some((host, to?))) {
+            let name = |project: &str| Name { project: project.to_owned(), host: host.clone() };
+            // The empty clone says that the user has assigned these tasks to the project.
+            ledger.move_deployment(&name(project), &name(to), Some(String::new()));
+        }
+        ledger.deployments.retain(|deployment| to.is_some() || deployment.project != project);
+        own.iter().map(|(_, tasks)| tasks).sum()
+    })?;
+    Ok(count.unwrap_or(0))
+}
+
+impl Ledger {
+    fn prepare(&mut self) {
+        self.migrate();
+        self.reveal_secret_paths();
+        self.deployments.iter_mut().for_each(resolve_links);
+    }
+
+    /// Returns the paths of the files into which secrets were written.
+    pub(crate) fn secret_files(&self) -> HashSet<String> {
+        let entries = self.deployments.iter().flat_map(|deployment| &deployment.resources);
+        let secret = entries.filter(|(_, entry)| entry.secret && !entry.absent).filter_map(|(id, _)| id.container().unwrap_or(id).path());
+        secret.map(|path| crate::tidy(&path)).collect()
+    }
+
+    /// Returns true if any project has recorded this resource, which is not a path.
+    pub(crate) fn manages(&self, kind: &str, name: &str) -> bool {
+        let id = ResourceId::named(kind, name);
+        self.deployments.iter().any(|deployment| deployment.resources.contains_key(&id))
+    }
+
+    /// Returns the projects and hosts that have current tasks.
+    pub(crate) fn names(&self) -> Vec<Known> {
+        let known = |deployment: &Deployment| {
+            let name = Name { project: deployment.project.clone(), host: deployment.host.clone() };
+            Known { name, tasks: deployment.declared_tasks().count(), same: 0, missing: 0, last: String::new() }
+        };
+        self.deployments.iter().map(known).filter(|known| known.tasks > 0).collect()
+    }
+}
+
+/// Updates the paths whose parent directory is now reached through a link, as after a move of /lib to /usr/lib. Format 1 has paths as
+/// tasks wrote them.
+fn resolve_links(deployment: &mut Deployment) {
+    let mut directories: HashMap<PathBuf, Option<PathBuf>> = HashMap::new();
+    deployment.move_paths(|path, entry| {
+        let path = to_path(path);
+        let parent = path.parent().filter(|parent| parent.is_absolute())?;
+        let resolved = directories.entry(parent.to_owned()).or_insert_with(|| std::fs::canonicalize(parent).ok());
+        let moved = resolved.as_ref().filter(|resolved| *resolved != parent)?.join(path.file_name()?);
+        // The link may lead to somebody else's file. Only a file that has kept its modification time is certainly the same.
+        if entry.origin == Origin::Created && (entry.mark.is_none() || entry.mark != mark(&moved)) {
+            entry.origin = Origin::Unknown;
+        }
+        Some(protocol::byte_text::lossless(moved.as_os_str().as_encoded_bytes()))
+    });
+}

@@ -1,0 +1,415 @@
+//! Collects the resources that a task declares or changes, while its module runs.
+
+use super::model::{Aspects, CRONTAB, Check, Claim, EDIT, Removal, ResourceId, TaskRecord, digest, is_path_kind};
+use super::parts::{Part, PartKind, quoted};
+use super::policy::{self, FileUse};
+use super::secret_names::TaskSecrets;
+use crate::Host;
+use crate::files::edit::crontabs::Crontab;
+use crate::files::{Desired, Entry, FileKind, shown_path};
+use indexmap::{IndexMap, IndexSet};
+use protocol::change::{Action, Change, PACKAGE_LISTS};
+use protocol::ledger::Name;
+use protocol::messages::Request;
+use protocol::outcome::ModuleError;
+use protocol::value::{Map, Value};
+use serde::{Deserialize, Serialize};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+/// Larger arguments are not recorded.
+const MAX_ARGUMENT_BYTES: usize = 64 << 10;
+
+/// What one request declared and changed.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct Declaration {
+    /// The project and host. `None` for handlers, removals and commands, whose changes count but declare nothing.
+    pub(super) owner: Option<Name>,
+    /// The task, without its claims and runs.
+    pub(super) task: TaskRecord,
+    pub(super) findings: Vec<Finding>,
+    pub(super) has_secrets: bool,
+    pub(super) changed: bool,
+    pub(super) failed: bool,
+    pub(super) ran_command: bool,
+    /// The links through which the task reaches its paths.
+    pub(super) links: IndexSet<ResourceId>,
+    /// The files that it has read without declaring them.
+    pub(super) reads: IndexSet<ResourceId>,
+}
+
+/// What a task found of one resource, and did to it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Finding {
+    pub(super) claim: Claim,
+    pub(super) kind: String,
+    pub(super) name: String,
+    pub(super) existed: bool,
+    pub(super) absent: bool,
+    pub(super) changed: bool,
+    pub(super) secret: bool,
+    /// True if the task has made sure of the whole content.
+    pub(super) sets_content: bool,
+    pub(super) removal: Removal,
+    /// The file's mark before and after the task.
+    pub(super) marks: (Option<String>, Option<String>),
+    /// The line that this one has overwritten.
+    pub(super) replaces: Option<ResourceId>,
+    pub(super) secret_components: Option<String>,
+}
+
+/// A request whose resources are being collected.
+pub struct TrackedTask {
+    declaration: Declaration,
+    secrets: TaskSecrets,
+    is_live: bool,
+    /// True if the task names the paths that it writes.
+    owns_files: bool,
+    findings: IndexMap<ResourceId, Finding>,
+}
+
+/// Returns a file's size and modification time, which change whenever it is written.
+pub(crate) fn mark(path: &Path) -> Option<String> {
+    let stat = std::fs::symlink_metadata(path).ok().filter(std::fs::Metadata::is_file)?;
+    Some(format!("{} {}.{:09}", stat.size(), stat.mtime(), stat.mtime_nsec()))
+}
+
+impl Finding {
+    pub(super) fn new(id: ResourceId, kind: &str, name: String, existed: bool) -> Finding {
+        Finding {
+            claim: Claim { id, incidental: true, aspects: Aspects::default() },
+            kind: kind.to_owned(),
+            name,
+            existed,
+            absent: false,
+            changed: false,
+            secret: false,
+            sets_content: false,
+            removal: Removal::Never,
+            marks: (None, None),
+            replaces: None,
+            secret_components: None,
+        }
+    }
+}
+
+impl Declaration {
+    /// Returns the declaration of a step that a resumed run does not repeat.
+    #[must_use]
+    pub fn repeated(mut self) -> Declaration {
+        self.changed = false;
+        self
+    }
+}
+
+impl TrackedTask {
+    /// Prepares to track a request. Returns `None` for a plan that records nothing.
+    pub fn of(request: &Request, secrets: TaskSecrets) -> Option<TrackedTask> {
+        if request.record.is_none() && !request.live {
+            return None;
+        }
+        let mut declaration = Declaration::default();
+        declaration.task.module.clone_from(&request.module);
+        if let Some(record) = &request.record {
+            declaration.owner = Some(Name { project: record.project.clone(), host: record.host.clone() });
+            declaration.has_secrets = record.secret;
+            declaration.task = TaskRecord {
+                name: record.name.clone(),
+                place: record.place.clone(),
+                identity: record.identity.clone(),
+                environment: if record.secret { Vec::new() } else { request.environment.clone() },
+                directory: request.folder.clone(),
+                declarer: request.declarer.clone(),
+                handlers: request.owes.iter().map(|owed| (owed.play.clone(), owed.handler.clone())).collect(),
+                ..declaration.task
+            };
+        }
+        let owns_files = policy::file_use(&request.module) == FileUse::Owns;
+        Some(TrackedTask { declaration, secrets, is_live: request.live, owns_files, findings: IndexMap::new() })
+    }
+
+    fn path(&mut self, at: &Path, kind: &str, name: &Path, existed: bool) -> &mut Finding {
+        let id = ResourceId::of_path(at);
+        let is_live = self.is_live;
+        self.findings.entry(id.clone()).or_insert_with(|| {
+            let mut finding = Finding::new(id, kind, shown_path(&name.components().collect::<PathBuf>()), existed);
+            finding.marks.0 = (is_live && existed).then(|| mark(at)).flatten();
+            finding
+        })
+    }
+
+    fn named(&mut self, kind: &str, name: &str, existed: bool) -> &mut Finding {
+        let id = ResourceId::named(kind, name);
+        self.findings.entry(id.clone()).or_insert_with(|| Finding::new(id, kind, name.to_owned(), existed))
+    }
+
+    fn part(&mut self, container: ResourceId, before: &str, part: &Part, is_secret: bool) {
+        let Some(holder) = self.findings.get_mut(&container) else { return };
+        holder.removal = Removal::IfEmpty;
+        let holder = if container.is_path() { holder.name.clone() } else { format!("the crontab of {}", holder.name) };
+        let id =
+            |kind: &PartKind, key: &str| ResourceId::Part { container: container.clone().into(), kind: kind.clone(), key: digest(key) };
+        // The text of a line is its name.
+        let is_name_secret = is_secret && matches!(part.kind, PartKind::Lines(_)) || self.secrets.include(&part.label.1);
+        let name = if is_name_secret { super::secret_names::MASK.to_owned() } else { quoted(&self.secrets.mask(&part.label.1)) };
+        let own = id(&part.kind, &part.key);
+        let finding = Finding::new(own.clone(), part.label.0, format!("{name} in {holder}"), part.is_in(before));
+        let finding = self.findings.entry(own).or_insert(finding);
+        finding.claim.incidental = false;
+        finding.secret = is_secret || part.kind == PartKind::Password;
+        finding.replaces = part.replaces.as_ref().map(|line| id(&PartKind::Lines(1), line));
+    }
+
+    /// Completes the declaration once the module has returned. `is_read_only` is true for modules that declare nothing.
+    pub fn finish(self, args: &Map, is_read_only: bool, failed: bool) -> Option<Declaration> {
+        let TrackedTask { mut declaration, secrets, is_live, findings, .. } = self;
+        let module = declaration.task.module.clone();
+        let (file_use, keeps_content) = (policy::file_use(&module), policy::keeps_content(&module, args));
+        declaration.failed = failed;
+        declaration.reads.retain(|id| !findings.contains_key(id));
+        for mut finding in findings.into_values().filter(|finding| finding.changed || !failed) {
+            if let ResourceId::Path(path) = &finding.claim.id {
+                finding.secret_components = secrets.components_in(path);
+                finding.marks.1 = if is_live && finding.changed { mark(&super::model::to_path(path)) } else { finding.marks.0.clone() };
+                if finding.removal == Removal::Never {
+                    finding.removal = file_use.removal();
+                }
+                // Any other module writes a whole file to change only a part of it.
+                finding.sets_content &= file_use == FileUse::Owns || finding.kind == "link";
+                let is_file = finding.kind == "file" && !finding.absent;
+                finding.claim.aspects.content =
+                    finding.sets_content && !(is_file && keeps_content) || is_file && policy::downloads(&module);
+            }
+            finding.name = secrets.mask(&finding.name);
+            declaration.findings.push(finding);
+        }
+        let declares_nothing =
+            is_read_only || policy::declares_nothing(&module) || declaration.ran_command && !policy::is_external(&module);
+        if declaration.findings.is_empty() && (declares_nothing || failed) {
+            declaration.owner = None;
+        }
+        if declaration.owner.is_none() {
+            return (is_live && (declaration.changed || declaration.ran_command)).then_some(declaration);
+        }
+        declaration.add_unlocated_edits(args);
+        declaration.task.check = declaration.check(args);
+        declaration.task.location = ["path", "dest"].iter().find_map(|name| args.get(*name)).map(|path| digest(path.to_string()));
+        declaration.task.args = recorded_arguments(&declaration, args, &secrets);
+        Some(declaration)
+    }
+}
+
+impl Declaration {
+    /// Adds an entry for each file that the task has edited without declaring a part, so that prune can name the edit.
+    fn add_unlocated_edits(&mut self, args: &Map) {
+        if policy::state(args) == Some("absent") || self.findings.iter().any(|finding| !finding.claim.incidental) {
+            return;
+        }
+        let edited = self.findings.iter().filter(|finding| finding.changed && finding.existed && finding.kind == "file");
+        let edit = |file: &Finding| Finding::new(edit_id(&self.task, &file.name), EDIT, format!("of {}", file.name), false);
+        let edits: Vec<Finding> = edited.map(edit).collect();
+        self.findings.extend(edits);
+    }
+
+    fn check(&self, args: &Map) -> Check {
+        let module = self.task.module.as_str();
+        let has_only_paths = !self.findings.is_empty() && self.findings.iter().all(|finding| finding.claim.id.is_path());
+        let is_recorded_whole = policy::file_use(module) == FileUse::Owns && has_only_paths && !policy::sets_unrecorded_state(args);
+        if policy::is_external(module) {
+            Check::Impossible
+        } else if is_recorded_whole || policy::declares_nothing(module) {
+            Check::StateOnly
+        } else {
+            Check::Replay
+        }
+    }
+}
+
+pub(super) fn edit_id(task: &TaskRecord, file: &str) -> ResourceId {
+    ResourceId::named(EDIT, &format!("{} {file}", task.identity))
+}
+
+fn recorded_arguments(declaration: &Declaration, args: &Map, secrets: &TaskSecrets) -> Option<serde_json::Value> {
+    let mut args = args.clone();
+    if declaration.has_secrets {
+        // An account can be checked without its password. No other task keeps its meaning without an argument.
+        args.retain(|name, _| !matches!(name.as_str(), Some("password" | "ssh_key_passphrase")));
+        if declaration.task.module != "user" || !args.values().all(|value| secrets.is_public(value)) {
+            return None;
+        }
+    }
+    let json = Value::from(args).to_json();
+    (declaration.task.check != Check::Impossible && json.to_string().len() <= MAX_ARGUMENT_BYTES).then_some(json)
+}
+
+impl Host {
+    /// Collects the resources of the current module run. Call it after `begin`.
+    pub fn track(&mut self, task: TrackedTask) {
+        self.current.set(task);
+    }
+
+    /// Stops collecting resources.
+    pub fn take_tracked(&mut self) -> Option<TrackedTask> {
+        self.current.take()
+    }
+
+    fn tracker(&mut self) -> Option<&mut TrackedTask> {
+        // A live module run may be rehearsed as a plan first.
+        let is_live = self.live;
+        self.current.get_mut::<TrackedTask>().filter(|tracker| tracker.is_live == is_live)
+    }
+
+    /// Runs `work` without recording the paths that it visits, for a task that sets attributes throughout a tree.
+    pub fn untracked<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
+        let (tracker, changes) = (self.take_tracked(), self.count_changes());
+        let result = work(self);
+        if let Some(mut tracker) = tracker {
+            tracker.declaration.changed |= self.count_changes() > changes;
+            self.track(tracker);
+        }
+        result
+    }
+
+    /// Declares a path that exists, and that the task leaves as it is.
+    pub fn declare_path(&mut self, path: &Path) -> Result<(), ModuleError> {
+        self.track_path(path, &Desired::default())
+    }
+
+    /// Declares a part of a file. Call it before the file is written; `before` is its current text.
+    pub fn declare_part(&mut self, path: &Path, before: &str, part: &Part) -> Result<(), ModuleError> {
+        if self.tracker().is_none() {
+            return Ok(());
+        }
+        self.track_path(path, &Desired { follow: true, ..Desired::default() })?;
+        let container = ResourceId::of_path(&self.files().followed(path)?);
+        let is_secret = self.secret || self.holds_secret(path);
+        self.tracker().into_iter().for_each(|tracker| tracker.part(container.clone(), before, part, is_secret));
+        Ok(())
+    }
+
+    /// Declares a job or variable of a crontab, like `declare_part`.
+    pub fn declare_cron_part(&mut self, crontab: &Crontab, before: &str, part: &Part) -> Result<(), ModuleError> {
+        let user = match crontab {
+            Crontab::File(path) => return self.declare_part(path, before, part),
+            Crontab::User(user) => user.as_deref(),
+        };
+        let account = user.map_or_else(|| self.names().user_name(rustix::process::geteuid().as_raw()), |user| Ok(user.to_owned()))?;
+        let (id, is_secret) = (ResourceId::named(CRONTAB, &account), self.secret);
+        if let Some(tracker) = self.tracker() {
+            tracker
+                .findings
+                .entry(id.clone())
+                .or_insert_with(|| Finding::new(id.clone(), CRONTAB, Crontab::name(user), !before.is_empty()));
+            tracker.part(id, before, part, is_secret);
+        }
+        Ok(())
+    }
+
+    /// Notes a path that is about to be converged.
+    pub(crate) fn track_path(&mut self, path: &Path, desired: &Desired) -> Result<(), ModuleError> {
+        if self.tracker().is_none() {
+            return Ok(());
+        }
+        let is_link = matches!(desired.entry, Some(Entry::Link(_)));
+        let follow = desired.follow && !is_link && !matches!(desired.entry, Some(Entry::Absent | Entry::Hard(_)));
+        let mut links = Vec::new();
+        let at = self.files().resolve_by(path, follow, &mut links)?;
+        // The module may have followed a link itself.
+        if let Some(written) = self.led.get(path).cloned() {
+            self.files().resolve_by(&written, true, &mut links)?;
+        }
+        let found = self.files().look(&at)?.map(|stat| stat.kind);
+        let kind = match desired.entry {
+            Some(Entry::File(_) | Entry::Hard(_)) => FileKind::File,
+            Some(Entry::Directory) => FileKind::Directory,
+            Some(Entry::Link(_)) => FileKind::Link,
+            Some(Entry::Absent) | None => found.unwrap_or(FileKind::File),
+        };
+        let is_secret = desired.secret || self.secret;
+        let Some(tracker) = self.tracker() else { return Ok(()) };
+        tracker.declaration.links.extend(links.iter().map(|(link, _)| ResourceId::of_path(link)));
+        let owns_files = tracker.owns_files;
+        let finding = tracker.path(&at, kind.word(), path, found.is_some());
+        kind.word().clone_into(&mut finding.kind);
+        finding.claim.incidental = !owns_files;
+        finding.absent = matches!(desired.entry, Some(Entry::Absent));
+        if matches!(desired.entry, Some(Entry::File(_) | Entry::Link(_))) {
+            finding.sets_content = true;
+            finding.secret |= is_secret;
+        }
+        // With `follow`, the attributes of a link are those of its target.
+        if !(is_link && desired.follow) {
+            let mode = desired.mode.is_some() && kind != FileKind::Link;
+            finding.claim.aspects |= Aspects { content: false, mode, owner: desired.owner.is_some(), group: desired.group.is_some() };
+        }
+        Ok(())
+    }
+
+    /// Notes a change to the path `at`, whose links are resolved.
+    pub(crate) fn track_path_change(&mut self, at: &Path, change: &Change) {
+        if let Some(tracker) = self.tracker() {
+            let finding = tracker.path(at, &change.kind, Path::new(&change.name), change.action != Action::Create);
+            (finding.changed, finding.absent) = (true, change.action == Action::Delete);
+        }
+    }
+
+    /// Notes a change to a path that a module makes by other means than `Files::converge`.
+    pub(crate) fn track_external_path_change(&mut self, change: &Change) {
+        if is_path_kind(&change.kind)
+            && change.action != Action::Run
+            && let Ok(at) = self.files().resolve_by(Path::new(&change.name), false, &mut Vec::new())
+        {
+            self.track_path_change(&at, change);
+        }
+    }
+
+    /// Notes a directory tree that a program has just created for the task.
+    pub(crate) fn track_created_tree(&mut self, path: &Path) {
+        let Ok(stat) = std::fs::symlink_metadata(path) else { return };
+        let kind = if stat.is_dir() {
+            "directory"
+        } else if stat.is_symlink() {
+            "link"
+        } else {
+            "file"
+        };
+        self.track_external_path_change(&Change::new(Action::Create, kind, shown_path(path)));
+        if stat.is_dir() {
+            let mut children: Vec<PathBuf> = std::fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
+            children.sort();
+            children.iter().for_each(|child| self.track_created_tree(child));
+        }
+    }
+
+    pub(crate) fn track_read(&mut self, at: &Path) {
+        if let Some(tracker) = self.tracker().filter(|tracker| !tracker.owns_files && tracker.declaration.owner.is_some()) {
+            tracker.declaration.reads.insert(ResourceId::of_path(at));
+        }
+    }
+
+    pub(crate) fn track_declared(&mut self, kind: &str, name: &str, absent: bool) {
+        if let Some(tracker) = self.tracker().filter(|_| !is_path_kind(kind)) {
+            let finding = tracker.named(kind, name, !absent);
+            (finding.claim.incidental, finding.absent) = (false, absent);
+        }
+    }
+
+    pub(crate) fn track_change(&mut self, change: &Change) {
+        let Some(tracker) = self.tracker() else { return };
+        if change.action == Action::Run {
+            tracker.declaration.ran_command = true;
+            return;
+        }
+        tracker.declaration.changed = true;
+        let existed = change.action != Action::Create;
+        if change.kind == CRONTAB {
+            tracker.findings.values_mut().filter(|finding| finding.kind == CRONTAB).for_each(|finding| finding.changed = true);
+        } else if !is_path_kind(&change.kind) && change.kind != PACKAGE_LISTS {
+            let finding = tracker.named(&change.kind, &change.name, existed);
+            if !finding.changed {
+                finding.existed = existed;
+            }
+            (finding.changed, finding.absent) = (true, change.action == Action::Delete);
+        }
+    }
+}
