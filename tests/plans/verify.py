@@ -4,8 +4,8 @@
 engine runs inside the host with a local connection. The project may contain an `inventory.ini`, and a `prepare.sh` that
 runs on the host before the first plan. Arguments after `--` are passed to `engine plan`.
 
-Exits with 0 if the plan and its apply succeeded and the comparison found nothing, with 1 if not, and with 2 for invalid
-usage or if the host could not be set up. Changes in the second plan and drift are reported but are not failures.
+Exits with 0 if the plan and its apply succeeded, the comparison found nothing and `engine drift` is silent, with 1 if not,
+and with 2 for invalid usage or if the host could not be set up. Changes in the second plan are reported but are not failures.
 """
 
 from __future__ import annotations
@@ -71,7 +71,8 @@ def parse_arguments(argv: list[str]) -> argparse.Namespace:
     add("--hosts-program", type=Path, metavar="PATH", help="the `hosts` program (default: in --bin, else in target/*/quick)")
     add("--output", type=Path, metavar="DIR", help="directory for logs, plans and result.json (default: a new temporary directory)")
     add("--timeout", type=int, default=900, metavar="SECONDS", help="timeout of each stage (default: %(default)s)")
-    add("--plain", action="store_true", help="run only `engine apply --yes`, to check that the playbook works at all")
+    add("--plain", action="store_true", help="run `engine apply --yes` without a plan, to check that the playbook works")
+    add("--prune", action="store_true", help="finally apply again with `--prune`; apply-prune.log shows what it removed")
     add("--keep", action="store_true", help="leave the host running; apt cannot download in it after this command exits")
     add("--down", type=Path, metavar="DIR", help="remove the host that --keep left running, and no other")
     separator = argv.index("--") if "--" in argv else len(argv)
@@ -176,6 +177,19 @@ class Verification:
             self.verify_saved_plan(host)
         elif self.engine(host, "apply", "apply", "--yes", *self.target, self.args.playbook, *self.args.engine_args) != 0:
             self.fail("apply")
+        if self.result["stages"].get("apply", {}).get("exit_code") == 0:
+            self.verify_ledger(host)
+
+    def verify_ledger(self, host: Host) -> None:
+        drift = ["drift", "-v", *self.target, *password_arguments(self.args.engine_args)]
+        if self.engine(host, "drift", *drift) != 0:
+            self.fail("drift")
+        elif self.args.prune:
+            apply = ["apply", "--yes", "--prune", "--prune-max", "1000000", *self.target, self.args.playbook, *self.args.engine_args]
+            if self.engine(host, "apply-prune", *apply) != 0:
+                self.fail("apply-prune")
+            elif self.engine(host, "second-drift", *drift) != 0:
+                self.fail("second-drift")
 
     def verify_saved_plan(self, host: Host) -> None:
         fresh = Snapshot(host.root)
@@ -205,7 +219,6 @@ class Verification:
         code, second_plan = self.plan(host, "second-plan")
         if code == 0 and second_plan:
             self.result["second_plan_changes"] = count_entries(second_plan)
-        self.engine(host, "drift", "drift", *self.target, *passwords)
 
     def print_report(self) -> None:
         result, stages = self.result, self.result["stages"]

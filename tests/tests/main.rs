@@ -47,6 +47,8 @@ mod disks;
 mod guard;
 #[path = "hosts/hosts.rs"]
 mod hosts;
+#[path = "hosts/ledger.rs"]
+mod ledger;
 #[path = "hosts/revocation.rs"]
 mod revocation;
 #[path = "hosts/services.rs"]

@@ -10,6 +10,7 @@ use crate::diagnostic::{Diagnostic, Kind, Result};
 use crate::files::file_cache::FileCache;
 use crate::source::{Place, Source};
 use envelope::Envelope;
+use modules::value::Value;
 pub use password::{Ask, Wanted, collect};
 use protocol::byte_text;
 pub use redaction::{REDACTED, Redaction};
@@ -168,6 +169,22 @@ impl Vault {
     /// Remembers a text out of an encrypted file, so that results which repeat it can be hidden.
     pub fn remember(&self, text: Arc<str>) {
         locked(&self.texts).insert(text);
+    }
+
+    /// Remembers the strings of a secret value that a template has used.
+    pub(crate) fn remember_used(&self, value: &Value) {
+        // Every task with a secret searches these, and results under `no_log` can add any number of them.
+        const MAX_TEXTS: usize = 4096;
+        const MAX_MEMBERS: usize = 64;
+        const MIN_MEMBER_BYTES: usize = 8;
+        let is_worth = |member: &&Value| member.as_str().is_none_or(|text| text.len() >= MIN_MEMBER_BYTES);
+        match value.reveal() {
+            _ if locked(&self.texts).len() >= MAX_TEXTS => {}
+            Value::Str(text) => self.remember(text.clone()),
+            Value::List(items) => items.iter().take(MAX_MEMBERS).filter(is_worth).for_each(|item| self.remember_used(item)),
+            Value::Map(map) => map.values().take(MAX_MEMBERS).filter(is_worth).for_each(|member| self.remember_used(member)),
+            _ => {}
+        }
     }
 
     /// Returns the remembered secret texts that occur in `text`.

@@ -89,8 +89,8 @@ fn released_ledgers_are_taken_over() {
     assert_eq!(site.made(), ["page", "settings"]);
     let ledger = std::fs::read_to_string(site.path("state/engine/ledger.json")).unwrap();
     let ledger: serde_json::Value = serde_json::from_str(&ledger).unwrap();
-    let projects: Vec<&str> = ledger["tasks"].as_array().unwrap().iter().map(|task| task["project"].as_str().unwrap()).collect();
-    assert_eq!(projects, ["example.org/team/shop/site.yaml"; 2]);
+    let projects: Vec<&str> = ledger["deployments"].as_array().unwrap().iter().map(|own| own["project"].as_str().unwrap()).collect();
+    assert_eq!(projects, ["example.org/team/shop/site.yaml"]);
 }
 
 #[test]
@@ -145,23 +145,24 @@ fn applies_tell_of_other_names_and_of_what_stays() {
     assert!(said.contains("engine project rename 'job-1/site.yaml' 'job-2/site.yaml'"), "{said}");
 }
 
-/// Carries one connection to an agent, and holds back the question for what is no longer declared until the next message comes. Returns
-/// that message, or `None` if the controller waits for the answer first.
+/// Relays one connection to an agent, and holds back all ledger queries until another message comes. Returns that message, or `None` if the
+/// controller waits for an answer first.
 fn sent_behind_the_last_question(listener: &UnixListener, home: &Path) -> Option<ToAgent> {
     let (mut controller, _) = listener.accept().unwrap();
     let mut agent = Command::new(env!("CARGO_BIN_EXE_engine"));
     agent.arg("agent").env("HOME", home).env("XDG_STATE_HOME", home.join("state"));
     let mut agent = agent.stdin(Stdio::piped()).stdout(OwnedFd::from(controller.try_clone().unwrap())).spawn().unwrap();
     let (mut input, mut behind) = (agent.stdin.take().unwrap(), None);
+    let mut held = Vec::new();
     while let Ok(Some(message)) = wire::read_frame::<ToAgent>(&mut controller) {
-        let is_held = matches!(&message, ToAgent::FindUndeclared(run) if !run.hosts.is_empty());
-        if is_held {
+        if matches!(&message, ToAgent::Run(request) if modules::host::ledger::is_query(request)) {
             controller.set_read_timeout(Some(wire::BEAT)).unwrap();
-            behind = wire::read_frame(&mut controller).ok().flatten();
-            controller.set_read_timeout(None).unwrap();
+            held.push(message);
+            continue;
         }
-        for message in [Some(&message), behind.as_ref().filter(|_| is_held)].into_iter().flatten() {
-            wire::write_frame(&mut input, message).unwrap();
+        behind = behind.or_else(|| (!held.is_empty()).then(|| message.clone()));
+        for message in held.drain(..).chain([message.clone()]) {
+            wire::write_frame(&mut input, &message).unwrap();
         }
         if matches!(message, ToAgent::Stop) {
             break;

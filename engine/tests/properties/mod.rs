@@ -7,6 +7,7 @@
 
 mod blocks;
 mod playbook;
+mod pruning;
 mod tampering;
 
 use playbook::{Dice, make};

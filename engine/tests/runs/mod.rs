@@ -4,8 +4,11 @@
 
 mod ahead;
 mod broken;
+mod drift;
 mod kept;
 mod local;
 mod lock;
+mod orphans;
 mod prune;
 mod schedule;
+mod stored_secrets;

@@ -133,7 +133,7 @@ fn what_a_plan_cannot_know_is_declared_is_not_removed() {
     std::fs::create_dir(site.path("root")).unwrap();
     site.engine(0, &args(&["apply", "--yes"], "site.yaml"));
     let said = site.engine(0, &args(&["plan", "--prune"], "less.yaml"));
-    assert!(said.contains("what is no longer declared can be told only then"), "{said}");
+    assert!(said.contains("the plan cannot show what is no longer declared"), "{said}");
     site.engine(0, &args(&["apply", "--yes", "--prune"], "less.yaml"));
     assert_eq!(["shared", "x"].map(|name| site.path("root").join(name).exists()), [false, true]);
 }
@@ -155,13 +155,14 @@ fn what_a_condition_a_tag_or_a_failure_keeps_from_running_is_still_declared() {
     site.engine(0, &args(&["apply", "--yes", "--tags", "all,rare"], "site.yaml"));
     site.write("site.yaml", &tasks("false"));
     let said = site.engine(0, &args(&["plan", "--prune", "--prune-max", "9"], "site.yaml"));
-    assert_eq!(said.matches("stays: the task is still there").count(), 4, "{said}");
+    let held = said.lines().find(|line| line.ends_with("this run did not evaluate it")).unwrap_or_default();
+    assert_eq!(held.matches("file /").count(), 4, "{said}");
     assert!(said.contains("no changes"), "{said}");
 
     let fails = play(&["copy: {dest: \"{{ root }}/no/folder\", content: x}\n      ignore_errors: true"]);
     site.write("site.yaml", &fails);
     let said = site.engine(0, &args(&["apply", "--yes", "--prune", "--prune-max", "9"], "site.yaml"));
-    assert!(said.contains("not all that is declared was done"), "{said}");
+    assert!(said.contains("the run did not complete every task"), "{said}");
     assert_eq!(std::fs::read_dir(site.path("root")).unwrap().count(), 5);
 }
 
@@ -177,7 +178,8 @@ fn a_connection_that_is_reset_in_the_middle_changes_nothing_of_what_is_declared(
     site.engine(0, &args(&["apply", "--yes", "--resume"], "site.yaml"));
     assert_eq!(site.read("root/log"), "once\n", "what was done before is not done again");
     let ledger: serde_json::Value = serde_json::from_str(&site.read("state/engine/ledger.json")).unwrap();
-    let declared: Vec<&str> = ledger["tasks"].as_array().unwrap().iter().filter_map(|task| task["resources"][0]["name"].as_str()).collect();
+    let tasks = ledger["deployments"][0]["tasks"].as_array().unwrap();
+    let declared: Vec<&str> = tasks.iter().filter_map(|task| task["claims"][0]["id"]["path"].as_str()).collect();
     let names: Vec<&str> = declared.iter().filter_map(|path| path.rsplit('/').next()).collect();
     assert_eq!(names, ["kept", "last"], "each once");
     for _ in 0..2 {

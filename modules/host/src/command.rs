@@ -8,7 +8,7 @@ mod unbreakable;
 use crate::calls;
 pub(crate) use crate::formats::shell::words_of;
 pub use crate::formats::shell::{quoted, words};
-use crate::state::run_lock;
+use crate::state_files::run_lock;
 use protocol::outcome::{Failure, ModuleError};
 use std::ffi::OsString;
 use std::io::{self, Write};

@@ -25,6 +25,7 @@ pub mod rollback;
 mod secret_files;
 pub mod services;
 pub mod state;
+mod state_files;
 pub mod system;
 pub mod test_support;
 
@@ -166,7 +167,7 @@ pub struct Host {
     /// Handlers to write down before the first change.
     pub owes: Vec<PendingHandler>,
     /// What else is written down then.
-    pub beginning: Option<crate::state::journal::Beginning>,
+    pub beginning: Option<state_files::journal_files::Beginning>,
     environment: Vec<(String, String)>,
     /// Where this process was when it began; tasks of this machine go elsewhere.
     start: PathBuf,

@@ -153,7 +153,7 @@ impl Host {
         }
         let owes = std::mem::take(&mut self.owes);
         if self.live && !owes.is_empty() {
-            let written = crate::state::pending_handlers::place().map(|file| crate::state::pending_handlers::add(&file, &owes));
+            let written = crate::state_files::pending_handlers::place().map(|file| crate::state_files::pending_handlers::add(&file, &owes));
             if let Some(Err(why)) = written {
                 self.warn(format!("should this run break off, the next one will not know that handlers are to run: {why}"));
             }

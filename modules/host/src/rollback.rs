@@ -14,8 +14,8 @@ mod login_state;
 
 use crate::Host;
 use crate::command::{quoted, words_of};
-use crate::state::store;
-use crate::state::store::PUT_BACK;
+use crate::state_files::store;
+use crate::state_files::store::PUT_BACK;
 use before::Put;
 use protocol::change::Change;
 pub use protocol::messages::RollbackState;
@@ -196,7 +196,7 @@ fn restored_resources(folder: &Path) -> Vec<String> {
 /// Removes the backups of all rollback timers that are neither armed nor rolling back.
 pub fn clean_up() {
     // Only runs that broke off and may be resumed ask when something was put back.
-    if let Some(mark) = store::place(PUT_BACK).filter(|_| !crate::state::journal::any_broke_off()) {
+    if let Some(mark) = store::place(PUT_BACK).filter(|_| !crate::state_files::journal_files::any_broke_off()) {
         let _ = fs::remove_file(mark);
     }
     let Some(all) = store::place("guards") else { return };

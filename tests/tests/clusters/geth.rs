@@ -212,7 +212,7 @@ fn secrets_are_not_written_down_and_drift_asks_the_server() {
     assert!(!run.out.contains("hunter2") && !run.err.contains("hunter2"), "{}\n{}", run.out, run.err);
     let found = Command::new("grep").args(["-r", "hunter2"]).arg(home.join("state")).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&found.stdout), "");
-    assert!(engine(&["drift"]).expect(0).out.contains("Drift: none on 1 host.\nNot looked at: 1 task"));
+    assert!(engine(&["drift"]).expect(0).out.contains("Drift: no differences in what was checked on 1 host.\nNot checked: 1 task"));
     all.api.ask("PATCH", "/api/v1/namespaces/own/configmaps/solo", &json!({"data": {"a": "drifted"}}));
     assert!(engine(&["drift"]).expect(2).out.contains("drifted -> 1"));
     // Nobody answers any more.

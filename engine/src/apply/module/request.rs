@@ -84,9 +84,8 @@ pub(crate) async fn send_as(
     let recorded = if ctx.run.live { live } else { !ctx.run.settings.forgetful && ctx.flag("check_mode").is_ok_and(|checks| !checks) };
     let record = if recorded { journal::record(ctx, module, &args, scope.hidden || !hidden.is_empty()) } else { None };
     let covered = Arc::new(Redactor::of_task(&args, &hidden, ctx.run.templates.vault()));
-    let used_secrets = Redactor::of_strings(&crate::vars::lock(&scope.secrets), ctx.run.templates.vault());
     if !scope.hidden {
-        ctx.run.host_secrets.keep_values(ctx.host, &used_secrets);
+        ctx.run.host_secrets.keep_values(ctx.host, &Redactor::of_parts(args.values().chain(&hidden), ctx.run.templates.vault()));
     }
     let may_declare = !ctx.name.handler && !modules::registry::only_reads(module) && !ledger::declares_nothing(module);
     let is_recorded = record.is_some() && module != STARTER;
@@ -125,7 +124,7 @@ pub(crate) async fn send_as(
         ..Request::default()
     });
     if request.record.as_ref().is_some_and(|record| record.secret) {
-        TaskSecrets::attach(&mut request, covered.texts().chain(used_secrets.texts()), scope.hidden);
+        TaskSecrets::attach(&mut request, covered.texts(), scope.hidden);
     }
     let throttle = throttle(ctx, scope)?;
     let _turn = match &throttle {
@@ -160,7 +159,8 @@ pub(crate) async fn send_as(
         Ok(response) => matches!(response.status, Status::Failed(_) | Status::Unknown(_)),
         Err(error) => error.kind != Kind::Unknown,
     };
-    if may_declare && (has_failed || !is_recorded) {
+    // A delegate may be this very machine, whose ledger then has the task although the host's own agent has not run it.
+    if may_declare && (has_failed || !is_recorded || target.connection.host != ctx.host) {
         ctx.note_unevaluated();
     }
     let mut response = sent?;

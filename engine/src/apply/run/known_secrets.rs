@@ -6,8 +6,8 @@ use modules::fast::HashMap;
 use modules::value::{Map, Value};
 use std::sync::{Arc, Mutex};
 
-/// Every task of every host is searched for the shared secrets, so their number must not grow with the fleet.
-const MAX_SHARED_SECRETS: usize = 256;
+/// Every task is searched for these secrets, so their number must not grow with the size of a loop or of the fleet.
+const MAX_SECRETS: usize = 1024;
 
 #[derive(Debug, Default)]
 pub(crate) struct HostSecrets {
@@ -41,8 +41,10 @@ impl HostSecrets {
         if values.texts().next().is_some() {
             let mut hosts = lock(&self.hosts);
             let known = hosts.entry(host.to_owned()).or_default();
-            extend(&mut known.results, values);
-            extend(&mut known.values, values);
+            if known.values.texts().count() < MAX_SECRETS {
+                extend(&mut known.results, values);
+                extend(&mut known.values, values);
+            }
         }
     }
 
@@ -50,7 +52,7 @@ impl HostSecrets {
     pub(crate) fn share(&self, host: &str) {
         let Some(values) = lock(&self.hosts).get(host).map(|known| known.values.clone()) else { return };
         let mut shared = lock(&self.shared);
-        if shared.texts().count() < MAX_SHARED_SECRETS {
+        if shared.texts().count() < MAX_SECRETS {
             extend(&mut shared, &values);
         }
     }

@@ -1,6 +1,6 @@
 //! The state of each host in a run: failures, blocks, notified handlers, counts.
 
-pub use super::records::skipped::DeclaredTasks;
+use super::records::skipped::DeclaredTasks;
 use crate::event::{Counts, TaskName, UnfinishedHost};
 use crate::graph::{Part, Section};
 use crate::playbook::Task;

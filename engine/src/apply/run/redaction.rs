@@ -10,7 +10,6 @@ use modules::args::FromValue;
 use modules::change::Change;
 use modules::value::{Map, Value};
 use modules::wire::{Response, Status};
-use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -79,9 +78,14 @@ impl Redactor {
         Redactor { secrets: Cover::of(values, vault), program: false }
     }
 
-    /// A redactor for those of the secrets that are strings. Secret lists and dictionaries mostly hold ordinary words too.
-    pub(crate) fn of_strings(secrets: &HashSet<Value>, vault: &Vault) -> Redactor {
-        Redactor::of(secrets.iter().filter(|secret| secret.as_str().is_some()), vault)
+    /// A redactor for only the secret values that these were rendered from, without the text around them.
+    pub(crate) fn of_parts<'a>(values: impl IntoIterator<Item = &'a Value>, vault: &Vault) -> Redactor {
+        let secret = values.into_iter().filter(|value| value.has_secret());
+        let parts: Vec<Arc<str>> = secret.flat_map(|value| vault.within(&value.revealed().to_string())).collect();
+        // A variable may itself be a whole file with a secret in it.
+        let is_document = |part: &&Arc<str>| part.contains('\n') && parts.iter().any(|other| other != *part && part.contains(&**other));
+        let parts: Vec<Value> = parts.iter().filter(|part| !is_document(part)).map(|part| Value::Str(part.clone()).into_secret()).collect();
+        Redactor::of(&parts, &Vault::default())
     }
 
     /// A redactor for the secret parts of names that a ledger has reported.

@@ -187,7 +187,9 @@ fn summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
 /// Lists the tasks that were not checked, by reason. `lists_all` turns off the limit on names.
 fn unchecked_tasks(unchecked: &[Unchecked], lists_all: bool) -> String {
     let mut by_reason: IndexMap<&str, IndexSet<&str>> = IndexMap::new();
-    unchecked.iter().for_each(|one| drop(by_reason.entry(&one.reason).or_default().insert(&one.task)));
+    for one in unchecked {
+        by_reason.entry(&one.reason).or_default().insert(&one.task);
+    }
     let count = by_reason.values().map(IndexSet::len).sum();
     if count == 0 {
         return String::new();

@@ -42,7 +42,7 @@ fn ask() {
         return;
     }
     let id = std::process::id();
-    let name = format!("engine-{id}-{}.scope", crate::state::run_lock::began(id).unwrap_or_default());
+    let name = format!("engine-{id}-{}.scope", crate::state_files::run_lock::began(id).unwrap_or_default());
     let manager = ["org.freedesktop.systemd1", "/org/freedesktop/systemd1", "org.freedesktop.systemd1.Manager", "StartTransientUnit"];
     let id = id.to_string();
     let properties = ["2", "Description", "s", "What engine does on this host", "PIDs", "au", "1", &id];

@@ -3,7 +3,7 @@
 
 use super::{Children, Command, KEPT, Output, Running, Surroundings, scope, words_of};
 use crate::calls::{ending, give_back, memory_file, refuse_growth};
-use crate::state::run_lock;
+use crate::state_files::run_lock;
 use protocol::outcome::{Failure, ModuleError};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};

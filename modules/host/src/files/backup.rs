@@ -5,7 +5,7 @@ use super::{Desired, FileKind, Files, Stat};
 use crate::Host;
 use crate::command::{Command, words};
 use crate::overlay::{Node, NodeKind};
-use crate::state::private_folder::PrivateFolder;
+use crate::state_files::private_folder::PrivateFolder;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::fs::OpenOptions;

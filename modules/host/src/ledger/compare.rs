@@ -191,7 +191,7 @@ pub(super) fn path_difference(
             let now = if entry.secret { "(changed)".to_owned() } else { link_target(&found) };
             change.field("target", now, content.text.as_deref().unwrap_or(MASK))
         } else {
-            let (before, after) = shown_content(host, path, content, task)?;
+            let (before, after) = shown_content(host, path, task)?;
             change.field("content", before, after)
         };
     }
@@ -210,11 +210,14 @@ pub(super) fn path_difference(
 }
 
 /// Returns a file's current and recorded content. The ledger has the text only if it is the task's `content` argument.
-fn shown_content(host: &mut Host, path: &Path, content: &Content, task: &TaskRecord) -> Result<(Value, Value), ModuleError> {
-    let declared = task.argument("content").map(encoding::restored).filter(|bytes| content.digest == Some(file_digest::content(bytes)));
+fn shown_content(host: &mut Host, path: &Path, task: &TaskRecord) -> Result<(Value, Value), ModuleError> {
+    // If a later task has edited the file, the text is only what this task declares.
+    let declared = task.argument("content").filter(|_| task.module == "copy").map(encoding::restored);
     let is_small = stat(host, path)?.is_some_and(|stat| stat.size <= crate::files::content::wanted::SHOWN);
     Ok(match declared.filter(|_| is_small && !host.holds_secret(path)) {
-        Some(declared) => (shown_bytes(&host.files().read_now(path)?.unwrap_or_default(), false), shown_bytes(&declared, false)),
-        None => ("(changed)".into(), AS_DECLARED.into()),
+        Some(declared) if let Some(now) = host.files().read_now(path)?.filter(|now| *now != declared) => {
+            (shown_bytes(&now, false), shown_bytes(&declared, false))
+        }
+        _ => ("(changed)".into(), AS_DECLARED.into()),
     })
 }

@@ -5,7 +5,7 @@ use super::conflicts;
 use super::model::{Aspects, Check, Deployment, Ledger, ResourceId, Status, TaskRecord, TaskSummary, is_path_kind};
 use super::replay::{self, RunModule};
 use crate::overlay::OverlayEntry;
-use crate::state::pending_handlers;
+use crate::state_files::pending_handlers;
 use crate::{Host, ONLY_ITS_PLAYBOOK};
 use protocol::change::{Action, Change};
 use protocol::messages::PendingHandler;

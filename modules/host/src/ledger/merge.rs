@@ -229,9 +229,12 @@ fn record(declaration: &Declaration, predecessor: Option<&TaskRecord>, run: &str
     }
     // A task that reports nothing, such as `unarchive` with `creates`, still declares what it created earlier.
     let is_silent = task.primary_claims().next().is_none();
+    let is_same = predecessor.identity == task.identity && !declaration.has_secrets;
     let reported: HashSet<&ResourceId> = declaration.findings.iter().map(|finding| &finding.claim.id).collect();
     let is_placeholder = |claim: &Claim| is_edit(claim) && predecessor.version1_resources.is_some() && !is_silent;
-    let is_kept = |claim: &&Claim| (claim.incidental || is_silent) && claim.id.container().is_none() && !is_placeholder(claim);
+    let is_kept = |claim: &&Claim| {
+        (claim.incidental || is_silent || is_same && claim.id.is_named()) && claim.id.container().is_none() && !is_placeholder(claim)
+    };
     let kept = predecessor.claims.iter().filter(is_kept).filter(|claim| !reported.contains(&claim.id));
     task.claims.extend(kept.map(|claim| Claim { id: claim.id.clone(), incidental: true, aspects: Aspects::default() }));
     task
@@ -282,7 +285,7 @@ impl<'t> Predecessors<'t> {
         let same = self.by_identity.get_mut(&(task.module.as_str(), task.identity.as_str()));
         let same = same.and_then(|records| if records.len() > 1 { records.pop() } else { records.first().copied() });
         same.or(by_claim).or_else(|| {
-            let is_reworded = is_silent && !declaration.changed && task.argument("state") != Some("absent");
+            let is_reworded = is_silent && (!declaration.changed || task.location.is_some()) && task.argument("state") != Some("absent");
             let may_write_elsewhere = policy::file_use(&task.module) == policy::FileUse::Companions;
             let mut keys = similarity_keys(task).into_iter().filter(|_| is_reworded && !may_write_elsewhere);
             keys.find_map(|key| self.unmatched.get_mut(&key)?.pop())

@@ -322,7 +322,7 @@ impl std::fmt::Display for Commit {
 }
 
 impl Deployment {
-    pub(super) fn declared_tasks(&self) -> impl DoubleEndedIterator<Item = &TaskRecord> {
+    pub(super) fn declared_tasks(&self) -> impl DoubleEndedIterator<Item = &TaskRecord> + Clone {
         self.tasks.iter().filter(|task| task.status == Status::Declared)
     }
 

@@ -41,6 +41,8 @@ pub enum Query {
         /// Whether packages are removed too.
         removes_packages: bool,
     },
+    /// Returns the [`DeclaredAccounts`].
+    Accounts,
     /// Adds to the `Close` message that follows.
     Finish(RunReport),
 }
@@ -61,6 +63,8 @@ pub struct RunReport {
     pub delegated_tasks: BTreeSet<String>,
     /// The names of the plays that the host took part in.
     pub plays: BTreeSet<String>,
+    /// True if the host was reached over several connections, so that one user may have several agents.
+    pub has_several_connections: bool,
     /// True if the user interrupted it, and is waiting for it to end.
     pub is_interrupted: bool,
 }
@@ -107,6 +111,17 @@ pub struct KeptResource {
     pub index: usize,
     /// Why it stays; empty if it is not worth mentioning.
     pub reason: String,
+}
+
+/// The user accounts that tasks declare, by the digests of their names.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct DeclaredAccounts(pub(super) BTreeSet<String>);
+
+impl DeclaredAccounts {
+    /// Returns true if a task declares the user, or an SSH key for the user.
+    pub fn contains(&self, user: &str) -> bool {
+        self.0.contains(&super::model::digest(user))
+    }
 }
 
 impl RunReport {

@@ -2,16 +2,16 @@
 
 use super::compare::Containers;
 use super::final_state::{RunActivity, positions_by_task};
-use super::model::{Deployment, Ledger, RecordedRun, ResourceId};
+use super::journal::Steps;
+use super::model::{Claim, Deployment, Ledger, RecordedRun, ResourceId, digest};
 use super::prune::{Needs, Orphan};
-use super::queries::{Inspection, KeptResource, Query, RunReport, Summary, with_answer};
+use super::queries::{DeclaredAccounts, Inspection, KeptResource, Query, RunReport, Summary, with_answer};
 use super::replay::RunModule;
 use super::secret_names::TaskSecrets;
 use super::tracker::{Declaration, TrackedTask};
 use super::{conflicts, removal, storage, version1};
 use crate::Host;
-use crate::state::journal::Steps;
-use crate::state::{ledger_file, pending_handlers, store};
+use crate::state_files::{pending_handlers, store};
 use protocol::ledger::{Name, Run};
 use protocol::messages::{PendingHandler, Request, Response, Status};
 use protocol::outcome::{Failure, ModuleError, Outcome};
@@ -28,8 +28,7 @@ pub struct RunLog {
     /// The orphans that were removed, or that will never be.
     settled: Vec<(Name, ResourceId)>,
     report: Option<RunReport>,
-    /// True once the declarations of this run's earlier agents were read from the journal.
-    has_earlier: bool,
+    is_closed: bool,
 }
 
 impl RunLog {
@@ -38,16 +37,19 @@ impl RunLog {
         self.declarations.push(declaration);
     }
 
-    /// Prepends what earlier agents of the same run have declared, before a reboot or `reset_connection`.
-    fn add_earlier(&mut self, steps: &mut Steps, run: &Run) {
-        if !std::mem::replace(&mut self.has_earlier, true) {
-            self.declarations.splice(..0, steps.declared_before(run));
+    /// Adds what other agents of this user have declared in the same run. The journal has the true order.
+    fn add_shared(&mut self, steps: &mut Steps, run: &Run, has_siblings: bool) {
+        let mut all = if self.is_closed { Vec::new() } else { steps.shared_declarations(run, has_siblings) };
+        if !all.is_empty() {
+            let journalled: HashSet<Option<u64>> = all.iter().map(|declaration| declaration.id).collect();
+            all.extend(self.declarations.drain(..).filter(|declaration| !journalled.contains(&declaration.id)));
+            self.declarations = all;
         }
     }
 
     /// Returns the run's declarations as the tasks of format 1.
     pub fn as_version1(&mut self, steps: &mut Steps, run: &Run) -> Vec<protocol::ledger::Seen> {
-        self.add_earlier(steps, run);
+        self.add_shared(steps, run, true);
         self.declarations.iter().filter_map(version1::seen_of).collect()
     }
 
@@ -69,6 +71,7 @@ impl RunLog {
                 let (response, kept) = self.remove(host, modules, request, (&owner, &orphans), removes_packages);
                 Ok(with_answer(response, &kept))
             }
+            Query::Accounts => Ok(with_answer(response, &self.accounts(&storage::read().unwrap_or_default()))),
             Query::Finish(report) => {
                 self.report = Some(report);
                 Ok(with_answer(response, &()))
@@ -79,10 +82,10 @@ impl RunLog {
 
     fn inspect(&mut self, host: &mut Host, modules: RunModule<'_>, steps: &mut Steps, report: &RunReport) -> Result<Inspection, String> {
         let run = &report.run;
-        self.add_earlier(steps, run);
+        self.add_shared(steps, run, report.has_several_connections);
         let mut ledger = storage::read()?;
         let user = host.names().user_name(rustix::process::geteuid().as_raw()).unwrap_or_default();
-        let mut inspection = Inspection { user, root_has_ledger: ledger_file::is_kept_by_root(), ..Inspection::default() };
+        let mut inspection = Inspection { user, root_has_ledger: super::released::is_kept_by_root(), ..Inspection::default() };
         let Some(own) = run.hosts.first() else { return Ok(inspection) };
         let name = Name { project: run.project.clone(), host: own.host.clone() };
         let is_own =
@@ -104,8 +107,20 @@ impl RunLog {
         Ok(inspection)
     }
 
+    /// Returns the users that this run or a recorded task declares, or gives an SSH key.
+    fn accounts(&self, ledger: &Ledger) -> DeclaredAccounts {
+        let tasks = ledger.deployments.iter().flat_map(Deployment::declared_tasks);
+        let current = self.declarations.iter().flat_map(|declaration| &declaration.findings).map(|finding| &finding.claim);
+        let user =
+            |claim: &Claim| if let ResourceId::Named { kind, key } = &claim.id { (kind == "user").then(|| key.clone()) } else { None };
+        let users = tasks.clone().flat_map(|task| &task.claims).chain(current).filter_map(user);
+        let all_tasks = tasks.chain(self.declarations.iter().map(|declaration| &declaration.task));
+        let key_owners = all_tasks.filter(|task| task.module == "authorized_key").filter_map(|task| task.argument("user"));
+        DeclaredAccounts(users.chain(key_owners.map(digest)).collect())
+    }
+
     fn needed(&mut self, host: &mut Host, steps: &mut Steps, report: &RunReport, orphans: &[Orphan]) -> Result<Vec<usize>, String> {
-        self.add_earlier(steps, &report.run);
+        self.add_shared(steps, &report.run, report.has_several_connections);
         let mut ledger = storage::read()?;
         ledger.merge(report, &self.declarations);
         let mut needs: Vec<Needs<'_>> = ledger.deployments.iter().map(Needs::of_remaining_tasks).collect();
@@ -178,10 +193,10 @@ impl RunLog {
     /// # Errors
     /// The ledger cannot be written.
     pub fn close(&mut self, host: &mut Host, modules: RunModule<'_>, steps: &mut Steps, run: Run) -> Result<(), String> {
-        self.add_earlier(steps, &run);
+        self.add_shared(steps, &run, self.report.as_ref().is_none_or(|report| report.has_several_connections));
         let log = std::mem::take(self);
         // The journal still has the declarations that were just taken.
-        self.has_earlier = true;
+        self.is_closed = true;
         let report = RunReport { run, ..log.report.unwrap_or_default() };
         let has_succeeded = !report.is_interrupted && report.run.hosts.iter().all(|own| own.failed == 0);
         host.begin(true, Vec::new());
@@ -277,6 +292,8 @@ impl Ledger {
             report.commit.is_some() && last.is_some_and(|last| last.commit != report.commit)
         };
         if run.hosts.iter().any(|own| own.changed + own.failed > 0 || is_new_commit(own)) || declared_before != declared(self) {
+            // Another agent of this user may have recorded it.
+            self.runs.retain(|recorded| recorded.run.id != run.id || recorded.run.hosts != run.hosts);
             self.runs.push(RecordedRun { run: run.clone(), commit: report.commit.clone() });
             self.trim_history();
         }

@@ -42,11 +42,15 @@ impl TaskSecrets {
         TaskSecrets { texts: Some(texts), is_hidden: is_hidden.truthy() }
     }
 
-    /// Returns the secrets in a name. A secret that only contains another one, such as a whole rendered path, is left out.
+    /// Returns the secrets in a name. A whole path that was rendered from another secret is left out.
     fn within(&self, name: &str) -> Vec<&str> {
         let occurs = |text: &&str| if text.len() < MIN_SECRET_BYTES { *text == name } else { name.contains(text) };
         let found: Vec<&str> = self.texts.iter().flatten().map(String::as_str).filter(occurs).collect();
-        found.iter().copied().filter(|text| !found.iter().any(|other| other != text && text.contains(other))).collect()
+        found
+            .iter()
+            .copied()
+            .filter(|text| !text.contains('/') || !found.iter().any(|other| other != text && text.contains(other)))
+            .collect()
     }
 
     pub(super) fn mask(&self, name: &str) -> String {

@@ -55,7 +55,8 @@ impl SkippedTask {
         let is_same_name = [recorded.name, without_role].iter().any(|name| *name == self.name) && (self.is_named || is_same_file);
         let fits_template = || self.name.contains('*') && is_same_file && matches(&self.name, without_role);
         let has_target = || self.target.iter().any(|target| recorded.resource_names.iter().any(|name| matches(target, name)));
-        is_same_name || is_same_module && (self.place == recorded.place || fits_template() || has_target())
+        let has_path = self.target.as_ref().is_some_and(|target| target.contains('/'));
+        is_same_name || is_same_module && (self.place == recorded.place || fits_template()) || (is_same_module || has_path) && has_target()
     }
 }
 

@@ -5,7 +5,7 @@ use super::queries::RunReport;
 use super::run_log::Ending;
 use super::tracker::{Declaration, mark};
 use crate::large_content::LargeContent;
-use crate::state::store;
+use crate::state_files::store;
 use crate::{Blobs, Host};
 use protocol::ledger::{Known, Name, Run, Undone};
 use protocol::outcome::ModuleError;
@@ -105,12 +105,6 @@ impl Ledger {
         secret.map(|path| crate::tidy(&path)).collect()
     }
 
-    /// Returns true if any project has recorded this resource, which is not a path.
-    pub(crate) fn manages(&self, kind: &str, name: &str) -> bool {
-        let id = ResourceId::named(kind, name);
-        self.deployments.iter().any(|deployment| deployment.resources.contains_key(&id))
-    }
-
     /// Returns the projects and hosts that have current tasks.
     pub(crate) fn names(&self) -> Vec<Known> {
         let known = |deployment: &Deployment| {
@@ -118,6 +112,14 @@ impl Ledger {
             Known { name, tasks: deployment.declared_tasks().count(), same: 0, missing: 0, last: String::new() }
         };
         self.deployments.iter().map(known).filter(|known| known.tasks > 0).collect()
+    }
+}
+
+impl Host {
+    /// Returns true if any project has recorded this resource, which is not a path.
+    pub(crate) fn is_in_ledger(&self, kind: &str, name: &str) -> bool {
+        let id = ResourceId::named(kind, name);
+        read().is_ok_and(|ledger| ledger.deployments.iter().any(|deployment| deployment.resources.contains_key(&id)))
     }
 }
 

@@ -14,6 +14,7 @@ use protocol::messages::Request;
 use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use serde::{Deserialize, Serialize};
+use std::hash::{BuildHasher, RandomState};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -23,6 +24,8 @@ const MAX_ARGUMENT_BYTES: usize = 64 << 10;
 /// What one request declared and changed.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Declaration {
+    /// Identifies it in the journal. `None` if it comes from the journal of an earlier release.
+    pub(super) id: Option<u64>,
     /// The project and host. `None` for handlers, removals and commands, whose changes count but declare nothing.
     pub(super) owner: Option<Name>,
     /// The task, without its claims and runs.
@@ -108,7 +111,8 @@ impl TrackedTask {
         if request.record.is_none() && !request.live {
             return None;
         }
-        let mut declaration = Declaration::default();
+        // A hasher has random keys.
+        let mut declaration = Declaration { id: Some(RandomState::new().hash_one(request.id)), ..Declaration::default() };
         declaration.task.module.clone_from(&request.module);
         if let Some(record) = &request.record {
             declaration.owner = Some(Name { project: record.project.clone(), host: record.host.clone() });
@@ -205,7 +209,7 @@ impl Declaration {
         if policy::state(args) == Some("absent") || self.findings.iter().any(|finding| !finding.claim.incidental) {
             return;
         }
-        let edited = self.findings.iter().filter(|finding| finding.changed && finding.existed && finding.kind == "file");
+        let edited = self.findings.iter().filter(|finding| finding.changed && finding.existed && !finding.absent && finding.kind == "file");
         let edit = |file: &Finding| Finding::new(edit_id(&self.task, &file.name), EDIT, format!("of {}", file.name), false);
         let edits: Vec<Finding> = edited.map(edit).collect();
         self.findings.extend(edits);

@@ -192,3 +192,22 @@ pub(super) fn ledger_for_undo(undo: &Undo) -> Ledger {
 pub(super) fn retained(orphan: &Orphan, why: String) -> RetainedResource {
     RetainedResource { resource: resource_of(&orphan.entry), why, given_up: orphan.retention.as_ref().is_some_and(|kept| kept.is_final) }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn released_ledgers_migrate_without_loss() {
+        for fixture in ["released/ledger.json", "runs/released/ledger.json", "released/c0b52f9c/ledger/ledger.json"] {
+            let text = std::fs::read_to_string(format!("{}/../../engine/tests/{fixture}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+            let mut ledger: Ledger = serde_json::from_str(&text).unwrap();
+            ledger.migrate();
+            let written = serde_json::to_string(&ledger).unwrap();
+            let reread: Ledger = serde_json::from_str(&written).unwrap();
+            assert_eq!(reread.to_version1(), serde_json::from_str::<v1::Ledger>(&text).unwrap(), "{fixture}");
+            // Released versions leave a file alone only if they can parse it and find a later version.
+            assert_eq!(serde_json::from_str::<v1::Ledger>(&written).unwrap().version, VERSION);
+        }
+    }
+}

@@ -2,7 +2,7 @@
 //! is fetched for it.
 
 use crate::command::{Children, Command, Surroundings, run};
-use crate::state::private_folder::PrivateFolder;
+use crate::state_files::private_folder::PrivateFolder;
 use protocol::outcome::ModuleError;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

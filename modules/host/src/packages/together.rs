@@ -2,8 +2,8 @@
 //! once. Each task then hears of its own packages, as if they had come when it was its turn.
 
 use super::{Manager, Packages, Step};
-use crate::state::journal::Beginning;
-use crate::state::pending_handlers;
+use crate::state_files::journal_files::Beginning;
+use crate::state_files::pending_handlers;
 use crate::{Command, Host, Output};
 use protocol::messages::PendingHandler;
 

@@ -2,8 +2,8 @@
 
 pub use crate::formats::calendar::{Moment, civil};
 use crate::overlay::makers::PossibleEffects;
-pub use crate::state::private_folder::PrivateFolder;
-use crate::state::private_folder::write_program;
+pub use crate::state_files::private_folder::PrivateFolder;
+use crate::state_files::private_folder::write_program;
 use crate::{Command, Host, Output};
 use protocol::arguments::PathNames;
 use protocol::change::{Action, Change};

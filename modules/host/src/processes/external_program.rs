@@ -1,7 +1,7 @@
 //! Programs that come along with a file of arguments: written to a private folder, run, and removed.
 
 use crate::overlay::makers::PossibleEffects;
-use crate::state::private_folder::{PrivateFolder, write_program};
+use crate::state_files::private_folder::{PrivateFolder, write_program};
 use crate::{Command, Host, Output};
 use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};

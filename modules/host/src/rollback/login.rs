@@ -1,7 +1,7 @@
 //! The login by which `engine` came in.
 
 use crate::accounts::parse_passwd;
-use crate::state::run_lock::ancestors;
+use crate::state_files::run_lock::ancestors;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::sync::OnceLock;

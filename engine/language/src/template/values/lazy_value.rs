@@ -32,6 +32,17 @@ pub(crate) enum LazyValue {
 }
 
 impl LazyValue {
+    /// Returns the value if that takes no evaluation.
+    pub(crate) fn known_data(&self) -> Option<Value> {
+        match self {
+            LazyValue::Data(value) => Some(value.clone()),
+            LazyValue::Source(node, _) => node.as_str().filter(|text| !text.contains("{{") && !text.contains("{%")).map(Value::str),
+            LazyValue::Ready(value) => value.as_str().map(Value::str),
+            LazyValue::Secret(inner) | LazyValue::Encrypted(_, inner) => inner.known_data(),
+            LazyValue::Undefined(_) | LazyValue::Failed(_) => None,
+        }
+    }
+
     /// Returns true if it needs no more work before it can be handed out.
     pub(crate) fn is_resolved(&self) -> bool {
         match self {

@@ -50,8 +50,10 @@ thread_local! {
 }
 
 impl Taint {
-    /// Returns the result, with the secrets that were used redacted from its error.
+    /// Returns the result, with the secrets that were used redacted from its error. The vault remembers them, so that they are also
+    /// recognised apart from this result.
     pub(crate) fn redact<T>(&self, result: Result<T>, vault: &Vault) -> Result<T> {
+        self.given.iter().filter_map(LazyValue::known_data).for_each(|value| vault.remember_used(&value));
         let cover = |error: Box<Diagnostic>| {
             let values: Vec<_> = self.given.iter().filter_map(|slot| Some(slot.data().ok()?.into_secret())).collect();
             Box::new(Redaction::of(&values, vault).diagnostic(*error))

@@ -56,7 +56,7 @@ impl Notifications {
             let (_, name) = handler;
             match self.batch_of(run, host, handler) {
                 Some(index) => {
-                    drop(lock(&self.notified).entry(index).or_default().entry(host.to_owned()).or_default().insert(name.clone()))
+                    lock(&self.notified).entry(index).or_default().entry(host.to_owned()).or_default().insert(name.clone());
                 }
                 None => warnings.add_with_hints(
                     host,

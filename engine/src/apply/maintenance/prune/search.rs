@@ -6,6 +6,7 @@ use crate::apply::run::progress::HostExit;
 use crate::apply::run::records::queries::Login;
 use crate::apply::run::redaction::Redactor;
 use crate::error::{Kind, Result};
+use indexmap::IndexSet;
 use modules::host::ledger::{Inspection, Orphan, Query, RunReport};
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
@@ -48,14 +49,21 @@ impl Run {
         let mut ledgers = self.inspect_ledgers(host, report, warnings).await?;
         // Root comes last, since it may remove the other users and the directories around their files.
         ledgers.sort_by_key(|(_, inspection)| (inspection.user == "root", inspection.user.clone()));
-        let logins: Vec<Login> = ledgers.iter().map(|(login, _)| login.clone()).collect();
+        // In a plan, an agent knows only the tasks that it has planned itself, even if it shares its ledger with another.
+        let read: Vec<Login> = ledgers.iter().map(|(login, _)| login.clone()).collect();
+        let is_available =
+            |login: &Login| read.contains(login) || self.remotes.ways(host).iter().any(|(connection, _)| *connection == login.0);
+        let logins: IndexSet<Login> = read.iter().cloned().chain(self.ledger_use.logins(host)).filter(is_available).collect();
         let mut all = Vec::new();
         for (login, Inspection { mut orphans, managed, secrets, .. }) in ledgers {
             for other in logins.iter().filter(|other| **other != login) {
                 if !orphans.is_empty() {
                     let needed: HashSet<usize> = self.query(other, &Query::Needed(report.clone(), orphans.clone())).await?;
-                    orphans =
-                        orphans.into_iter().enumerate().filter(|(index, _)| !needed.contains(index)).map(|(_, orphan)| orphan).collect();
+                    // An orphan that stays for another reason is still named.
+                    let is_orphan = |(index, orphan): &(usize, Orphan)| {
+                        !needed.contains(index) || orphan.retention.as_ref().is_some_and(|kept| !kept.is_final)
+                    };
+                    orphans = orphans.into_iter().enumerate().filter(is_orphan).map(|(_, orphan)| orphan).collect();
                 }
             }
             let secret_names = orphans.iter().filter(|orphan| orphan.has_secret_name()).map(|orphan| &orphan.change_name);

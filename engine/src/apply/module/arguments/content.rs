@@ -3,6 +3,7 @@
 use super::{at_argument, folder};
 use crate::apply::context::TaskContext;
 use crate::apply::module::{COVERED, GAPS};
+use crate::apply::run::redaction::Redactor;
 use crate::apply::run::redaction::with_content_marked;
 use crate::error::{Diagnostic, Kind, Result};
 use crate::source::planned::Found;
@@ -303,6 +304,9 @@ fn rendered(ctx: &TaskContext<'_>, scope: &HostScope, source: &str, args: &mut M
     let scope = scope.with_locals(locals);
     let options = template_options(ctx, args)?;
     let rendered = ctx.run.templates.file(&text, &options, &scope.shared())?;
+    if !scope.hidden {
+        ctx.run.host_secrets.keep_values(ctx.host, &Redactor::of_parts([&rendered], ctx.run.templates.vault()));
+    }
     let is_unknown = rendered.first_unknown().is_some();
     let may_sketch = (is_unknown && !ctx.run.live || rendered.has_secret()) && !scope.hidden && !text.is_secret();
     let sketch = if may_sketch { ctx.run.templates.sketch_file(&text, &options, &scope.shared()) } else { None };

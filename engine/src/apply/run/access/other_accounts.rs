@@ -1,26 +1,28 @@
 //! Looks for another account that this run's credentials can log in to, after the host has refused the original login.
 //!
-//! The account must be able to become root. Otherwise nobody could administer the host, or undo the change.
+//! The account must be able to become root, or nobody could administer the host. It must also be one that a task has set up: an account that
+//! merely came with the image, such as `ubuntu`, does not show that the lockout was intended.
 
 use super::TRY;
 use crate::apply::run::Run;
 use crate::apply::run::records::queries::Login;
 use crate::transport::{Become, Connection};
+use modules::host::ledger::{DeclaredAccounts, Query};
 
 /// Each refused attempt counts towards limits such as fail2ban's five.
 const MAX_ACCOUNTS: usize = 3;
 
-/// Prints the accounts that have a shell and either SSH keys or sudo rights, those with the newest keys first. `password` follows the name
-/// if the account has a password and may run any command with sudo.
-const LIST_ACCOUNTS: &str = r#"PATH=$PATH:/usr/sbin:/sbin
+/// Prints the accounts that have a shell and either SSH keys or sudo rights, those with the newest keys first. Each line has the age of the
+/// keys in seconds, the name, and `password` if the account has one and may run any command with sudo.
+const LIST_ACCOUNTS: &str = r#"PATH=$PATH:/usr/sbin:/sbin; now=$(date +%s)
 while IFS=: read -r name _ _ _ _ home shell; do
   case $shell in */nologin | */false | */sync) continue ;; esac
   keys=$(stat -c %Y -- "$home/.ssh/authorized_keys" 2>/dev/null) || keys=0
   sudo= ; LC_ALL=C sudo -n -l -U "$name" 2>/dev/null | grep -Eq '^ *\((ALL|root)[^)]*\).* ALL$' && sudo=1
   [ "$keys$sudo" != 0 ] || continue
   password= ; [ -n "$sudo" ] && grep -q "^$name:[^!*:]" /etc/shadow && password=password
-  echo "${sudo:-0} $keys $name $password"
-done </etc/passwd | sort -k1,1nr -k2,2nr | cut -d' ' -f3-"#;
+  echo "${sudo:-0} $((now - keys)) $name $password"
+done </etc/passwd | sort -k1,1nr -k2,2n | cut -d' ' -f2-"#;
 
 struct Account {
     name: String,
@@ -53,9 +55,13 @@ impl Run {
         for (connection, user) in ways {
             let own = connection.kind.ssh().and_then(|ssh| ssh.user.as_deref());
             let Ok(Ok(output)) = tokio::time::timeout(TRY, self.list_accounts(connection, user.as_ref())).await else { continue };
+            let declared: DeclaredAccounts = self.query(&(connection.clone(), user.clone()), &Query::Accounts).await.unwrap_or_default();
             let account = |line: &str| {
                 let mut words = line.split_whitespace();
-                let name = words.next().filter(|name| Some(*name) != own && !name.starts_with('-'))?;
+                let has_new_keys = words.next()?.parse::<u64>().is_ok_and(|age| age <= self.started.elapsed().as_secs() + 1);
+                let name = words
+                    .next()
+                    .filter(|name| Some(*name) != own && !name.starts_with('-') && (has_new_keys || declared.contains(name)))?;
                 Some(Account { name: name.to_owned(), has_sudo_password: words.next().is_some() })
             };
             let accounts: Vec<Account> = output.lines().filter_map(account).take(MAX_ACCOUNTS).collect();

@@ -10,6 +10,7 @@ use crate::inventory::Inventory;
 use crate::plan::Left;
 use crate::remote::PendingResponse;
 use crate::vars::lock;
+use indexmap::IndexSet;
 use modules::fast::HashMap;
 use modules::host::ledger::{Commit, Inspection, Orphan, Query, RunReport};
 use modules::ledger::{Known, Ledger, Name};
@@ -152,16 +153,16 @@ impl Run {
         let orphans: Vec<Orphan> = found.iter().flat_map(|found| &found.orphans).filter(is_left).cloned().collect();
         let mut needed: HashSet<usize> = HashSet::new();
         if found.len() > 1 && !orphans.is_empty() {
-            // A task may now declare the resource as another user. After `Close`, agents no longer have the run's declarations to merge.
+            // A task may now declare the resource through another agent. After `Close`, agents no longer have the run's declarations to merge.
             report.run.hosts.iter_mut().for_each(|own| own.complete &= !is_recorded);
             for pending in self.query_running_agents(host, &Query::Needed(report, orphans.clone())).await {
                 needed.extend(pending.answer().await.iter().flat_map(Query::answer::<Vec<usize>>).flatten());
             }
         }
         let left = orphans.into_iter().enumerate().filter(|(index, _)| !needed.contains(index));
-        let resources: Vec<String> = left.map(|(_, orphan)| orphan.label).collect();
+        let resources: IndexSet<String> = left.map(|(_, orphan)| orphan.label).collect();
         if !resources.is_empty() {
-            lock(&self.former_names.left).push(Left { host: host.to_owned(), resources });
+            lock(&self.former_names.left).push(Left { host: host.to_owned(), resources: resources.into_iter().collect() });
         }
     }
 

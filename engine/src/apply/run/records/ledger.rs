@@ -15,6 +15,7 @@ use modules::wire::{PlanUse, RunIdentity};
 use sha2::{Digest, Sha256};
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 /// An ID of a task that is the same in every run and on every machine. It is made of the host, the name and the file, and of the line if
 /// the task has no name.
@@ -30,6 +31,7 @@ pub(crate) fn declarer(host: &str, name: &str, module: &str, place: &str) -> Str
 pub(crate) struct RunStart {
     id: String,
     began: String,
+    instant: Instant,
 }
 
 impl RunStart {
@@ -37,7 +39,7 @@ impl RunStart {
     pub(crate) fn now() -> RunStart {
         let began = crate::plan::saved::now();
         let digits = std::process::id() & 0xffff;
-        RunStart { id: format!("{}-{digits:04x}", began.replace([':', '-'], "")), began }
+        RunStart { id: format!("{}-{digits:04x}", began.replace([':', '-'], "")), began, instant: Instant::now() }
     }
 }
 
@@ -45,6 +47,10 @@ impl RunStart {
     /// The ID of the run.
     pub(crate) fn id(&self) -> &str {
         &self.id
+    }
+
+    pub(crate) fn elapsed(&self) -> Duration {
+        self.instant.elapsed()
     }
 }
 
@@ -147,7 +153,7 @@ impl Run {
     /// Returns the ledger entry of this run without its hosts, or `None` if the run has no project.
     fn ledger_head(&self) -> Option<ledger::Run> {
         let project = self.settings.project.clone()?;
-        let (RunStart { id, began }, clone) = (&self.started, self.more.clone.clone());
+        let (RunStart { id, began, .. }, clone) = (&self.started, self.more.clone.clone());
         let (id, began, ended) = (id.clone(), began.clone(), crate::plan::saved::now());
         Some(ledger::Run { id, project, by: remote::somebody(), began, ended, hosts: Vec::new(), clone })
     }

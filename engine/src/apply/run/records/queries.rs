@@ -53,13 +53,12 @@ pub(crate) fn answer_of<T: DeserializeOwned>(host: &str, response: &Response) ->
     Query::answer(response).map_err(|why| crate::remote::unreadable_ledger(host, &why))
 }
 
-/// Waits for the inspections of one host, one for each user. A ledger that cannot be read is reported when the run is recorded.
+/// Waits for the inspections of one host, one for each agent. A ledger that cannot be read is reported when the run is recorded.
 pub(crate) async fn inspections(host: &str, pending: Vec<PendingResponse>) -> Vec<Inspection> {
     let mut all: Vec<Inspection> = Vec::new();
     for response in pending {
         match response.answer().await.and_then(|response| answer_of::<Inspection>(host, &response)) {
-            Ok(inspection) if all.iter().all(|other| other.user != inspection.user) => all.push(inspection),
-            Ok(_) => {}
+            Ok(inspection) => all.push(inspection),
             Err(error) => tracing::debug!(host, error = error.summary, "a ledger was not inspected"),
         }
     }
@@ -77,6 +76,7 @@ impl Run {
             report.users = own.logins.iter().filter_map(|(_, user)| Some(user.as_ref()?.user.clone())).collect();
             report.delegated_tasks.clone_from(&own.delegated_tasks);
             report.plays.clone_from(&own.plays);
+            report.has_several_connections = own.logins.iter().any(|(connection, _)| *connection != own.logins[0].0);
         }
         Some(report)
     }

@@ -2,7 +2,7 @@
 
 use crate::files::system::failed;
 use crate::files::{FileKind, Files};
-use crate::state::private_folder::PrivateFolder;
+use crate::state_files::private_folder::PrivateFolder;
 use protocol::outcome::ModuleError;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};

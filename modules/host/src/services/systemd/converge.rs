@@ -90,7 +90,7 @@ impl Units<'_> {
         let links = if desired.enabled == Some(false) { self.links(name) } else { Vec::new() };
         let there = unit.stoppable() || !links.is_empty();
         // What an earlier run has taken away is as it should be.
-        if !only_takes || !there && !crate::ledger::storage::read().is_ok_and(|ledger| ledger.manages(KIND, name)) {
+        if !only_takes || !there && !self.host.is_in_ledger(KIND, name) {
             return Err(self.not_found(name));
         }
         let found = unit.clone();

@@ -1,6 +1,6 @@
 //! Which saved plans were applied here: a plan is applied once, however many copies of it there are.
 
-use crate::state::store;
+use crate::state_files::store;
 use protocol::messages::PlanUse;
 use serde::{Deserialize, Serialize};
 

@@ -8,7 +8,7 @@
 //! run's.
 
 use crate::calls::placeless;
-use crate::state::store;
+use crate::state_files::store;
 use protocol::messages::{LockAnswer, RunIdentity};
 use rustix::process::Pid;
 use serde::{Deserialize, Serialize};
@@ -178,7 +178,7 @@ fn change(file: &Path, with: impl FnOnce(&mut Vec<Held>)) -> Result<(), String> 
 }
 
 /// Returns the kernel's boot id; empty if it cannot be read.
-pub(super) fn boot() -> String {
+pub(crate) fn boot() -> String {
     std::fs::read_to_string("/proc/sys/kernel/random/boot_id").map(|id| id.trim().to_owned()).unwrap_or_default()
 }
 

@@ -3,7 +3,7 @@
 //!
 //! One JSON file a user, `handlers.json` in the program's folder on the host.
 
-use crate::state::store;
+use crate::state_files::store;
 use protocol::messages::PendingHandler;
 use std::path::{Path, PathBuf};
 

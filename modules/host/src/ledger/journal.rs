@@ -6,12 +6,14 @@
 
 mod seal;
 
+pub use crate::state_files::journal_files::Beginning;
 pub use seal::own_key;
 
 use crate::formats::shell::words_of;
 use crate::ledger::{Declaration, storage, version1};
-use crate::state::store::PUT_BACK;
-use crate::state::{run_lock, store};
+use crate::state_files::journal_files::DONE;
+use crate::state_files::store::PUT_BACK;
+use crate::state_files::{run_lock, store};
 use protocol::change::Action;
 use protocol::ledger::{HostRun, Resource, Run, Seen};
 use protocol::messages;
@@ -26,8 +28,6 @@ use std::path::{Path, PathBuf};
 
 /// Larger answers are not kept: such a step is done again.
 const MOST: usize = 4 << 20;
-/// How the name of a file ends whose run has ended well.
-const DONE: &str = ".done";
 /// Where others see the names, though not the content, of what root keeps.
 const ROOTS: &str = "/var/lib/engine/runs";
 
@@ -68,6 +68,9 @@ struct Done {
     /// What the ledger is to keep of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     declaration: Option<Declaration>,
+    /// The inventory host. Journals of earlier releases have it in `seen`.
+    #[serde(default)]
+    host: Option<String>,
     // What follows is found out when a file is read, and never stands in one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     stands: bool,
@@ -94,19 +97,6 @@ pub struct Finished {
     pub open: Vec<Resource>,
 }
 
-/// What is written down when a step is about to change something.
-pub struct Beginning {
-    file: File,
-    line: Vec<u8>,
-}
-
-impl Beginning {
-    pub(crate) fn write(mut self) {
-        // Without it, who resumes the run takes what was begun for what was there.
-        let _ = self.file.write_all(&self.line);
-    }
-}
-
 /// What a step left: the resources, and what the ledger is to keep.
 pub type StepTraces = (Vec<Resource>, Option<Seen>);
 
@@ -125,6 +115,9 @@ pub struct Steps {
 struct Log {
     /// What was done before the run broke off.
     done: Vec<Done>,
+    /// The IDs of the steps that were read.
+    #[serde(skip)]
+    ids: HashSet<String>,
     /// How the paths of all steps are.
     left: BTreeMap<String, String>,
     begun: Option<(RunIdentity, String)>,
@@ -136,8 +129,8 @@ struct Log {
     damaged: Option<String>,
     /// Whether a guard has put something back since the run began.
     undone: bool,
-    /// What earlier processes of the same run have done, for the ledger: a connection may be reset in the middle, or the machine booted.
-    before: Option<Vec<Declaration>>,
+    /// Whether another process of the same run had written to the file when it was read.
+    is_continued: bool,
     #[serde(skip)]
     out: Option<File>,
     /// Whether this process has begun to write to it.
@@ -158,12 +151,6 @@ pub fn broken(project: &str) -> Vec<String> {
         Some(name.strip_prefix(&own)?.split_once('.')?.1.to_owned()).filter(|run| !run.ends_with(DONE) && !run.contains(store::DAMAGED))
     };
     names.filter_map(|name| run(name.to_str()?)).collect()
-}
-
-/// Whether a run of any project broke off here and may be resumed, as far as this user sees them.
-pub(crate) fn any_broke_off() -> bool {
-    let names = store::place("runs").and_then(|folder| fs::read_dir(folder).ok()).into_iter().flatten().flatten();
-    names.map(|entry| entry.file_name()).any(|name| !name.to_string_lossy().ends_with(DONE))
 }
 
 /// Returns true if a rollback has run on this host since the journal `file` was created.
@@ -217,26 +204,31 @@ impl Steps {
         Ok(())
     }
 
-    /// Returns the ledger entries that earlier agent processes of this same run wrote to the journal.
+    /// Returns the ledger entries that other agent processes of this same run wrote to the journal.
     pub fn seen_before(&mut self, run: &Run) -> Vec<Seen> {
-        self.declared_before(run).iter().filter_map(version1::seen_of).collect()
+        self.shared_declarations(run, false).iter().filter_map(version1::seen_of).collect()
     }
 
-    /// Returns the declarations that earlier agent processes of this same run wrote to the journal.
-    pub(crate) fn declared_before(&mut self, run: &Run) -> Vec<Declaration> {
-        // This one may have been asked for nothing yet.
+    /// Returns the run's declarations from the journals that other agents of this user have written to: earlier ones that a reboot or
+    /// `reset_connection` has ended and, if `has_siblings`, those on another connection.
+    pub(super) fn shared_declarations(&mut self, run: &Run, has_siblings: bool) -> Vec<Declaration> {
         let names = run.hosts.iter().map(|host| format!("{}.{}.", short_hash(&run.project), short_hash(&host.host))).collect::<Vec<_>>();
-        let is_its = |name: &str| !name.ends_with(DONE) && !name.contains(store::DAMAGED) && names.iter().any(|own| name.starts_with(own));
-        for file in store::place("runs").and_then(|folder| fs::read_dir(folder).ok()).into_iter().flatten().flatten() {
-            if !is_its(&file.file_name().to_string_lossy()) || self.logs.contains_key(&file.path()) {
+        let is_its = |name: &str| !name.contains(store::DAMAGED) && names.iter().any(|own| name.starts_with(own));
+        let mut declarations = Vec::new();
+        for entry in store::place("runs").and_then(|folder| fs::read_dir(folder).ok()).into_iter().flatten().flatten() {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            // Another agent may have recorded the end of this run already.
+            let file = entry.path().with_file_name(name.trim_end_matches(DONE));
+            if !is_its(&name) || !has_siblings && self.logs.get(&file).is_some_and(|log| !log.is_continued) {
                 continue;
             }
-            let log = Log::read(&file.path()).of_run(Some(&run.id));
-            if log.before.is_some() {
-                self.logs.insert(file.path(), log);
+            let log = Log::read(&file).of_run(Some(&run.id));
+            if log.is_continued {
+                declarations.extend(log.done.iter().filter_map(Done::declaration));
+                self.logs.entry(file).or_insert(log);
             }
         }
-        self.logs.values().filter_map(|log| log.before.clone()).flatten().collect()
+        declarations
     }
 
     /// Returns why the journal of a step's run cannot be read, if it is damaged.
@@ -334,6 +326,7 @@ impl Done {
             resources,
             seen: seen.map(Seen::trimmed),
             declaration: None,
+            host: Some(step.host.clone()),
             stands: false,
             closed: false,
             resumed: false,
@@ -384,7 +377,7 @@ impl Log {
     fn of_run(mut self, run: Option<&str>) -> Log {
         if run.is_some() && self.begun.as_ref().map(|(claim, _)| claim.run.as_str()) == run {
             self.done.iter_mut().for_each(|done| done.met = true);
-            self.before = Some(self.done.iter().filter_map(Done::declaration).collect());
+            self.is_continued = true;
         }
         self
     }
@@ -400,7 +393,9 @@ impl Log {
             Line::Began(id) => drop(self.open.insert(id)),
             Line::Done(done) => {
                 self.open.remove(&done.id);
-                self.done.retain(|other| other.id != done.id);
+                if !self.ids.insert(done.id.clone()) {
+                    self.done.retain(|other| other.id != done.id);
+                }
                 self.done.push(*done);
             }
             Line::Stands(id) => all.filter(|done| done.id == id).for_each(|done| done.stands = true),
@@ -438,7 +433,7 @@ impl Log {
         let folder = file.parent().unwrap_or(Path::new("/"));
         fs::create_dir_all(folder)?;
         fs::set_permissions(folder, Permissions::from_mode(0o755))?;
-        if self.before.is_none() {
+        if !self.is_continued {
             self.catch_up();
         }
         if self.length > 0 && !file.exists() {
@@ -479,10 +474,11 @@ impl Log {
     fn catch_up(&mut self) {
         let open: Vec<&Done> = self.done.iter().filter(|done| !done.closed).collect();
         let declarations: Vec<Declaration> = open.iter().filter_map(|done| done.declaration()).collect();
-        let (Some((claim, _)), Some(first)) = (&self.begun, declarations.iter().find_map(version1::seen_of)) else { return };
+        let host_of = |done: &&Done| done.host.clone().or_else(|| Some(done.seen.as_ref()?.record.host.clone()));
+        let (Some((claim, _)), Some(host)) = (&self.begun, open.iter().find_map(host_of)) else { return };
         let count = |which: fn(&Done) -> bool| open.iter().filter(|done| which(done)).count();
         let (ok, changed, failed) = (count(|done| !done.failed), count(|done| done.changed), count(|done| done.failed));
-        let hosts = vec![HostRun { host: first.record.host, ok, changed, failed, ..HostRun::default() }];
+        let hosts = vec![HostRun { host, ok, changed, failed, ..HostRun::default() }];
         let RunIdentity { run, project, by, since } = claim.clone();
         // Should the ledger not be writable, the run that begins will say so when it ends.
         let run = Run { id: run, project, by, began: since.clone(), ended: since, hosts, clone: None };

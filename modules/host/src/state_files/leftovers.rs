@@ -4,7 +4,7 @@
 //! Where such a file is stands in the folder `temporary` of the program's: as a link, since a link is there at once and whole, whatever
 //! happens. Its name tells whose it is.
 
-use crate::state::{run_lock, store};
+use crate::state_files::{run_lock, store};
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};

@@ -1,6 +1,6 @@
 //! Closes and opens what a host keeps of secret results: only who began the run has the key.
 
-use crate::state::store;
+use crate::state_files::store;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::rand::{SecureRandom, SystemRandom};
 

@@ -1,0 +1,27 @@
+//! What code that changes the host needs of the journal.
+
+use super::store;
+use std::fs::{self, File};
+use std::io::Write;
+
+/// The suffix of a journal whose run has succeeded.
+pub(crate) const DONE: &str = ".done";
+
+/// The journal entry to write when a step is about to change something.
+pub struct Beginning {
+    pub(crate) file: File,
+    pub(crate) line: Vec<u8>,
+}
+
+impl Beginning {
+    pub(crate) fn write(mut self) {
+        // Without the entry, a resumed run does not count what was begun as a change.
+        let _ = self.file.write_all(&self.line);
+    }
+}
+
+/// Returns true if this user has the journal of an interrupted run, of any project.
+pub(crate) fn any_broke_off() -> bool {
+    let names = store::place("runs").and_then(|folder| fs::read_dir(folder).ok()).into_iter().flatten().flatten();
+    names.map(|entry| entry.file_name()).any(|name| !name.to_string_lossy().ends_with(DONE))
+}

@@ -1,0 +1,9 @@
+//! The files that the program keeps on a host, apart from the ledger and the journal, which build on these.
+
+pub mod applied_plans;
+pub(crate) mod journal_files;
+pub mod leftovers;
+pub mod pending_handlers;
+pub mod private_folder;
+pub mod run_lock;
+pub mod store;
