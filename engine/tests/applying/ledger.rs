@@ -127,8 +127,8 @@ fn what_differs_from_what_was_declared_is_told() {
     site.write("site.yaml", &SITE.replace("  handlers:", tasks));
     site.engine(0, &["apply", "--yes", "-e", "words=one", "-e", "password=x"]);
     std::fs::remove_file(site.path("root/hostname")).unwrap();
-    let said = site.engine(3, &["drift"]);
-    assert!(said.contains("/root/hostname") && said.contains("does not exist"), "what cannot be edited any more is told:\n{said}");
+    let said = site.engine(2, &["drift"]);
+    assert!(said.contains(&format!("+ file {}", site.path("root/hostname").display())), "an unpacked and edited file is missing:\n{said}");
 }
 
 #[test]
