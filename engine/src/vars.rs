@@ -70,6 +70,9 @@ pub struct Fleet {
     has_unreadable: AtomicBool,
     /// Set in a plan that predicts an apply, as opposed to Ansible's check mode.
     pub(crate) prediction: Option<prediction::Prediction>,
+    /// False if every template has to be rendered each time (`--lockstep`).
+    pub(crate) caches_templates: bool,
+    executed_lookups: AtomicU64,
 }
 
 /// The variables of a host in the inventory, lowest precedence first.
@@ -206,7 +209,14 @@ impl Fleet {
             groups: Mutex::default(),
             warns_of_vars: AtomicBool::new(false),
             prediction: None,
+            caches_templates: true,
+            executed_lookups: AtomicU64::new(0),
         }
+    }
+
+    /// Returns how many lookups have run a program or sent a request, which may have changed anything.
+    pub(crate) fn executed_lookups(&self) -> u64 {
+        self.executed_lookups.load(Ordering::SeqCst)
     }
 
     /// From now on, templates that read `vars` give a warning: ansible-core is about to drop it.

@@ -5,6 +5,7 @@ pub(crate) mod keywords;
 mod ledger;
 pub(crate) mod name;
 pub(crate) mod pipelining;
+pub(crate) mod probes;
 pub(crate) mod results;
 pub(crate) mod review;
 pub(crate) mod selection;
@@ -19,6 +20,7 @@ use crate::vars::HostScope;
 use modules::value::Value;
 use modules::wire;
 use name::task_name;
+use probes::Probes;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use tokio::sync::{Mutex, OnceCell};
@@ -59,6 +61,8 @@ pub(crate) struct TaskContext<'a> {
     pub(crate) items_run_singly: AtomicBool,
     /// True if the host has refused to start the task.
     pub(crate) was_refused: AtomicBool,
+    /// The read-only requests that the task has sent before its turn.
+    pub(crate) probes: Probes,
 }
 
 /// The step was prepared too early: its result is void, and nothing has happened on the host.
@@ -118,17 +122,21 @@ impl<'a> TaskContext<'a> {
             sending: Mutex::default(),
             items_run_singly: AtomicBool::new(false),
             was_refused: AtomicBool::new(false),
+            probes: Probes::default(),
         }
     }
 }
 
 impl TaskContext<'_> {
-    /// Waits until all earlier steps of the host are over, then commits to the task and reports its start, once. Returns false if it was
+    /// Waits until all earlier steps are over, then commits to the task and reports its start, once. Returns false if it was
     /// prepared speculatively on assumptions that did not hold, and has to be prepared again.
     pub(crate) async fn start(&self) -> bool {
         let start = async || {
             self.slot.wait_for_earlier().await;
-            let is_valid = self.slot.is_valid(self.snapshot);
+            let is_valid = self.probes.all_passed().await && self.slot.is_valid(self.snapshot);
+            if !is_valid && (self.probes.any_sent() || self.slot.has_released_next()) {
+                self.slot.roll_back_later();
+            }
             if is_valid {
                 self.snapshot.settle();
                 self.run.progress.begin(self.host, &self.name);
@@ -156,6 +164,12 @@ impl TaskContext<'_> {
         let is_final = scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
         let may_count = self.started.get().copied().unwrap_or_else(|| self.slot.is_valid(self.snapshot));
         !is_final || !may_count || self.was_refused.load(Ordering::Relaxed)
+    }
+
+    /// Returns true if a request must not change anything yet. The items of a loop keep their order, so after one probe, all are probes
+    /// until the task has started.
+    pub(crate) fn may_only_probe(&self) -> bool {
+        self.started.get() != Some(&true) && (self.probes.any_sent() || self.slot.is_before_turn())
     }
 
     /// The place of the task's requests in the queue of its host, by which the agent refuses what was sent before a failure.

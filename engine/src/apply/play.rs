@@ -26,7 +26,7 @@ use hosts::{batches, empty, order, pattern_text, refuse_unmatched, select};
 use indexmap::{IndexMap, IndexSet};
 use modules::args::FromValue;
 use modules::value::Value;
-use order::{is_here, waiting_rules};
+use order::{add_turns, is_here, waiting_rules};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, RwLock};
@@ -177,6 +177,7 @@ async fn walk_steps(run: &Arc<Run>, batch: &Arc<Batch>, steps: Steps, hosts: dag
     walking.spawn(async move {
         let mut dag = Dag::new();
         dag::append(&mut dag, &[(steps, hosts)], None, &waiting_rules(&shared, &inside));
+        add_turns(&shared, &inside, &dag, 0, None);
         let visit = move |vertex, way| visit(shared.clone(), inside.clone(), vertex, way).boxed();
         if spread { walk_in_chains(dag, visit).await } else { walk(&mut dag, false, visit).await }
     });
@@ -244,6 +245,7 @@ fn compile(
         handlers: RwLock::new(run.compiler.handlers(&run.fleet, &instance, &unfolded.handlers, 0)?),
         requests: Mutex::default(),
         strategy,
+        turns: (strategy == Strategy::Linear && instance.batch.len() > 1).then(Arc::default),
         force_handlers: match keyword(run, play.force_handlers.as_ref(), scope)? {
             None => run.settings.force_handlers,
             said => flag(said),

@@ -14,6 +14,7 @@ pub(crate) mod redaction;
 pub(crate) mod review;
 pub(crate) mod selection;
 pub(crate) mod settings;
+pub(crate) mod turns;
 
 use crate::error::{Diagnostic, Result};
 use crate::event::{Event, Observer};

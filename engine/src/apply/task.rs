@@ -33,7 +33,7 @@ use std::time::{Duration, Instant};
 
 /// Runs the task of a `meta: flush_handlers`, which may have a condition. Returns true if handlers run on `host` now.
 pub(crate) async fn flushes(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, host: &Arc<str>) -> bool {
-    let slot = run.queues.push(host, None, true);
+    let slot = run.queues.push(host, None, None, 1);
     let snapshot = slot.snapshot(false, false).await;
     perform(run, batch, step, host, &slot, &snapshot).await.is_ok_and(|status| status == Some(Status::Ok))
 }
@@ -49,7 +49,12 @@ pub(crate) async fn perform(
     snapshot: &Snapshot,
 ) -> Result<Option<Status>, RolledBack> {
     let depends = run.fleet.prediction.as_ref().is_some_and(|prediction| prediction.is_dependent_task(&step.path, step.context.handler));
-    prediction::track(depends, perform_tracked(run, batch, step, host, slot, snapshot)).await
+    let executed_before = run.fleet.executed_lookups();
+    let result = prediction::track(depends, perform_tracked(run, batch, step, host, slot, snapshot)).await;
+    if run.live && (!pipelining::reports_all_changes(run, step) || run.fleet.executed_lookups() != executed_before) {
+        slot.note_change();
+    }
+    result
 }
 
 async fn perform_tracked(
@@ -102,6 +107,10 @@ async fn perform_tracked(
         return Err(RolledBack { depends_on_pending_hosts: snapshot.depends_on_pending_hosts() });
     }
     let outcome = ctx.fail_if_unknown(outcome);
+    if outcome.is_failure() {
+        // Other hosts can observe any failure, through `ansible_play_hosts`.
+        slot.wait_for_turn().await;
+    }
     let status = outcome.status;
     if !run.live && unknown::may_fail(&outcome) {
         run.progress.doubt(host, &step.context.sections);

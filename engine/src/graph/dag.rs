@@ -267,7 +267,7 @@ fn is_elsewhere(step: &Step) -> bool {
 }
 
 /// Returns true if a step may see or change more than its own host.
-fn is_wide(step: &Step) -> bool {
+pub(crate) fn is_wide(step: &Step) -> bool {
     if matches!(step.kind, StepKind::BlockEnd(_)) {
         return false;
     }

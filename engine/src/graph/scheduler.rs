@@ -26,6 +26,10 @@ pub struct Continuation {
 }
 
 impl Continuation {
+    pub(crate) fn node(&self) -> NodeIndex {
+        self.node
+    }
+
     /// Lets the successors of this node start while it still runs. The node cannot change the graph after that.
     pub fn make(&self) {
         // This fails when the walk is over, and then nothing waits.

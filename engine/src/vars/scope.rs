@@ -409,7 +409,12 @@ impl Scope for Levels {
         self.fleet.prediction.is_some()
     }
 
+    fn may_cache(&self) -> bool {
+        self.fleet.caches_templates
+    }
+
     fn may_execute(&self) -> bool {
+        self.fleet.executed_lookups.fetch_add(1, std::sync::atomic::Ordering::SeqCst);
         !self.is_prediction() || !super::prediction::must_not_execute()
     }
 

@@ -111,6 +111,11 @@ impl Host {
         self.live && self.restriction.is_some()
     }
 
+    /// Returns true if the current request is a probe that has tried to change something.
+    pub fn is_refused_probe(&self) -> bool {
+        self.restriction.as_ref().is_some_and(|restriction| restriction.review.is_read_only && restriction.stage == Stage::Refused)
+    }
+
     /// Returns true if only the controller can approve a change.
     pub(crate) fn needs_approval(&self, change: &Change) -> bool {
         self.live && self.restriction.as_ref().is_some_and(|restriction| !restriction.permits(change))
@@ -132,7 +137,7 @@ impl Host {
             }
         }
         let digests: Vec<blake3::Hash> = unmatched.iter().filter_map(digest).collect();
-        if !unmatched.is_empty() && !self.blobs.request_approval(restriction.request, unmatched) {
+        if !unmatched.is_empty() && (restriction.review.is_read_only || !self.blobs.request_approval(restriction.request, unmatched)) {
             restriction.stage = Stage::Refused;
             return Err(refusal());
         }
@@ -149,7 +154,7 @@ impl Host {
     /// A change was refused, or none has been approved yet. The module is rehearsed in the second case.
     pub(crate) fn require_approval(&mut self) -> Result<(), ModuleError> {
         if let Some(restriction) = self.restriction.as_mut().filter(|restriction| self.live && restriction.stage == Stage::Unchecked) {
-            restriction.stage = Stage::NeedsRehearsal;
+            restriction.stage = if restriction.review.is_read_only { Stage::Refused } else { Stage::NeedsRehearsal };
         }
         self.require_not_refused()
     }

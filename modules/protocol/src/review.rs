@@ -22,6 +22,9 @@ pub struct Review {
     pub key: String,
     /// The changes, sorted by name.
     pub changes: Vec<ReviewedChange>,
+    /// True for a probe: a request that is sent before its turn. The agent refuses it instead of changing anything.
+    #[serde(default)]
+    pub is_read_only: bool,
 }
 
 /// A reviewed change to one resource.
@@ -54,7 +57,17 @@ impl Review {
     /// Creates a review of these changes, whose fingerprints were made with `key`.
     pub fn new(key: String, mut changes: Vec<ReviewedChange>) -> Review {
         changes.sort_by(|a, b| a.name.cmp(&b.name));
-        Review { key, changes }
+        Review { key, changes, is_read_only: false }
+    }
+
+    /// Creates the review of a probe, which may change nothing.
+    pub fn read_only() -> Review {
+        Review { is_read_only: true, ..Review::default() }
+    }
+
+    /// Returns true if a request is a probe.
+    pub fn is_probe(request: &Request) -> bool {
+        request.args.get(REVIEW_ARGUMENT).and_then(|review| review.get("is_read_only")) == Some(&Value::Bool(true))
     }
 
     /// Restricts a request to the reviewed changes.

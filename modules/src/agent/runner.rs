@@ -120,7 +120,7 @@ pub(super) fn run_all(
                 ending::is_at_work(true);
                 let response = answer(find, &mut host, *request, limit, &mut log);
                 ending::is_at_work(false);
-                if matches!(response.status, Status::Failed(_)) {
+                if matches!(response.status, Status::Failed(_) | Status::Refused) {
                     // It failed since the agent ends: to `engine`, that is a lost connection and no fault of the task.
                     if children.are_ended() {
                         return;

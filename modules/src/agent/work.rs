@@ -107,7 +107,8 @@ fn run_or_resume(find: Find, host: &mut Host, request: Request, limit: Option<Du
     let anew = !earlier.is_some_and(|earlier| earlier.finished) && !reads;
     // What fails since nothing may run any more has not been done.
     let broke_off = matches!(response.status, Status::Failed(_)) && host.children().are_ended();
-    let written = if live && !broke_off { log.steps.write(&step, &response, left, begun, anew) } else { Ok(()) };
+    let is_refused = matches!(response.status, Status::Refused);
+    let written = if live && !broke_off && !is_refused { log.steps.write(&step, &response, left, begun, anew) } else { Ok(()) };
     if let Err(why) = written {
         response.warnings.push(format!("should this run break off, it cannot be resumed: {why}"));
     }
@@ -238,6 +239,11 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
         None => result,
     };
     response.changes = host.finish();
+    if host.is_refused_probe() {
+        // Nothing has happened, and the request comes again in its turn.
+        drop((host.take_access(), host.take_warnings(), host.take_declared(), host.take_tracked()));
+        return (Response { id, status: Status::Refused, ..Response::default() }, StepTraces::default());
+    }
     // The command has run on the host as it is now, but the apply will run it after the planned changes.
     let is_outdated = |change: &Change| {
         change.kind == "command" && planned.as_ref().is_some_and(|plan| host.may_answer_differently(plan, &change.name, &args))

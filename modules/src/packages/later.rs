@@ -5,7 +5,7 @@ use host::ledger::TaskSecrets;
 use host::packages::{Manager, Waiting};
 use host::state::journal::Steps;
 use protocol::messages::{Request, ToAgent};
-use protocol::review::REVIEW_ARGUMENT;
+use protocol::review::{REVIEW_ARGUMENT, Review};
 use protocol::value::{Map, Value};
 use std::collections::VecDeque;
 use std::sync::mpsc::Receiver;
@@ -69,7 +69,7 @@ fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
 /// Where a task wants new packages, waits for further ones that are on their way: all are looked up, and may be installed, at once.
 /// Returns true if it has waited.
 pub(crate) fn await_others(request: &Request, host: &mut Host, waiting: &mut VecDeque<ToAgent>, jobs: &Receiver<ToAgent>) -> bool {
-    if request.turn.is_none() || request.guard.is_some() {
+    if request.turn.is_none() || request.guard.is_some() || Review::is_probe(request) {
         return false;
     }
     // Only libraries right behind each other come together.
@@ -124,7 +124,8 @@ pub(crate) fn right_behind(request: &Request, waiting: &VecDeque<ToAgent>, steps
         let resumes = request.step.as_ref().is_some_and(|step| step.resumes);
         // Only apt can be stopped when it has told what comes, should a saved plan lack any of it.
         let may_be_held = request.packages.is_none() || manager(&request.module) == Some(Manager::Apt);
-        request.live && !request.aside && request.guard.is_none() && may_be_held && request.timeout == 0 && !resumes
+        let is_in_turn = request.turn.is_some() && !Review::is_probe(request);
+        request.live && is_in_turn && !request.aside && request.guard.is_none() && may_be_held && request.timeout == 0 && !resumes
     };
     let fetches = |request: &Request| {
         let given = FETCHES

@@ -58,6 +58,10 @@ pub trait Scope: Send + Sync {
     fn age(&self, _name: &str) -> Option<u64> {
         None
     }
+    /// Returns false if rendered templates must not be reused.
+    fn may_cache(&self) -> bool {
+        true
+    }
     /// Returns true if everything before the rendered task has finished, so that lookups may read or change the outside world. If not, the
     /// template is rendered again later.
     fn is_over(&self) -> bool {

@@ -3,6 +3,8 @@
 use super::TaskContext;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::run::Run;
+use crate::apply::run::turns::TurnRule;
+use crate::graph::dag::is_wide;
 use crate::graph::{Step, StepKind};
 use crate::playbook::controller_actions::Trait;
 use crate::playbook::{Task, controller_actions, short_name};
@@ -26,6 +28,34 @@ pub(crate) fn may_pipeline_items(run: &Run, step: &Step) -> bool {
     (!has_observing_guard(run) || installs(step.module())) && is_plain(run, step)
 }
 
+/// Returns true if the agent's response lists everything that the step changes, and the agent can run it as a read-only probe.
+pub(crate) fn reports_all_changes(run: &Run, step: &Step) -> bool {
+    may_speculate(run, step) && !is_wide(step)
+}
+
+/// Decides how a step relates to its turn. `previous` is the step before it, unless all hosts meet in between.
+pub(crate) fn turn_rule(run: &Run, step: &Step, previous: Option<&Step>) -> TurnRule {
+    if run.more.lockstep {
+        TurnRule::StartInTurn
+    } else if !run.live {
+        if step.task().is_some_and(|task| is_independent_in_plan(task)) { TurnRule::Unobservable } else { TurnRule::CommitInTurn }
+    } else if reports_all_changes(run, step) && previous.is_some_and(|previous| reports_all_changes(run, previous)) {
+        TurnRule::CommitInTurn
+    } else {
+        // After a step that may have changed anything, a probe would always be void.
+        TurnRule::StartInTurn
+    }
+}
+
+/// Returns true if planning a task sets no variable, and evaluates nothing once the host has answered.
+fn is_independent_in_plan(task: &Task) -> bool {
+    let name = short_name(&task.action.module);
+    let is_plain_module = || modules::registry::find(name).is_some_and(|module| !module.tells_facts && module.name != "foreign");
+    let sets_nothing = matches!(name, "assert" | "debug" | "fail" | "template")
+        || is_plain_module() && !controller_actions::has(name, Trait::GathersFacts);
+    sets_nothing && task.register.is_none() && task.projections.is_empty() && task.until.is_none() && only_host_can_fail(task)
+}
+
 /// Returns true if a library user may compare each task's result with a saved plan before the next task begins.
 fn has_observing_guard(run: &Run) -> bool {
     run.live && run.settings.sealer.is_some() && run.held_to.get().is_none()
@@ -40,7 +70,8 @@ fn is_plain(run: &Run, step: &Step) -> bool {
     let selects_tasks = run.resumed_run().is_some() || !run.settings.aims.is_empty();
     let tells_details = run.fleet.options.verbosity > 2 || run.more.steps.is_some();
     let waits = || KEYWORDS_THAT_WAIT.iter().any(|keyword| step.context.nearest(keyword).is_some());
-    !may_repeat_role && !selects_tasks && !tells_details && *step.plain.of(|| !waits() && is_repeatable(task, run.live))
+    let is_allowed = !run.more.lockstep && !may_repeat_role && !selects_tasks && !tells_details;
+    is_allowed && *step.plain.of(|| !waits() && is_repeatable(task, run.live))
 }
 
 /// Returns true if preparing the task twice does no harm.

@@ -4,6 +4,7 @@ use super::check_mode::may_change;
 use super::environment::environment;
 use super::{COVERED, GAPS, controller_files, external, journal, revert_after};
 use crate::apply::context::TaskContext;
+use crate::apply::context::probes::Probe;
 use crate::apply::context::review::Attempt;
 use crate::apply::run::connection_options::Target;
 use crate::apply::run::package_tasks::is_resolved_ahead;
@@ -21,6 +22,7 @@ use modules::change::{Action, Change};
 use modules::host::ledger::{self, TaskSecrets};
 use modules::host::processes::background::STARTER;
 use modules::module::{Effects, Module};
+use modules::protocol::review::Review;
 use modules::value::{Map, Value};
 use modules::wire::{Request, Response, Status, Step};
 use std::path::{Path, PathBuf};
@@ -131,7 +133,7 @@ pub(crate) async fn send_as(
         Some(semaphore) => semaphore.acquire().await.ok(),
         None => None,
     };
-    let _offered = (!ctx.run.live && !live && is_resolved_ahead(module, ctx.inherited)).then(|| {
+    let _offered = (!ctx.run.live && !live && !ctx.run.more.lockstep && is_resolved_ahead(module, ctx.inherited)).then(|| {
         let (run, host, module) = (ctx.run.clone(), ctx.host.to_owned(), module.to_owned());
         ctx.run.remotes.later_packages().offer(request.id, move || run.package_tasks.guess(&run.fleet, &run.templates, &host, &module))
     });
@@ -229,11 +231,19 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
     }
     let asking = ctx.sending.lock().await;
     ctx.slot.wait_for_route(&target.connection, target.user.as_ref(), &request).await;
-    let _slot = ctx.slot.permit(&ctx.run.forks).await;
+    let permit = ctx.slot.permit(&ctx.run.forks).await;
+    // Decided before `may_send`: once the turn is open, that takes every earlier change into account.
+    let is_probe = request.live && ctx.may_only_probe();
     if !ctx.may_send(scope) {
         return Err(too_early());
     }
-    request.turn = target.delegate.is_none().then(|| ctx.queue_position());
+    let probe = is_probe.then(|| ctx.probes.begin());
+    if is_probe {
+        Review::read_only().attach_to(&mut request);
+    }
+    let is_live = request.live;
+    // Without a position, the agent neither batches packages nor reuses the answers to earlier questions.
+    request.turn = (target.delegate.is_none() && !ctx.run.more.lockstep).then(|| ctx.queue_position());
     let asked = ctx.run.remotes.ask(&target.connection, target.user.as_ref(), request).await;
     if let Ok(asked) = &asked {
         scope.pending.iter().for_each(|pending| pending.set_sent());
@@ -241,17 +251,28 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
         ctx.item_sent(safe);
     }
     drop(asking);
-    if !ctx.start().await {
+    let answer = async {
+        let response = match asked {
+            Ok(asked) => asked.answer().await,
+            Err(error) => Err(error),
+        };
+        // Released before the step commits, or else hosts that wait for their turn would keep the others from reaching it.
+        drop(permit);
+        probe.into_iter().filter(|_| !matches!(response, Ok(Response { status: Status::Refused, .. }))).for_each(Probe::pass);
+        response
+    };
+    let (has_started, response) = futures::join!(ctx.start(), answer);
+    if !has_started {
         return Err(too_early());
     }
-    let response = match asked {
-        Ok(asked) => asked.answer().await,
-        Err(error) => Err(error),
-    };
     match &response {
         Ok(Response { status: Status::Refused, .. }) => ctx.set_refused(),
         Ok(Response { status: Status::Failed(_), .. }) | Err(_) => ctx.slot.roll_back_later(),
         Ok(_) => {}
+    }
+    let is_unchanged = matches!(&response, Ok(response) if response.changes.is_empty() && !matches!(response.status, Status::Failed(_)));
+    if ctx.run.live && is_live && !is_probe && !is_unchanged {
+        ctx.slot.note_change();
     }
     response
 }

@@ -1,9 +1,11 @@
 //! How the graph of a play grows while it runs, and where its hosts wait for each other.
 
+use crate::apply::context::pipelining::turn_rule;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
+use crate::apply::run::turns::Ticket;
 use crate::error::Diagnostic;
-use crate::graph::dag::{Edge, Fragment, Hosts, Order, Strategy, Vertex};
+use crate::graph::dag::{Dag, Edge, Fragment, Hosts, Order, Strategy, Vertex};
 use crate::graph::dependencies::Needs;
 use crate::graph::scheduler::Growth;
 use crate::graph::{Step, StepKind, dag};
@@ -27,17 +29,21 @@ pub(crate) fn grow(run: &Arc<Run>, batch: &Arc<Batch>, fragments: Vec<Fragment>,
     }))
 }
 
-/// Repeats a step on a host once all other hosts have reached it, because it reads their variables.
-pub(crate) fn repeat_behind_barrier(step: &Arc<Step>, host: &Arc<str>, hosts: Hosts) -> Growth<Vertex, Edge> {
-    let (step, host) = (step.clone(), host.clone());
+/// Applies the growth of the graph at an include or a flush, and gives the new steps their turns. They come right after `parent`.
+pub(crate) fn with_turns(run: Arc<Run>, batch: Arc<Batch>, parent: Option<Ticket>, growth: Growth<Vertex, Edge>) -> Growth<Vertex, Edge> {
+    let grow = growth?;
     Some(Box::new(move |dag, at| {
-        let after = dag::successors(dag, at);
-        let barrier = dag::barrier(dag, at, &hosts);
-        dag::wait_as(dag, barrier, &step);
-        let again = dag.add_node(Vertex::Run { step, host: host.clone(), level: true });
-        dag.add_edge(barrier, again, Edge::Order);
-        dag::insert(dag, &after, dag::Tails::from_iter([(host, again)]), false);
+        let first = dag.node_count();
+        grow(dag, at);
+        add_turns(&run, &batch, dag, first, parent.as_ref());
     }))
+}
+
+/// Gives turns to the nodes from index `first` on.
+pub(crate) fn add_turns(run: &Run, batch: &Batch, dag: &Dag, first: usize, parent: Option<&Ticket>) {
+    if let Some(turns) = &batch.turns {
+        turns.add(dag, first, parent, |step, previous| turn_rule(run, step, previous));
+    }
 }
 
 /// Returns true if steps of a batch may act on the controller.
@@ -60,7 +66,7 @@ pub(crate) fn waiting_rules<'a>(run: &'a Arc<Run>, batch: &'a Arc<Batch>) -> Ord
         }
         says_yes
     };
-    let needs = |step: &Step| match run.settings.lockstep {
+    let needs = |step: &Step| match run.settings.lockstep || run.more.lockstep {
         true => Needs { others: !matches!(step.kind, StepKind::BlockEnd(_)), files: false },
         false => lock(&batch.outlook).needs(step, &batch.instance),
     };

@@ -1,7 +1,7 @@
 //! Visits the nodes of a play's graph: decides whether a host takes part in a step, and runs it.
 
 use super::include;
-use super::order::repeat_behind_barrier;
+use super::order::with_turns;
 use crate::apply::context::pipelining;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
@@ -18,6 +18,11 @@ use std::sync::Arc;
 /// Executes one node of a play's graph: a step, a barrier, an include or a flush of handlers. Returns the nodes to add to the graph, if
 /// any. `way` lets the host's next step start early.
 pub(crate) async fn visit(run: Arc<Run>, batch: Arc<Batch>, vertex: Vertex, way: Continuation) -> Growth<Vertex, Edge> {
+    let is_barrier = matches!(vertex, Vertex::Gate | Vertex::Barrier { .. });
+    let ticket = batch.turns.as_ref().filter(|_| !is_barrier).and_then(|turns| turns.ticket(way.node()));
+    if let Some(ticket) = ticket.as_ref().filter(|_| !matches!(vertex, Vertex::Run { .. })) {
+        ticket.wait_until_open().await;
+    }
     if run.stopped() {
         match &vertex {
             Vertex::Run { step, host, .. } => leave_undone(&run, step, std::slice::from_ref(host)),
@@ -37,40 +42,42 @@ pub(crate) async fn visit(run: Arc<Run>, batch: Arc<Batch>, vertex: Vertex, way:
             batch.check_failures(&run, &step);
             None
         }
-        Vertex::Run { step, host, level } => {
-            let slot = run.queues.push(&host, Some(way), level);
-            batch.step(&run, &step, &host, std::slice::from_ref(&host), &slot).await
+        Vertex::Run { step, host, .. } => {
+            let slot = run.queues.push(&host, Some(way), ticket, batch.instance.batch.len());
+            batch.step(&run, &step, &host, std::slice::from_ref(&host), &slot).await;
+            None
         }
         Vertex::Once { step, hosts } => {
             run.queues.drain(&hosts).await;
-            let active: Vec<Arc<str>> = hosts.iter().filter(|h| takes_part(&run, &step, h)).cloned().collect();
+            let active: Vec<Arc<str>> = hosts.iter().filter(|host| batch.may_run_once(&run, &step, host)).cloned().collect();
             hosts.iter().filter(|host| active.first() != Some(host)).for_each(|host| run.note_unreached(host, &step));
             if let Some(first) = active.first().cloned() {
-                let slot = run.queues.push(&first, None, true);
+                let slot = run.queues.push(&first, None, ticket, batch.instance.batch.len());
                 batch.step(&run, &step, &first, &active, &slot).await;
             }
             None
         }
-        Vertex::Unfold { step, hosts } => match step.kind {
-            StepKind::Flush(_) => {
+        Vertex::Unfold { step, hosts } => {
+            let growth = if matches!(step.kind, StepKind::Flush(_)) {
                 run.queues.drain(&hosts).await;
                 batch.flush(&run, &step, &hosts).await
-            }
-            _ => include::unfold(&run, &batch, &step, &hosts),
-        },
+            } else {
+                include::unfold(&run, &batch, &step, &hosts)
+            };
+            with_turns(run, batch, ticket, growth)
+        }
     }
 }
 
 impl Batch {
+    /// Returns true if a host is among those that a step with `run_once` runs for. For a handler, these are the hosts that notified it.
+    fn may_run_once(&self, run: &Run, step: &Step, host: &str) -> bool {
+        let is_notified = if let StepKind::Handler(_, number) = step.kind { run.progress.is_notified(host, number) } else { true };
+        is_notified && (takes_part(run, step, host) || step.context.handler && self.is_forced(run, host))
+    }
+
     /// Runs a step on a host. A handler with `run_once` runs for all of `for_hosts`.
-    async fn step(
-        self: &Arc<Batch>,
-        run: &Arc<Run>,
-        step: &Arc<Step>,
-        host: &Arc<str>,
-        for_hosts: &[Arc<str>],
-        slot: &QueueSlot,
-    ) -> Growth<Vertex, Edge> {
+    async fn step(self: &Arc<Batch>, run: &Arc<Run>, step: &Arc<Step>, host: &Arc<str>, for_hosts: &[Arc<str>], slot: &QueueSlot) {
         match &step.kind {
             StepKind::Flush(_) => {}
             StepKind::BlockEnd(block) => {
@@ -81,13 +88,15 @@ impl Batch {
                 self.note_gone(run, host);
             }
             StepKind::Handler(_, number) => {
-                let snapshot = slot.snapshot(false, false).await;
+                slot.wait_for_earlier().await;
                 let may = self.is_forced(run, host) || run.progress.active(host, &step.context.sections);
                 let notified = for_hosts.iter().filter(|h| may && run.progress.take_notified(h, *number)).count();
                 if notified > 0 && self.is_wanted(run, step).await {
-                    if task::perform(run, self, step, host, slot, &snapshot).await.is_err_and(|early| early.depends_on_pending_hosts) {
-                        for_hosts.iter().for_each(|host| run.progress.renotify(host, *number));
-                        return repeat_behind_barrier(step, host, self.hosts());
+                    slot.wait_for_turn().await;
+                    let snapshot = slot.snapshot(false, false).await;
+                    if task::perform(run, self, step, host, slot, &snapshot).await.is_err() {
+                        // The run was stopped before the handler began, so it remains pending.
+                        return;
                     }
                     let well = |host: &&Arc<str>| run.progress.gone(host).is_none_or(|why| why == HostExit::Ended);
                     for host in for_hosts.iter().filter(well) {
@@ -103,17 +112,17 @@ impl Batch {
                     let runs = runs && self.is_wanted(run, step).await;
                     if runs && !knows_facts(run, task, host) {
                         match task::perform(run, self, step, host, slot, &snapshot).await {
-                            Ok(_) => return None,
-                            Err(early) if early.depends_on_pending_hosts => return repeat_behind_barrier(step, host, self.hosts()),
+                            Ok(_) => return,
+                            Err(early) if early.depends_on_pending_hosts => slot.wait_for_turn().await,
                             Err(_) if snapshot.is_next || run.stopped() => {
                                 leave_undone(run, step, std::slice::from_ref(host));
-                                return None;
+                                return;
                             }
                             Err(_) => {}
                         }
                     } else if snapshot.is_next {
                         self.skip_step(run, step, host, slot, &snapshot, runs).await;
-                        return None;
+                        return;
                     } else if run.live || !unknown::rescues(step) {
                         // A failure of an earlier step may still bring the host here.
                         slot.release_next(ExpectedEffects::default());
@@ -122,7 +131,6 @@ impl Batch {
                 }
             }
         }
-        None
     }
 
     /// Returns true unless the user was asked about the step, and does not want it.

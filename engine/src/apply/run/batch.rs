@@ -7,6 +7,7 @@ pub(crate) mod prompts;
 
 use super::Run;
 use super::progress::HostExit;
+use super::turns::Turns;
 use crate::event::Notice;
 use crate::graph::Step;
 use crate::graph::compile::Handler;
@@ -29,6 +30,8 @@ pub(crate) struct Batch {
     /// Knows which steps read variables of other hosts.
     pub(crate) outlook: Mutex<Dependencies>,
     pub(crate) strategy: Strategy,
+    /// `None` if hosts never wait for each other: under the `free` strategy, or if there is only one.
+    pub(crate) turns: Option<Arc<Turns>>,
     pub(crate) force_handlers: bool,
     pub(crate) max_fail_percentage: Option<f64>,
     /// True once more have failed than that.

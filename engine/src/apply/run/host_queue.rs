@@ -1,6 +1,8 @@
 //! The steps of each host in program order. A step may be prepared and sent while the steps before it still run (speculative execution), but
-//! its result only counts once they are over (in-order commit). `engine/README.md` explains the whole.
+//! its result only counts once they are over (in-order commit). A slot also holds the step's ticket, which extends this rule to the other
+//! hosts of the batch: see [`super::turns`] for the invariant, and `engine/README.md` for the whole design.
 
+use super::turns::{Ticket, TurnRule};
 use crate::graph::scheduler::Continuation;
 use crate::transport::{Become, Connection};
 use crate::vars::{ExpectedEffects, PendingView, lock};
@@ -14,6 +16,8 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
 /// How many steps of a host may be in flight at a time.
 const MAX_IN_FLIGHT: usize = 32;
+/// How many steps of all hosts together may wait for their turns. This bounds the controller's memory in large batches.
+const MAX_WAITING_FOR_TURNS: usize = 8192;
 
 /// The connection that a request takes, and the user that it becomes there.
 type Route = (Connection, Option<Become>);
@@ -48,6 +52,8 @@ struct QueueState {
 
 struct InFlight {
     number: u64,
+    /// How many steps the host may have in flight while this is one of them.
+    window: usize,
     /// What later steps may rely on; `None` until the step has said so, and they have to wait.
     effects: Option<Arc<ExpectedEffects>>,
     route: Option<Arc<Route>>,
@@ -61,8 +67,8 @@ pub(crate) struct QueueSlot {
     number: u64,
     /// Lets the next step of the host start.
     continuation: Option<Continuation>,
-    /// True if all other hosts have reached this point of the play too.
-    in_step: bool,
+    /// `None` if the host need not wait for others.
+    ticket: Option<Ticket>,
 }
 
 /// What was known when a step was prepared.
@@ -71,7 +77,9 @@ pub(crate) struct Snapshot {
     pub(crate) pending: Option<Arc<PendingView>>,
     /// How many failures of the host were known.
     pub(crate) failures: u64,
-    /// True if all earlier steps of the host were over.
+    /// How many changes of earlier steps, on any host, were known.
+    earlier_changes: u64,
+    /// True if all earlier steps that this one has to wait for were over.
     pub(crate) is_next: bool,
 }
 
@@ -88,15 +96,17 @@ impl Snapshot {
 }
 
 impl HostQueues {
-    /// Adds a step to the queue of a host. `continuation` lets the step after it start.
-    pub(crate) fn push(&self, host: &Arc<str>, continuation: Option<Continuation>, in_step: bool) -> QueueSlot {
+    /// Adds a step to the queue of a host, which is one of `batch_size`. `continuation` lets the step after it start.
+    pub(crate) fn push(&self, host: &Arc<str>, continuation: Option<Continuation>, ticket: Option<Ticket>, batch_size: usize) -> QueueSlot {
+        let waits = ticket.as_ref().is_some_and(|ticket| ticket.rule() != TurnRule::Unobservable);
+        let window = if waits { MAX_IN_FLIGHT.min(MAX_WAITING_FOR_TURNS / batch_size) } else { MAX_IN_FLIGHT };
         let queue = lock(&self.0).entry(host.clone()).or_default().clone();
         let mut state = lock(&queue.state);
         state.last += 1;
         let number = state.last;
-        state.in_flight.push_back(InFlight { number, effects: None, route: None, waiting: Vec::new() });
+        state.in_flight.push_back(InFlight { number, window, effects: None, route: None, waiting: Vec::new() });
         drop(state);
-        QueueSlot { queue, number, continuation, in_step }
+        QueueSlot { queue, number, continuation, ticket }
     }
 
     /// Waits until these hosts have nothing in flight.
@@ -119,8 +129,36 @@ impl HostQueues {
 }
 
 impl QueueSlot {
-    /// Waits until all earlier steps of the host are over.
+    /// Waits until the step may commit: all earlier steps are over, on all hosts that could observe this one.
     pub(crate) async fn wait_for_earlier(&self) {
+        self.wait_for_own_host().await;
+        if self.is_before_turn() {
+            self.wait_for_turn().await;
+        }
+    }
+
+    /// Waits until all hosts have finished the earlier steps, even if the step was not expected to need that.
+    pub(crate) async fn wait_for_turn(&self) {
+        if let Some(ticket) = &self.ticket {
+            ticket.wait_until_open().await;
+        }
+    }
+
+    /// Returns true if the step has to wait for its turn, and must not change anything yet.
+    pub(crate) fn is_before_turn(&self) -> bool {
+        self.ticket.as_ref().is_some_and(|ticket| ticket.rule() != TurnRule::Unobservable && !ticket.is_open())
+    }
+
+    /// Records that the step may have changed something, which voids what later steps of any host have read.
+    pub(crate) fn note_change(&self) {
+        self.ticket.iter().for_each(Ticket::note_change);
+    }
+
+    fn earlier_changes(&self) -> u64 {
+        self.ticket.as_ref().map_or(0, Ticket::earlier_changes)
+    }
+
+    async fn wait_for_own_host(&self) {
         poll_fn(|context| {
             let mut state = lock(&self.queue.state);
             // The oldest step waits for nothing.
@@ -137,26 +175,40 @@ impl QueueSlot {
     /// and each has published its effects. `is_final` says that what the step does next cannot be repeated: then it also waits for steps
     /// whose failure the host survives.
     pub(crate) async fn snapshot(&self, may_speculate: bool, is_final: bool) -> Snapshot {
-        if !may_speculate || lock(&self.queue.state).must_wait(self.number, is_final) {
+        let rule = self.ticket.as_ref().map(Ticket::rule);
+        if !may_speculate || rule == Some(TurnRule::StartInTurn) || lock(&self.queue.state).must_wait(self.number, is_final) {
             self.wait_for_earlier().await;
         }
+        let earlier_changes = self.earlier_changes();
+        let is_early = self.ticket.as_ref().is_some_and(|ticket| !ticket.is_open());
+        let runs_ahead = is_early && rule == Some(TurnRule::Unobservable);
         let state = lock(&self.queue.state);
-        let effects: Vec<Arc<ExpectedEffects>> = state.before(self.number).filter_map(|step| step.effects.clone()).collect();
+        let mut effects: Vec<Arc<ExpectedEffects>> = state.before(self.number).filter_map(|step| step.effects.clone()).collect();
+        if is_early && !runs_ahead && effects.is_empty() {
+            // Stands for the unfinished steps of other hosts. They set nothing on this host, but what needs a settled state must wait.
+            effects.push(Arc::default());
+        }
         let is_next = effects.is_empty();
-        let pending = (!is_next || !self.in_step).then(|| Arc::new(PendingView::new(effects, !self.in_step)));
-        Snapshot { pending, failures: state.failures, is_next }
+        let pending = (!is_next || runs_ahead).then(|| Arc::new(PendingView::new(effects, runs_ahead)));
+        Snapshot { pending, failures: state.failures, earlier_changes, is_next }
     }
 
     /// Returns true if nothing that this step read has changed since, so that what was prepared may be used.
     pub(crate) fn is_valid(&self, snapshot: &Snapshot) -> bool {
         let is_final = snapshot.pending.as_ref().is_none_or(|pending| pending.is_valid());
-        is_final && (snapshot.is_next || snapshot.failures == lock(&self.queue.state).failures)
+        let is_current = || snapshot.earlier_changes == self.earlier_changes() && snapshot.failures == lock(&self.queue.state).failures;
+        is_final && (snapshot.is_next || is_current())
+    }
+
+    /// Returns true if later steps of the host may already rely on this one.
+    pub(crate) fn has_released_next(&self) -> bool {
+        lock(&self.queue.state).in_flight.iter().any(|step| step.number == self.number && step.effects.is_some())
     }
 
     /// Publishes what later steps may rely on, and lets the next step of the host start.
     pub(crate) fn release_next(&self, effects: ExpectedEffects) {
         let mut state = lock(&self.queue.state);
-        if state.in_flight.len() >= MAX_IN_FLIGHT {
+        if state.in_flight.iter().any(|step| state.in_flight.len() >= step.window) {
             return;
         }
         if let Some(own) = state.in_flight.iter_mut().find(|step| step.number == self.number && step.effects.is_none()) {
@@ -165,7 +217,7 @@ impl QueueSlot {
         }
     }
 
-    /// Voids what later steps have prepared, since this one has failed on the host. The agent refuses the requests that they have sent.
+    /// Voids what later steps have prepared, since this one has failed on the host or is void itself. The agent refuses the requests that they have sent.
     pub(crate) fn roll_back_later(&self) {
         let mut state = lock(&self.queue.state);
         state.failures += 1;
@@ -216,6 +268,8 @@ impl QueueSlot {
 
 impl Drop for QueueSlot {
     fn drop(&mut self) {
+        // First, so that the next turn is open by the time that a barrier finds the queues empty.
+        drop(self.ticket.take());
         let waiting = {
             let mut state = lock(&self.queue.state);
             state.in_flight.retain(|step| step.number != self.number);
@@ -255,7 +309,7 @@ mod tests {
     #[tokio::test]
     async fn steps_end_in_order() {
         let (queues, host) = (HostQueues::default(), Arc::from("h"));
-        let (first, second) = (queues.push(&host, None, true), queues.push(&host, None, true));
+        let (first, second) = (queues.push(&host, None, None, 1), queues.push(&host, None, None, 1));
         assert!(first.wait_for_earlier().now_or_never().is_some());
         assert!(second.wait_for_earlier().now_or_never().is_none());
         assert!(queues.drain(std::slice::from_ref(&host)).now_or_never().is_none());
@@ -268,7 +322,7 @@ mod tests {
     #[tokio::test]
     async fn who_waits_is_woken_in_whatever_order_steps_end() {
         let (queues, host) = (Arc::new(HostQueues::default()), Arc::<str>::from("h"));
-        let [first, second, third] = [(); 3].map(|()| queues.push(&host, None, true));
+        let [first, second, third] = [(); 3].map(|()| queues.push(&host, None, None, 1));
         // Items of a loop wait for the same step.
         let waiting = tokio::spawn(async move { _ = tokio::join!(third.wait_for_earlier(), third.wait_for_earlier()) });
         let draining = tokio::spawn(async move { queues.drain(&[host]).await });
@@ -284,7 +338,7 @@ mod tests {
     #[tokio::test]
     async fn later_steps_see_expected_effects_until_a_failure_voids_them() {
         let (queues, host) = (HostQueues::default(), Arc::from("h"));
-        let (first, second) = (queues.push(&host, None, true), queues.push(&host, None, true));
+        let (first, second) = (queues.push(&host, None, None, 1), queues.push(&host, None, None, 1));
         assert!(second.snapshot(true, false).now_or_never().is_none(), "the first has published nothing");
         release(&first, &[("known", Some(1)), ("later", None)]);
         let snapshot = second.snapshot(true, false).now_or_never().unwrap();

@@ -262,6 +262,11 @@ impl Progress {
         self.with(host, |h| h.notified.remove(&handler))
     }
 
+    /// Returns true if a handler was notified and has not started.
+    pub(crate) fn is_notified(&self, host: &str, handler: usize) -> bool {
+        self.with(host, |h| h.notified.contains(&handler))
+    }
+
     /// Marks a handler as notified again, because it was rolled back.
     pub fn renotify(&self, host: &str, handler: usize) {
         self.with(host, |h| h.notified.insert(handler));

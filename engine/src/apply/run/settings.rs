@@ -103,6 +103,8 @@ pub struct MoreSettings {
     pub clone: Option<String>,
     /// The first playbook, whose repository's commit is recorded.
     pub(crate) playbook: Option<PathBuf>,
+    /// `--lockstep`: turns off speculation, batching and caching, and puts a barrier after every task.
+    pub lockstep: bool,
     /// The saved plan that is applied.
     pub plan: Option<ReviewedPlan>,
     /// The command by which another controller would take up the run, if one may.

@@ -5,7 +5,7 @@ use crate::apply::context::TaskContext;
 use crate::apply::context::keywords::{conditions_of, unconvertible};
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::FactOwner;
-use crate::error::{Diagnostic, Result};
+use crate::error::{Diagnostic, Kind, Result};
 use crate::event::{Changed, Event, Status};
 use crate::playbook::Loop;
 use crate::template::Condition;
@@ -128,11 +128,15 @@ impl TaskContext<'_> {
         let Some(looped) = &self.task.looped else { return self.once(&self.scope).await };
         match self.run_items(looped).await {
             Ok(outcome) => outcome,
-            // If the condition does not hold, a loop without a valid list is no error.
-            Err(error) => match self.holds(&self.inherited.when, &self.scope) {
-                Ok((Condition::False, condition)) => self.skipped_by_condition(condition),
-                _ => TaskOutcome { hidden: self.no_log_of_loop(), ..TaskOutcome::broken(&error) },
-            },
+            Err(error) => {
+                // As in Ansible, only an undefined variable in the loop is forgiven if the condition is false.
+                if error.kind == Kind::Undefined
+                    && let Ok((Condition::False, condition)) = self.holds(&self.inherited.when, &self.scope)
+                {
+                    return self.skipped_by_condition(condition);
+                }
+                TaskOutcome { hidden: self.no_log_of_loop(), ..TaskOutcome::broken(&error) }
+            }
         }
     }
 
@@ -281,7 +285,10 @@ impl TaskContext<'_> {
         if outcome.status == Status::Skipped && !asked && self.may_send(&scope) {
             self.item_sent(self.may_release_next());
         }
-        (scope, outcome, started.elapsed())
+        let elapsed = started.elapsed();
+        // Awaited here, where later items still make progress: the task only starts once their probes have been answered.
+        self.start().await;
+        (scope, outcome, elapsed)
     }
 
     /// Adds the result of the previous item to the scope, under the name that the task registers.

@@ -167,6 +167,9 @@ pub(crate) struct ConnectionOptions {
     /// Maximum number of hosts to work on in parallel [default: 50]
     #[arg(short = 'f', long = "forks", value_name = "N")]
     pub(crate) forks: Option<usize>,
+    /// Finish each task on all hosts before preparing the next, without batching or caching (slower) [env: ENGINE_LOCKSTEP]
+    #[arg(long)]
+    pub(crate) lockstep: bool,
     /// Print more detail: -v lists every task and its changes, -vv adds return values
     #[arg(short = 'v', long = "verbose", action = clap::ArgAction::Count)]
     pub(crate) verbose: u8,

@@ -374,6 +374,7 @@ impl Session {
         compiler.facts_modules.clone_from(&self.facts_modules);
         let mut fleet = Fleet::new(self.inventory.clone(), extra, options, loader);
         fleet.prediction = prediction;
+        fleet.caches_templates = !self.more.lockstep;
         fleet.login = Login { user: self.settings.user.clone(), key_file: self.settings.key_file.clone() };
         if Config::read().flag("ANSIBLE_DEPRECATION_WARNINGS", "defaults", "deprecation_warnings") == Some(true) {
             fleet.warn_of_vars();

@@ -41,6 +41,7 @@ pub(super) fn settings(
         python: config.text("ANSIBLE_PYTHON_INTERPRETER", "defaults", "interpreter_python"),
         invocation: config.flag("ANSIBLE_INJECT_INVOCATION", "defaults", "inject_invocation") == Some(true),
         task_timeout: number("ANSIBLE_TASK_TIMEOUT", "task_timeout").filter(|seconds| *seconds > 0).map(std::time::Duration::from_secs),
+        lockstep: c.lockstep || config.flag("ENGINE_LOCKSTEP", "engine", "lockstep") == Some(true),
         ..MoreSettings::default()
     };
     let settings = Settings {

@@ -156,7 +156,7 @@ impl<S: Hash + Eq, T: Known> RenderCache<S, T> {
     /// result if it may.
     pub(crate) fn of(&self, template: S, scope: &Arc<dyn Scope>, render: impl FnOnce() -> Result<T>) -> Result<T> {
         // A template within a template counts as a part of it.
-        if RECORDING.with_borrow(Option::is_some) {
+        if RECORDING.with_borrow(Option::is_some) || !scope.may_cache() {
             return render();
         }
         // Nothing is rendered under the lock: that may take long, and come here again.
