@@ -21,6 +21,7 @@ use crate::apply::module::request::throttle;
 use crate::apply::module::target::with_delegated_vars;
 use crate::apply::module::{background, depends_on_unknown, external, on_host, subject};
 use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::outcome::output_limit::limit_output_lines;
 use crate::apply::run::redaction::{Redactor, with_secrets_marked};
 use crate::error::{Kind, Result};
 use crate::playbook::{library, short_name};
@@ -48,6 +49,9 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     }
     let mut args = with_secrets_marked(name, arguments(ctx, scope)?, scope.hidden);
     ctx.run.host_secrets.mark(ctx.host, &mut args);
+    if ctx.inherited.sections.iter().any(|section| section.rescues) {
+        *crate::vars::lock(&ctx.rendered_arguments) = Some(args.clone());
+    }
     if name == "fetch" {
         ctx.run.host_secrets.share(ctx.host);
     }
@@ -63,7 +67,8 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     if let Some(argument) = subject_argument {
         done = done.map(|done| subject::name_if_unknown(ctx, scope, name, &argument, done));
     }
-    let done = covered.done(done);
+    let is_read = ctx.task.register.is_some() || ctx.task.reads_own_results;
+    let done = covered.done(done.map(|done| limit_output_lines(done, is_read)));
     match ctx.run.host_secrets.of(ctx.host) {
         Some(earlier) => earlier.done(done),
         None => done,

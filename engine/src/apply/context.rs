@@ -17,7 +17,7 @@ use crate::event::{Event, TaskName};
 use crate::graph::{Context, Step};
 use crate::playbook::{Task, short_name};
 use crate::vars::HostScope;
-use modules::value::Value;
+use modules::value::{Map, Value};
 use modules::wire;
 use name::task_name;
 use probes::Probes;
@@ -55,6 +55,8 @@ pub(crate) struct TaskContext<'a> {
     pub(crate) finished_items: Arc<std::sync::Mutex<Vec<Value>>>,
     /// The scope of the last item, in which the expressions of `register` are evaluated in the end.
     pub(crate) last_item: std::sync::Mutex<Option<HostScope>>,
+    /// The arguments of the last attempt, if a `rescue` may ask for them.
+    pub(crate) rendered_arguments: std::sync::Mutex<Option<Map>>,
     /// Held while an item is sent, so that the host gets them in order.
     pub(crate) sending: Mutex<()>,
     /// True once an item turned out to need the results of the items before it: from then on they run one by one.
@@ -119,6 +121,7 @@ impl<'a> TaskContext<'a> {
             items_to_send: AtomicUsize::new(1),
             finished_items: Arc::default(),
             last_item: std::sync::Mutex::default(),
+            rendered_arguments: std::sync::Mutex::default(),
             sending: Mutex::default(),
             items_run_singly: AtomicBool::new(false),
             was_refused: AtomicBool::new(false),

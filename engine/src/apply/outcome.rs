@@ -3,6 +3,7 @@
 pub(crate) mod action_result;
 pub(crate) mod diff;
 pub(crate) mod hidden_names;
+pub(crate) mod output_limit;
 
 use crate::error::{Diagnostic, Kind};
 use crate::event::{Changed, FAILED_WHEN, Status, TaskResult};

@@ -7,6 +7,7 @@ pub(crate) mod order;
 pub(crate) mod steps;
 
 use crate::apply::run::batch::Batch;
+use crate::apply::run::batch::handler_table::HandlerTable;
 use crate::apply::run::batch::instance::instance;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::{Listing, PlayUse, Run, variables_of};
@@ -29,7 +30,7 @@ use modules::value::Value;
 use order::{add_turns, is_here, waiting_rules};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, RwLock};
+use std::sync::{Arc, Mutex};
 use steps::visit;
 use tokio::task::JoinSet;
 
@@ -66,7 +67,7 @@ pub(crate) fn graph(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(Strin
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
     hosts.iter().try_for_each(|host| run.fleet.require_variables(host))?;
     let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts)?;
-    let (batch, steps) = compile(run, used, instance, &scope)?;
+    let (batch, steps) = compile(run, used, instance, 0, &scope)?;
     if !run.live {
         run.package_tasks.expect_play(&batch.instance, &steps);
     }
@@ -79,7 +80,7 @@ pub(crate) fn graph(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(Strin
 pub(crate) fn listing(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<Listing, Vec<Diagnostic>> {
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
     let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
-    let (_, steps) = compile(run, used, instance, &scope)?;
+    let (_, steps) = compile(run, used, instance, 0, &scope)?;
     let around = used.imports.iter().chain([&used.play.keywords]).flat_map(|keywords| &keywords.tags);
     let tags = around.filter_map(Node::as_str).flat_map(|t| t.split(','));
     let tags = tags.map(|t| t.trim().to_string()).collect();
@@ -94,7 +95,7 @@ pub(crate) fn listing(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<List
 
 /// Runs a play: selects hosts, splits them by `serial`, and walks the graph of each batch.
 pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(), Vec<Diagnostic>> {
-    let SelectedPlay { name, pattern, vars, mut hosts, scope } = prepare(run, used, dir)?;
+    let SelectedPlay { name, pattern, vars, hosts, scope } = prepare(run, used, dir)?;
     run.package_tasks.begin_play();
     refuse_unmatched(run, &pattern, &used.play.hosts)?;
     if hosts.is_empty() {
@@ -104,19 +105,21 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
     }
     hosts.iter().for_each(|h| run.progress.enter_play(h));
     hosts.iter().filter(|_| run.settings.project.is_some()).for_each(|host| run.ledger_use.note_play(host, &name));
-    hosts.retain(|h| run.progress.gone(h).is_none());
-    hosts.iter().try_for_each(|host| run.fleet.require_variables(host))?;
+    let is_active = |host: &String| run.progress.gone(host).is_none();
+    hosts.iter().filter(|host| is_active(host)).try_for_each(|host| run.fleet.require_variables(host))?;
+    // As in Ansible, hosts that failed in an earlier play keep their places in the batches.
     let batches = batches(run, used.play.serial.as_ref(), &hosts, &scope)?;
     let (of, most_failed) = (batches.len(), most_failed(run, used, &scope)?);
     let mut batches = batches.into_iter().enumerate();
-    while let Some((number, hosts_of_batch)) = batches.next() {
+    while let Some((number, mut hosts_of_batch)) = batches.next() {
+        let size = hosts_of_batch.len();
+        hosts_of_batch.retain(is_active);
         if run.stopped() {
             hosts_of_batch.iter().for_each(|host| run.progress.leave_undone(host, || name.clone()));
             continue;
         }
-        let size = hosts_of_batch.len();
         let instance = instance(run, used, dir, name.clone(), vars.clone(), hosts.clone(), hosts_of_batch)?;
-        let (batch, steps) = compile(run, used, instance, &scope)?;
+        let (batch, steps) = compile(run, used, instance, size, &scope)?;
         run.observer.observe(&Event::PlayStarted {
             play: name.clone(),
             hosts: batch.instance.batch.clone(),
@@ -125,8 +128,8 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
             wave: (of > 1).then_some(Wave { number: number + 1, of, most_failed }),
         });
         let (failed, ended) = walk_batch(run, batch, steps.clone()).await;
-        if failed == size {
-            // As in Ansible, the run ends when all hosts of a batch have failed.
+        if failed == size || run.exceeded_max_failures.load(Ordering::Relaxed) {
+            // As in Ansible, the run ends when all hosts of a batch have failed in it.
             run.stop();
         }
         if ended {
@@ -200,7 +203,7 @@ pub(crate) async fn run_handlers(run: &Arc<Run>, batch: &Arc<Batch>, flush: &Arc
     for host in &hosts {
         batch.settle_host(run, host, true).await;
     }
-    if count_failed(run, &hosts) == batch.instance.batch.len() {
+    if count_failed(run, &hosts) == batch.size {
         // As in a play, a rolling update ends when a whole batch has failed.
         run.stop();
     }
@@ -209,11 +212,12 @@ pub(crate) async fn run_handlers(run: &Arc<Run>, batch: &Arc<Batch>, flush: &Arc
 /// The steps of a batch, in order.
 type Steps = Vec<Arc<Step>>;
 
-/// Makes the batch of a play, and the steps that its hosts go through.
+/// Makes the batch of a play, and the steps that its hosts go through. `size` is `Batch::size`, which only matters if the batch runs.
 fn compile(
     run: &Arc<Run>,
     used: &PlayUse,
     instance: Arc<PlayInstance>,
+    size: usize,
     scope: &Arc<dyn Scope>,
 ) -> Result<(Arc<Batch>, Steps), Vec<Diagnostic>> {
     let play = &used.play;
@@ -242,7 +246,8 @@ fn compile(
     outlook.take_in(&unfolded.steps);
     let flag = |value: Option<Value>| value.is_some_and(|v| bool::from_value(&v).unwrap_or(false));
     let batch = Arc::new(Batch {
-        handlers: RwLock::new(run.compiler.handlers(&run.fleet, &instance, &unfolded.handlers, 0)?),
+        handlers: Mutex::new(HandlerTable::new(run.compiler.handlers(&run.fleet, &instance, &unfolded.handlers, 0)?)),
+        size,
         requests: Mutex::default(),
         strategy,
         turns: (strategy == Strategy::Linear && instance.batch.len() > 1).then(Arc::default),
@@ -253,7 +258,6 @@ fn compile(
         outlook: Mutex::new(outlook),
         fatal: Mutex::default(),
         max_fail_percentage: most_failed(run, used, scope)?,
-        too_many_failed: AtomicBool::new(false),
         instance,
         play_ended: AtomicBool::new(false),
     });

@@ -89,6 +89,8 @@ pub struct Run {
     pub(crate) ledger_use: LedgerUse,
     /// The git commit of the playbooks.
     pub(crate) commit: CommitProbe,
+    /// True once more hosts of a batch have failed than `max_fail_percentage` allows.
+    pub(crate) exceeded_max_failures: AtomicBool,
     /// With `--prune`, the batches that have run, each with the step that flushes its handlers.
     pub(crate) finished_batches: Mutex<Vec<(Arc<Batch>, Arc<Step>)>>,
     /// The saved plan that is applied: nothing but its changes is made.
@@ -189,6 +191,7 @@ impl Run {
             this: this.clone(),
             commit,
             ledger_use: LedgerUse::default(),
+            exceeded_max_failures: AtomicBool::new(false),
             finished_batches: Mutex::default(),
             templates: setup.compiler.templates.clone(),
             forks: Arc::new(Semaphore::new(setup.settings.forks.max(1))),

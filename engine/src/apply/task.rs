@@ -1,6 +1,7 @@
 //! Runs one task on one host: condition, loop, retries, result.
 
 mod check_mode_dependence;
+mod failed_task;
 pub(crate) mod failure;
 pub(crate) mod handlers;
 pub(crate) mod include;
@@ -123,7 +124,11 @@ async fn perform_tracked(
     run.progress.end(host);
     if unchanged {
         // The host had written down handlers that are not notified after all.
-        batch.settle_host(run, host, false).await;
+        match ctx.notified(&ctx.scope) {
+            Ok(names) if task.looped.is_none() => batch.withdraw(run, host, names.into_iter().map(|(name, _)| name).collect()).await,
+            // The names may differ from item to item.
+            _ => batch.settle_host(run, host, false).await,
+        }
     }
     Ok(Some(status))
 }

@@ -284,7 +284,8 @@ impl<'a> Unfold<'a> {
     fn flush(&mut self, context: &Context) {
         let notifies =
             |step: &Step| step.is_include() || !step.context.notify.is_empty() || step.task().is_some_and(|t| t.notify.is_some());
-        let mut since = self.out.steps.iter().rev().take_while(|step| !matches!(step.kind, StepKind::Flush(_)));
+        // An explicit flush does not count, because a host may skip it or never reach it.
+        let mut since = self.out.steps.iter().rev().take_while(|step| !matches!(step.kind, StepKind::Flush(None)));
         if since.any(|step| notifies(step)) {
             self.push(StepKind::Flush(None), context.clone(), context);
         }
@@ -321,16 +322,27 @@ impl<'a> Unfold<'a> {
     fn parts(&mut self, block: &Arc<Block>, outer: &Context, select: bool) -> Result<()> {
         let mut context = self.inherit(outer, &block.keywords)?;
         context.notify.extend(block.notify.iter().cloned());
-        let (rescues, always) = (!block.rescue.is_empty(), !block.always.is_empty());
-        let section = |part| Section { block: 0, part, rescues, always };
-        let number = self.compiler.number();
+        let section = Section {
+            block: self.compiler.number(),
+            part: Part::Body,
+            rescues: !block.rescue.is_empty(),
+            always: !block.always.is_empty(),
+        };
+        let first = self.out.steps.len();
+        let mut rescues = section.rescues;
         for (part, items) in [(Part::Body, &block.body), (Part::Rescue, &block.rescue), (Part::Always, &block.always)] {
             let mut inner = context.clone();
-            inner.sections.push(Section { block: number, ..section(part) });
+            inner.sections.push(Section { part, ..section });
+            let before = self.out.steps.len();
             self.each_item(items, &inner, select)?;
+            rescues &= part != Part::Rescue || self.out.steps[before..].iter().any(|step| step.task().is_some());
         }
-        if rescues || always {
-            self.push(StepKind::BlockEnd(Section { block: number, ..section(Part::Body) }), outer.clone(), outer);
+        if rescues != section.rescues {
+            // The tags have left no task in the `rescue`, so it rescues nothing.
+            self.out.steps[first..].iter_mut().for_each(|step| *step = Arc::new(without_rescue(step, section.block)));
+        }
+        if rescues || section.always {
+            self.push(StepKind::BlockEnd(Section { rescues, ..section }), outer.clone(), outer);
         }
         Ok(())
     }
@@ -420,6 +432,16 @@ impl<'a> Unfold<'a> {
         self.depth -= 1;
         done
     }
+}
+
+/// Returns a copy of a step for which the enclosing block with this number has no `rescue`.
+fn without_rescue(step: &Step, block: u32) -> Step {
+    let changed = |context: &Context| {
+        let mut context = context.clone();
+        context.sections.iter_mut().filter(|section| section.block == block).for_each(|section| section.rescues = false);
+        Arc::new(context)
+    };
+    Step { context: changed(&step.context), outer: changed(&step.outer), ..step.clone() }
 }
 
 /// Returns true if the outdated `include` is expanded at once, because nothing of it depends on a host.

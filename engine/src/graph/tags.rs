@@ -24,17 +24,12 @@ impl Selection {
     pub fn takes(&self, tags: &[String]) -> bool {
         let has = |wanted: &[String], name: &str| wanted.iter().any(|w| w == name);
         let shared = |wanted: &[String]| wanted.iter().any(|w| tags.contains(w));
-        let tagged = tags.iter().any(|t| t != "untagged" && t != "always" && t != "never") || has(tags, "always");
-        let never = has(tags, "never");
-        let wanted = if self.only.is_empty() {
-            !never
-        } else if shared(&self.only) || has(tags, "always") && !never {
-            true
-        } else if has(&self.only, "all") {
-            !never
-        } else {
-            has(&self.only, "tagged") && tagged && !never || has(&self.only, "untagged") && tags.is_empty()
-        };
+        let tagged = tags.iter().any(|t| t != "untagged");
+        let is_in_selected_class = self.only.is_empty() || has(&self.only, "all") || has(&self.only, "tagged") && tagged;
+        let wanted = has(tags, "always")
+            || shared(&self.only)
+            || is_in_selected_class && !has(tags, "never")
+            || has(&self.only, "untagged") && tags.is_empty();
         let skipped = shared(&self.skip)
             || has(&self.skip, "all") && !has(tags, "always")
             || has(&self.skip, "tagged") && tagged
@@ -56,6 +51,9 @@ mod tests {
         for (only, skip, tags, expected) in [
             (&[][..], &[][..], &[][..], true),
             (&[], &[], &["never"], false),
+            (&[], &[], &["never", "always"], true),
+            (&["a"], &[], &["never", "always"], true),
+            (&["never"], &["tagged"], &["never"], false),
             (&["a"], &[], &["a", "never"], true),
             (&["never"], &[], &["never"], true),
             (&["a"], &[], &["b"], false),

@@ -184,7 +184,7 @@ fn parts(pattern: &str) -> Result<Vec<Part>> {
     Ok(out)
 }
 
-/// Splits a host pattern at commas and colons, keeping IPv6 addresses, brackets and `@file` whole.
+/// Splits a host pattern at commas and colons, and at white space if it has no comma. Keeps IPv6 addresses, brackets and `@file` whole.
 fn split(pattern: &str) -> Vec<&str> {
     let mut pieces = Vec::new();
     for piece in pattern.split(',') {
@@ -193,22 +193,21 @@ fn split(pattern: &str) -> Vec<&str> {
         if address || piece.trim_start().starts_with('@') {
             pieces.push(piece);
         } else {
-            pieces.extend(colons(piece));
+            pieces.extend(split_outside_brackets(piece, |c| c == ':' || c.is_whitespace() && !pattern.contains(',')));
         }
     }
     pieces
 }
 
-/// Splits a text at the colons outside square brackets.
-fn colons(piece: &str) -> Vec<&str> {
+fn split_outside_brackets(piece: &str, is_separator: impl Fn(char) -> bool) -> Vec<&str> {
     let (mut pieces, mut start, mut depth) = (Vec::new(), 0, 0usize);
     for (index, c) in piece.char_indices() {
         match c {
             '[' => depth += 1,
             ']' => depth = depth.saturating_sub(1),
-            ':' if depth == 0 => {
+            _ if depth == 0 && is_separator(c) => {
                 pieces.push(&piece[start..index]);
-                start = index + 1;
+                start = index + c.len_utf8();
             }
             _ => {}
         }

@@ -226,6 +226,12 @@ impl Remotes {
             agent.settle(done).await;
         }
     }
+    /// Clears on a host the pending handlers with these names that this run has recorded.
+    pub(crate) async fn withdraw(&self, host: &str, play: &str, names: &[String]) {
+        for (agent, done) in self.shared.owed.withdraw(host, play, names) {
+            agent.settle(done).await;
+        }
+    }
     /// Records on a host that the handlers of these names have run, whichever run notified them.
     pub async fn handled(&self, host: &str, play: &str, names: &[String]) {
         for (agent, done) in self.shared.owed.handled(host, play, names) {

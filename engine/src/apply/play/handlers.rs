@@ -5,11 +5,10 @@ use super::steps::takes_part;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
 use crate::apply::task;
-use crate::graph::compile::Handler;
 use crate::graph::dag::{Edge, Hosts, Vertex};
 use crate::graph::scheduler::Growth;
 use crate::graph::{Context, Step, StepKind};
-use crate::vars::read;
+use crate::vars::lock;
 use std::sync::Arc;
 
 impl Batch {
@@ -27,15 +26,14 @@ impl Batch {
             return None;
         }
         // The blocks around the flush rescue a failing handler, and not those around the handler itself.
-        let here = |handler: &Handler| match step.context.sections.is_empty() {
-            true => handler.step.clone(),
+        let here = |own: &Arc<Step>| match step.context.sections.is_empty() {
+            true => own.clone(),
             false => {
                 let context = |own: &Context| Arc::new(Context { sections: step.context.sections.clone(), ..own.clone() });
-                let own = &handler.step;
                 Arc::new(Step { context: context(&own.context), outer: context(&own.outer), ..(**own).clone() })
             }
         };
-        let steps: Vec<Arc<Step>> = read(&self.handlers).iter().map(here).collect();
+        let steps: Vec<Arc<Step>> = lock(&self.handlers).steps().map(here).collect();
         grow(run, self, vec![(steps, hosts.into())], all.clone())
     }
 }

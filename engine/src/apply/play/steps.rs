@@ -172,7 +172,8 @@ pub(crate) fn knows_facts(run: &Run, task: &crate::playbook::Task, host: &str) -
 /// Returns true if a host runs a step now: it is still in the play, no block around the step has failed, and the role has not ended.
 pub(crate) fn takes_part(run: &Run, step: &Step, host: &str) -> bool {
     let role = step.context.role.as_ref();
-    let done = matches!(step.kind, StepKind::Task(_)) && (run.progress.has_ended(host, role) || run.progress.has_run(host, role));
+    let done = matches!(step.kind, StepKind::Task(_) | StepKind::Flush(Some(_)))
+        && (run.progress.has_ended(host, role) || run.progress.has_run(host, role));
     !done && run.progress.active(host, &step.context.sections)
 }
 

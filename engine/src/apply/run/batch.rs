@@ -1,5 +1,6 @@
 //! A batch of a play while it runs: its hosts, its handlers and its rules for failures.
 
+pub(crate) mod handler_table;
 pub(crate) mod handlers;
 pub(crate) mod includes;
 pub(crate) mod instance;
@@ -9,20 +10,23 @@ use super::Run;
 use super::progress::HostExit;
 use super::turns::Turns;
 use crate::event::Notice;
-use crate::graph::Step;
-use crate::graph::compile::Handler;
 use crate::graph::dag::{Hosts, Strategy};
 use crate::graph::dependencies::Dependencies;
+use crate::graph::{Section, Step};
 use crate::vars::{PlayInstance, lock, write};
+use handler_table::HandlerTable;
 use includes::IncludeRequests;
+use modules::value::Map;
 use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, RwLock};
+use std::sync::{Arc, Mutex};
 
 /// A batch of hosts that go through a play together.
 pub(crate) struct Batch {
     pub(crate) instance: Arc<PlayInstance>,
-    pub(crate) handlers: RwLock<Vec<Handler>>,
+    /// How many hosts `serial` has put into the batch, including those that failed in an earlier play.
+    pub(crate) size: usize,
+    pub(crate) handlers: Mutex<HandlerTable>,
     /// The files and roles that hosts want to include, by step, until all hosts have reached the include.
     pub(crate) requests: Mutex<HashMap<u32, IncludeRequests>>,
     /// The steps whose failure ends the play for all hosts (`any_errors_fatal`).
@@ -34,8 +38,6 @@ pub(crate) struct Batch {
     pub(crate) turns: Option<Arc<Turns>>,
     pub(crate) force_handlers: bool,
     pub(crate) max_fail_percentage: Option<f64>,
-    /// True once more have failed than that.
-    pub(crate) too_many_failed: AtomicBool,
     /// True if `meta: end_play` ends the later batches too.
     pub(crate) play_ended: AtomicBool,
 }
@@ -53,18 +55,28 @@ impl Batch {
         }
     }
 
+    /// Passes a failure to the blocks around `sections`, or takes the host out of the play. Returns true if a `rescue` follows.
+    pub(crate) fn fail_host(&self, run: &Run, host: &str, sections: &[Section], failure: Map) -> bool {
+        let is_rescued = run.progress.fail(host, sections, failure);
+        if !is_rescued {
+            // The host leaves `ansible_play_hosts` at once, even if it has yet to run an `always`.
+            write(&self.instance.gone).insert(host.to_string());
+        }
+        is_rescued
+    }
+
     /// Applies `any_errors_fatal` and `max_fail_percentage` after a step.
     pub(crate) fn check_failures(&self, run: &Run, step: &Step) {
         if lock(&self.fatal).remove(&step.id) {
-            for host in self.instance.batch.iter().filter(|h| run.progress.active(h, &step.context.sections)) {
-                run.progress.fail(host, &step.context.sections, modules::value::Map::default());
-                self.note_gone(run, host);
+            // This includes hosts that wait behind the step's `rescue`, since they did not need it.
+            for host in self.instance.batch.iter().filter(|host| !run.progress.has_failed_in(host, &step.context.sections)) {
+                self.fail_host(run, host, &step.context.sections, Map::default());
             }
         }
         let failed = self.instance.batch.iter().filter(|h| run.progress.gone(h).is_some_and(|g| g != HostExit::Ended)).count();
-        let percentage = failed as f64 * 100.0 / self.instance.batch.len().max(1) as f64;
+        let percentage = failed as f64 * 100.0 / self.size.max(1) as f64;
         if self.max_fail_percentage.is_some_and(|max| percentage > max) {
-            if !self.too_many_failed.swap(true, Ordering::Relaxed) {
+            if !run.exceeded_max_failures.swap(true, Ordering::Relaxed) {
                 run.observer.notice(&Notice::TooManyFailed);
             }
             self.end_all(run);

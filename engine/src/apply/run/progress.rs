@@ -47,6 +47,8 @@ struct HostProgress {
     guards: HashMap<usize, Guard>,
     /// Notified names, with those of their handlers that have not run yet.
     owed: HashMap<String, BTreeSet<usize>>,
+    /// The inverse of `owed`.
+    names_by_handler: HashMap<usize, BTreeSet<String>>,
     failure: Map,
     ended: Vec<Arc<RoleInstance>>,
     /// Roles that have run a task. The key is the first use of the role with the same parameters.
@@ -154,31 +156,48 @@ impl Progress {
         })
     }
 
-    /// Handles a failed step: the innermost block with a `rescue` or `always` goes on, or the host leaves the play. Returns true if a
-    /// `rescue` follows.
-    pub fn fail(&self, host: &str, sections: &[Section], failure: Map) -> bool {
+    /// Returns true if the host has left the play, or has a failure that already keeps it from steps in these sections. That is not so
+    /// for a host that only skips a `rescue` because its block succeeded.
+    pub(crate) fn has_failed_in(&self, host: &str, sections: &[Section]) -> bool {
         self.with(host, |h| {
-            if !failure.is_empty() {
-                h.failure = failure;
-            }
-            Self::propagate(h, sections)
+            let has_failed = |section: &Section| {
+                h.blocks.get(&section.block).is_some_and(|block| match section.part {
+                    Part::Body => block.failed,
+                    Part::Rescue => block.rescue_failed,
+                    Part::Always => block.always_failed,
+                })
+            };
+            h.gone.is_some() || sections.iter().any(has_failed)
         })
     }
 
-    /// Marks the enclosing blocks as failed, innermost first, until one has a `rescue` (returns true) or an `always`. Without either, the
-    /// host leaves the play.
-    fn propagate(host: &mut HostProgress, sections: &[Section]) -> bool {
+    /// Handles a failed step: the innermost block with a `rescue` or `always` goes on, or the host leaves the play. Returns true if a
+    /// `rescue` follows, at once or after the `always` of an inner block.
+    pub fn fail(&self, host: &str, sections: &[Section], failure: Map) -> bool {
+        let is_rescued = sections.iter().any(|section| section.part == Part::Body && section.rescues);
+        self.with(host, |h| {
+            if is_rescued && !failure.is_empty() {
+                h.failure = failure;
+            }
+            Self::propagate(h, sections);
+        });
+        is_rescued
+    }
+
+    /// Marks the enclosing blocks as failed, innermost first, until one has a `rescue` or an `always`. Without either, the host leaves the
+    /// play.
+    fn propagate(host: &mut HostProgress, sections: &[Section]) {
         for section in sections.iter().rev() {
             let block = host.blocks.entry(section.block).or_default();
             match section.part {
                 Part::Body => {
                     block.failed = true;
                     if section.rescues {
-                        return true;
+                        return;
                     }
                     block.rescue_failed = true;
                 }
-                Part::Rescue => block.rescue_failed = true,
+                Part::Rescue => (block.failed, block.rescue_failed) = (true, true),
                 Part::Always => {
                     block.always_failed = true;
                     continue;
@@ -186,11 +205,10 @@ impl Progress {
             }
             if section.always {
                 // `always` still runs. The end of the block passes the failure on.
-                return false;
+                return;
             }
         }
         host.gone = Some(HostExit::Failed);
-        false
     }
 
     /// Ends a block. A failure that it has not rescued is passed on to the blocks around it.
@@ -222,7 +240,10 @@ impl Progress {
                 }
             }
             h.notified.extend(handlers);
-            h.owed.entry(name.to_string()).or_default().extend(handlers);
+            if !handlers.is_empty() {
+                h.owed.entry(name.to_string()).or_default().extend(handlers);
+            }
+            handlers.iter().for_each(|handler| _ = h.names_by_handler.entry(*handler).or_default().insert(name.to_string()));
         });
     }
 
@@ -244,12 +265,20 @@ impl Progress {
     /// Notes that a handler has run. Returns the notified names of which all handlers have run now.
     pub fn settle(&self, host: &str, handler: usize) -> Vec<String> {
         self.with(host, |h| {
-            let is_over = |_: &String, handlers: &mut BTreeSet<usize>| {
-                handlers.remove(&handler);
-                handlers.is_empty()
-            };
-            h.owed.extract_if(is_over).map(|(name, _)| name).collect()
+            let mut settled = Vec::new();
+            for name in h.names_by_handler.remove(&handler).unwrap_or_default() {
+                if h.owed.get_mut(&name).is_some_and(|handlers| handlers.remove(&handler) && handlers.is_empty()) {
+                    h.owed.remove(&name);
+                    settled.push(name);
+                }
+            }
+            settled
         })
+    }
+
+    /// Returns true if this name was notified, and one of its handlers has not run yet.
+    pub(crate) fn is_pending(&self, host: &str, name: &str) -> bool {
+        self.with(host, |h| h.owed.contains_key(name))
     }
 
     /// The notified names with handlers that have not run yet.
@@ -287,6 +316,7 @@ impl Progress {
             h.guards.clear();
             h.may_not_be_notified.clear();
             h.owed.clear();
+            h.names_by_handler.clear();
             if h.gone == Some(HostExit::Ended) {
                 h.gone = None;
             }

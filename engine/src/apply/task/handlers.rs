@@ -13,8 +13,8 @@ pub(crate) fn notify(ctx: &TaskContext<'_>, names: Vec<(String, Node)>, sure: bo
     for (name, node) in names {
         let found = ctx.batch.handlers_called(ctx.run, &name);
         if found.is_empty() {
-            let handlers = crate::vars::read(&ctx.batch.handlers);
-            let known: Vec<String> = handlers.iter().filter_map(|h| h.step.task()?.name.as_ref()?.as_str().map(str::to_string)).collect();
+            let handlers = crate::vars::lock(&ctx.batch.handlers);
+            let known: Vec<String> = handlers.steps().filter_map(|step| step.task()?.name.as_ref()?.as_str().map(str::to_string)).collect();
             let error = Diagnostic::input(format!("no handler is called `{name}` or listens to it")).at(node.place());
             let lists = "either the main handlers list nor in the listening handlers list";
             let error = error.said(format!("The requested handler '{name}' was not found in {lists}"));

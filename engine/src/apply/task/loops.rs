@@ -22,6 +22,9 @@ use std::time::{Duration, Instant};
 /// How many items of a loop may be in flight on a host.
 const AT_ONCE: usize = 32;
 
+/// The result of every item is kept until the loop ends, at more than a kilobyte each.
+const MAX_ITEMS: usize = 500_000;
+
 /// The items of a loop.
 pub(crate) enum Items {
     /// The items in order.
@@ -54,6 +57,10 @@ impl TaskContext<'_> {
             return Ok(Items::Unknown(what.to_string()));
         }
         match value.as_list() {
+            Some(items) if items.len() > MAX_ITEMS => {
+                let summary = format!("the loop has {} items, and at most {MAX_ITEMS} are supported", items.len());
+                Err(Box::new(Diagnostic::input(summary).at(looped.items.place())))
+            }
             Some(items) if matches!(value, Value::Secret(_)) => Ok(Items::Known(items.iter().cloned().map(Value::into_secret).collect())),
             Some(items) => Ok(Items::Known(items.to_vec())),
             None => Err(Box::new(

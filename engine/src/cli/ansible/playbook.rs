@@ -99,6 +99,9 @@ impl Options {
     fn run(&self) -> Result<u8, Vec<Diagnostic>> {
         let hosts = InventoryOptions { lenient: true, ..self.hosts.clone() };
         let mut session = Session::open(&hosts, &self.playbook, &self.connection, self.diff)?;
+        if self.list_tags {
+            session.select_all_tags_by_default();
+        }
         let config = Config::read();
         let keeps_ledger = self.changes() && config.flag("ENGINE_KEEP_LEDGER", "engine", "keep_ledger") == Some(true);
         session.familiar(keeps_ledger);
@@ -286,8 +289,9 @@ pub(crate) fn code(run: &Run) -> u8 {
     let failed = counts.iter().any(|(_, _, gone)| *gone == Some(HostExit::Failed));
     let unreachable = counts.iter().any(|(_, _, gone)| *gone == Some(HostExit::Unreachable));
     match (failed, unreachable) {
-        (true, _) => FAILED,
-        (false, true) => UNREACHABLE,
+        _ if run.exceeded_max_failures.load(std::sync::atomic::Ordering::Relaxed) => FAILED,
+        (_, true) => UNREACHABLE,
+        (true, false) => FAILED,
         _ => 0,
     }
 }

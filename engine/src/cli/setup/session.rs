@@ -330,6 +330,13 @@ impl Session {
         self.settings.prompts.covers = false;
     }
 
+    /// Includes the tasks tagged `never`, unless the user has selected tags.
+    pub(crate) fn select_all_tags_by_default(&mut self) {
+        if self.playbook.tags.is_empty() {
+            self.playbook.tags = vec!["all".into(), "never".into()];
+        }
+    }
+
     /// Asks before each task whether it is to run.
     pub(crate) fn confirm_steps(&mut self) {
         self.more.steps = Some(Arc::default());

@@ -194,6 +194,9 @@ impl RunLog {
     /// The ledger cannot be written.
     pub fn close(&mut self, host: &mut Host, modules: RunModule<'_>, steps: &mut Steps, run: Run) -> Result<(), String> {
         self.add_shared(steps, &run, self.report.as_ref().is_none_or(|report| report.has_several_connections));
+        if let Some(Err(why)) = pending_handlers::place().map(|file| pending_handlers::merge_log(&file)) {
+            store::note(why);
+        }
         let log = std::mem::take(self);
         // The journal still has the declarations that were just taken.
         self.is_closed = true;

@@ -1,11 +1,28 @@
 //! Handlers that were notified and have not run: written down before the change that notifies them, so that whatever happens to
 //! the run, the connection or this machine, the next run knows of them.
 //!
-//! One JSON file a user, `handlers.json` in the program's folder on the host.
+//! Each user has one `handlers.json` in the state directory. Rewriting it for every handler would take quadratic time, so updates to a large
+//! file are appended to `handlers.log`, which is merged into it once it is as large itself, and at the end of the run.
 
 use crate::state_files::store;
 use protocol::messages::PendingHandler;
+use serde::{Deserialize, Serialize};
+use std::collections::HashSet;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+
+/// Up to this size, the file is simply rewritten.
+const SMALL_FILE_BYTES: u64 = 4096;
+
+/// One line of the log.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Update {
+    Add(Vec<PendingHandler>),
+    Remove(Vec<PendingHandler>),
+}
 
 /// Returns the path of this user's file of pending handlers; `None` without a home.
 pub fn place() -> Option<PathBuf> {
@@ -16,7 +33,7 @@ pub fn place() -> Option<PathBuf> {
 /// run `changes` the host.
 pub fn known(changes: bool) -> Vec<PendingHandler> {
     let Some(file) = place() else { return Vec::new() };
-    store::read(&file).unwrap_or_else(|why| {
+    read(&file).unwrap_or_else(|why| {
         let why = format!("which handlers earlier runs notified and did not come to is not known: {why}");
         // What cannot be moved is told of, too.
         if !changes || store::set_aside(&file, &why).is_err() {
@@ -31,10 +48,7 @@ pub fn known(changes: bool) -> Vec<PendingHandler> {
 /// # Errors
 /// The system's words, with the file.
 pub(crate) fn add(file: &Path, more: &[PendingHandler]) -> Result<(), String> {
-    change(file, |all| {
-        let new: Vec<PendingHandler> = more.iter().filter(|owed| !all.contains(owed)).cloned().collect();
-        all.extend(new);
-    })
+    update(file, Update::Add(more.to_vec()))
 }
 
 /// Removes handlers that have run from the file of pending ones.
@@ -42,11 +56,70 @@ pub(crate) fn add(file: &Path, more: &[PendingHandler]) -> Result<(), String> {
 /// # Errors
 /// The system's words, with the file.
 pub fn settle(file: &Path, done: &[PendingHandler]) -> Result<(), String> {
-    change(file, |all| all.retain(|owed| !done.contains(owed)))
+    update(file, Update::Remove(done.to_vec()))
 }
 
-fn change(file: &Path, with: impl FnOnce(&mut Vec<PendingHandler>)) -> Result<(), String> {
-    store::change(file, with, Vec::is_empty)
+/// Merges the log, if there is one, into the file.
+pub(crate) fn merge_log(file: &Path) -> Result<(), String> {
+    if log_of(file).exists() { store::locked(file, |directory| merge(file, directory, None)) } else { Ok(()) }
+}
+
+fn log_of(file: &Path) -> PathBuf {
+    file.with_extension("log")
+}
+
+fn read(file: &Path) -> Result<Vec<PendingHandler>, String> {
+    // The log comes first, in case another agent is merging it. Applying it twice does no harm.
+    let updates = read_log(file).map_err(|error| format!("{} cannot be read: {error}", log_of(file).display()))?;
+    let mut handlers = store::read(file)?;
+    apply(&mut handlers, updates);
+    Ok(handlers)
+}
+
+fn read_log(file: &Path) -> io::Result<Vec<Update>> {
+    match fs::read(log_of(file)) {
+        // A line is only incomplete if the agent died while writing it, before the change that it announces.
+        Ok(log) => Ok(log.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok()).collect()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+        Err(error) => Err(error),
+    }
+}
+
+fn apply(handlers: &mut Vec<PendingHandler>, updates: Vec<Update>) {
+    let mut pending: HashSet<PendingHandler> = handlers.iter().cloned().collect();
+    for update in updates {
+        match update {
+            Update::Add(added) => handlers.extend(added.into_iter().filter(|handler| pending.insert(handler.clone()))),
+            Update::Remove(removed) => removed.iter().for_each(|handler| _ = pending.remove(handler)),
+        }
+    }
+    handlers.retain(|handler| pending.remove(handler));
+}
+
+fn update(file: &Path, update: Update) -> Result<(), String> {
+    store::locked(file, |directory| {
+        let size = |path: &Path| fs::metadata(path).map_or(0, |metadata| metadata.len());
+        let (file_bytes, log_bytes) = (size(file), size(&log_of(file)));
+        if file_bytes <= SMALL_FILE_BYTES && log_bytes == 0 {
+            return merge(file, directory, Some(update));
+        }
+        let mut log = OpenOptions::new().append(true).create(true).mode(0o600).open(log_of(file))?;
+        log.write_all(&[b"\n", &serde_json::to_vec(&update)?[..]].concat())?;
+        log.sync_data()?;
+        if log_bytes == 0 {
+            directory.sync_all()?;
+        }
+        if log_bytes >= file_bytes { merge(file, directory, None) } else { Ok(()) }
+    })
+}
+
+fn merge(file: &Path, directory: &File, last: Option<Update>) -> io::Result<()> {
+    let updates = read_log(file)?.into_iter().chain(last).collect();
+    store::rewrite_locked(file, directory, |handlers| apply(handlers, updates), Vec::is_empty, true)?;
+    match fs::remove_file(log_of(file)) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => Ok(()),
+    }
 }
 
 #[cfg(test)]
@@ -74,5 +147,23 @@ mod tests {
         std::fs::write(&file, "{").expect("written");
         add(&file, &[owed("c")]).expect("a damaged file is set aside");
         assert_eq!(read(&file), [owed("c")]);
+    }
+
+    #[test]
+    fn a_large_file_is_updated_through_its_log() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join("handlers.json");
+        let all: Vec<PendingHandler> = (0..300).map(|number| owed(&format!("Reload {number}"))).collect();
+        add(&file, &all[..200]).expect("written");
+        let before = fs::read(&file).expect("written");
+        all[200..].iter().for_each(|handler| add(&file, std::slice::from_ref(handler)).expect("appended"));
+        assert_eq!(fs::read(&file).expect("written"), before);
+
+        OpenOptions::new().append(true).open(log_of(&file)).expect("a log").write_all(b"\n{\"add\":[{").expect("an incomplete line");
+        all[..290].iter().for_each(|handler| settle(&file, std::slice::from_ref(handler)).expect("appended"));
+        assert_eq!(read(&file).expect("readable"), all[290..]);
+        merge_log(&file).expect("merged");
+        assert_eq!(store::read::<Vec<PendingHandler>>(&file).expect("readable"), all[290..]);
+        assert!(!log_of(&file).exists());
     }
 }

@@ -121,41 +121,59 @@ fn rewrite<T>(file: &Path, with: impl FnOnce(&mut T), is_empty: impl FnOnce(&T) 
 where
     T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
 {
-    let write = || -> io::Result<()> {
-        let folder = file.parent().unwrap_or(Path::new("/"));
-        DirBuilder::new().recursive(true).mode(0o755).create(folder)?;
-        // Another run on this host may be at it too.
-        let held = File::open(folder)?;
-        rustix::fs::flock(&held, FlockOperation::LockExclusive)?;
-        let before: T = match read(file) {
-            Ok(before) => before,
-            Err(why) => {
-                set_aside(file, &why)?;
-                T::default()
-            }
-        };
-        let mut all = before.clone();
-        with(&mut all);
-        if all == before {
-            return Ok(());
-        }
-        if is_empty(&all) {
-            return match fs::remove_file(file) {
-                Err(e) if e.kind() != io::ErrorKind::NotFound => Err(e),
-                _ => Ok(()),
-            };
-        }
-        let new = file.with_extension("new");
-        let mut out = File::create(&new)?;
-        out.set_permissions(Permissions::from_mode(0o600))?;
-        out.write_all(&serde_json::to_vec(&all)?)?;
-        if lasts {
-            out.sync_all()?;
-        }
-        fs::rename(&new, file)?;
-        if lasts { held.sync_all() } else { Ok(()) }
+    locked(file, |directory| rewrite_locked(file, directory, with, is_empty, lasts))
+}
+
+/// Runs `work` while holding the lock of the directory that contains `file`. `work` receives the open directory.
+pub(super) fn locked(file: &Path, work: impl FnOnce(&File) -> io::Result<()>) -> Result<(), String> {
+    let lock_and_work = || -> io::Result<()> {
+        let path = file.parent().unwrap_or(Path::new("/"));
+        DirBuilder::new().recursive(true).mode(0o755).create(path)?;
+        let directory = File::open(path)?;
+        rustix::fs::flock(&directory, FlockOperation::LockExclusive)?;
+        work(&directory)
     };
-    write().map_err(|e| format!("cannot write {}: {}", file.display(), words_of(&e)))
+    lock_and_work().map_err(|e| format!("cannot write {}: {}", file.display(), words_of(&e)))
+}
+
+/// Like `rewrite`, for a caller that holds the lock of `directory`.
+pub(super) fn rewrite_locked<T>(
+    file: &Path,
+    directory: &File,
+    with: impl FnOnce(&mut T),
+    is_empty: impl FnOnce(&T) -> bool,
+    lasts: bool,
+) -> io::Result<()>
+where
+    T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
+{
+    let before: T = match read(file) {
+        Ok(before) => before,
+        Err(why) => {
+            set_aside(file, &why)?;
+            T::default()
+        }
+    };
+    let mut all = before.clone();
+    with(&mut all);
+    if all == before {
+        return Ok(());
+    }
+    if is_empty(&all) {
+        return match fs::remove_file(file) {
+            Err(e) if e.kind() != io::ErrorKind::NotFound => Err(e),
+            _ => Ok(()),
+        };
+    }
+    let new = file.with_extension("new");
+    let mut out = File::create(&new)?;
+    out.set_permissions(Permissions::from_mode(0o600))?;
+    out.write_all(&serde_json::to_vec(&all)?)?;
+    if lasts {
+        out.sync_all()?;
+    }
+    fs::rename(&new, file)?;
+    if lasts { directory.sync_all() } else { Ok(()) }
 }
 
 #[cfg(test)]

@@ -94,6 +94,7 @@ fn dict(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 fn nested(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut rows: Vec<Vec<Value>> = vec![Vec::new()];
     for items in request.terms.iter().map(listed) {
+        crate::template::values::limits::containers(rows.len().saturating_mul(items.len()))?;
         rows = rows.iter().flat_map(|row| items.iter().map(|x| row.iter().cloned().chain(listed(x)).collect())).collect();
     }
     Ok(if request.terms.is_empty() { Vec::new() } else { rows.into_iter().map(Value::list).collect() })

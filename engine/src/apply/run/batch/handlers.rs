@@ -4,13 +4,9 @@ use super::Batch;
 use crate::apply::run::Run;
 use crate::apply::run::progress::HostExit;
 use crate::error::{Diagnostic, Result};
-use crate::graph::compile::Handler;
-use crate::graph::{Context, Step, StepKind};
-use crate::playbook::{Task, short_name};
-use crate::vars::{HostScope, write};
-use crate::yaml::Node;
+use crate::graph::{Context, Step};
+use crate::vars::{HostScope, lock};
 use modules::wire::PendingHandler;
-use std::sync::Arc;
 
 impl Batch {
     /// Returns true if a failed host still runs its handlers (`force_handlers`).
@@ -66,75 +62,35 @@ impl Batch {
         }
     }
 
-    /// Adds the handlers of an included role. If the role was included before, they replace the older ones, and run once.
-    pub(crate) fn add_handlers(&self, run: &Run, items: &[(crate::playbook::Item, Context)]) -> Result<()> {
-        let mut handlers = write(&self.handlers);
-        let more = run.compiler.handlers(&run.fleet, &self.instance, items, handlers.len())?;
-        for handler in more {
-            let Some(task) = handler.step.task().cloned() else { continue };
-            let role = |step: &Step| step.context.role.as_ref().map(|r| Arc::as_ptr(&r.role));
-            let same = |old: &&mut Handler| {
-                let place = |task: &crate::playbook::Task| (task.path.clone(), task.place.line, task.place.column);
-                old.step.task().is_some_and(|other| place(other) == place(&task)) && role(&old.step) == role(&handler.step)
-            };
-            let number = handlers.len();
-            let (handlers_before, step) = (&mut *handlers, handler.step.clone());
-            match handlers_before.iter_mut().find(same) {
-                Some(old) => {
-                    let StepKind::Handler(_, number) = old.step.kind else { continue };
-                    old.step = Arc::new(Step { kind: StepKind::Handler(task, number), ..(*step).clone() });
-                }
-                None => {
-                    let step = Arc::new(Step { kind: StepKind::Handler(task, number), ..(*step).clone() });
-                    handlers_before.push(Handler { step });
-                }
-            }
+    /// Removes names from the host's record of pending handlers, if `changed_when` kept the task that recorded them from notifying.
+    pub(crate) async fn withdraw(&self, run: &Run, host: &str, mut names: Vec<String>) {
+        if run.live && run.settings.remembers {
+            names.retain(|name| !run.progress.is_pending(host, name));
+            run.remotes.withdraw(host, &self.instance.name, &names).await;
         }
+    }
+
+    /// Adds the handlers of an included role.
+    pub(crate) fn add_handlers(&self, run: &Run, items: &[(crate::playbook::Item, Context)]) -> Result<()> {
+        let handlers = run.compiler.handlers(&run.fleet, &self.instance, items, 0)?;
+        lock(&self.handlers).include(handlers, &|step| self.own_name(run, step, false));
         Ok(())
     }
 
-    /// The handlers that a name stands for: the handler of that name that was defined last, and all that listen to it. Of several listening
-    /// handlers with the same name, the last one counts.
+    /// Returns the numbers of the handlers that a name notifies.
     pub(crate) fn handlers_called(&self, run: &Run, name: &str) -> Vec<usize> {
-        let handlers = crate::vars::read(&self.handlers);
-        let mut by_name: Option<(usize, _)> = None;
-        // Listening handlers without a name all run.
-        let mut listening: Vec<(Option<String>, usize, _)> = Vec::new();
-        // Consecutive handlers of one role or block form a group. A later group overrides an earlier one; within a group, the first wins.
-        let (mut group, mut previous_parent) = (0, None);
-        for (number, handler) in handlers.iter().enumerate() {
-            let Some(task) = handler.step.task() else { continue };
-            let role = handler.step.context.role.as_ref();
-            let parent = (role.map(Arc::as_ptr), handler.step.context.sections.last().map(|section| section.block));
-            group += usize::from(previous_parent.replace(parent) != Some(parent));
-            let said = |own: &str| {
-                let full = |role: &str| name.strip_prefix(role).and_then(|rest| rest.strip_prefix(" : ")) == Some(own);
-                own == name || role.is_some_and(|r| full(&r.name) || full(short_name(&r.name)))
-            };
-            let own = self.own_name(run, task, &handler.step);
-            if own.as_ref().is_some_and(|own| said(own)) && by_name.is_none_or(|(_, other)| other != group) {
-                by_name = Some((number, group));
-            }
-            let topics = task.listen.iter().flat_map(|node| node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec));
-            if topics.filter_map(|topic| topic.as_str().map(str::to_string)).any(|topic| said(&topic)) {
-                match listening.iter_mut().find(|(name, ..)| own.is_some() && *name == own) {
-                    Some((_, _, other)) if *other == group => {}
-                    Some(same) => *same = (own, number, group),
-                    None => listening.push((own, number, group)),
-                }
-            }
-        }
-        by_name.map(|(number, _)| number).into_iter().chain(listening.into_iter().map(|(_, number, _)| number)).collect()
+        lock(&self.handlers).notified_by(name, &|step| self.own_name(run, step, true))
     }
 
-    /// The rendered name of a handler. If it cannot be rendered, the handler can only be notified by a topic that it listens to.
-    fn own_name(&self, run: &Run, task: &Task, step: &Step) -> Option<String> {
+    /// Renders the name of a handler. If that fails, the handler can only be notified by a topic that it listens to.
+    fn own_name(&self, run: &Run, step: &Step, warns: bool) -> Option<String> {
+        let task = step.task()?;
         let written = task.name.as_ref()?;
         let scope = HostScope::of_run(&run.fleet).in_play(self.instance.clone()).in_context(step.context.clone());
         match run.templates.value(written, &scope.shared()) {
             Ok(name) => Some(name.reveal().to_string()),
             Err(error) => {
-                if task.listen.is_none() {
+                if warns && task.listen.is_none() {
                     let text = written.as_str().unwrap_or_default();
                     let warning =
                         Diagnostic::input(format!("the name of the handler `{text}` cannot be rendered, and it listens to nothing"));

@@ -1,6 +1,7 @@
 //! Prepares a play for its hosts: variables, answers to its prompts, and `vars_files`.
 
 use super::prompts::answers;
+use crate::apply::run::progress::HostExit;
 use crate::apply::run::{PlayUse, Run};
 use crate::error::{Diagnostic, Kind, Result};
 use crate::graph::check::has_template;
@@ -24,8 +25,8 @@ pub(crate) fn instance(
 ) -> Result<Arc<PlayInstance>> {
     let (prompted, rendered) = answers(run, used, &vars)?;
     let vars = vars.into_iter().chain(rendered).collect();
-    // Hosts that failed in an earlier batch have left the play.
-    let gone = all_hosts.iter().filter(|h| run.progress.gone(h).is_some()).cloned().collect();
+    // Hosts that failed in an earlier batch or play have left. One that `meta` ended is listed again in the next batch.
+    let gone = all_hosts.iter().filter(|h| run.progress.gone(h).is_some_and(|exit| exit != HostExit::Ended)).cloned().collect();
     let instance = PlayInstance {
         play: used.play.clone(),
         name,
@@ -60,6 +61,10 @@ pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>
         let choices: Vec<Node> = node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec);
         if host.is_none() && choices.iter().any(has_template) {
             continue;
+        }
+        if let Some(host) = host.filter(|_| !vars.is_empty() && choices.iter().any(has_template)) {
+            // The name may use variables of the files before it.
+            write(&play.files).insert(host.to_owned(), vars.clone());
         }
         let scope = host.map_or_else(|| HostScope::of_run(&run.fleet), |host| HostScope::of_host(&run.fleet, host)).in_play(play.clone());
         let mut names = Vec::new();
