@@ -45,8 +45,6 @@ pub(crate) struct TaskContext<'a> {
     pub(crate) snapshot: &'a Snapshot,
     /// True if the task may be prepared before the earlier steps of its host are over, and may let later ones do the same.
     pub(crate) may_speculate: bool,
-    /// True if an item of its loop may be prepared before the item before it is over.
-    pub(crate) may_pipeline_items: bool,
     /// Set when all earlier steps are over: true if the task then still stands, false if it is rolled back.
     pub(crate) started: OnceCell<bool>,
     /// How many items of its loop have not been sent to the host yet.
@@ -116,7 +114,6 @@ impl<'a> TaskContext<'a> {
             slot,
             snapshot,
             may_speculate: false,
-            may_pipeline_items: false,
             started: OnceCell::new(),
             items_to_send: AtomicUsize::new(1),
             finished_items: Arc::default(),

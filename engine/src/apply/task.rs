@@ -85,7 +85,6 @@ async fn perform_tracked(
         handler,
         may_not_be_notified,
         may_speculate,
-        may_pipeline_items: may_speculate || pipelining::may_pipeline_items(run, step),
         ..TaskContext::new((run, batch), (step, task), host, scope, (slot, snapshot))
     };
     if snapshot.pending.is_none() {

@@ -107,7 +107,7 @@ pub fn append(dag: &mut Dag, fragments: &[Fragment], entry: Option<NodeIndex>, o
             }
         }
         // Earlier steps may have changed files of the controller.
-        let mut track = Track { dag, hosts, tails: &mut tails, order, observed: false, stirred: entry.is_some(), installed: false };
+        let mut track = Track { dag, hosts, tails: &mut tails, order, observed: false, stirred: entry.is_some() };
         steps.iter().for_each(|step| track.add(step));
     }
     tails
@@ -171,15 +171,12 @@ struct Track<'a> {
     observed: bool,
     /// True if steps since the last barrier may have changed files of the controller.
     stirred: bool,
-    /// True if the last step only installed libraries.
-    installed: bool,
 }
 
 impl Track<'_> {
     /// Adds the nodes of one step for these hosts, with the barriers that it needs before and after it.
     fn add(&mut self, step: &Arc<Step>) {
         let linear = self.order.strategy == Strategy::Linear;
-        let follows = std::mem::replace(&mut self.installed, installs_libraries(step)) && self.installed;
         let all = || self.hosts.clone();
         match step.kind {
             StepKind::Flush(_) => self.unfold(step),
@@ -190,7 +187,7 @@ impl Track<'_> {
                 }
             }
             _ => {
-                let level = !linear || self.hosts.len() == 1 || self.line_up(step, follows);
+                let level = !linear || self.hosts.len() == 1 || self.line_up(step);
                 for host in self.hosts.iter() {
                     let node = self.dag.add_node(Vertex::Run { step: step.clone(), host: host.clone(), level });
                     if let Some(before) = self.tails.insert(host.clone(), node) {
@@ -207,14 +204,9 @@ impl Track<'_> {
         }
     }
 
-    /// Adds a barrier if the step needs one, and returns true if the step may observe other hosts. `follows` is true if it and the step
-    /// before it only install libraries.
-    fn line_up(&mut self, step: &Step, follows: bool) -> bool {
+    /// Adds a barrier if the step needs one, and returns true if the step may observe other hosts.
+    fn line_up(&mut self, step: &Step) -> bool {
         let (needs, wide) = ((self.order.needs)(step), is_wide(step));
-        // The server that has them is ready since the first of these steps, which waited for all hosts.
-        if follows && !needs.others && !needs.files {
-            return false;
-        }
         let observes = wide || needs.others || needs.files && self.stirred;
         let observed = std::mem::replace(&mut self.observed, observes);
         self.stirred = self.stirred && !observes || wide || step.is_include() || self.order.here;
@@ -254,11 +246,6 @@ impl Track<'_> {
 /// Returns true if a step can see other hosts, because of its module or its arguments.
 pub fn observes(step: &Step, order: &Order<'_>) -> bool {
     is_wide(step) || (order.needs)(step).others
-}
-
-/// Returns true if all that a step does is to install libraries on its own host. Other hosts see nothing of them.
-fn installs_libraries(step: &Step) -> bool {
-    matches!(step.module(), "gem" | "npm" | "pip") && !is_elsewhere(step)
 }
 
 /// Returns true if another machine than the step's host does the work.

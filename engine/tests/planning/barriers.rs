@@ -16,14 +16,14 @@ fn waits(tasks: &str) -> usize {
 }
 
 #[test]
-fn libraries_wait_for_the_server_that_has_them_and_not_for_each_other() {
+fn libraries_wait_for_the_server_that_has_them() {
     let copy = "{copy: {dest: /srv/x, content: x}}";
     assert_eq!(waits(&format!("{copy}, {copy}")), 0);
     // Before the first of them another host may have started the server; what comes after the last waits until all have begun.
     assert_eq!(waits(&format!("{copy}, {{pip: {{name: one}}}}, {copy}")), 2);
     assert_eq!(
         waits(&format!("{copy}, {{pip: {{name: one}}}}, {{pip: {{name: two}}}}, {{npm: {{name: three, global: true}}}}, {copy}")),
-        2
+        4
     );
     assert_eq!(waits(&format!("{copy}, {{pip: {{name: one}}}}, {{command: 'true'}}, {{pip: {{name: two}}}}")), 3);
 }

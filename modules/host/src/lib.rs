@@ -262,9 +262,7 @@ impl Host {
         self.beginning = None;
         self.looks_only = false;
         if live {
-            if !self.has_neighbours() {
-                self.answers.clear();
-            }
+            self.answers.clear();
             self.of_plan.clear();
             self.overlay = Overlay::default();
         }

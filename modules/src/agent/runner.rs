@@ -3,7 +3,7 @@
 use super::handover::{FullAgent, Handover};
 use super::work::{self, Log, answer, may_run};
 use super::{AtWork, Event, Find, claimed, core_modules, ending};
-use crate::packages::later::{add_reviewed_packages, await_others, right_behind, wanted_later};
+use crate::packages::later::{await_others, wanted_later};
 use host::Host;
 use host::files::sync_directories;
 use host::rollback;
@@ -98,7 +98,7 @@ pub(super) fn run_all(
                 failed = request.turn.or(failed);
                 Event::say(FromAgent::Done(work::failed(request.id, failure, Vec::new())))
             }
-            ToAgent::Run(mut request) => {
+            ToAgent::Run(request) => {
                 let limit = (request.timeout > 0).then(|| Duration::from_secs(request.timeout));
                 let _ = events.send(Event::Began(AtWork { id: request.id, module: request.module.clone(), limit, since: Instant::now() }));
                 let (turn, live) = (request.turn, request.live);
@@ -114,9 +114,6 @@ pub(super) fn run_all(
                     awaited = waiting.len();
                 }
                 host.packages_later = wanted_later(&request, &waiting);
-                let behind = right_behind(&request, &waiting, &mut log.steps);
-                add_reviewed_packages(&mut request, &waiting, behind.as_ref().map_or(0, Vec::len));
-                host.expect_packages(behind);
                 ending::is_at_work(true);
                 let response = answer(find, &mut host, *request, limit, &mut log);
                 ending::is_at_work(false);

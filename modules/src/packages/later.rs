@@ -1,11 +1,10 @@
-//! Packages that waiting tasks ask for, so that a package manager can be asked for all of them at once.
+//! Packages that waiting tasks ask for, so that a plan can ask the package manager about all of them at once.
 
 use host::Host;
 use host::ledger::TaskSecrets;
-use host::packages::{Manager, Waiting};
-use host::state::journal::Steps;
+use host::packages::Manager;
 use protocol::messages::{Request, ToAgent};
-use protocol::review::{REVIEW_ARGUMENT, Review};
+use protocol::review::REVIEW_ARGUMENT;
 use protocol::value::{Map, Value};
 use std::collections::VecDeque;
 use std::sync::mpsc::Receiver;
@@ -14,8 +13,6 @@ use std::time::{Duration, Instant};
 /// What a task says beside the packages that changes nothing in how they are installed.
 const HARMLESS: [&str; 6] =
     ["cache_valid_time", "lock_timeout", "update-cache", "update_cache", "update_cache_retries", "update_cache_retry_max_delay"];
-/// Those of them by which package lists are fetched first.
-const FETCHES: [&str; 3] = ["cache_valid_time", "update-cache", "update_cache"];
 /// How long nothing has to arrive until no more is expected: a package manager takes many times as long for anything.
 const QUIET: Duration = Duration::from_millis(50);
 /// How long further tasks are waited for at most.
@@ -39,12 +36,6 @@ fn asked(request: &Request) -> Option<(Map, Vec<String>)> {
     manager(&request.module).and_then(|_| split_install_args(request))
 }
 
-/// Returns the other arguments and the package names of a `pip` or `npm` install that can be batched; `None` for any other task.
-fn libraries(request: &Request) -> Option<(Map, Vec<String>)> {
-    let stands_alone = ["requirements", "editable", "version", "ci"].iter().any(|name| request.args.contains_key(&Value::str(name)));
-    if matches!(&*request.module, "pip" | "npm") && !stands_alone { split_install_args(request) } else { None }
-}
-
 /// Splits a task's arguments into those that affect how it installs, and the package names. `None` unless its state is `present` and it has
 /// neither `undo` nor `only`.
 fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
@@ -66,27 +57,19 @@ fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
     (is_plain && installs).then_some((how, names))
 }
 
-/// Where a task wants new packages, waits for further ones that are on their way: all are looked up, and may be installed, at once.
+/// If a planned task wants new packages, waits for the requests that are on their way, so that all their packages are resolved at once.
 /// Returns true if it has waited.
 pub(crate) fn await_others(request: &Request, host: &mut Host, waiting: &mut VecDeque<ToAgent>, jobs: &Receiver<ToAgent>) -> bool {
-    if request.turn.is_none() || request.guard.is_some() || Review::is_probe(request) {
+    if request.live || request.turn.is_none() || request.guard.is_some() {
         return false;
     }
-    // Only libraries right behind each other come together.
-    let is_library = request.live && libraries(request).is_some();
-    let mut is_worth = || {
-        let Some((_, names)) = asked(request) else { return is_library };
-        if !request.live && host.packages().are_resolved_ahead(&names) {
-            return false;
-        }
-        // A plan asks the others only what is installed, which takes no time.
-        let manager = manager(&request.module).filter(|manager| request.live || matches!(manager, Manager::Apt | Manager::Dnf));
-        manager.is_some_and(|manager| host.packages().may_be_new(manager, &names))
-    };
-    let may_follow = |job: &ToAgent| matches!(job, ToAgent::Run(next) if !is_library || next.module == request.module);
-    if !is_worth() {
+    let Some((_, names)) = asked(request).filter(|(_, names)| !host.packages().are_resolved_ahead(names)) else { return false };
+    // A plan asks the other managers only what is installed, which takes no time.
+    let manager = manager(&request.module).filter(|manager| matches!(manager, Manager::Apt | Manager::Dnf));
+    if !manager.is_some_and(|manager| host.packages().may_be_new(manager, &names)) {
         return false;
     }
+    let may_follow = |job: &ToAgent| matches!(job, ToAgent::Run(_));
     let end = Instant::now() + PATIENCE;
     while Instant::now() < end && waiting.back().is_none_or(may_follow) {
         let Ok(job) = jobs.recv_timeout(QUIET) else { break };
@@ -102,94 +85,22 @@ pub(crate) fn wanted_later(request: &Request, waiting: &VecDeque<ToAgent>) -> Ve
     later.filter(|(other, _)| *other == how).flat_map(|(_, names)| names).collect()
 }
 
-/// Adds the reviewed packages of the next `count` waiting tasks to those of a request, since they may share its transaction.
-pub(crate) fn add_reviewed_packages(request: &mut Request, waiting: &VecDeque<ToAgent>, count: usize) {
-    let Some(reviewed) = &mut request.packages else { return };
-    let mut previous = None;
-    for job in waiting.iter().take(count) {
-        // The items of a loop all carry the packages of their task.
-        if let ToAgent::Run(next) = job
-            && let Some(more) = next.packages.as_ref().filter(|more| previous.replace(*more) != Some(more))
-        {
-            reviewed.come.extend(more.come.iter().cloned());
-            reviewed.open |= more.open;
-        }
-    }
-}
-
-/// The tasks right behind this one that want packages in the same way, so that they may come in one transaction; `None` where this one wants
-/// something else, or has to be alone with what it does.
-pub(crate) fn right_behind(request: &Request, waiting: &VecDeque<ToAgent>, steps: &mut Steps) -> Option<Vec<Waiting>> {
-    let may_share = |request: &Request| {
-        let resumes = request.step.as_ref().is_some_and(|step| step.resumes);
-        // Only apt can be stopped when it has told what comes, should a saved plan lack any of it.
-        let may_be_held = request.packages.is_none() || manager(&request.module) == Some(Manager::Apt);
-        let is_in_turn = request.turn.is_some() && !Review::is_probe(request);
-        request.live && is_in_turn && !request.aside && request.guard.is_none() && may_be_held && request.timeout == 0 && !resumes
-    };
-    let fetches = |request: &Request| {
-        let given = FETCHES
-            .map(|name| request.args.get(&Value::str(name)).filter(|value| !matches!(value, Value::Null | Value::Bool(false))).cloned());
-        Some(given).filter(|given| given.iter().any(Option::is_some))
-    };
-    let wanted = |request: &Request| asked(request).or_else(|| libraries(request));
-    let (how, _) = wanted(request).filter(|_| may_share(request))?;
-    let mut behind = Vec::new();
-    for job in waiting {
-        let ToAgent::Run(next) = job else { break };
-        // Newer lists may have other versions.
-        let has_same_lists = fetches(next).is_none_or(|given| fetches(request) == Some(given));
-        let manager = (manager(&next.module), manager(&request.module));
-        let is_alike = manager.0 == manager.1
-            && (manager.0.is_some() || next.module == request.module)
-            && may_share(next)
-            && has_same_lists
-            && next.packages.is_some() == request.packages.is_some()
-            && next.environment == request.environment
-            && next.folder == request.folder;
-        let Some((_, names)) = wanted(next).filter(|(other, _)| is_alike && *other == how) else { break };
-        let beginning = next.step.as_ref().and_then(|step| steps.beginning(step));
-        behind.push(Waiting { names, owes: next.owes.clone(), beginning });
-    }
-    Some(behind)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use serde_json::json;
 
-    fn task(module: &str, args: serde_json::Value) -> Request {
-        Request {
-            module: module.into(),
-            args: Value::from_json(&args).as_map().cloned().unwrap_or_default(),
-            live: true,
-            ..Request::default()
-        }
+    fn task(module: &str, args: &serde_json::Value) -> Request {
+        Request { module: module.into(), args: Value::from_json(args).as_map().cloned().unwrap_or_default(), ..Request::default() }
     }
 
     #[test]
-    fn only_tasks_that_want_packages_alike_share_a_transaction() {
-        let first = task("apt", json!({"name": "a", "update_cache": true}));
-        let behind = |next: Request| {
-            let waiting = VecDeque::from([ToAgent::Run(Box::new(next)), ToAgent::Run(Box::new(task("apt", json!({"name": "z"}))))]);
-            right_behind(&first, &waiting, &mut Steps::default()).map(|all| all.into_iter().flat_map(|task| task.names).collect::<Vec<_>>())
-        };
-        let names = |names: &[&str]| Some(names.iter().map(ToString::to_string).collect::<Vec<_>>());
-        assert_eq!(behind(task("apt", json!({"name": "b, c", "state": "present"}))), names(&["b", "c", "z"]));
-        assert_eq!(behind(task("apt", json!({"name": "b", "update_cache": true}))), names(&["b", "z"]));
-        for other in [
-            task("apt", json!({"name": "b", "state": "latest"})),
-            task("apt", json!({"name": "b", "state": "absent"})),
-            task("apt", json!({"name": "b", "update_cache": true, "cache_valid_time": 60})),
-            task("apt", json!({"name": "b", "install_recommends": false})),
-            task("apt_repository", json!({"repo": "deb https://example.org stable main"})),
-            Request { timeout: 5, ..task("apt", json!({"name": "b"})) },
-            Request { environment: vec![("A".into(), "b".into())], ..task("apt", json!({"name": "b"})) },
-        ] {
-            assert_eq!(behind(other.clone()), names(&[]), "{other:?}");
+    fn only_packages_with_the_same_options_are_resolved_together() {
+        let first = task("apt", &json!({"name": "a", "update_cache": true}));
+        let later = |args| wanted_later(&first, &VecDeque::from([ToAgent::Run(Box::new(task("apt", &args)))]));
+        assert_eq!(later(json!({"name": "b, c", "state": "present"})), ["b", "c"]);
+        for args in [json!({"name": "b", "state": "latest"}), json!({"name": "b", "install_recommends": false})] {
+            assert_eq!(later(args.clone()), Vec::<String>::new(), "{args}");
         }
-        let removes = task("apt", json!({"name": "a", "state": "absent"}));
-        assert_eq!(right_behind(&removes, &VecDeque::new(), &mut Steps::default()).map(|all| all.len()), None);
     }
 }

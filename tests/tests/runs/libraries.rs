@@ -1,5 +1,4 @@
-//! Libraries of Python and Node.js that items of a loop or neighbouring tasks ask for come together. Each tells of its own, as if it had been
-//! alone.
+//! Python and Node.js libraries that items of a loop or consecutive tasks ask for are installed one after another, each with its own result.
 
 #![expect(clippy::unwrap_used, reason = "a case may panic")]
 
@@ -51,7 +50,7 @@ fn playbook_of_tasks(module: &str, args: &Value, told: &str) -> String {
 }
 
 #[test]
-fn packages_of_python_come_together_as_if_one_after_another() {
+fn python_packages_are_installed_one_after_another() {
     let Some(hosts) = Hosts::for_case(2, &["python3-venv"]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
@@ -64,7 +63,7 @@ fn packages_of_python_come_together_as_if_one_after_another() {
     };
     assert_eq!(apply(), "plum: True\nskin: False\napple: True\nsour: failed\ncherry: True\npeach: True\nlime: True\n");
     let runs: usize = hosts.sh(0, "wc -l </srv/runs").trim().parse().unwrap();
-    assert!(runs < 6, "{runs} runs of pip for six new packages");
+    assert_eq!(runs, 6, "runs of pip for six missing packages");
     assert_eq!(hosts.sh(0, "/srv/pip list --format=freeze | grep -c '^fruit.*==1.0'").trim(), "6");
     assert!(!apply().contains("True"), "nothing changes again");
 
@@ -72,7 +71,9 @@ fn packages_of_python_come_together_as_if_one_after_another() {
     (0..2).for_each(|host| drop(hosts.sh(host, remove)));
     std::fs::write(folder.path().join("site.yaml"), playbook_of_tasks("pip", &args, "/srv/told")).unwrap();
     assert_eq!(apply(), "plum: True\nskin: False\napple: True\ncherry: True\npeach: True\nlime: True\n");
-    (0..2).for_each(|host| assert_eq!(hosts.sh(host, "wc -l </srv/runs").trim(), "1", "runs of pip for six tasks"));
+    (0..2).for_each(|host| {
+        assert_eq!(hosts.sh(host, "wc -l </srv/runs").trim(), "5", "runs of pip for six tasks, of which one finds its package")
+    });
     assert!(!apply().contains("True"), "nothing changes again");
 }
 
@@ -117,7 +118,7 @@ fn registry(folder: &Path, names: &[&str]) -> String {
 }
 
 #[test]
-fn libraries_of_node_come_together_as_if_one_after_another() {
+fn node_libraries_are_installed_one_after_another() {
     if std::env::var_os("ENGINE_TESTS").is_some_and(|v| v == "local") {
         // It needs npm.
         return;
@@ -137,7 +138,7 @@ fn libraries_of_node_come_together_as_if_one_after_another() {
     };
     assert_eq!(apply(), "plum: True\nskin: True\napple: True\nsour: failed\ncherry: True\npeach: True\nlime: True\n");
     let runs = std::fs::read(path("runs")).unwrap().len();
-    assert!(runs < 7, "{runs} runs of npm for seven libraries");
+    assert_eq!(runs, 7, "runs of npm for seven libraries");
     assert_eq!(std::fs::read_dir(path("app/node_modules")).unwrap().filter(|entry| entry.as_ref().unwrap().path().is_dir()).count(), 6);
     assert!(!apply().contains("True"), "nothing changes again");
 
@@ -145,5 +146,5 @@ fn libraries_of_node_come_together_as_if_one_after_another() {
     std::fs::remove_file(path("runs")).unwrap();
     std::fs::write(path("site.yaml"), playbook_of_tasks("npm", &args, &path("told"))).unwrap();
     assert_eq!(apply(), "plum: True\nskin: True\napple: True\ncherry: True\npeach: True\nlime: True\n");
-    assert_eq!(std::fs::read(path("runs")).unwrap().len(), 1, "runs of npm for six tasks");
+    assert_eq!(std::fs::read(path("runs")).unwrap().len(), 6, "runs of npm for six tasks");
 }

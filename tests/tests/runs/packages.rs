@@ -1,4 +1,5 @@
-//! Packages that neighbouring tasks ask for come in one transaction. Each task tells of its own, and leaves the host, as if it had been alone.
+//! Package tasks give the same results whether or not they are sent ahead. A plan resolves their packages together; an apply installs them
+//! task by task.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -54,7 +55,7 @@ fn playbook(looped: bool, singly: bool) -> String {
 }
 
 #[test]
-fn packages_of_neighbouring_tasks_come_together_as_if_one_after_another() {
+fn package_tasks_that_are_sent_ahead_run_one_after_another() {
     let Some(hosts) = Hosts::for_case(4, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
@@ -81,7 +82,7 @@ fn packages_of_neighbouring_tasks_come_together_as_if_one_after_another() {
     assert_eq!(together.0, alone.0, "by a loop");
     assert_eq!(tasks_together.0, tasks_alone.0, "by tasks");
     assert_eq!(together.0[0].lines().filter(|line| *line == "True").count(), FRUIT.len() - 1, "{left:?}");
-    assert!(together.1 * 3 < alone.1 && tasks_together.1 * 3 < tasks_alone.1, "{left:?}");
+    assert_eq!((together.1, tasks_together.1), (alone.1, tasks_alone.1), "transactions");
 }
 
 /// A host that is behind its repository: `new` needs an upgrade of `lib`, which takes three others along, and `watch` takes the place of
@@ -112,7 +113,7 @@ fn packages_by_task(plan: &str, host: &str) -> Vec<String> {
 }
 
 #[test]
-fn upgrades_removals_and_unknown_packages_leave_the_others_together() {
+fn a_plan_resolves_upgrades_removals_and_unknown_packages_together() {
     let Some(hosts) = Hosts::for_case(2, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
@@ -136,11 +137,11 @@ fn upgrades_removals_and_unknown_packages_leave_the_others_together() {
     });
     assert_eq!(together.0, alone.0);
     assert_eq!(together.0.0[2..5], ["x-lib x-lib-dev x-lib-doc x-new x-plugin", "x-a", "x-clock x-clock-face x-watch"]);
-    assert_eq!((together.1, alone.1), ([2, 1, 3], [8, 1, 8]), "simulations of the plan, those of the apply, and transactions");
+    assert_eq!((together.1, alone.1), ([2, 1, 8], [8, 1, 8]), "simulations of the plan, those of the apply, and transactions");
 }
 
 #[test]
-fn a_saved_plan_installs_together_what_was_reviewed_and_nothing_else() {
+fn a_saved_plan_installs_what_was_reviewed_and_nothing_else() {
     let Some(hosts) = Hosts::for_case(1, &[]) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
@@ -157,7 +158,7 @@ fn a_saved_plan_installs_together_what_was_reviewed_and_nothing_else() {
     let removes = json!({"apt": {"name": "x-b", "state": "absent"}});
     save(json!([each(&["x-a", "x-new", "x-b", "x-watch"]), each(&["x-old", "x-part"]), removes]));
     engine(&["apply", "plan.json"]).expect(0);
-    assert_eq!(hosts.sh(0, "grep -c Start-Date /var/log/apt/history.log").trim(), "3", "the removal waits for its turn");
+    assert_eq!(hosts.sh(0, "grep -c Start-Date /var/log/apt/history.log").trim(), "6", "five installations and the removal");
 
     // The first task changes what the last item brings, in a way that no plan can foresee.
     let needs_more = "s/^Package: x-e$/&\\nDepends: x-f/";
@@ -167,6 +168,28 @@ fn a_saved_plan_installs_together_what_was_reviewed_and_nothing_else() {
     let refused = engine(&["apply", "plan.json"]).expect(5);
     assert!(refused.err.contains("package x-f: expected no change"), "{}", refused.err);
     assert_eq!(hosts.sh(0, "xargs -n1 basename </run/offered").trim(), "x-c_1_all.deb\nx-d_1_all.deb", "no hook has seen more");
+}
+
+/// `base` brings a pin that holds `tool` at version 1.
+const PINNED: &str = r#"set -e; mkdir -p /srv/repository; cd "$(mktemp -d)"
+make() { mkdir -p $1/DEBIAN; printf "Package: x-$1\nVersion: $2\nArchitecture: all\nMaintainer: a <a@example.org>\nDescription: for a test\n" >$1/DEBIAN/control
+  dpkg-deb -b $1 /srv/repository/x-$1_$2_all.deb >/dev/null; }
+mkdir -p base/etc/apt/preferences.d; printf 'Package: x-tool\nPin: version 1\nPin-Priority: 1001\n' >base/etc/apt/preferences.d/x-tool
+make base 1; make tool 1; make tool 2; cd /srv/repository
+for deb in *.deb; do dpkg-deb -f $deb; echo "Filename: ./$deb"; echo "Size: $(stat -c %s $deb)"; echo "SHA256: $(sha256sum $deb | cut -d' ' -f1)"; echo; done >Packages
+echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list.d/own.list
+apt-get -qq -o Dir::Etc::sourcelist=sources.list.d/own.list -o Dir::Etc::sourceparts=- -o APT::Get::List-Cleanup=0 update"#;
+
+#[test]
+fn a_pin_that_one_task_installs_applies_to_the_next() {
+    let Some(hosts) = Hosts::for_case(1, &[]) else { return };
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
+    std::fs::write(folder.path().join("site.yaml"), tasks_for("apt", &["x-base", "x-tool"], false)).unwrap();
+    hosts.forget_debian(0);
+    hosts.sh(0, PINNED);
+    Program::engine(["apply", "--yes", "-i", "hosts.yaml"], folder.path(), folder.path()).run().expect(0);
+    assert_eq!(hosts.sh(0, "dpkg-query -W x-tool").trim(), "x-tool\t1");
 }
 
 #[test]
@@ -235,7 +258,7 @@ createrepo_c -q /srv/rpms
 printf '[own]\nname=own\nbaseurl=file:///srv/rpms\ngpgcheck=0\n' >/etc/yum.repos.d/own.repo"#;
 
 #[test]
-fn packages_of_dnf_come_together_too() {
+fn dnf_tasks_that_are_sent_ahead_run_one_after_another() {
     let Some(hosts) = Hosts::for_case(2, &RPM) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
@@ -263,10 +286,9 @@ fn packages_of_dnf_come_together_too() {
         let runs = hosts.sh(host, "dnf history list | grep -cE '^ *[0-9]+ '");
         (hosts.sh(host, "cat /srv/told; rpm -qa | sort"), runs.trim().parse::<usize>().unwrap())
     });
-    let [(together, few), (alone, many)] = &seen;
-    assert_eq!(together, alone);
+    assert_eq!(seen[0], seen[1]);
+    let together = &seen[0].0;
     assert!(together.contains("web: True ['Installed: lib-1-1.noarch', 'Installed: web-1-1.noarch']") && together.contains("lib: False"));
-    assert!(few < many, "{few} transactions in place of {many}");
 }
 
 /// More of them: one recommends a package, one needs a file of another, and one comes for the sake of what it supplements.
@@ -338,8 +360,8 @@ make lib; make web 'depend = lib'; make shop 'depend = lib'; make mail 'provides
 repo-add -q /srv/packages/own.db.tar.gz /srv/packages/*.pkg.tar.gz
 printf '[options]\nArchitecture = auto\nSigLevel = Never\n[own]\nServer = file:///srv/packages\n' >/etc/pacman.conf; pacman -Sy >/dev/null"#;
 
-/// Installs the same packages on two hosts, together and singly: tasks and hosts end alike.
-fn come_together(manager: &str, packages: &[&str], setup: &str, (installs, listing): (&str, &str)) {
+/// Installs the same packages on two hosts, with and without sending tasks ahead: tasks and hosts end alike.
+fn install_ahead_and_singly(manager: &str, packages: &[&str], setup: &str, (installs, listing): (&str, &str)) {
     let Some(hosts) = Hosts::for_case(2, packages) else { return };
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("hosts.yaml"), hosts.inventory("root")).unwrap();
@@ -357,16 +379,16 @@ fn come_together(manager: &str, packages: &[&str], setup: &str, (installs, listi
     assert_eq!([&together[0].1, &together[1].1], [&alone[0].1, &alone[1].1]);
     assert!(alone[0].1.starts_with("web True\nlib False\nshop True\n"), "{}", alone[0].1);
     assert!(alone[1].1.starts_with("blog True\nnowhere failed\nmail False\nweb False\n"), "{}", alone[1].1);
-    assert_eq!((together[0].0, alone[0].0), (1, 2), "transactions");
+    assert_eq!((together[0].0, alone[0].0), (2, 2), "transactions");
 }
 
 #[test]
-fn packages_of_zypper_come_together_too() {
-    come_together("zypper", &RPM, &format!("{RPMS}{FOR_ZYPPER}"), (" install ", "rpm -qa | sort"));
+fn zypper_tasks_that_are_sent_ahead_run_one_after_another() {
+    install_ahead_and_singly("zypper", &RPM, &format!("{RPMS}{FOR_ZYPPER}"), (" install ", "rpm -qa | sort"));
 }
 
 #[test]
-fn packages_of_pacman_come_together_too() {
+fn pacman_tasks_that_are_sent_ahead_run_one_after_another() {
     let listing = "pacman -Q; echo for their own sake; pacman -Qe";
-    come_together("pacman", &["pacman-package-manager", "makepkg", "libarchive-tools"], FOR_PACMAN, (" -S --needed", listing));
+    install_ahead_and_singly("pacman", &["pacman-package-manager", "makepkg", "libarchive-tools"], FOR_PACMAN, (" -S --needed", listing));
 }

@@ -22,12 +22,6 @@ pub(crate) fn may_speculate(run: &Run, step: &Step) -> bool {
     !has_observing_guard(run) && is_plain(run, step)
 }
 
-/// Returns true if an item of the step's loop may be prepared while the one before it still runs. An observing guard compares task by task,
-/// so there too the packages of one task may come in one transaction.
-pub(crate) fn may_pipeline_items(run: &Run, step: &Step) -> bool {
-    (!has_observing_guard(run) || installs(step.module())) && is_plain(run, step)
-}
-
 /// Returns true if the agent's response lists everything that the step changes, and the agent can run it as a read-only probe.
 pub(crate) fn reports_all_changes(run: &Run, step: &Step) -> bool {
     may_speculate(run, step) && !is_wide(step)
@@ -85,15 +79,10 @@ fn is_repeatable(task: &Task, live: bool) -> bool {
     let is_known = controller_actions::has(name, Trait::Repeatable) || sets_fact() || name == "template" || is_module();
     // The host has written down handlers that `changed_when` may take back. That is settled before it writes down anything else.
     let may_take_back_handlers = task.changed_when.is_some() && task.notify.is_some();
-    // Its next item may be done before this one is tried again. That changes nothing where no other order is meant.
-    let is_tried_again = (task.until.is_some() || task.retries.is_some()) && !(repeats_only_failures(task) && (!live || installs(name)));
+    // The next item would run before this one is tried again. Only a plan, which changes nothing, can allow that.
+    let is_tried_again = (task.until.is_some() || task.retries.is_some()) && (live || !repeats_only_failures(task));
     let runs_once = !task.action.local && task.background.is_none() && !is_tried_again;
     is_known && !may_take_back_handlers && runs_once && !task.reads_own_results
-}
-
-/// Returns true if a module installs packages.
-fn installs(module: &str) -> bool {
-    matches!(module, "apk" | "apt" | "dnf" | "dnf5" | "npm" | "package" | "pacman" | "pip" | "yum" | "zypper")
 }
 
 /// Returns true if the task is tried again only after a failure: `until: result is success`.

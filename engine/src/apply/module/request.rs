@@ -242,7 +242,7 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
         Review::read_only().attach_to(&mut request);
     }
     let is_live = request.live;
-    // Without a position, the agent neither batches packages nor reuses the answers to earlier questions.
+    // Without a position, the agent neither resolves packages ahead nor reuses the answers to earlier questions.
     request.turn = (target.delegate.is_none() && !ctx.run.more.lockstep).then(|| ctx.queue_position());
     let asked = ctx.run.remotes.ask(&target.connection, target.user.as_ref(), request).await;
     if let Ok(asked) = &asked {

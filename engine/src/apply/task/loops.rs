@@ -279,7 +279,7 @@ impl TaskContext<'_> {
         }
         let started = Instant::now();
         let mut scope = self.scope.with_locals(control.locals(items, number));
-        scope = match number > 0 && self.may_pipeline_items {
+        scope = match number > 0 && self.may_speculate {
             true => scope.behind_step(before.clone()),
             false => self.after(scope, last),
         };
@@ -309,7 +309,7 @@ impl TaskContext<'_> {
     /// Returns true if an item may be sent before the previous one is over.
     fn may_send_ahead(&self, control: &LoopControl) -> bool {
         let carried = modules::registry::find(&self.task.action.module).is_some() || self.task.action.module.ends_with("template");
-        self.may_pipeline_items && carried && control.pause == 0.0 && control.break_when.is_empty()
+        self.may_speculate && carried && control.pause == 0.0 && control.break_when.is_empty()
     }
 
     /// The label of an item in reports.

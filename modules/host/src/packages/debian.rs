@@ -10,4 +10,3 @@ mod listing;
 pub(super) mod marks;
 mod planned;
 pub(super) mod repair;
-mod together;

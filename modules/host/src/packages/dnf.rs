@@ -98,8 +98,6 @@ impl Packages<'_> {
                     missing.iter().filter(|name| name.starts_with('/') && name.ends_with(".rpm")).map(|file| format!("Installed {file}")),
                 );
                 said.extend(self.transact(manager, "install", &missing, options)?);
-                let along = if wanted == Wanted::Present && missing.is_empty() { self.take_what_came_along(names) } else { None };
-                said.extend(along.iter().flat_map(|output| output.text().lines().map(str::to_owned).collect::<Vec<_>>()));
             }
         }
         if wanted == Wanted::Latest {
@@ -182,9 +180,6 @@ impl Packages<'_> {
         let steps: Vec<Step> = planned.iter().map(step).collect();
         self.require_reviewed(&steps)?;
         self.record_asked(&steps, &names);
-        if verb == "install" && self.install_by_dnf_along(manager, &names, &planned, options)? {
-            return Ok(told(&planned, &before));
-        }
         if let Some(output) = self.host.perform(&command(manager, verb, &names, options, &["-y"]).whole())? {
             let now = self.versions(&planned, options)?;
             if !output.success() {

@@ -3,7 +3,8 @@
 //! The agent knows the tasks that were sent ahead. For the rest of the playbook it asks `engine`, which can only guess: some of those
 //! tasks never run, and their packages need not go together. So no result may depend on a guess, and guesses that do not pay are given up.
 
-use super::Packages;
+use super::{Manager, Packages};
+use crate::Command;
 
 /// How many tasks do without guesses, by the number of resolutions in a row that were of no use.
 const PAUSES: [usize; 5] = [0, 0, 2, 4, 8];
@@ -18,6 +19,21 @@ struct Backoff {
 }
 
 impl Packages<'_> {
+    /// Whether any of these packages may have to be installed by this manager, as far as that can be told at a glance.
+    pub fn may_be_new(&mut self, manager: Manager, names: &[String]) -> bool {
+        let words: &[&str] = match manager {
+            Manager::Apt => {
+                let Ok(installed) = self.dpkg() else { return false };
+                return names.iter().any(|name| !installed.has(name) && self.planned(name).is_none());
+            }
+            Manager::Dnf | Manager::Yum | Manager::Zypper => &["rpm", "-q", "--"],
+            Manager::Apk => &["apk", "info", "-e", "--"],
+            Manager::Pacman => &["pacman", "-Q", "--"],
+        };
+        let argv = words.iter().map(|word| (*word).to_owned()).chain(names.iter().cloned());
+        self.host.query(&Command::new(argv)).is_ok_and(|said| !said.success())
+    }
+
     /// Whether a plan has asked the manager for these packages already, along with those of all later tasks.
     pub fn are_resolved_ahead(&self, names: &[String]) -> bool {
         names.iter().all(|name| self.is_simulated(name) || self.is_resolved(name))

@@ -1,14 +1,13 @@
 //! Packages: which are installed in which version, through the manager that the host has.
 
-mod along;
 mod debian;
 mod dnf;
 mod failure;
 mod later;
 mod lists;
 mod others;
+mod released;
 mod spec;
-mod together;
 
 use debian::{apt, dpkg, repair};
 
@@ -23,8 +22,8 @@ use protocol::change::{Action, Change, OR_NEWER, PACKAGE_LISTS};
 use protocol::messages::{PackageFiles, ReviewedPackages};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
+pub use released::Waiting;
 use std::path::{Path, PathBuf};
-pub use together::Waiting;
 
 /// The kind's name in the overlay's memory; the state is the version, null once removed.
 pub(crate) const KIND: &str = "package";

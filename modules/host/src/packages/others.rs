@@ -51,15 +51,11 @@ impl Packages<'_> {
             }
         }
         if steps.is_empty() {
-            return Ok(if wanted == Wanted::Present { self.take_what_came_along(names) } else { None });
+            return Ok(None);
         }
         let (todo, steps): (Vec<String>, Vec<Step>) = steps.into_iter().unzip();
         self.require_reviewed(&steps)?;
         self.record(&steps);
-        let along = if wanted == Wanted::Present { self.install_along(program, &todo)? } else { None };
-        if along.is_some() {
-            return Ok(along);
-        }
         let Some(output) = self.host.perform(&program.command(program.verb(wanted, &todo)).whole())? else { return Ok(None) };
         if !program.did_it(&output) {
             return Err(program.refused(&output, &todo).into());

@@ -26,7 +26,7 @@ impl Host {
     /// # Errors
     /// Those of [`Host::query`].
     pub fn query_once(&mut self, command: &Command) -> Result<Output, ModuleError> {
-        let remembers = !self.live || self.has_neighbours();
+        let remembers = !self.live;
         self.answers.retain(|answer| answer.since.elapsed() < TRUE_FOR);
         let is_same = |answer: &&Answer| answer.command == *command && answer.environment == self.environment;
         if let Some(known) = self.answers.iter().find(is_same).filter(|_| remembers) {

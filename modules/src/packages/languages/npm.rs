@@ -1,6 +1,5 @@
 //! Module `npm`: libraries of Node.js.
 
-use super::blames;
 use crate::{arguments, choices, module};
 use host::files::{Desired, Entry};
 use host::overlay::makers::HostObject;
@@ -75,14 +74,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if host.remembered("npm", &key).is_some_and(|known| known.truthy() == wants) {
         return Ok(Outcome::new());
     }
-    let mut installed = listed(args, &program, host)?;
+    let installed = listed(args, &program, host)?;
     let label = args.name.clone().unwrap_or_default();
     let (name, wanted) = split(&label);
-    let has_come = host.packages().take_libraries(std::slice::from_ref(&label)).is_some();
-    if has_come {
-        // It is what this task has to bring, though it is there since an earlier one.
-        installed.retain(|(other, _)| other != name);
-    }
     let wanted = args.version.as_deref().or(wanted);
     let there: Vec<&(String, Option<String>)> = installed.iter().filter(|(n, _)| args.name.is_none() || n == name).collect();
     let before: Vec<String> = there.iter().map(|(n, v)| format!("{n}@{}", v.as_deref().unwrap_or("missing"))).collect();
@@ -129,14 +123,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(folder) = args.path.as_ref().filter(|_| wants && !args.global) {
         host.files().converge(folder, &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
     }
-    let is_new = args.name.is_some() && args.state == State::Present && there.is_empty();
     host.make_so(change, Value::Bool(wants), |host| {
-        if has_come {
-            return Ok(());
-        }
-        if !is_new || !install_with_others(args, &program, &target().unwrap_or_default(), &installed, host)? {
-            host.carry_out_quietly(&steps)?;
-        }
+        host.carry_out_quietly(&steps)?;
         let after = listed(args, &program, host)?;
         let left = after.iter().any(|(n, v)| v.is_some() && n == name);
         if args.name.is_some() && left == (args.state == State::Absent) {
@@ -145,49 +133,6 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Ok(())
     })?;
     Ok(Outcome::new())
-}
-
-/// Installs a library together with those of the tasks right behind this one. Returns false where it has to be installed alone.
-fn install_with_others(
-    args: &Args,
-    program: &str,
-    own: &str,
-    installed: &[(String, Option<String>)],
-    host: &mut Host,
-) -> Result<bool, ModuleError> {
-    let (mut all, mut tasks) = (vec![own.to_owned()], Vec::new());
-    for task in host.packages().take_waiting_with(&all) {
-        let [label] = task.names.as_slice() else { break };
-        let name = split(label).0;
-        if installed.iter().any(|(there, _)| there == name) || all.iter().any(|other| split(other).0 == name) {
-            break;
-        }
-        all.push(label.clone());
-        tasks.push(task);
-    }
-    host.packages().begin(tasks.into_iter());
-    loop {
-        if all.len() < 2 {
-            return Ok(false);
-        }
-        let Some(output) = host.perform(&command(args, program, &["install"], &all).whole())? else { return Ok(false) };
-        if output.success() {
-            break;
-        }
-        // What cannot be had is the matter of the task that names it.
-        let errors = output.errors();
-        let Some(place) = all.iter().skip(1).position(|label| blames(&errors, split(label).0)) else {
-            host.packages().keep_libraries(None);
-            return Ok(false);
-        };
-        host.packages().lose_libraries(vec![all[place + 1].clone()]);
-        all.truncate(place + 1);
-    }
-    let now = listed(args, program, host)?;
-    let there = |label: &String| now.iter().any(|(name, version)| name == split(label).0 && version.is_some());
-    let came = all.iter().skip(1).filter(|label| there(label)).map(|label| (vec![label.clone()], String::new())).collect();
-    host.packages().keep_libraries(Some(came));
-    Ok(true)
 }
 
 /// A library's name and the version behind it; names of scopes begin with `@`.

@@ -84,7 +84,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(folder) => host.files().stat_followed(&folder.join("bin/pip"))?.is_none(),
         None => false,
     };
-    let mut before = match if unborn { Some(BTreeMap::new()) } else { installed(&pip, host)? } {
+    let before = match if unborn { Some(BTreeMap::new()) } else { installed(&pip, host)? } {
         Some(before) => before,
         None if host.supposes() => {
             host.suppose_blank();
@@ -92,24 +92,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         None => return Err(ModuleError::Unknown("what pip has installed".into())),
     };
-    let came = host.packages().take_libraries(&written(&specs));
-    if came.is_some() {
-        // They are what this task has to bring, though they are there since an earlier one.
-        before.retain(|name, _| !specs.iter().any(|spec| spec.name.as_ref() == Some(name)));
-    }
     let steps = steps(args, &specs, &before, &pip, host)?;
     let command = command(args, &pip, &specs)?;
     let outcome = outcome.with("cmd", command.argv.clone());
     if steps.is_empty() {
         return Ok(outcome.with("stdout", "").with("stderr", ""));
-    }
-    if let Some(said) = came {
-        host.record_together(CHANGES, &steps);
-        return Ok(outcome.with("stdout", said).with("stderr", ""));
-    }
-    if let Some(output) = with_others::install(args, &specs, &before, &pip, host)? {
-        host.record_together(CHANGES, &steps);
-        return Ok(outcome.with("stdout", output.text()).with("stderr", output.errors()));
     }
     let said = host.converge_together(CHANGES, &steps, &command, &format!("{} failed", pip.join(" ")))?;
     if said.is_some() {
@@ -297,11 +284,6 @@ fn specs(args: &Args) -> Vec<Spec> {
     specs
 }
 
-/// Returns the requirements as the task wrote them; they identify the task when installs are batched.
-fn written(specs: &[Spec]) -> Vec<String> {
-    specs.iter().map(|spec| spec.written.clone()).collect()
-}
-
 /// Parses requirement strings, rejoining one like `a>=1,<2` that was split at its comma.
 fn named<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Spec> {
     let mut specs: Vec<Spec> = Vec::new();
@@ -473,8 +455,6 @@ fn verify(args: &Args, specs: &[Spec], pip: &[String], host: &mut Host) -> Resul
         None => Ok(()),
     }
 }
-
-mod with_others;
 
 #[cfg(test)]
 mod tests;

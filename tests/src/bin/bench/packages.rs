@@ -91,8 +91,10 @@ pub(super) fn measure(rounds: usize, programs: &Path) -> Result<Vec<Row>, Failur
         // For one task, ansible-core asks apt only once too.
         let check = (what != "one task").then_some(CHECK);
         let row = row.figure("ansible-core, of plan", checked / own(&plans), "x", check).figure("apply", own(&applies), "s", None);
-        let row = row.figure("of apt's", by_time(&applies), "x", Some(APPLY));
-        rows.push(row.figure("apply by work", by_work(&applies), "x", Some(APPLY)));
+        // An apply runs apt-get once for each task or item, so only one task can keep up with a single apt-get.
+        let apply = || (what == "one task").then_some(APPLY);
+        let row = row.figure("of apt's", by_time(&applies), "x", apply());
+        rows.push(row.figure("apply by work", by_work(&applies), "x", apply()));
     }
     Ok(rows)
 }

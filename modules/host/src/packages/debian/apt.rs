@@ -121,9 +121,8 @@ impl Packages<'_> {
         if wanted != Wanted::Absent {
             self.keep_asked(&specs)?;
         }
-        let along = if wanted == Wanted::Present { self.take_what_came_along(names) } else { None };
         if todo.is_empty() {
-            return Ok(along);
+            return Ok(None);
         }
         let mut words = vec![if wanted == Wanted::Absent { "remove" } else { "install" }.to_string()];
         words.extend((wanted == Wanted::Absent && options.purge).then(|| "--purge".to_string()));

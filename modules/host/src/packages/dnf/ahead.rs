@@ -5,7 +5,6 @@
 //! that task is resolved by itself.
 
 use super::{DnfOptions, Row, command, parse_table};
-use crate::packages::along::is_plain;
 use crate::packages::{Manager, Packages};
 use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -126,6 +125,11 @@ fn words_of_condition(condition: &str) -> impl Iterator<Item = &str> {
         let spare = word.matches(')').count().saturating_sub(word.matches('(').count());
         word.get(..word.len() - spare).unwrap_or(word)
     })
+}
+
+/// Returns true if a task names a package and nothing else: no version, group, file, URL or pattern.
+fn is_plain(name: &str) -> bool {
+    name.starts_with(|c: char| c.is_ascii_alphanumeric()) && name.chars().all(|c| c.is_ascii_alphanumeric() || "+-._".contains(c))
 }
 
 impl Packages<'_> {

@@ -61,9 +61,6 @@ impl Packages<'_> {
             let said = self.simulate_install(simulation, todo)?;
             self.reviewed_steps(verb, &successful(&said, todo)?, todo)?;
         }
-        if let Some(output) = self.install_together(command, todo, asked)? {
-            return Ok(Some(output));
-        }
         let mut steps = Vec::new();
         let ran = self.run_hooked(command, |packages, said| {
             steps = packages.reviewed_steps(verb, said, todo)?;

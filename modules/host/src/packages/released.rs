@@ -1,0 +1,85 @@
+//! Released items for installing the packages of several tasks in one transaction. The agent does not use them: an earlier package may
+//! bring a pin, a repository or a script that decides how a later one is installed.
+
+use super::Packages;
+use crate::Host;
+use crate::state_files::journal_files::Beginning;
+use crate::state_files::pending_handlers;
+use protocol::messages::PendingHandler;
+
+/// A task that waits right behind the one at work, and asks for packages in the same way.
+pub struct Waiting {
+    /// The packages that it names.
+    pub names: Vec<String>,
+    /// Handlers that its change notifies.
+    pub owes: Vec<PendingHandler>,
+    /// What is written down when it begins.
+    pub beginning: Option<Beginning>,
+}
+
+#[derive(Default)]
+struct Batch {
+    waiting: Vec<Waiting>,
+    /// The names and the installer's output for each task whose libraries were installed early.
+    libraries: Vec<(Vec<String>, String)>,
+    unavailable: Vec<Vec<String>>,
+    has_failed: bool,
+}
+
+impl Host {
+    /// Stores the queued tasks that may share the next task's transaction. `None` ends the batch.
+    pub fn expect_packages(&mut self, waiting: Option<Vec<Waiting>>) {
+        match waiting {
+            Some(waiting) => self.kept.of::<Batch>().waiting = waiting,
+            None => self.kept.set(Batch::default()),
+        }
+    }
+}
+
+impl Packages<'_> {
+    /// Removes and returns the queued tasks. Empty in a plan, or once a joint transaction has failed.
+    pub fn take_waiting(&mut self) -> Vec<Waiting> {
+        let is_live = self.host.is_live();
+        let batch = self.host.kept.of::<Batch>();
+        let waiting = std::mem::take(&mut batch.waiting);
+        if is_live && !batch.has_failed { waiting } else { Vec::new() }
+    }
+
+    /// Writes the journal entries and pending handlers of queued tasks before their packages are installed, so that the next run knows of
+    /// them if this one is interrupted.
+    pub fn begin(&mut self, tasks: impl Iterator<Item = Waiting>) {
+        for task in tasks {
+            task.beginning.into_iter().for_each(Beginning::write);
+            if let Some(file) = pending_handlers::place().filter(|_| !task.owes.is_empty())
+                && let Err(why) = pending_handlers::add(&file, &task.owes)
+            {
+                self.host.warn(format!("should this run break off, the next one will not know that handlers are to run: {why}"));
+            }
+        }
+    }
+
+    /// Like `take_waiting`, but empty if `own` was marked as unavailable by `lose_libraries`.
+    pub fn take_waiting_with(&mut self, own: &[String]) -> Vec<Waiting> {
+        let waiting = self.take_waiting();
+        if self.host.kept.of::<Batch>().unavailable.iter().any(|names| names == own) { Vec::new() } else { waiting }
+    }
+
+    /// Marks a task's libraries as unavailable.
+    pub fn lose_libraries(&mut self, names: Vec<String>) {
+        self.host.kept.of::<Batch>().unavailable.push(names);
+    }
+
+    /// Stores the names and the installer's output for each task whose libraries were installed early. `None` means that this failed.
+    pub fn keep_libraries(&mut self, came: Option<Vec<(Vec<String>, String)>>) {
+        let batch = self.host.kept.of::<Batch>();
+        batch.has_failed = came.is_none();
+        batch.libraries = came.unwrap_or_default();
+    }
+
+    /// Removes and returns the installer's output for these libraries, if they were installed early.
+    pub fn take_libraries(&mut self, names: &[String]) -> Option<String> {
+        let libraries = &mut self.host.kept.of::<Batch>().libraries;
+        let index = libraries.iter().position(|(stored, _)| stored == names)?;
+        Some(libraries.remove(index).1)
+    }
+}
