@@ -4,8 +4,11 @@
 
 mod ahead;
 mod broken;
+mod control_flow;
 mod drift;
+mod generated;
 mod kept;
+mod linear_order;
 mod local;
 mod lock;
 mod orphans;

@@ -1,0 +1,161 @@
+//! Failures, handlers and batches behave as in ansible-core 2.21, where the expected results were observed.
+
+use crate::support::project::Project;
+
+const HOSTS: &str = "a\nb\nc\n[all:vars]\nansible_connection=local\n";
+const APPLY: &str = "apply --yes -i hosts site.yaml";
+
+/// Creates a project in which `MARK(text)` stands for a module call that appends the text to a file named after the host.
+fn project(site: &str, files: &[(&str, &str)]) -> Project {
+    let mark = regex::Regex::new(r"MARK\(([^\n]*?)\)([,}\n])").unwrap();
+    let project = Project::new(&[("hosts", HOSTS)]);
+    for (name, text) in [&[("site.yaml", site)], files].concat() {
+        project.write(name, mark.replace_all(text, "shell: \"echo '$1' >>{{ inventory_hostname }}\"$2").as_ref());
+    }
+    project
+}
+
+fn play(tasks: &str) -> String {
+    format!("- hosts: all\n  gather_facts: false\n  tasks:{tasks}\n")
+}
+
+fn marks(project: &Project) -> [String; 3] {
+    ["a", "b", "c"].map(|host| project.lines(host).join(" "))
+}
+
+#[test]
+fn a_fatal_failure_in_a_rescue_stops_the_hosts_that_did_not_need_it() {
+    for keyword in ["any_errors_fatal", "run_once"] {
+        let tasks = format!(
+            "
+  - block: [{{assert: {{that: inventory_hostname != 'b'}}}}]
+    rescue: [{{fail: , {keyword}: true}}]
+    always: [{{MARK(always)}}]
+  - MARK(after)"
+        );
+        let project = project(&play(&tasks), &[]);
+        project.run(3, APPLY);
+        assert_eq!(marks(&project), ["always"; 3], "{keyword}");
+    }
+}
+
+#[test]
+fn a_host_that_only_runs_always_has_left_the_play() {
+    let tasks = "
+  - block: [{assert: {that: inventory_hostname != 'b'}}]
+    always: [{MARK({{ ansible_play_hosts | join }} {{ ansible_failed_task is defined }})}]";
+    let project = project(&play(tasks), &[]);
+    project.run(3, APPLY);
+    assert_eq!(marks(&project), ["ac False"; 3]);
+}
+
+#[test]
+fn an_outer_rescue_counts_after_an_inner_always() {
+    let tasks = "
+  - block: [{block: [{fail: }], always: [{MARK(always)}]}]
+    rescue: [{MARK(rescue)}]";
+    let project = project(&play(tasks), &[]);
+    let output = project.run(0, APPLY);
+    assert!(output.contains("1 rescued") && !output.contains("1 failed"), "{output}");
+    assert_eq!(marks(&project), ["always rescue"; 3]);
+}
+
+#[test]
+fn a_rescue_without_selected_tasks_rescues_nothing() {
+    let project = project(&play("\n  - {block: [{fail: }], rescue: [{debug: , tags: never}]}\n  - MARK(after)"), &[]);
+    project.run(3, APPLY);
+    assert_eq!(marks(&project), [""; 3]);
+}
+
+#[test]
+fn the_failed_task_has_its_keywords() {
+    let tasks = "
+  - block: [{slurp: {src: '/no/{{ inventory_hostname }}'}, register: result, tags: [red], when: true}]
+    rescue: [{MARK({{ task.args.src }} {{ task.register }} {{ task.tags[0] }} {{ task.when | length }} {{ task.become }})}]
+    vars: {task: '{{ ansible_failed_task }}'}";
+    let project = project(&play(tasks), &[]);
+    project.run(0, APPLY);
+    assert_eq!(project.lines("b"), ["/no/b result red 1 False"]);
+}
+
+#[test]
+fn only_an_undefined_loop_is_excused_by_a_false_condition() {
+    project(&play("\n  - {debug: , loop: '{{ nothing }}', when: false}"), &[]).run(0, APPLY);
+    project(&play("\n  - {debug: , loop: '{{ 7 }}', when: false}"), &[]).run(3, APPLY);
+}
+
+#[test]
+fn handlers_run_before_post_tasks_although_a_flush_was_skipped() {
+    let tasks = "
+  - {MARK(task), notify: restart}
+  - {meta: flush_handlers, when: inventory_hostname == 'a'}
+  post_tasks: [{MARK(post)}]
+  handlers: [{name: restart, MARK(restart)}]";
+    let project = project(&play(tasks), &[]);
+    project.run(0, APPLY);
+    assert_eq!(marks(&project), ["task restart post"; 3]);
+}
+
+#[test]
+fn a_handler_with_run_once_runs_on_the_first_host_that_notified_it() {
+    let tasks = "
+  - {debug: , changed_when: true, notify: all}
+  - {debug: , changed_when: inventory_hostname != 'a', notify: once}
+  handlers: [{name: all, debug: }, {name: once, MARK(once), run_once: true}]";
+    let project = project(&play(tasks), &[]);
+    project.run(0, APPLY);
+    assert_eq!(marks(&project), ["", "once", ""]);
+}
+
+#[test]
+fn a_handler_name_may_use_the_variables_of_its_include() {
+    let role = [
+        ("roles/service/tasks/main.yaml", "- {debug: , changed_when: true, notify: ['restart {{ item }}', reload]}\n"),
+        ("roles/service/handlers/main.yaml", "- {name: 'restart {{ item }}', MARK({{ item }})}\n- {name: reload, MARK(reload)}\n"),
+    ];
+    let project = project(&play("\n  - {include_role: {name: service}, loop: [shop, mail]}"), &role);
+    project.run(0, APPLY);
+    let mut ran = project.lines("a");
+    ran.sort();
+    assert_eq!(ran, ["mail", "reload", "shop"]);
+}
+
+#[test]
+fn a_notification_that_was_taken_back_is_not_an_earlier_runs() {
+    let tasks = "
+  - {MARK(task), failed_when: true, ignore_errors: true, notify: restart, when: inventory_hostname == 'a'}
+  - MARK(next)
+  handlers: [{name: restart, MARK(restart)}]";
+    let project = project(&play(tasks), &[]);
+    project.run(0, APPLY);
+    assert_eq!(marks(&project), ["task next", "next", "next"]);
+}
+
+#[test]
+fn hosts_that_failed_earlier_keep_their_places_in_batches() {
+    let site = "
+- {hosts: 'a b', gather_facts: false, tasks: [{assert: {that: inventory_hostname != 'a'}}]}
+- {hosts: all, gather_facts: false, serial: 2, tasks: [{MARK({{ ansible_play_batch | join }})}]}
+- {hosts: 'a b', gather_facts: false, tasks: [{fail: }]}
+- {hosts: c, gather_facts: false, tasks: [{MARK(last)}]}
+";
+    let project = project(site, &[]);
+    project.run(3, APPLY);
+    assert_eq!(marks(&project), ["", "b", "c last"]);
+}
+
+#[test]
+fn the_name_of_a_variables_file_may_come_from_an_earlier_one() {
+    let site = "- {hosts: a, gather_facts: false, vars_files: ['{{ inventory_hostname }}.yaml', '{{ size }}.yaml'], tasks: [{MARK({{ workers }})}]}\n";
+    let project = project(site, &[("a.yaml", "{size: large, workers: 1}"), ("large.yaml", "workers: 32")]);
+    project.run(0, APPLY);
+    assert_eq!(project.lines("a"), ["32"]);
+}
+
+#[test]
+fn too_many_lines_of_output_fail_only_a_task_that_registers_them() {
+    let task = |more: &str| format!("- {{hosts: a, gather_facts: false, tasks: [{{name: Install, shell: yes | head -2000002{more}}}]}}\n");
+    project(&task(""), &[]).run(0, APPLY);
+    let output = project(&task(", register: result"), &[]).run(3, APPLY);
+    assert!(output.contains("Install") && output.contains("at most 2000000 can be registered"), "{output}");
+}

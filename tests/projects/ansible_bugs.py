@@ -1,0 +1,76 @@
+"""Removes from a project the combinations that ansible-core 2.21 itself gets wrong. README.md describes each of them."""
+
+from __future__ import annotations
+
+import copy
+from dataclasses import dataclass, replace
+
+from generate import Project, Task, Tasks
+
+
+@dataclass(frozen=True)
+class Surroundings:
+    project: Project
+    play: Task
+    has_rescue: bool = False
+    is_fatal: bool = False
+
+
+def may_fail(task: Task) -> bool:
+    return bool(task.keys() & {"fail", "assert", "debug", "raw", "until", "failed_when"}) or any(
+        word in str(task) for word in ["missing", "nothing", "exit "]
+    )
+
+
+def visit_role(name: str, around: Surroundings) -> None:
+    role = around.project["roles"][name]
+    for dependency in role["dependencies"]:
+        visit_role(dependency, around)
+    visit_tasks(role["tasks"], around)
+
+
+def visit_tasks(tasks: Tasks, around: Surroundings) -> None:
+    for task in tasks:
+        visit_task(task, around)
+
+
+def visit_task(task: Task, around: Surroundings) -> None:
+    around = replace(around, has_rescue=around.has_rescue or "rescue" in task)
+    if around.has_rescue and task.get("any_errors_fatal", around.is_fatal):
+        task["any_errors_fatal"] = False
+    around = replace(around, is_fatal=task.get("any_errors_fatal", around.is_fatal))
+    included = task.get("include_tasks") or task.get("import_tasks")
+    role = task.get("include_role") or task.get("import_role")
+    if "block" in task:
+        visit_tasks(task["block"] + task.get("rescue", []) + task.get("always", []), around)
+    elif isinstance(included, dict):
+        visit_tasks(included["_tasks"], around)
+    elif role:
+        visit_role(role["name"], around)
+    elif around.has_rescue:
+        avoid_fatal_failure(task, around)
+    if (around.is_fatal or task.get("run_once")) and task.get("ignore_unreachable"):
+        del task["ignore_unreachable"]
+
+
+def avoid_fatal_failure(task: Task, around: Surroundings) -> None:
+    """Keeps a task in a block that has a `rescue` from failing other hosts, and from failing because an included file is missing."""
+    if "include_tasks" in task:
+        del task["include_tasks"]
+        task["fail"] = {"msg": "failed"}
+    if may_fail(task):
+        task.pop("run_once", None)
+    if task.get("meta") == "flush_handlers":
+        for handler in around.play["handlers"]:
+            if handler.get("run_once") or around.play.get("any_errors_fatal"):
+                handler.pop("failed_when", None)
+
+
+def without_ansible_bugs(project: Project) -> Project:
+    project = copy.deepcopy(project)
+    for play in project["plays"]:
+        around = Surroundings(project, play, is_fatal=play.get("any_errors_fatal", False))
+        for name in play["roles"]:
+            visit_role(name, around)
+        visit_tasks(play["pre_tasks"] + play["tasks"] + play["post_tasks"], around)
+    return project

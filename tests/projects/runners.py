@@ -1,0 +1,94 @@
+"""Runs a generated project with Ansible or with `engine`, and returns what can be observed of the run."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import subprocess
+import tempfile
+from pathlib import Path
+from typing import Any, Dict
+
+from generate import Project, write
+
+Outcome = Dict[str, Any]
+
+HERE = Path(__file__).resolve().parent
+TIMEOUT_SECONDS = 120
+RECAP = re.compile(r"^(\w+) +: (ok=.*?) *$", re.MULTILINE)
+PLAN_PREDICTS_FAILURE = "the plan predicts a failure"
+
+
+def observe(directory: Path, exit_code: int, output: str) -> Outcome:
+    files = {path.name: path.read_text().splitlines() for path in sorted((directory / "out").iterdir()) if path.name != "existing"}
+    recap = {host: " ".join(counts.split()) for host, counts in RECAP.findall(output)}
+    return {"files": files, "succeeded": exit_code == 0, **({"recap": recap, "exit code": exit_code} if recap else {})}
+
+
+def arguments(project: Project, delay: float) -> list[str]:
+    return ["-i", "inventory.yaml", "site.yaml", "-e", f"delay={delay}", *project["options"]]
+
+
+class Ansible:
+    def __init__(self, python: str, real_modules: bool) -> None:
+        self.home = tempfile.TemporaryDirectory()
+        plugins = Path(self.home.name) / "action_plugins"
+        plugins.mkdir()
+        for module in [] if real_modules else ["file", "lineinfile", "shell", "stat"]:
+            (plugins / f"{module}.py").write_text((HERE / "fast_modules.py").read_text())
+        environment = {"PATH": os.environ["PATH"], "HOME": self.home.name, "LANG": "C.UTF-8", "ANSIBLE_ACTION_PLUGINS": str(plugins)}
+        # Ansible sleeps this long between two looks at its workers; the default of 1 ms keeps a core busy.
+        environment["ANSIBLE_INTERNAL_POLL_INTERVAL"] = "0.004"
+        # With one worker, the results of a task arrive in the order of its hosts, on which the order of included files depends.
+        environment.update({"ANSIBLE_FORKS": "1", "PYTHONWARNINGS": "ignore"})
+        command = [python, str(HERE / "ansible_server.py")]
+        self.server = subprocess.Popen(command, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def run(self, project: Project) -> Outcome:
+        assert self.server.stdin and self.server.stdout
+        with tempfile.TemporaryDirectory() as name:
+            write(project, Path(name))
+            print(json.dumps([name, arguments(project, 0)]), file=self.server.stdin, flush=True)
+            exit_code = int(self.server.stdout.readline())
+            return observe(Path(name), exit_code, (Path(name) / "ansible.log").read_text())
+
+
+def run_engine(program: Path, mode: str, project: Project, delay: float) -> Outcome:
+    """`mode` is `apply`, `lockstep`, `saved-plan` or `ansible-playbook`. `delay` is how many seconds the slow tasks take."""
+    with tempfile.TemporaryDirectory() as name:
+        directory = Path(name)
+        write(project, directory)
+        (directory / "ansible-playbook").symlink_to(program)
+
+        def run(*command: str | Path) -> tuple[int, str]:
+            environment = {"PATH": os.environ["PATH"], "HOME": name, "XDG_STATE_HOME": f"{name}/state"}
+            done = subprocess.run(
+                command, cwd=name, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=TIMEOUT_SECONDS
+            )
+            return done.returncode, done.stdout
+
+        common = arguments(project, delay)
+        if mode == "ansible-playbook":
+            return observe(directory, *run(directory / "ansible-playbook", *common))
+        if mode != "saved-plan":
+            return observe(directory, *run(program, "apply", "--yes", *common, *(["--lockstep"] if mode == "lockstep" else [])))
+        planned = observe(directory, *run(program, "plan", "--out", "plan.json", *common))
+        if planned["files"]:
+            return {**planned, "error": "the plan changed files"}
+        if not planned["succeeded"]:
+            return {"succeeded": False, PLAN_PREDICTS_FAILURE: True}
+        return observe(directory, *run(program, "apply", "plan.json", "-e", f"delay={delay}"))
+
+
+def differences(expected: Outcome, actual: Outcome) -> list[str]:
+    """Compares what both outcomes have: only `ansible-playbook` prints a recap, and a plan that fails is not applied."""
+    found = [actual["error"]] if "error" in actual else []
+    for key in sorted(expected.keys() & actual.keys()):
+        left, right = expected[key], actual[key]
+        if isinstance(left, dict):
+            names = sorted(left.keys() | right.keys())
+            found += [f"{key} {name}: expected {left.get(name)}, got {right.get(name)}" for name in names if left.get(name) != right.get(name)]
+        elif left != right:
+            found.append(f"{key}: expected {left}, got {right}")
+    return found
