@@ -101,7 +101,8 @@ struct Cli {
     /// Treat hosts as remote machines: tasks are pipelined, so a task that reads a file just written on its host fails
     #[arg(long)]
     far: bool,
-    /// Minimum percentage of targets that must have their listed result; machines differ in what they allow targets to do
+    /// Minimum percentage of targets that must have their listed result. Only unexpected passes are tolerated, because some machines
+    /// allow targets to do more; an unexpected failure always fails the run
     #[arg(long, default_value_t = 100)]
     at_least: usize,
     /// Start no more targets after this many minutes, and report how many were skipped
@@ -180,8 +181,8 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
                 fresh(&host)?;
                 result = once()?;
             }
-            let right = told(target, &result, cli.show);
-            results.lock().unwrap_or_else(std::sync::PoisonError::into_inner).push((result.passed, right));
+            let as_listed = told(target, &result, cli.show);
+            results.lock().unwrap_or_else(std::sync::PoisonError::into_inner).push(Verdict { passed: result.passed, as_listed });
             standing = Some((target, host));
         }
     };
@@ -199,15 +200,27 @@ fn run(cli: &Cli) -> Result<bool, Failure> {
         }
     }
     let results = results.into_inner().unwrap_or_default();
-    let passed = results.iter().filter(|(passed, _)| *passed).count();
-    let wrong = results.iter().filter(|(_, right)| !right).count();
+    let passed = results.iter().filter(|verdict| verdict.passed).count();
+    let wrong = results.iter().filter(|verdict| !verdict.as_listed).count();
     println!(
         "{passed} of {} targets pass, {} left out, {wrong} otherwise than expected; {} s",
         results.len(),
         left.len(),
         start.elapsed().as_secs()
     );
-    Ok(wrong * 100 <= results.len() * (100 - cli.at_least.min(100)))
+    Ok(is_success(&results, cli.at_least))
+}
+
+/// The result of a target, compared with the list.
+struct Verdict {
+    passed: bool,
+    as_listed: bool,
+}
+
+/// Returns true if no target failed unexpectedly, and at least `minimum_percent` of them have their listed result.
+fn is_success(verdicts: &[Verdict], minimum_percent: usize) -> bool {
+    let as_listed = verdicts.iter().filter(|verdict| verdict.as_listed).count();
+    verdicts.iter().all(|verdict| verdict.passed || verdict.as_listed) && as_listed * 100 >= verdicts.len() * minimum_percent.min(100)
 }
 
 /// Starts a host for a target.
@@ -356,6 +369,18 @@ fn failed_at(lines: &[&str]) -> Option<usize> {
 #[cfg(test)]
 mod checks {
     use super::*;
+
+    #[test]
+    fn an_unexpected_failure_is_never_tolerated() {
+        let with_one = |passed: bool| {
+            let mut verdicts: Vec<Verdict> = (0..99).map(|_| Verdict { passed: true, as_listed: true }).collect();
+            verdicts.push(Verdict { passed, as_listed: false });
+            verdicts
+        };
+        assert!(!is_success(&with_one(false), 95));
+        assert!(is_success(&with_one(true), 95));
+        assert!(!is_success(&with_one(true), 100));
+    }
 
     #[test]
     fn what_is_ignored_is_no_failure() {
