@@ -39,6 +39,9 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+    if args.state == State::Absent && super::cannot_exist(&args.name) {
+        return Ok(Outcome::new().with("name", args.name.as_str()).with("state", args.state.word()));
+    }
     if args.name.is_empty() || args.name.starts_with('-') || args.name.contains([':', '/', '\n']) {
         return Err(ModuleError::failed(format!("`{}` cannot be the name of a group", args.name)));
     }

@@ -50,7 +50,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    if field(&args.name, |c| c == ':')?.is_empty() {
+    if args.state != State::Absent && field(&args.name, |c| c == ':')?.is_empty() {
         return Err(ModuleError::failed("the name of a user cannot be empty"));
     }
     let path = host.resolve(&args.path)?;

@@ -46,3 +46,19 @@ fn what_is_mounted_below_stays_with_all_it_holds() {
     bench.law(&crate::files::file::MODULE, given);
     assert_eq!(bench.read("share/photo").as_deref(), Some("precious"));
 }
+
+#[test]
+fn what_cannot_exist_is_absent() {
+    let mut bench = crate::tests::bench::Bench::new();
+    bench.write("file", "a=1\n");
+    for (module, mut args) in [
+        ("user", serde_json::json!({"name": ""})),
+        ("group", serde_json::json!({"name": "a:b"})),
+        ("htpasswd", serde_json::json!({"name": "a:b", "path": "/scratch/file"})),
+        ("sysctl", serde_json::json!({"name": "none at all", "sysctl_file": "/scratch/file"})),
+        ("blockinfile", serde_json::json!({"marker": "# old", "path": "/scratch/file"})),
+    ] {
+        args["state"] = "absent".into();
+        assert_eq!(bench.as_agent(module, args), Ok(Vec::new()), "{module}");
+    }
+}

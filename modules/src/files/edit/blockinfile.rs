@@ -107,6 +107,9 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
     let marker = |mark: &str| Ok::<_, ModuleError>(marker.replace("{mark}", one(mark)?));
     let (begin, end) = (marker(&args.marker_begin)?, marker(&args.marker_end)?);
     let own: Vec<&str> = args.block.split_inclusive('\n').map(bare).collect();
+    if args.state == State::Absent && !before.split_inclusive('\n').map(bare).any(|line| line == begin || line == end) {
+        return Ok(before.to_owned());
+    }
     if begin == end || own.iter().any(|line| *line == begin || *line == end) {
         let failure = Failure::new("the block could not be found again: its markers are alike, or stand within it");
         return Err(failure.hint("`marker` needs `{mark}` in it, and no line of `block` may be a marker").into());

@@ -60,7 +60,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(ppa) => resolve_ppa(args, ppa, host)?,
         None => (repo.to_string(), file_name(repo)),
     };
-    let Some(source) = Source::parse(&line) else {
+    // Only a line that is to be written has to be one that apt accepts.
+    let Some(source) = Source::parse(&line).filter(|source| args.state == State::Absent || source.is_complete()) else {
         return Err(ModuleError::failed(format!("Invalid repository string: {}", args.repo)));
     };
     let files = files(host)?;
@@ -104,16 +105,21 @@ impl Source {
         };
         let (text, comment) = text.split_once(" #").unwrap_or((text, ""));
         let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        let (kind, rest) = line.split_once(' ')?;
+        let is_source = matches!(line.split(' ').next(), Some("deb" | "deb-src"));
+        is_source.then(|| Source { enabled, line, comment: comment.trim().to_string() })
+    }
+
+    /// Returns true if the source has a URI, and a suite with components or an exact path.
+    fn is_complete(&self) -> bool {
+        let rest = self.line.split_once(' ').map_or("", |(_, rest)| rest);
         let rest = match rest.strip_prefix('[') {
-            Some(options) => options.split_once(']')?.1.trim(),
+            Some(options) => options.split_once(']').map_or("", |(_, rest)| rest.trim()),
             None => rest,
         };
         let words: Vec<&str> = rest.split(' ').collect();
         let exact = words.get(1).is_some_and(|suite| suite.ends_with('/'));
         let whole = words.len() >= 3 || (words.len() == 2 && exact);
-        let known = matches!(kind, "deb" | "deb-src") && whole && words[0].contains(':');
-        known.then(|| Source { enabled, line, comment: comment.trim().to_string() })
+        whole && words[0].contains(':')
     }
 
     /// Formats the source as an enabled line of sources.list, with its comment.
@@ -283,7 +289,7 @@ mod tests {
             ("xx yy", false),
             ("# a comment", false),
         ] {
-            assert_eq!(Source::parse(line).is_some(), known, "{line}");
+            assert_eq!(Source::parse(line).is_some_and(|source| source.is_complete()), known, "{line}");
         }
         let off = Source::parse("#  deb   http://x.example/a b c # why").unwrap();
         assert_eq!((off.enabled, off.written().as_str()), (false, "deb http://x.example/a b c # why"));
@@ -298,5 +304,18 @@ mod tests {
         ] {
             assert_eq!(file_name(line), name);
         }
+    }
+
+    #[test]
+    fn an_incomplete_line_can_be_absent_but_not_present() {
+        let mut bench = crate::tests::bench::Bench::new();
+        let args = |state: &str| serde_json::json!({"repo": "deb none", "state": state, "update_cache": false});
+        assert!(bench.run(false, &MODULE, args("absent")).result.is_ok());
+        assert!(bench.run(false, &MODULE, args("present")).result.is_err());
+        bench.write("a.list", "deb none\ndeb http://x.example/a b c\n");
+        let files = [bench.path("a.list")];
+        bench.host.begin(true, Vec::new());
+        remove(&mut bench.host, &Source::parse("deb none").unwrap(), &files).unwrap();
+        assert_eq!(bench.read("a.list").as_deref(), Some("deb http://x.example/a b c\n"));
     }
 }
