@@ -1,5 +1,7 @@
 //! Module `sysctl`: parameters of the kernel, now and for the next boot.
 
+mod kernel_value;
+
 use crate::{arguments, choices, module};
 use host::files::edit::lines::{Lines, one};
 use host::files::edit::whole_file::normal;
@@ -55,7 +57,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (State::Present, Some(value)) => Some(number(one(value)?)),
         (State::Absent, _) => None,
     };
-    if args.name.starts_with(['-', '#', ';']) || args.name.contains(|c: char| c.is_whitespace() || c == '=') || args.name.contains("..") {
+    let is_invalid =
+        args.name.starts_with(['-', '#', ';']) || args.name.contains(|c: char| c.is_whitespace() || c == '=') || args.name.contains("..");
+    if is_invalid && args.state == State::Present {
         return Err(ModuleError::failed(format!("`{}` cannot be the name of a parameter", args.name)));
     }
     let file = PathBuf::from(&args.sysctl_file);
@@ -151,7 +155,7 @@ fn edit(mut lines: Lines, name: &str, value: Option<&str>) -> Result<Lines, Modu
 /// stands for it; `lenient` skips a parameter that cannot be read.
 fn converge_parameter(host: &mut Host, name: &str, value: &str, record: bool, lenient: bool) -> Result<(), ModuleError> {
     let now = host.query(&Command::new(["sysctl", "-n", "--", name]))?;
-    if now.success() && words(&now.text()) == value {
+    if now.success() && kernel_value::is_in_force(&dotted(name), &now.text(), value) {
         return Ok(());
     }
     if !now.success() && lenient {
