@@ -243,6 +243,16 @@ fn apply_edit(args: &Args, had: &[Had], (mut entries, end): Edited, values: &[St
     };
     let mut missing = wanted.clone();
     let (mut body, mut spare) = (Vec::new(), None);
+    let settings = entries[start..until].iter().filter_map(|entry| entry.option.as_ref());
+    let active: Vec<_> = settings.filter(|there| !there.inactive && there.name == *name).map(|there| there.value.clone()).collect();
+    // A comment that is only the option's name is documentation, unless the option is to have no value.
+    let is_replaceable = |there: &entries::Setting| {
+        args.modify_inactive_option
+            && args.exclusive
+            && there.inactive
+            && there.name == *name
+            && (there.value.is_some() || values.is_empty())
+    };
     let mut message = "OK";
     for entry in entries.drain(start..until).collect::<Vec<_>>() {
         let Some(there) = entry.option.clone().filter(|there| there.name == *name) else {
@@ -260,7 +270,12 @@ fn apply_edit(args: &Args, had: &[Had], (mut entries, end): Edited, values: &[St
                 message = if equal { message } else { "option changed" };
                 body.push(if equal { entry } else { new });
             }
-            (State::Present, true, _) if args.modify_inactive_option => {
+            (State::Present, true, Some(at)) if args.modify_inactive_option && !active.contains(&there.value) => {
+                missing.remove(at);
+                message = "option changed";
+                body.push(line(args, name, value, entry.end().unwrap_or(end))?);
+            }
+            (State::Present, true, _) if is_replaceable(&there) => {
                 spare.get_or_insert(body.len());
                 body.push(entry);
             }
@@ -279,7 +294,7 @@ fn apply_edit(args: &Args, had: &[Had], (mut entries, end): Edited, values: &[St
         message = if message == "OK" && spare.is_none() { "option added" } else { "option changed" };
         // Comments at a section's end may be the next one's.
         let at = spare.unwrap_or(body.len() - body.iter().rev().take_while(|entry| entry.is_idle()).count());
-        let is_spare = |entry: &Entry| entry.option.as_ref().is_some_and(|there| there.inactive && there.name == *name);
+        let is_spare = |entry: &Entry| entry.option.as_ref().is_some_and(is_replaceable);
         if spare.is_some() && body.get(at).is_some_and(is_spare) {
             body.remove(at);
         }
@@ -349,6 +364,13 @@ mod tests {
             ("[a]\nx=1 \\\n  --z=2\ny=1\n", json!({"section": "a", "option": "x", "state": "absent"}), "[a]\ny=1\n"),
             ("[a]\nx=1 \\\n  2\n", json!({"section": "a", "option": "x", "value": "3", "exclusive": false}), "[a]\nx=1 \\\n  2\nx = 3\n"),
             ("[ a ]\nx=1\n", json!({"section": "a", "option": "x", "value": "2"}), "[ a ]\nx = 2\n"),
+            ("[a]\n; o\n;  Why\n;o = 1\n", json!({"section": "a", "option": "o", "value": "2"}), "[a]\n; o\n;  Why\no = 2\n"),
+            ("[a]\n; o\nx=1\n", json!({"section": "a", "option": "o", "value": "2"}), "[a]\n; o\nx=1\no = 2\n"),
+            ("[a]\no=1\n; o\n", json!({"section": "a", "option": "o", "value": "2"}), "[a]\no = 2\n; o\n"),
+            ("[a]\n; o\nx=1\n", json!({"section": "a", "option": "o", "allow_no_value": true}), "[a]\no\nx=1\n"),
+            ("[a]\n;;o=1\nx=1\n", json!({"section": "a", "option": "o", "value": "2"}), "[a]\n;;o=1\nx=1\no = 2\n"),
+            ("[a]\n;o=1\nx=1\n", json!({"section": "a", "option": "o", "value": "2", "exclusive": false}), "[a]\n;o=1\nx=1\no = 2\n"),
+            ("[a]\n;o=1\n;o=2\nx=1\n", json!({"section": "a", "option": "o", "value": "2", "exclusive": false}), "[a]\n;o=1\no = 2\nx=1\n"),
             ("[a]\n", json!({"section": " a ", "option": "x", "values": ["2", "3", "2"]}), "[a]\nx = 2\nx = 3\n"),
         ] {
             let mut bench = Bench::new();

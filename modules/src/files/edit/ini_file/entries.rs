@@ -118,7 +118,8 @@ fn heading(line: &str) -> Option<&str> {
 /// Parses `name = value` or a bare name, also if commented out; `None` for blank lines and headings.
 fn setting(line: &str) -> Option<Setting> {
     let text = line.trim();
-    let plain = text.trim_start_matches(['#', ';']).trim_start();
+    // Several comment signs mark prose or an example, not an option that is switched off.
+    let plain = text.strip_prefix(['#', ';']).unwrap_or(text).trim_start();
     if plain.is_empty() || plain.starts_with('[') {
         return None;
     }
