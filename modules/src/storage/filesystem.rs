@@ -1,5 +1,7 @@
 //! Module `filesystem`: file systems on block devices.
 
+mod uuid;
+
 use crate::{arguments, choices, module};
 use host::files::FileKind;
 use host::overlay::makers::HostObject;
@@ -27,7 +29,7 @@ arguments! {
         resizefs: bool = false,
         /// Options for the program that makes it.
         opts: Option<String>,
-        /// Its identity.
+        /// Its UUID, which is also set on an existing file system. `random`, `time` and `generate` give it a new one in every run.
         uuid: Option<String>,
     }
 }
@@ -63,6 +65,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if args.resizefs {
             grow(args, kind, host)?;
         }
+        if let Some(wanted) = effective_uuid(args, kind) {
+            uuid::converge(&args.dev, kind, wanted, host)?;
+        }
         return Ok(Outcome::new());
     }
     let found = if now == Value::Null { Vec::new() } else { host.signatures(&args.dev)? };
@@ -85,11 +90,21 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let change = Change::new(Action::Update, setting.kind, setting.name);
         host.record(change.field(setting.field, now, format!("{kind} (made anew, and empty)")));
         host.carry_out_quietly(&steps)?;
+        uuid::predict(&args.dev, effective_uuid(args, kind), host);
         return Ok(Outcome::new());
     }
     host.converge_setting(setting, &Value::str(kind), observe, |_| steps)?;
     host.foresee_signatures(&args.dev, &[kind]);
+    uuid::predict(&args.dev, effective_uuid(args, kind), host);
     Ok(Outcome::new())
+}
+
+/// Returns the argument `uuid`, unless `opts` sets a UUID too, which takes precedence.
+fn effective_uuid<'a>(args: &'a Args, kind: &str) -> Option<&'a str> {
+    let flag = if kind == "LVM2_member" { "-u" } else { "-U" };
+    let mut options = args.opts.iter().flat_map(|options| options.split_whitespace());
+    let is_overridden = options.any(|option| option.starts_with(flag) || option.starts_with("--uuid") || option.contains("uuid="));
+    args.uuid.as_deref().filter(|_| !is_overridden)
 }
 
 /// Builds the `wipefs` command that erases every signature on a device, partition tables included.
@@ -145,11 +160,13 @@ fn make(args: &Args, kind: &str, replace: bool) -> Result<Command, ModuleError> 
     };
     let mut argv: Vec<String> = program.iter().map(|w| w.to_string()).collect();
     argv.extend((replace || kind.starts_with("ext")).then(|| force.to_string()));
-    if let Some(id) = &args.uuid {
+    // A new file system gets a random UUID anyway, and only mke2fs knows words for that.
+    if let Some(id) = effective_uuid(args, kind).filter(|id| kind.starts_with("ext") || !uuid::is_generated(id)) {
+        argv.extend((kind == "LVM2_member").then(|| "--norestorefile".to_string()));
         match uuid {
             "" => return Err(ModuleError::failed(format!("a file system of type {kind} takes no uuid"))),
             flag if flag.ends_with('=') => argv.extend(format!("{flag}{id}").split(' ').map(String::from)),
-            flag => argv.extend([flag.to_string(), id.clone()]),
+            flag => argv.extend([flag.to_string(), id.to_string()]),
         }
     }
     argv.extend(args.opts.iter().flat_map(|o| o.split_whitespace()).map(str::to_string));
@@ -241,5 +258,25 @@ mod tests {
         assert_eq!(line(json!({"dev": "/dev/x", "uuid": "u"}), "xfs", true), "mkfs.xfs -f -m uuid=u /dev/x");
         assert_eq!(line(json!({"dev": "/dev/x"}), "swap", false), "mkswap /dev/x");
         assert_eq!(line(json!({"dev": "/dev/x"}), "zfs", false), "refused");
+    }
+
+    #[test]
+    fn an_existing_file_system_gets_the_uuid() {
+        let mut bench = crate::tests::bench::Bench::new();
+        if !["mkfs.ext4", "tune2fs", "blkid", "wipefs", "mkswap", "swaplabel"].iter().all(|program| bench.host.has_program(program)) {
+            return;
+        }
+        let (old, new) = ("11111111-1111-4111-8111-111111111111", "AAAAAAAA-2222-4222-8222-222222222222");
+        for fstype in ["ext4", "swap"] {
+            bench.write(fstype, vec![0; 8 << 20]);
+            let args = |uuid: &str| json!({"dev": format!("/scratch/{fstype}"), "fstype": fstype, "uuid": uuid});
+            bench.law(&MODULE, args(old));
+            let (_, changes) = bench.law(&MODULE, args(new));
+            let field = &changes[0].fields[0];
+            assert_eq!((field.before.to_string(), field.after.to_string()), (old.to_string(), new.to_lowercase()));
+        }
+        let random = json!({"dev": "/scratch/ext4", "fstype": "ext4", "uuid": "random"});
+        bench.apply(&MODULE, random.clone());
+        assert_ne!(bench.apply(&MODULE, random).1[0].fields[0].before.to_string(), new.to_lowercase());
     }
 }

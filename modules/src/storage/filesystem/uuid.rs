@@ -1,0 +1,65 @@
+//! The UUID of an existing file system.
+
+use host::system::settings::Setting;
+use host::{Command, Host};
+use protocol::change::{Action, Change};
+use protocol::outcome::{Failure, ModuleError};
+use protocol::value::Value;
+
+const KIND: &str = "file system";
+const FIELD: &str = "uuid";
+
+/// Returns true if the word asks tune2fs or xfs_admin for a new UUID.
+pub(super) fn is_generated(uuid: &str) -> bool {
+    matches!(uuid, "random" | "time" | "generate")
+}
+
+/// Stores in a plan the UUID that the file system on `device` will have. The device itself still has the old one.
+pub(super) fn predict(device: &str, uuid: Option<&str>, host: &mut Host) {
+    let value = uuid.filter(|uuid| !is_generated(uuid)).map_or_else(|| Value::unknown(format!("the UUID of {device}")), normalized);
+    host.foresee(KIND, &format!("{device} {FIELD}"), value);
+}
+
+/// Gives the file system of type `kind` on `device` the UUID `wanted`.
+pub(super) fn converge(device: &str, kind: &str, wanted: &str, host: &mut Host) -> Result<(), ModuleError> {
+    let setting = Setting { kind: KIND, name: device, field: FIELD };
+    let observe = |host: &mut Host| {
+        let output = host.query(&Command::new(["blkid", "--probe", "--output", "value", "--match-tag", "UUID", device]))?;
+        Ok(normalized(output.require(&format!("cannot read the UUID of {device}"))?.text().trim()))
+    };
+    let current = host.setting(setting, observe)?;
+    // FAT volume IDs and LVM's UUIDs may be written with or without dashes.
+    let digits = |uuid: &Value| uuid.to_string().replace('-', "");
+    if digits(&current) == digits(&normalized(wanted)) {
+        return Ok(());
+    }
+    let command = command(device, kind, wanted)?;
+    if is_generated(wanted) || wanted == "restore" {
+        host.record(Change::new(Action::Update, KIND, device).field(FIELD, current, wanted));
+        host.carry_out_quietly(&[command])?;
+        predict(device, None, host);
+        return Ok(());
+    }
+    host.converge_setting(setting, &normalized(wanted), observe, |_| vec![command]).map(drop)
+}
+
+/// Returns a UUID in lower case, or null for the ways to write that there is none.
+fn normalized(uuid: &str) -> Value {
+    let is_none = matches!(uuid, "clear" | "nil") || uuid.chars().all(|c| matches!(c, '0' | '-'));
+    if is_none { Value::Null } else { Value::from(uuid.to_lowercase()) }
+}
+
+/// Builds the command that changes the UUID.
+fn command(device: &str, kind: &str, uuid: &str) -> Result<Command, ModuleError> {
+    Ok(match kind {
+        "ext2" | "ext3" | "ext4" | "ext4dev" => Command::new(["tune2fs", "-U", uuid, device]),
+        "xfs" => Command::new(["xfs_admin", "-U", uuid, device]),
+        "btrfs" if !is_generated(uuid) => Command::new(["btrfstune", "-f", "-U", uuid, device]),
+        "swap" if !is_generated(uuid) => Command::new(["swaplabel", "-U", uuid, device]),
+        "LVM2_member" if is_generated(uuid) => Command::new(["pvchange", "--uuid", device]),
+        _ => {
+            let failure = Failure::new(format!("cannot set the UUID of the existing {kind} file system on {device} to {uuid}"));
+            return Err(failure.hint("remove `uuid` to keep the current one").into());
+        }
+    })
+}
