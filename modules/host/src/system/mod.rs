@@ -3,6 +3,7 @@
 pub mod devices;
 pub mod kernel;
 pub mod mount_check;
+mod mount_options;
 pub mod mount_table;
 pub mod mounts;
 pub mod settings;

@@ -1,6 +1,7 @@
 //! Mounted file systems and the lines of fstab.
 
 use super::devices::Device;
+use super::mount_options;
 use crate::files::edit::lines;
 use crate::files::edit::lines::Lines;
 use crate::files::encoding;
@@ -190,8 +191,8 @@ impl Mounts<'_> {
             Some(now) => self.is_other(now, line, again),
             None => false,
         };
-        if now.is_some() && !other && !again {
-            return Ok(());
+        if let Some(now) = now.as_ref().filter(|_| !other && !again) {
+            return self.restore_options(line, now);
         }
         self.require_source(line)?;
         if self.host.files().stat_followed(&path)?.is_none() {
@@ -241,6 +242,24 @@ impl Mounts<'_> {
         }
     }
 
+    /// Remounts a file system on which some of the line's options are not in force. It is never unmounted for that.
+    fn restore_options(&mut self, line: &Line, now: &Mounted) -> Result<(), ModuleError> {
+        let missing = mount_options::not_in_force(now, &line.options);
+        // The helper of a FUSE file system decides which options reach the kernel, and cannot remount.
+        if missing.is_empty() || now.fstype.starts_with("fuse") {
+            return Ok(());
+        }
+        let missing = missing.join(",");
+        self.host.record(Change::new(Action::Update, KIND, &*line.path).field("state", format!("mounted without {missing}"), "remounted"));
+        self.act(&["mount", "-o", &format!("remount,{}", line.options), "--", &line.path], &format!("Error remounting {}", line.path))?;
+        self.remember(line, true);
+        let after = self.mounted(Path::new(&line.path))?;
+        if after.is_some_and(|after| !mount_options::not_in_force(&after, &line.options).is_empty()) {
+            return Err(ModuleError::failed(format!("{} did not converge: a remount did not put {missing} in force", line.path)));
+        }
+        Ok(())
+    }
+
     /// Mounts a line without an fstab entry, or remounts it if generic options such as `ro` differ. Fails if another source is mounted
     /// there.
     pub fn mount_for_now(&mut self, line: &Line) -> Result<(), ModuleError> {
@@ -251,7 +270,7 @@ impl Mounts<'_> {
             let message = format!("{} is mounted at {} already, not {}", self.shown_source(other), line.path, line.source);
             return Err(Failure::new(message).hint("`state: unmounted` makes room for it").into());
         }
-        let again = now.is_some_and(|now| generic_options_differ(&now.options, &line.options));
+        let again = now.is_some_and(|now| !mount_options::not_in_force(&now, &line.options).is_empty());
         self.mount(line, None, again)
     }
 
@@ -318,17 +337,6 @@ impl Mounts<'_> {
     }
 }
 
-/// Returns true if the `wanted` options ask for a generic flag (`ro`, `nosuid`, `noexec` … or its opposite) that the `mounted` options do
-/// not have.
-fn generic_options_differ(mounted: &str, wanted: &str) -> bool {
-    const OPPOSITES: [(&str, &str); 6] =
-        [("ro", "rw"), ("nosuid", "suid"), ("nodev", "dev"), ("noexec", "exec"), ("noatime", "atime"), ("sync", "async")];
-    let has = |option: &str| mounted.split(',').any(|o| o == option);
-    wanted
-        .split(',')
-        .any(|option| OPPOSITES.iter().any(|(shown, hidden)| option == *shown && !has(shown) || option == *hidden && has(shown)))
-}
-
 /// Whether what is mounted is of this type: the kernel has names of its own for what helpers and newer versions mount.
 pub(super) fn is_type(mounted: &str, wanted: &str) -> bool {
     let plain = |name: &str| name.trim_start_matches("fuse.").to_string();
@@ -387,15 +395,6 @@ mod tests {
         let wanted = |source: &str| Line { fstype: "auto".into(), ..line(source, "none", "defaults") };
         assert_eq!(edit(two, &wanted("/a"), false), "/b none swap sw 0 0\n");
         assert_eq!(edit(two, &wanted("none"), false), "");
-    }
-
-    #[test]
-    fn options_that_are_not_there() {
-        for (mounted, wanted, is_lacking) in
-            [("rw,relatime", "ro", true), ("ro,nosuid", "nosuid,ro", false), ("ro", "rw", true), ("rw,relatime", "defaults,x-a,dev", false)]
-        {
-            assert_eq!(generic_options_differ(mounted, wanted), is_lacking, "{mounted} {wanted}");
-        }
     }
 
     #[test]

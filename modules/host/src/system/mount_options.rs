@@ -1,0 +1,95 @@
+//! Compares mount options with those in force. Only options that the kernel reports reliably are compared.
+
+use super::mounts::Mounted;
+
+/// Flags that the kernel reports, each with the options that clear it.
+const FLAGS: [(&str, &[&str]); 8] = [
+    ("ro", &["rw"]),
+    ("nosuid", &["suid"]),
+    ("nodev", &["dev"]),
+    ("noexec", &["exec"]),
+    ("noatime", &["atime", "strictatime"]),
+    ("nodiratime", &["diratime"]),
+    ("nosymfollow", &["symfollow"]),
+    ("sync", &["async"]),
+];
+
+/// File systems that are read-only whatever their options say.
+const READ_ONLY_TYPES: [&str; 5] = ["iso9660", "udf", "squashfs", "erofs", "cramfs"];
+
+/// The kernel rounds the size of a tmpfs up to whole pages.
+const MAX_PAGE_BYTES: u64 = 64 << 10;
+
+/// Returns those of the `wanted` options that are not in force. `defaults` asks for nothing: lifting a restriction that an administrator
+/// or the kernel has added is not safe.
+pub(super) fn not_in_force<'a>(mounted: &Mounted, wanted: &'a str) -> Vec<&'a str> {
+    let is_bind = wanted.split(',').any(|option| matches!(option, "bind" | "rbind"));
+    let mut missing = Vec::new();
+    for (flag, opposites) in FLAGS {
+        let Some(option) = deciding_option(wanted, flag, opposites) else { continue };
+        let is_set = deciding_option(&mounted.options, flag, opposites).is_some_and(|found| !opposites.contains(&found));
+        // `sync` belongs to the file system, which a bind mount shares with its source.
+        let is_fixed = flag == "sync" && is_bind || option == "rw" && READ_ONLY_TYPES.contains(&mounted.fstype.as_str());
+        if is_set == opposites.contains(&option) && !is_fixed && !missing.contains(&option) {
+            missing.push(option);
+        }
+    }
+    if mounted.fstype == "tmpfs"
+        && !is_bind
+        && let (Some((_, current)), Some((option, bytes))) = (size(&mounted.options), size(wanted))
+        && current.abs_diff(bytes) >= MAX_PAGE_BYTES
+    {
+        missing.push(option);
+    }
+    missing
+}
+
+/// Returns the last option that sets or clears `flag`.
+fn deciding_option<'a>(options: &'a str, flag: &str, opposites: &[&str]) -> Option<&'a str> {
+    let implies = |option: &str| match option {
+        "user" | "users" => matches!(flag, "nosuid" | "nodev" | "noexec"),
+        "owner" | "group" => matches!(flag, "nosuid" | "nodev"),
+        _ => false,
+    };
+    // The kernel prefers `strictatime` to `noatime` in any order.
+    let strict = options.split(',').find(|option| flag == "noatime" && *option == "strictatime");
+    strict.or_else(|| options.rsplit(',').find(|option| *option == flag || opposites.contains(option) || implies(option)))
+}
+
+/// Returns the `size` option and its value in bytes; `None` for a percentage.
+fn size(options: &str) -> Option<(&str, u64)> {
+    let option = options.rsplit(',').find(|option| option.starts_with("size="))?;
+    let value = option.strip_prefix("size=")?.to_ascii_lowercase();
+    let digits = value.trim_end_matches(char::is_alphabetic);
+    let power = ["", "k", "m", "g", "t"].iter().position(|unit| *unit == &value[digits.len()..])?;
+    Some((option, digits.parse::<u64>().ok()?.checked_mul(1 << (10 * power))?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn options_that_are_not_in_force() {
+        for (fstype, current, wanted, expected) in [
+            ("ext4", "rw,relatime", "ro", "ro"),
+            ("ext4", "ro,nosuid", "nosuid,ro", ""),
+            ("ext4", "ro", "rw", "rw"),
+            ("ext4", "ro,noexec", "defaults,x-a,dev", ""),
+            ("ext4", "rw,nosuid", "noexec,nosuid,noatime", "noexec,noatime"),
+            ("ext4", "rw", "noexec,exec", ""),
+            ("ext4", "rw,nosuid,nodev", "user,exec", ""),
+            ("ext4", "rw,nosuid,nodev,noexec", "exec,user", ""),
+            ("ext4", "rw", "user", "user"),
+            ("ext4", "rw", "strictatime,noatime", ""),
+            ("ext4", "rw", "bind,sync", ""),
+            ("iso9660", "ro", "rw,loop", ""),
+            ("tmpfs", "rw,size=8192k", "size=8M", ""),
+            ("tmpfs", "rw,size=8192k", "size=1g", "size=1g"),
+            ("tmpfs", "rw,size=8192k", "size=10%", ""),
+        ] {
+            let mounted = Mounted { path: "/mnt".into(), source: "x".into(), fstype: fstype.into(), options: current.into() };
+            assert_eq!(not_in_force(&mounted, wanted).join(","), expected, "{current} and {wanted}");
+        }
+    }
+}
