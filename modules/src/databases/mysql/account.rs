@@ -173,7 +173,37 @@ fn read_grant(line: &str, case_sensitive: bool, grants: &mut Grants) {
 
 /// Removes the backticks from a grant's object, giving e.g. `app.*` or `PROCEDURE app.run`.
 pub fn plain_object(text: &str) -> String {
-    text.replace('`', "").trim().to_string()
+    let text = text.replace('`', "");
+    match text.trim().split_once(' ').map(|(kind, name)| (kind.to_uppercase(), name.trim())) {
+        Some((kind, name)) if kind == "TABLE" => name.to_string(),
+        Some((kind, name)) if kind == "PROCEDURE" || kind == "FUNCTION" => format!("{kind} {name}"),
+        _ => text.trim().to_string(),
+    }
+}
+
+/// Merges the column lists of each privilege, as the server does: `SELECT (A)` and `SELECT (B)` become `SELECT (A, B)`.
+pub(super) fn merge_columns(privileges: &BTreeSet<String>) -> BTreeSet<String> {
+    let mut columns: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    let mut merged = BTreeSet::new();
+    for privilege in privileges {
+        match privilege.split_once(" (") {
+            Some((name, list)) => columns.entry(name).or_default().extend(list.trim_end_matches(')').split(", ")),
+            None => drop(merged.insert(privilege.clone())),
+        }
+    }
+    merged.extend(columns.into_iter().map(|(name, columns)| format!("{name} ({})", Vec::from_iter(columns).join(", "))));
+    merged
+}
+
+/// Returns true if the privileges are all that exist for the database or table `on`. The server lists those as `ALL PRIVILEGES`.
+pub(super) fn amount_to_all(on: &str, privileges: &BTreeSet<String>, client: &super::Client) -> bool {
+    const OF_TABLES: &str = "SELECT,INSERT,UPDATE,DELETE,CREATE,DROP,REFERENCES,INDEX,ALTER,CREATE VIEW,SHOW VIEW,TRIGGER";
+    const OF_DATABASES: &str = "CREATE TEMPORARY TABLES,LOCK TABLES,EXECUTE,CREATE ROUTINE,ALTER ROUTINE,EVENT";
+    let has = |names: &str| names.split(',').all(|name| privileges.contains(name));
+    let is_mariadb_since = |major, minor| client.is_mariadb() && client.is_at_least(major, minor);
+    let on_tables = has(OF_TABLES) && (has("DELETE HISTORY") || !is_mariadb_since(10, 3));
+    let on_database = has(OF_DATABASES) && (has("SHOW CREATE ROUTINE") || !is_mariadb_since(11, 3));
+    on != "*.*" && on_tables && (on_database || !on.ends_with(".*"))
 }
 
 /// Parses a comma-separated list of privileges into a normalised set: upper case, columns sorted, `ALL` and `GRANT` for their long forms,
@@ -202,9 +232,16 @@ pub fn privileges_of(text: &str, case_sensitive: bool) -> BTreeSet<String> {
                 columns.sort();
                 format!("{} ({})", name.trim().to_uppercase(), columns.join(", "))
             }
-            None => match part.to_uppercase().as_str() {
+            None => match part.split_whitespace().collect::<Vec<_>>().join(" ").to_uppercase().as_str() {
                 "ALL PRIVILEGES" => "ALL".to_string(),
                 "GRANT OPTION" => "GRANT".to_string(),
+                // MariaDB's synonyms. The older name is kept, because every version that has the privilege accepts it.
+                "BINLOG MONITOR" => "REPLICATION CLIENT".to_string(),
+                "REPLICATION REPLICA" => "REPLICATION SLAVE".to_string(),
+                "REPLICA MONITOR" => "SLAVE MONITOR".to_string(),
+                "REPLICATION REPLICA ADMIN" => "REPLICATION SLAVE ADMIN".to_string(),
+                "READ ONLY ADMIN" => "READ_ONLY ADMIN".to_string(),
+                "DELETE VERSIONING ROWS" => "DELETE HISTORY".to_string(),
                 other => other.to_string(),
             },
         }

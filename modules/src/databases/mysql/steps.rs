@@ -1,6 +1,6 @@
 //! What makes an account of MySQL as a task wants it: statements, and what differs.
 
-use super::account::{Account, Grants, asked, quoted_object};
+use super::account::{Account, Grants, amount_to_all, asked, merge_columns, quoted_object};
 use super::user::{Args, Expire};
 use super::{Client, identifier, literal};
 use host::Host;
@@ -57,7 +57,7 @@ pub(super) fn steps(args: &Args, who: &str, there: Option<&Account>, client: &Cl
         }
     }
     if let Some(given) = &args.r#priv {
-        grants(args, given, who, there, &mut steps)?;
+        grants(args, given, who, there, client, &mut steps)?;
     }
     if let Some(attributes) = &args.attributes {
         add_attributes(args, attributes, who, client, host, &mut steps)?;
@@ -106,7 +106,7 @@ fn limits(args: &Args, who: &str, there: Option<&Account>, steps: &mut Steps) ->
 }
 
 /// Adds to `steps` the REVOKE and GRANT statements that apply `priv`, honouring `append_privs` and `subtract_privs`.
-fn grants(args: &Args, given: &Value, who: &str, there: Option<&Account>, steps: &mut Steps) -> Result<(), ModuleError> {
+fn grants(args: &Args, given: &Value, who: &str, there: Option<&Account>, client: &Client, steps: &mut Steps) -> Result<(), ModuleError> {
     let asked = asked(given, args.column_case_sensitive == Some(true))?;
     let empty = BTreeSet::new();
     let nothing = Grants::new();
@@ -124,6 +124,11 @@ fn grants(args: &Args, given: &Value, who: &str, there: Option<&Account>, steps:
             }
         } else {
             *set = wanted.clone();
+        }
+        *set = merge_columns(set);
+        if is.contains("ALL") && amount_to_all(on, set, client) {
+            set.retain(|p| p == "GRANT");
+            set.insert("ALL".into());
         }
         // All of them are shown one by one by newer servers.
         if wanted.contains("ALL") && !args.subtract_privs && is.len() > 25 && (is.contains("GRANT") || !wanted.contains("GRANT")) {
@@ -289,6 +294,12 @@ mod tests {
         assert_eq!(of("a.*:SELECT", "a.*:SELECT,INSERT", json!({"subtract_privs": true})), "REVOKE SELECT ON `a`.* FROM 'u'@'h';\n");
         assert_eq!(of("a.*:SELECT", "a.*:ALL", json!({})), "REVOKE ALL ON `a`.* FROM 'u'@'h';\nGRANT SELECT ON `a`.* TO 'u'@'h';\n");
         assert_eq!(of("*.*:USAGE", "*.*:USAGE", json!({})), "");
+        assert_eq!(of("*.*:REPLICATION CLIENT,replication  replica", "*.*:BINLOG MONITOR,REPLICATION SLAVE", json!({})), "");
+        assert_eq!(of("TABLE a.t:SELECT (a),SELECT (b)/procedure a.p:EXECUTE", "a.t:SELECT (a, b)/PROCEDURE a.p:EXECUTE", json!({})), "");
+        assert_eq!(of("a.t:SELECT (a)", "a.t:SELECT (a, b)", json!({"append_privs": true})), "");
+        let all = "a.t:SELECT,INSERT,UPDATE,DELETE,CREATE,DROP,REFERENCES,INDEX,ALTER,CREATE VIEW,SHOW VIEW,TRIGGER,DELETE HISTORY";
+        assert_eq!(of(all, "a.t:ALL", json!({})), "");
+        assert_ne!(of(&all.replace("DROP,", ""), "a.t:ALL", json!({})), "");
         assert_eq!(of("a.t:SELECT (b, a)", "a.t:USAGE", json!({})), "GRANT SELECT (`A`, `B`) ON `a`.`t` TO 'u'@'h';\n");
     }
 
