@@ -22,8 +22,12 @@ impl Spec {
         }
     }
 
-    pub(super) fn asks_at_least(&self) -> bool {
-        matches!(self.version, Some((false, _)))
+    /// Returns true if apt-get cannot be given the version. It knows no `>=`, and of wildcards reliably only one `*` at the end.
+    pub(super) fn needs_version_lookup(&self) -> bool {
+        match &self.version {
+            Some((true, pattern)) => pattern.strip_suffix('*').unwrap_or(pattern).contains(['*', '?', '[']),
+            other => other.is_some(),
+        }
     }
 
     /// Returns the spec as a task writes it: `name`, `name=version` or `name>=version`.
@@ -81,5 +85,7 @@ mod tests {
         let least = Spec::parse("nginx>=1.22");
         assert!(least.accepts("1.22.1-9") && !least.accepts("1.9"));
         assert_eq!(least.argument(), "nginx");
+        let lookups = ["a", "a=1.2", "a=1.*", "a=2.*0-*", "a=1.?", "a>=1"].map(|name| Spec::parse(name).needs_version_lookup());
+        assert_eq!(lookups, [false, false, false, true, true, true]);
     }
 }

@@ -199,11 +199,11 @@ impl Packages<'_> {
                 (Wanted::Absent, None) if !(options.purge && installed.configured.contains(&spec.name)) => {}
                 (Wanted::Absent, _) => todo.push(spec.clone()),
                 (_, None) if options.only_upgrade => {}
-                (_, None) if !spec.asks_at_least() => todo.push(spec.clone()),
+                (_, None) if !spec.needs_version_lookup() => todo.push(spec.clone()),
                 (_, None) => asked.push((spec.clone(), None)),
                 (_, Some(version)) if version.is_empty() => {}
                 (Wanted::Present, Some(version)) if spec.accepts(version) => {}
-                (Wanted::Present, Some(_)) if !spec.asks_at_least() => todo.push(spec.clone()),
+                (Wanted::Present, Some(_)) if !spec.needs_version_lookup() => todo.push(spec.clone()),
                 (_, Some(version)) => asked.push((spec.clone(), Some(version.clone()))),
             }
         }
@@ -228,7 +228,8 @@ impl Packages<'_> {
                 _ => known.candidate,
             };
             let Some(candidate) = candidate else {
-                newer.extend(version.is_none().then_some(spec));
+                // Lists that are yet to be fetched may have it; otherwise apt-get reports what is missing.
+                newer.extend(version.is_none_or(|installed| !spec.accepts(&installed)).then_some(spec));
                 continue;
             };
             if !spec.accepts(&candidate) {

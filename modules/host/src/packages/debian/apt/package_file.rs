@@ -25,7 +25,8 @@ impl Packages<'_> {
         self.converge_deb(&file, options)
     }
 
-    /// Installs a `.deb` file on the host. Returns `None` if that version is installed, or a newer one and downgrades are not allowed.
+    /// Installs a `.deb` file on the host. Returns `None` if that version is installed. Fails if a newer one is, unless downgrades are
+    /// allowed.
     pub fn converge_deb(&mut self, file: &Path, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
         if self.host.files().stat_followed(file)?.is_none() {
             return Err(Failure::new(format!("Unable to install package: there is no file {}", file.display()))
@@ -41,16 +42,22 @@ impl Packages<'_> {
         let text = fields.require(&format!("cannot read the package file {path}"))?.text();
         let (name, version) = text.trim().split_once(' ').unwrap_or((text.trim(), ""));
         let name = self.dpkg()?.name_of(name);
-        let installed = self.dpkg()?.versions.get(name).cloned();
+        let installed = match self.planned(name) {
+            Some(planned) => planned,
+            None => self.dpkg()?.versions.get(name).cloned(),
+        };
         let downgrade = options.flags.iter().any(|f| f == "--allow-downgrades");
-        let enough = |has: &String| has == version || (!downgrade && crate::packages::others::compare(has, version).is_gt());
-        if installed.as_ref().is_some_and(enough) {
+        if installed.as_deref() == Some(version) {
             return Ok(None);
+        }
+        if let Some(newer) = installed.filter(|has| !downgrade && crate::packages::others::compare(has, version).is_gt()) {
+            let hint = format!("{name} {newer} is installed and the file has {version}; to downgrade, set `allow_downgrade: true`");
+            return Err(self.host.unless_prevented(Failure::new("A later version is already installed").hint(hint)));
         }
         let absolute = std::path::absolute(file).unwrap_or_else(|_| PathBuf::from(file));
         let words = ["install".to_string(), "--".into(), absolute.to_string_lossy().into_owned()];
         let output = self.transaction(&words, options, &[Spec::parse(name)], &[format!("{name}={version}")], false)?;
-        if self.host.is_live() && !self.dpkg()?.versions.get(name).is_some_and(enough) {
+        if self.host.is_live() && self.dpkg()?.versions.get(name).is_none_or(|has| has != version) {
             return Err(did_not_converge(&[name.to_string()], Wanted::Present));
         }
         Ok(output)
