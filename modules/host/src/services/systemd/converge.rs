@@ -3,6 +3,9 @@
 use super::*;
 use crate::files::FileKind;
 
+/// The overlay's kind for whether a plan has enabled or disabled a unit. A mask hides that in the unit's state.
+const ENABLED_BY_PLAN: &str = "unit links";
+
 impl Units<'_> {
     /// Records the planned changes of a unit that does not exist yet but that an earlier task may install. Its prior state is unknown,
     /// except where this plan has set it.
@@ -28,6 +31,11 @@ impl Units<'_> {
         }
         if let Some(wanted) = differs(enabled, desired.enabled) {
             changes.push(("enabled", flag(enabled), Value::Bool(wanted)));
+            self.predict_links(name, wanted);
+        }
+        if desired.masked == Some(true) {
+            // An apply disables a unit before it masks it.
+            changes.reverse();
         }
         if wants {
             changes.push(("state", active.map_or_else(unknown, Value::str), Value::str(after)));
@@ -75,7 +83,7 @@ impl Units<'_> {
         self.host.approve([&change])?;
         self.act(words, &format!("cannot {verb} {name}"))?;
         self.host.record_unchecked(change);
-        let state = if masked { ("masked", "masked") } else { ("loaded", "disabled") };
+        let state = if masked { ("masked", "masked") } else { ("loaded", if self.is_linked(name) { "enabled" } else { "disabled" }) };
         self.settle(name, unit, &[("LoadState", state.0), ("UnitFileState", state.1)])?;
         if unit.masked() != masked {
             return Err(did_not_converge(name, "masked", masked));
@@ -117,6 +125,9 @@ impl Units<'_> {
     /// Enables or disables a unit as desired, and updates `unit`.
     pub(super) fn enable(&mut self, name: &str, unit: &mut Unit, desired: &DesiredUnit) -> Result<(), ModuleError> {
         let Some(enabled) = desired.enabled else { return Ok(()) };
+        if !enabled && unit.masked() {
+            return self.disable_masked(name);
+        }
         let before = match (unit.property("UnitFileState"), self.scope) {
             // Scripts of sysvinit, and global units, are known to `is-enabled` alone.
             ("generated" | "", _) | (_, Scope::Global) if self.host.remembered(KIND, &self.key(name)).is_none() => {
@@ -137,6 +148,7 @@ impl Units<'_> {
         self.host.approve([&change])?;
         self.act(words, &format!("cannot {verb} {name}"))?;
         self.host.record_unchecked(change);
+        self.predict_links(name, enabled);
         self.settle(name, unit, &[("UnitFileState", if enabled { "enabled" } else { "disabled" })])?;
         if unit.property("UnitFileState") == "indirect" && self.companions_enabled(name)? != enabled {
             return Err(did_not_converge(name, "enabled", enabled));
@@ -145,6 +157,31 @@ impl Units<'_> {
             return Err(did_not_converge(name, "enabled", enabled));
         }
         Ok(())
+    }
+
+    /// Removes the links that would enable a masked unit again as soon as it is unmasked.
+    fn disable_masked(&mut self, name: &str) -> Result<(), ModuleError> {
+        if !self.is_linked(name) {
+            return Ok(());
+        }
+        self.host.record(Change::new(Action::Update, KIND, name).field("enabled", true, false));
+        let links = self.links(name).into_iter().map(|link| link.to_string_lossy().into_owned());
+        self.host.carry_out_quietly(&[Command::new(["rm", "-f", "--"].map(String::from).into_iter().chain(links))])?;
+        self.predict_links(name, false);
+        if self.scope == Scope::Global { Ok(()) } else { self.read_anew() }
+    }
+
+    /// Returns true if another unit wants or requires this one by a link, or will after the earlier tasks of a plan.
+    fn is_linked(&mut self, name: &str) -> bool {
+        match self.host.remembered(ENABLED_BY_PLAN, &self.key(name)) {
+            Some(enabled) => enabled == Value::Bool(true),
+            None => !self.links(name).is_empty(),
+        }
+    }
+
+    fn predict_links(&mut self, name: &str, enabled: bool) {
+        let key = self.key(name);
+        self.host.foresee(ENABLED_BY_PLAN, &key, Value::Bool(enabled));
     }
 
     /// Whether the units are enabled that a unit names in `Also=`, for one that is not enabled itself. One that names none is enabled by

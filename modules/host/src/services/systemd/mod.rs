@@ -200,6 +200,10 @@ impl Units<'_> {
             return self.take_away(name, unit, desired);
         }
         let found = unit.clone();
+        if desired.masked == Some(true) && desired.enabled == Some(false) && unit.exists() && !unit.masked() {
+            // systemctl does not disable a masked unit.
+            self.enable(name, &mut unit, desired)?;
+        }
         self.mask(name, &mut unit, desired)?;
         // Unmasking may reveal that the name is an alias.
         if let Some(target) = alias_target(name, &unit) {
