@@ -84,8 +84,18 @@ pub enum Unpacked {
 /// # Errors
 /// The data is damaged, a member's path escapes the destination, or the host lacks a needed program.
 pub fn unpack(bytes: LargeContent, what: &str, host: &mut Host) -> Result<Unpacked, ModuleError> {
+    unpack_with_names(bytes, what, host, &mut Vec::new())
+}
+
+/// Like [`unpack`], and appends the name of each member to `stored_names`, exactly as the archive has it.
+pub(super) fn unpack_with_names(
+    bytes: LargeContent,
+    what: &str,
+    host: &mut Host,
+    stored_names: &mut Vec<PathBuf>,
+) -> Result<Unpacked, ModuleError> {
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"PK\x05\x06") {
-        return Ok(Unpacked::Archive(Archive { handler: "ZipArchive", members: zip(bytes, what)? }));
+        return Ok(Unpacked::Archive(Archive { handler: "ZipArchive", members: zip(bytes, what, stored_names)? }));
     }
     let damaged = |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
     let (handler, plain) = match &*bytes {
@@ -98,7 +108,7 @@ pub fn unpack(bytes: LargeContent, what: &str, host: &mut Host) -> Result<Unpack
         _ => ("TarArchive", bytes),
     };
     if is_tar(&plain) {
-        return Ok(Unpacked::Archive(Archive { handler, members: tar(&plain, what)? }));
+        return Ok(Unpacked::Archive(Archive { handler, members: tar(&plain, what, stored_names)? }));
     }
     Ok(Unpacked::File(plain))
 }
@@ -131,7 +141,7 @@ fn is_tar(bytes: &[u8]) -> bool {
 }
 
 /// Makes a member's path relative by dropping a leading `/` and any `.`; fails if it contains `..`.
-fn inside(path: &Path, what: &str) -> Result<PathBuf, ModuleError> {
+pub(super) fn inside(path: &Path, what: &str) -> Result<PathBuf, ModuleError> {
     let mut out = PathBuf::new();
     for part in path.components() {
         match part {
@@ -146,12 +156,13 @@ fn inside(path: &Path, what: &str) -> Result<PathBuf, ModuleError> {
 }
 
 /// Parses an uncompressed tar archive into its members, skipping devices and FIFOs and refusing path traversal.
-fn tar(bytes: &LargeContent, what: &str) -> Result<Vec<Member>, ModuleError> {
+fn tar(bytes: &LargeContent, what: &str, stored_names: &mut Vec<PathBuf>) -> Result<Vec<Member>, ModuleError> {
     let damaged = |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
     let mut members = Vec::new();
     for entry in tar::Archive::new(Cursor::new(&**bytes)).entries().map_err(damaged)? {
         let mut entry = entry.map_err(damaged)?;
-        let path = inside(&entry.path().map_err(damaged)?, what)?;
+        let stored_name = entry.path().map_err(damaged)?.into_owned();
+        let path = inside(&stored_name, what)?;
         let target = entry.link_name().map_err(damaged)?.map(|target| target.into_owned()).unwrap_or_default();
         let header = entry.header();
         let text = |name: Result<Option<&str>, _>| name.ok().flatten().unwrap_or_default().to_string();
@@ -180,20 +191,23 @@ fn tar(bytes: &LargeContent, what: &str) -> Result<Vec<Member>, ModuleError> {
             // Devices and fifos are not made out of archives.
             _ => continue,
         };
+        stored_names.push(stored_name);
         members.push(Member { path, kind, mode, owner: Some(owner), modified });
     }
     check_symlinks(members, what)
 }
 
 /// Extracts the members of a zip archive, refusing path traversal.
-fn zip(bytes: LargeContent, what: &str) -> Result<Vec<Member>, ModuleError> {
+fn zip(bytes: LargeContent, what: &str, stored_names: &mut Vec<PathBuf>) -> Result<Vec<Member>, ModuleError> {
     let damaged = |e: zip::result::ZipError| ModuleError::failed(format!("{what} cannot be unpacked: {e}"));
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes.clone())).map_err(damaged)?;
     // What the files hold, one after the other.
     let (mut all, mut parts, mut members) = (Gathering::default(), Vec::new(), Vec::new());
     for number in 0..archive.len() {
         let mut file = archive.by_index(number).map_err(damaged)?;
-        let path = inside(&name_in(&file, &bytes).map_err(damaged)?, what)?;
+        let stored_name = name_in(&file, &bytes).map_err(damaged)?;
+        let path = inside(&stored_name, what)?;
+        stored_names.push(stored_name);
         let mode = file.unix_mode().filter(|mode| mode & 0o777 != 0).map(|mode| mode & 0o7777);
         let (directory, link, start) = (file.is_dir(), file.is_symlink(), all.length());
         let broken = |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
@@ -232,7 +246,7 @@ fn name_in<R: Read>(file: &zip::read::ZipFile<'_, R>, archive: &[u8]) -> zip::re
 
 /// Refuses an archive whose members reach through one of its own symlinks. Returns the members, with hard links to symlinks turned into
 /// symlinks.
-fn check_symlinks(mut members: Vec<Member>, what: &str) -> Result<Vec<Member>, ModuleError> {
+pub(super) fn check_symlinks(mut members: Vec<Member>, what: &str) -> Result<Vec<Member>, ModuleError> {
     let target = |member: &Member| if let Kind::Link(target) = &member.kind { Some((member.path.clone(), target.clone())) } else { None };
     let links: BTreeMap<PathBuf, PathBuf> = members.iter().filter_map(target).collect();
     for member in &mut members {

@@ -1,13 +1,18 @@
 //! `unarchive`: what an archive holds, in a directory.
 
-use crate::files::archives::archive::{Kind, Member, Owner, Unpacked, unpack};
+mod name_pattern;
+mod options;
+mod selection;
+mod transform;
+
+use crate::files::archives::archive::{Kind, Member, Owner, Unpacked, unpack_with_names};
 use host::Host;
 use host::clients::http::{Request, without_password};
 use host::files::content::large_content::LargeContent;
 use host::files::{Content, Desired, Entry, FileKind, Mode};
+use options::Options;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
-use protocol::wildcard;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -31,7 +36,10 @@ crate::arguments! {
         include: Vec<String> = Vec::new(),
         /// Leave files that are newer than the archive's.
         keep_newer: bool = false,
-        /// Options of tar: `--strip-components=N` is understood, those that only concern its output are ignored.
+        /// Options of tar or unzip, and names of members. Supported are `--strip-components`, `--transform`, `--one-top-level`,
+        /// `--exclude`, `--exclude-vcs`, `--add-file`, `--wildcards` and the other matching options, `--skip-old-files`,
+        /// `--keep-newer-files`, `--keep-directory-symlink`, `--no-overwrite-dir`, `--no-same-owner`, `--no-same-permissions`,
+        /// `--numeric-owner` and `--touch`; for zip, `-j`, `-n` and `-C`.
         extra_opts: Vec<String> = Vec::new(),
         /// Whether the server's certificate is checked.
         validate_certs: bool = true,
@@ -64,7 +72,6 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !args.include.is_empty() && !args.exclude.is_empty() {
         return Err(ModuleError::failed("parameters are mutually exclusive: include|exclude"));
     }
-    let strip = strip(&args.extra_opts)?;
     let what = without_password(source(args));
     let bytes = bytes(args, host)?;
     host.suppose_directory(&args.dest);
@@ -73,42 +80,25 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             .hint("make it with `file: state=directory` before")
             .into());
     }
-    let Unpacked::Archive(archive) = unpack(bytes, &what, host)? else {
+    let mut stored_names = Vec::new();
+    let Unpacked::Archive(archive) = unpack_with_names(bytes, &what, host, &mut stored_names)? else {
         return Err(Failure::new(format!("{what} is not an archive"))
             .hint("tar, plain or packed with gzip, xz, zstd or bzip2, and zip can be unpacked")
             .into());
     };
-    let members: Vec<Member> = archive.members.into_iter().filter(|member| is_selected(args, member)).collect();
+    let is_zip = archive.handler == "ZipArchive";
+    let options = Options::parse(&args.extra_opts, is_zip, &what)?;
+    let members = selection::select_and_rename(archive.members, &stored_names, args, &options, &what)?;
     let names: Vec<Value> = members.iter().map(|member| Value::str(name(member))).collect();
     for member in members {
-        if member.kind == Kind::Directory && archive.handler != "ZipArchive" {
-            remove_blocking_link(args, host, &member, strip)?;
+        if member.kind == Kind::Directory && !is_zip && !options.keep_directory_symlinks && !options.skip_existing {
+            remove_blocking_link(&args.dest.join(&member.path), host)?;
         }
-        extract_member(args, host, member, strip)?;
+        extract_member(args, host, member, &options)?;
     }
     let outcome = Outcome::new().with("handler", archive.handler).with("dest", args.dest.display().to_string()).with("src", what);
     let outcome = if args.list_files { outcome.with("files", Value::list(names)) } else { outcome };
     host.describe(&args.dest, outcome)
-}
-
-/// Parses `--strip-components=N` from `extra_opts`, 0 if absent. Ignores a few harmless tar options and refuses all others.
-fn strip(options: &[String]) -> Result<usize, ModuleError> {
-    let mut strip = 0;
-    let mut rest = options.iter().flat_map(|option| option.split_whitespace());
-    while let Some(option) = rest.next() {
-        let number = match option.split_once('=') {
-            Some(("--strip-components" | "--strip", number)) => number,
-            None if matches!(option, "--strip-components" | "--strip") => rest.next().unwrap_or_default(),
-            None if matches!(option, "-v" | "--verbose" | "-o" | "--overwrite" | "--no-same-owner" | "--same-owner" | "-p") => continue,
-            _ => {
-                return Err(Failure::new(format!("the option {option} in `extra_opts` is not understood"))
-                    .hint("archives are unpacked without tar and unzip; `--strip-components=N` is understood")
-                    .into());
-            }
-        };
-        strip = number.parse().map_err(|_| ModuleError::failed(format!("{option} in `extra_opts` needs a number")))?;
-    }
-    Ok(strip)
 }
 
 /// What the archive is called in messages and results.
@@ -146,49 +136,22 @@ fn name(member: &Member) -> String {
     format!("{}{slash}", member.path.display())
 }
 
-/// Returns true if the member passes the `include` and `exclude` patterns.
-fn is_selected(args: &Args, member: &Member) -> bool {
-    let name = member.path.display().to_string();
-    // A pattern speaks of what is beneath a directory too.
-    let ancestors = || member.path.ancestors().map(|path| path.display().to_string()).filter(|path| !path.is_empty());
-    let speaks = |pattern: &String| {
-        let pattern = pattern.trim_end_matches('/');
-        ancestors().any(|path| wildcard::matches(pattern, &path))
-    };
-    // As in tar, what is left out may be named from any of its parts on.
-    let anywhere = |pattern: &String| {
-        let pattern = pattern.trim_end_matches('/');
-        ancestors().any(|path| {
-            let tails = path.match_indices('/').map(|(at, _)| &path[at + 1..]).chain([path.as_str()]);
-            tails.into_iter().any(|tail| wildcard::matches(pattern, tail))
-        })
-    };
-    !name.is_empty() && (args.include.is_empty() || args.include.iter().any(speaks)) && !args.exclude.iter().any(anywhere)
-}
-
-/// Drops the first `strip` components of a path; `None` if nothing is left.
-fn stripped(path: &Path, strip: usize) -> Option<PathBuf> {
-    let rest: PathBuf = path.components().skip(strip).collect();
-    (!rest.as_os_str().is_empty()).then_some(rest)
-}
-
 /// Removes a symlink that stands where this directory member goes, as tar does; unzip unpacks into the link's target instead.
-fn remove_blocking_link(args: &Args, host: &mut Host, member: &Member, strip: usize) -> Result<(), ModuleError> {
-    let Some(path) = stripped(&member.path, strip).map(|path| args.dest.join(path)) else { return Ok(()) };
-    if host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Link) {
-        host.files().converge(&path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
+fn remove_blocking_link(path: &Path, host: &mut Host) -> Result<(), ModuleError> {
+    if host.files().stat(path)?.is_some_and(|stat| stat.kind == FileKind::Link) {
+        host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
     }
     Ok(())
 }
 
-/// Writes one member beneath `dest` with its mode and owner, creating missing parents. Skips it if `strip` leaves no name or `keep_newer`
-/// protects the file.
-fn extract_member(args: &Args, host: &mut Host, member: Member, strip: usize) -> Result<(), ModuleError> {
-    let Some(path) = stripped(&member.path, strip) else {
-        return Ok(());
-    };
-    let path = args.dest.join(path);
-    if args.keep_newer
+/// Writes one member beneath `dest` with its mode and owner, creating missing parents. Skips it if an option protects the existing file.
+fn extract_member(args: &Args, host: &mut Host, member: Member, options: &Options) -> Result<(), ModuleError> {
+    let path = args.dest.join(&member.path);
+    let keeps_existing = options.skip_existing || options.keep_directory_attributes && member.kind == Kind::Directory;
+    if keeps_existing && host.files().stat(&path)?.is_some() {
+        return host.declare_path(&path);
+    }
+    if (args.keep_newer || options.keep_newer)
         && let (Some(stat), Some(modified)) = (host.files().stat(&path)?, member.modified)
         && stat.times.1 > modified
         && stat.kind == FileKind::File
@@ -197,18 +160,19 @@ fn extract_member(args: &Args, host: &mut Host, member: Member, strip: usize) ->
     }
     // Only the folders of a zip may be where links lead.
     let mut desired = Desired { follow: member.kind == Kind::Directory, packed: true, ..args.desired() };
-    if let Some(owner) = member.owner.as_ref().filter(|_| rustix::process::geteuid().is_root()) {
-        inherit_owner(host, &mut desired, owner)?;
+    if let Some(owner) = member.owner.as_ref().filter(|_| !options.ignore_owner && rustix::process::geteuid().is_root()) {
+        inherit_owner(host, &mut desired, owner, options.numeric_owner)?;
     }
     if !matches!(member.kind, Kind::Link(_)) {
         // What a symbolic mode leaves open is as in the archive.
-        let bits = desired.mode.as_ref().map(|mode| mode.apply(member.mode, member.kind == Kind::Directory, 0o022));
-        desired.mode = Some(Mode::Bits(bits.unwrap_or(member.mode)));
+        let stored = if options.apply_umask { member.mode & 0o755 } else { member.mode };
+        let bits = desired.mode.as_ref().map(|mode| mode.apply(stored, member.kind == Kind::Directory, 0o022));
+        desired.mode = Some(Mode::Bits(bits.unwrap_or(stored)));
     }
     desired.entry = Some(match member.kind {
         Kind::Directory => Entry::Directory,
         Kind::File(content) => {
-            desired.times.1 = member.modified;
+            desired.times.1 = member.modified.filter(|_| !options.ignore_times);
             Entry::File(Content::of(content))
         }
         Kind::Link(target) => {
@@ -216,7 +180,6 @@ fn extract_member(args: &Args, host: &mut Host, member: Member, strip: usize) ->
             Entry::Link(target)
         }
         Kind::Hard(target) => {
-            let Some(target) = stripped(&target, strip) else { return Ok(()) };
             desired = Desired::default();
             Entry::Hard(args.dest.join(target))
         }
@@ -231,14 +194,15 @@ fn extract_member(args: &Args, host: &mut Host, member: Member, strip: usize) ->
     Ok(())
 }
 
-/// Fills in the owner and group that the task left unset from the archive: by name if the host knows it, else by id.
-fn inherit_owner(host: &mut Host, desired: &mut Desired, owner: &Owner) -> Result<(), ModuleError> {
+/// Fills in the owner and group that the task left unset from the archive: by name if the host knows it and `is_numeric` is
+/// false, else by id.
+fn inherit_owner(host: &mut Host, desired: &mut Desired, owner: &Owner, is_numeric: bool) -> Result<(), ModuleError> {
     if desired.owner.is_none() {
-        let known = !owner.user.is_empty() && host.names().user_id(&owner.user)?.is_some();
+        let known = !is_numeric && !owner.user.is_empty() && host.names().user_id(&owner.user)?.is_some();
         desired.owner = Some(if known { owner.user.clone() } else { owner.uid.to_string() });
     }
     if desired.group.is_none() {
-        let known = !owner.group.is_empty() && host.names().group_id(&owner.group)?.is_some();
+        let known = !is_numeric && !owner.group.is_empty() && host.names().group_id(&owner.group)?.is_some();
         desired.group = Some(if known { owner.group.clone() } else { owner.gid.to_string() });
     }
     Ok(())
@@ -291,7 +255,7 @@ mod tests {
         assert!(bench.read("out/top/bin/run").is_some() && bench.read("out/top/README").is_none());
         assert!(
             bench
-                .failure(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/out", "extra_opts": "--transform=x"}))
+                .failure(&MODULE, json!({"src": path, "remote_src": true, "dest": "/scratch/out", "extra_opts": "--to-command=x"}))
                 .contains("not understood")
         );
         assert!(
@@ -326,5 +290,86 @@ mod tests {
         let mut bench = Bench::new();
         let args = json!({"src": format!("{}/plain", server.url), "dest": "/scratch", "remote_src": true});
         assert!(bench.failure(&MODULE, args).ends_with("is not an archive"));
+    }
+
+    /// Lists paths and symlink targets below a directory.
+    fn listing(bench: &mut Bench, directory: &str) -> Vec<String> {
+        let find = host::Command::new(["find", &bench.path(directory).display().to_string(), "-printf", "%P %y %l\\n"]);
+        let mut lines: Vec<String> = bench.host.query(&find).unwrap().text().lines().map(String::from).collect();
+        lines.sort();
+        lines
+    }
+
+    #[test]
+    fn extra_opts_extract_what_gnu_tar_does() {
+        let mut bench = Bench::new();
+        for name in ["app-1.2/bin/app", "app-1.2/doc/a.md", "app-1.2/doc/old/B.md", "app-1.2/.git/HEAD", "app-1.2/a b+c"] {
+            bench.write(&format!("tree/{name}"), name);
+        }
+        std::os::unix::fs::symlink("bin/app", bench.path("tree/app-1.2/link")).unwrap();
+        let scratch = bench.path("").display().to_string();
+        let tar = |bench: &mut Bench, words: &[&str]| {
+            let words = ["tar"].iter().chain(words).map(|word| word.replace("/scratch/", &scratch));
+            bench.host.query(&host::Command::new(words)).unwrap().success()
+        };
+        assert!(tar(&mut bench, &["-cf", "/scratch/plain.tar", "-C", "/scratch/tree", "app-1.2"]));
+        assert!(tar(&mut bench, &["-cf", "/scratch/dot.tar", "-C", "/scratch/tree", "."]));
+        let cases: [(&str, &[&str]); 20] = [
+            ("plain", &["--strip-components=2", "--wildcards", "*/bin/app"]),
+            ("plain", &["app-1.2/doc"]),
+            ("plain", &["--no-anchored", "app", "--strip-components", "1"]),
+            ("plain", &["--add-file=app-1.2/a b+c"]),
+            ("plain", &["--wildcards", "--no-wildcards-match-slash", "*/*/*.md"]),
+            ("plain", &["--exclude=*.md", "--exclude-vcs"]),
+            ("plain", &["--ignore-case", "--exclude", "b.MD"]),
+            ("plain", &["--anchored", "--exclude=doc"]),
+            ("plain", &["--one-top-level"]),
+            ("plain", &["--one-top-level=app-1.2"]),
+            ("plain", &["--transform", "s/^app-1.2/app/"]),
+            ("plain", &["--transform=s,^,opt/,S"]),
+            ("plain", &["--xform", r"s|^\([^/]*\)-[[:digit:].]\+|\1_&|;s/A/x/ig"]),
+            ("plain", &["--transform", r"s/(doc|bin)(\/|$)/\1s\2/x", "--strip-components=1"]),
+            ("plain", &["--transform", "s/a b+c/d/", "--transform", "flags=r;s/p/q/2"]),
+            ("dot", &["--strip-components=1"]),
+            ("dot", &["--transform", r"s,^\./app-1.2,app,"]),
+            ("dot", &["./app-1.2/bin"]),
+            ("plain", &["missing"]),
+            ("plain", &["*/bin/app"]),
+        ];
+        for (number, (archive, options)) in cases.into_iter().enumerate() {
+            let (ours, theirs, src) = (format!("ours{number}"), format!("theirs{number}"), format!("/scratch/{archive}.tar"));
+            [&ours, &theirs].iter().for_each(|directory| bench.write(&format!("{directory}/kept"), ""));
+            let args = json!({"src": src, "remote_src": true, "dest": format!("/scratch/{ours}"), "extra_opts": options});
+            if tar(&mut bench, &[&["-xf", &src, "-C", &format!("/scratch/{theirs}")], options].concat()) {
+                bench.law(&MODULE, args);
+            } else {
+                assert!(bench.failure(&MODULE, args).contains("Not found in archive"), "{options:?}");
+            }
+            assert_eq!(listing(&mut bench, &ours), listing(&mut bench, &theirs), "{options:?}");
+        }
+    }
+
+    #[test]
+    fn new_names_stay_inside_dest() {
+        let mut bench = Bench::new();
+        let blob = bench.blob(&archive());
+        for option in ["--transform=s,^top,..,", "--one-top-level=../x"] {
+            let args = json!({"src": "a.tar", "_blob": blob, "dest": "/scratch", "extra_opts": [option]});
+            assert!(bench.failure(&MODULE, args).contains("leads out"), "{option}");
+        }
+    }
+
+    #[test]
+    fn zip_archives_are_flattened_and_existing_files_kept() {
+        let mut writer = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
+        writer.add_directory("top", zip::write::SimpleFileOptions::default()).unwrap();
+        for name in ["top/bin/new", "top/old"] {
+            writer.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
+        }
+        let mut bench = Bench::new();
+        let blob = bench.blob(&writer.finish().unwrap().into_inner());
+        bench.write("old", "mine");
+        bench.law(&MODULE, json!({"src": "a.zip", "_blob": blob, "dest": "/scratch", "extra_opts": ["-j", "-n"]}));
+        assert_eq!((bench.tree().len(), bench.read("new").as_deref(), bench.read("old").as_deref()), (2, Some(""), Some("mine")));
     }
 }
