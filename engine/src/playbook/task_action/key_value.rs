@@ -2,6 +2,8 @@
 
 use crate::source::Place;
 
+const DELIMITERS: [(&str, &str); 3] = [("{{", "}}"), ("{%", "%}"), ("{#", "#}")];
+
 /// One word of the text and the blanks behind it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::playbook) struct Word<'a> {
@@ -17,6 +19,11 @@ pub(in crate::playbook) struct Unbalanced(pub(in crate::playbook) &'static str);
 
 /// Splits at blanks and line ends that stand in no quotes and no template. The first part is the blanks in front.
 pub(in crate::playbook) fn split(text: &str) -> Result<(&str, Vec<Word<'_>>), Unbalanced> {
+    // Ansible only counts delimiters, so it accepts some texts that are no well-formed templates word by word, such as a raw `{`.
+    split_with(text, word_length).or_else(|error| split_with(text, |text| counted_word_length(text).ok_or(error)))
+}
+
+fn split_with(text: &str, word_length: impl Fn(&str) -> Result<usize, Unbalanced>) -> Result<(&str, Vec<Word<'_>>), Unbalanced> {
     let blank = |c: char| c == ' ' || c == '\n';
     let start = text.len() - text.trim_start_matches(blank).len();
     let (mut words, mut at) = (Vec::new(), start);
@@ -56,9 +63,28 @@ fn word_length(text: &str) -> Result<usize, Unbalanced> {
     }
 }
 
+/// Returns the length of the first word by Ansible's rule: it ends at the first blank outside quotes before which every kind of template
+/// delimiter was closed as often as opened. `None` if there is no such place.
+fn counted_word_length(text: &str) -> Option<usize> {
+    let (mut depths, mut quote, mut start) = ([0usize; 3], None, 0);
+    for piece in text.split([' ', '\n']) {
+        for (_, c) in piece.char_indices().filter(|(at, c)| matches!(c, '"' | '\'') && !piece[..*at].ends_with('\\')) {
+            quote = if quote == Some(c) { None } else { quote.or(Some(c)) };
+        }
+        for (depth, (open, close)) in depths.iter_mut().zip(DELIMITERS) {
+            *depth = (*depth + piece.matches(open).count()).saturating_sub(piece.matches(close).count());
+        }
+        if quote.is_none() && depths == [0; 3] {
+            return Some(start + piece.len());
+        }
+        start += piece.len() + 1;
+    }
+    None
+}
+
 /// Returns the closing delimiter if `text` begins with `{{`, `{%` or `{#`.
 fn opened_template(text: &str) -> Option<&'static str> {
-    [("{{", "}}"), ("{%", "%}"), ("{#", "#}")].iter().find(|(open, _)| text.starts_with(open)).map(|(_, close)| *close)
+    DELIMITERS.iter().find(|(open, _)| text.starts_with(open)).map(|(_, close)| *close)
 }
 
 /// How many bytes the template at the start of `text` has, both braces included. Quotes within it may be escaped for those around the word.
@@ -223,5 +249,22 @@ impl Finder {
             skip = 0;
         }
         self.scalar.clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn delimiters_that_are_no_templates_are_counted() {
+        for words in [
+            ["disks=/data{% raw %}{{% endraw %}{{ 1 }}...{{ 2 + 2 }}{% raw %}}{% endraw %}", "count=4"],
+            ["a={% raw %}{{'}}{% endraw %}'", "b=1"],
+            ["a=}}{{", "b='x y'"],
+        ] {
+            let text = words.join(" ");
+            assert_eq!(split(&text).unwrap().1.iter().map(|word| word.text).collect::<Vec<_>>(), words);
+        }
     }
 }
