@@ -7,27 +7,67 @@ use crate::playbook::FUNCTIONS;
 use crate::transport::container;
 
 /// Variables that decide how hosts are reached and how modules run, besides those that start like [`BEGINNINGS`].
-const REACHED_BY: [&str; 17] = [
+const REACHED_BY: &[&str] = &[
+    "ansible_admin_users",
     "ansible_async_dir",
     "ansible_become",
+    "ansible_common_remote_group",
     "ansible_connection",
+    "ansible_executable",
+    "ansible_facts_modules",
     "ansible_host",
     "ansible_host_key_checking",
+    "ansible_interpreter_python_fallback",
     "ansible_module_compression",
+    "ansible_network_os",
     "ansible_package_use",
     "ansible_password",
     "ansible_pipelining",
     "ansible_port",
-    "ansible_private_key_file",
+    "ansible_python_module_rlimit_nofile",
     "ansible_remote_tmp",
-    "ansible_shell_executable",
-    "ansible_shell_type",
-    "ansible_sudo_pass",
+    "ansible_system_tmpdirs",
     "ansible_timeout",
     "ansible_user",
+    "engine_allow_lockout",
+    "engine_site",
 ];
 
-const BEGINNINGS: [&str; 4] = ["ansible_become_", "ansible_ssh_", "ansible_su_", "ansible_sudo_"];
+/// What follows `ansible_` in the options of connection, shell and become plugins, and of lookups that send credentials to a server.
+const BEGINNINGS: &[&str] = &[
+    "connection_",
+    "control_path",
+    "httpapi_",
+    "libssh_",
+    "netconf_",
+    "network_cli_",
+    "paramiko_",
+    "private_key",
+    "psrp_",
+    "scp_",
+    "sftp_",
+    "ssh_",
+    "sshpass_",
+    "winrm_",
+    "shell_",
+    "become_",
+    "local_become_",
+    "doas_",
+    "dzdo_",
+    "ksu_",
+    "machinectl_",
+    "pbrun_",
+    "pfexec_",
+    "pmrun_",
+    "run0_",
+    "runas_",
+    "sesu_",
+    "su_",
+    "sudo_",
+    "sudosu_",
+    "hashi_vault_",
+    "lookup_url_",
+];
 
 /// Settings that every task reads as variables. If a fact could set them, no task could be sent before the facts are there.
 const OF_SETTINGS: [&str; 1] = ["ansible_inject_invocation"];
@@ -49,11 +89,14 @@ pub(crate) fn reaches(name: &str) -> bool {
     if name.starts_with("ansible_ssh_host_key_") && name != "ansible_ssh_host_key_checking" {
         return false;
     }
+    if REACHED_BY.contains(&name) {
+        return true;
+    }
     let Some(bare) = name.strip_prefix("ansible_") else { return false };
     // Network interfaces of containers have such names too: `ansible_docker_gwbridge`.
     let inside =
         || bare.split_once('_').is_some_and(|(kind, option)| container::KINDS.contains(&kind) && container::OPTIONS.contains(&option));
-    REACHED_BY.contains(&name) || bare.ends_with("_interpreter") || BEGINNINGS.iter().any(|start| name.starts_with(start)) || inside()
+    bare.ends_with("_interpreter") || BEGINNINGS.iter().any(|start| bare.starts_with(start)) || inside()
 }
 
 /// Returns true if a fact of this name counts as a variable.
@@ -76,11 +119,23 @@ mod tests {
     #[test]
     fn hosts_do_not_say_how_they_are_reached() {
         let way = "connection host ssh_host user ssh_user port password ssh_pass private_key_file ssh_common_args ssh_executable become \
-                   become_exe become_password sudo_pass python_interpreter host_key_checking ssh_host_key_checking timeout remote_tmp";
+                   become_exe become_password sudo_pass python_interpreter host_key_checking ssh_host_key_checking timeout remote_tmp \
+                   sftp_extra_args scp_executable control_path_dir private_key sshpass_prompt winrm_host doas_exe shell_executable \
+                   system_tmpdirs interpreter_python_fallback facts_modules hashi_vault_url lookup_url_agent";
         for name in way.split_whitespace() {
             assert!(!counts(&format!("ansible_{name}")), "{name}");
         }
-        for name in ["omit", "lookup", "hostvars", "groups", "inventory_hostname", "playbook_dir", "ansible_check_mode"] {
+        for name in [
+            "engine_site",
+            "engine_allow_lockout",
+            "omit",
+            "lookup",
+            "hostvars",
+            "groups",
+            "inventory_hostname",
+            "playbook_dir",
+            "ansible_check_mode",
+        ] {
             assert!(!counts(name), "{name}");
         }
         let own = "distribution hostname user_id user_dir ssh_host_key_rsa_public docker_gwbridge docker0 local python python_version";
