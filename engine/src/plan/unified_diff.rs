@@ -4,15 +4,20 @@ use similar::{ChangeTag, TextDiff};
 use std::fmt::Write;
 
 /// Lines of context around a change.
-const CONTEXT: usize = 3;
+pub(crate) const CONTEXT: usize = 3;
 
 /// What differs between two texts; empty where nothing does. Lines end at `\n` alone: what stands behind a carriage return belongs to the
 /// same line, as it does for every program that reads the file.
 pub(crate) fn unified(before: &str, after: &str) -> String {
+    unified_with_context(before, after, CONTEXT)
+}
+
+/// Like [`unified`], with `context_lines` unchanged lines around each change.
+pub(crate) fn unified_with_context(before: &str, after: &str, context_lines: usize) -> String {
     let (old, new): (Vec<&str>, Vec<&str>) = (before.split_inclusive('\n').collect(), after.split_inclusive('\n').collect());
     let diff = TextDiff::from_slices(&old, &new);
     let mut out = String::new();
-    for hunk in diff.unified_diff().context_radius(CONTEXT).iter_hunks() {
+    for hunk in diff.unified_diff().context_radius(context_lines).iter_hunks() {
         let _ = writeln!(out, "{}", hunk.header());
         for change in hunk.iter_changes() {
             let (sign, line) = (change.tag(), change.value());

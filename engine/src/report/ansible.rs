@@ -291,7 +291,7 @@ impl AnsibleOutput {
             None => host.to_string(),
         };
         if !result.hidden && result.changed != Changed::No {
-            diff::of_result(result, p).iter().for_each(|diff| self.console.say(diff));
+            diff::of_result(result, p, self.layout.diff_context).iter().for_each(|diff| self.console.say(diff));
         }
         for warning in &result.warnings {
             let text = format!("[WARNING]: {}", lines(warning));

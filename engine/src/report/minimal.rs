@@ -17,19 +17,25 @@ pub struct Minimal {
     /// All of a host's result on one line.
     one_line: bool,
     diff: bool,
+    diff_context: usize,
 }
 
 impl Minimal {
     /// Creates the output of ad hoc commands. `one_line` is `-o`, and `diff` is `--diff`.
     pub fn new(one_line: bool, diff: bool) -> Minimal {
-        Minimal { paint: Paint::stdout(), one_line, diff }
+        Minimal { paint: Paint::stdout(), one_line, diff, diff_context: crate::plan::unified_diff::CONTEXT }
+    }
+
+    /// Sets the number of unchanged lines around each change in a diff.
+    pub(crate) fn with_diff_context(self, diff_context: usize) -> Minimal {
+        Minimal { diff_context, ..self }
     }
 
     /// Prints a host's result in the ad hoc format, after its diff if `--diff` is on.
     fn print_result(&self, task: &TaskName, host: &str, result: &TaskResult) {
         let p = self.paint;
         if self.diff && !result.hidden {
-            diff::of_result(result, p).iter().for_each(|d| say(d));
+            diff::of_result(result, p, self.diff_context).iter().for_each(|d| say(d));
         }
         let mut map = result.value.as_map().cloned().unwrap_or_default();
         if let Some(message) = result.message.as_ref().filter(|_| !map.contains_key("msg") && result.status != Status::Skipped) {

@@ -116,7 +116,8 @@ impl Where {
 
     /// Runs the task and returns the finished run. With `--list-hosts`, prints the hosts instead and returns `None`.
     fn perform(&self, session: &Session, one_line: bool, tree: Option<&Path>) -> Result<Option<Arc<Run>>, Vec<Diagnostic>> {
-        let mut observers: Vec<Arc<dyn Observer>> = vec![Arc::new(Minimal::new(self.one_line || one_line, self.diff))];
+        let output = Minimal::new(self.one_line || one_line, self.diff).with_diff_context(Config::read().diff_context());
+        let mut observers: Vec<Arc<dyn Observer>> = vec![Arc::new(output)];
         if let Some(folder) = tree.filter(|_| !self.list_hosts) {
             observers.push(Arc::new(Tree::of(folder).map_err(|error| vec![*error])?));
         }

@@ -118,7 +118,9 @@ impl Options {
             AnsibleOutput::new(self.style(&config), console(&config), paint(&config)).with_result_layout(layout).with_events(events);
         let output = config.text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback").filter(|name| callbacks::is_own_output(name));
         let familiar = Arc::new(match output.as_deref().map(crate::playbook::short_name) {
-            Some(name @ ("minimal" | "oneline")) => familiar.with_results_alone(Minimal::new(name == "oneline", self.diff)),
+            Some(name @ ("minimal" | "oneline")) => {
+                familiar.with_results_alone(Minimal::new(name == "oneline", self.diff).with_diff_context(config.diff_context()))
+            }
             _ => familiar,
         });
         let run = session.run(!self.check, Arc::new(Observers(vec![familiar.clone()])))?;
@@ -182,7 +184,8 @@ impl Options {
         let beside = std::path::absolute(playbook).unwrap_or_else(|_| playbook.clone()).with_extension("retry");
         let folder = config.paths("ANSIBLE_RETRY_FILES_SAVE_PATH", "defaults", "retry_files_save_path").into_iter().next();
         let path = folder.and_then(|folder| Some(folder.join(beside.file_name()?))).unwrap_or(beside);
-        match crate::source::written::shared(&path, format!("{}\n", failed.join("\n")).as_bytes()) {
+        let created = path.parent().map_or(Ok(()), std::fs::create_dir_all);
+        match created.and_then(|()| crate::source::written::shared(&path, format!("{}\n", failed.join("\n")).as_bytes())) {
             Ok(()) => print(&format!("\tto retry, use: --limit @{}\n", path.display())),
             Err(error) => tell(&format!("[WARNING]: Could not create retry file '{}'. {error}\n", path.display())),
         }
@@ -306,5 +309,5 @@ fn result_layout(config: &Config) -> Result<ResultLayout, Vec<Diagnostic>> {
         Some("terminal-width") => Some(crate::report::ansible::columns()),
         Some(other) => return Err(wrong("callback_result_yaml_line_width", other, "`default`, `no-break` or `terminal-width` is needed")),
     };
-    Ok(ResultLayout::new(indentation.into(), width))
+    Ok(ResultLayout::new(indentation.into(), width).with_diff_context(config.diff_context()))
 }

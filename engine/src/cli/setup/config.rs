@@ -84,7 +84,15 @@ impl Config {
             Some(text) => (std::env::current_dir().unwrap_or_default(), text),
             None => (self.folder.clone(), self.text(variable, section, key).unwrap_or_default()),
         };
-        text.split(':').filter(|p| !p.is_empty()).map(|p| if p.starts_with("~/") { self.path(p) } else { base.join(p) }).collect()
+        // The conversion expands `~` and environment variables, and rejects empty items.
+        let expand = |item: &str| <PathBuf as modules::args::FromValue>::from_value(&modules::value::Value::str(item)).ok();
+        text.split(':').filter_map(expand).map(|path| base.join(path)).collect()
+    }
+
+    /// The number of unchanged lines around each change in the output of `--diff`.
+    pub(crate) fn diff_context(&self) -> usize {
+        let lines = self.text("ANSIBLE_DIFF_CONTEXT", "diff", "context").and_then(|text| text.trim().parse::<u32>().ok());
+        lines.map_or(crate::plan::unified_diff::CONTEXT, |lines| lines as usize)
     }
 
     /// Folders that hold `ansible_collections`; none where nothing is configured.

@@ -17,6 +17,7 @@ const NEVER: [&str; 4] = ["failed", "results", "exception", "skipped"];
 pub struct ResultLayout {
     indentation: usize,
     yaml_width: usize,
+    pub(super) diff_context: usize,
 }
 
 impl Default for ResultLayout {
@@ -28,7 +29,12 @@ impl Default for ResultLayout {
 impl ResultLayout {
     /// So many blanks a level, and lines of YAML that are folded after so many characters, or never.
     pub fn new(indentation: usize, yaml_width: Option<usize>) -> ResultLayout {
-        ResultLayout { indentation, yaml_width: yaml_width.unwrap_or(usize::MAX) }
+        ResultLayout { indentation, yaml_width: yaml_width.unwrap_or(usize::MAX), diff_context: crate::plan::unified_diff::CONTEXT }
+    }
+
+    /// Sets the number of unchanged lines around each change in a diff.
+    pub(crate) fn with_diff_context(self, diff_context: usize) -> ResultLayout {
+        ResultLayout { diff_context, ..self }
     }
 }
 

@@ -9,14 +9,14 @@ use crate::report::plan::text::paint_line;
 use modules::value::Value;
 
 /// The diffs that a result carries, each ended by an empty line.
-pub(in crate::report) fn of_result(result: &TaskResult, paint: Paint) -> Vec<String> {
+pub(in crate::report) fn of_result(result: &TaskResult, paint: Paint, context_lines: usize) -> Vec<String> {
     let Some(diff) = result.value.get("diff") else { return Vec::new() };
     let one = || std::slice::from_ref(diff);
-    diff.as_list().unwrap_or_else(one).iter().filter_map(|entry| shown(entry, paint)).collect()
+    diff.as_list().unwrap_or_else(one).iter().filter_map(|entry| shown(entry, paint, context_lines)).collect()
 }
 
 /// Renders one `diff` entry in colour: its `prepared` text, else a unified diff. Returns `None` if `before` equals `after`.
-fn shown(entry: &Value, paint: Paint) -> Option<String> {
+fn shown(entry: &Value, paint: Paint, context_lines: usize) -> Option<String> {
     let painted = |text: &str| lines(text).split_terminator('\n').map(|line| paint_line(line, paint) + "\n").collect::<String>();
     if let Some(prepared) = entry.get("prepared").and_then(Value::as_str) {
         return Some(painted(prepared));
@@ -34,7 +34,12 @@ fn shown(entry: &Value, paint: Paint) -> Option<String> {
         Some(header) => format!("{word}: {header}"),
         None => word.to_owned(),
     };
-    Some(painted(&format!("--- {}\n+++ {}\n{}", head("before"), head("after"), unified_diff::unified(&before, &after))))
+    Some(painted(&format!(
+        "--- {}\n+++ {}\n{}",
+        head("before"),
+        head("after"),
+        unified_diff::unified_with_context(&before, &after, context_lines)
+    )))
 }
 
 #[cfg(test)]
@@ -43,7 +48,7 @@ mod tests {
 
     #[test]
     fn texts_and_states() {
-        let shown = |entry: Value| crate::report::ansible::diff::shown(&entry, Paint { colour: false });
+        let shown = |entry: Value| crate::report::ansible::diff::shown(&entry, Paint { colour: false }, 3);
         let text = Value::map([("before", "a\nb\n"), ("after", "a\nc\n"), ("after_header", "/x")].map(|(k, v)| (k, Value::str(v))));
         assert_eq!(shown(text).unwrap(), "--- before\n+++ after: /x\n@@ -1,2 +1,2 @@\n a\n-b\n+c\n");
         let state = |state: &str| Value::map([("state", Value::str(state))]);
