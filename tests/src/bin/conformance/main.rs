@@ -326,7 +326,10 @@ fn attempt(host: &Hosts, target: &Target, cli: &Cli) -> Result<Outcome, Failure>
         format!("cd {place} && timeout {LIMIT} ansible-playbook -i inventory {place}/conformance.yml")
     };
     let began = Instant::now();
-    let output = host.run(0, &format!(". /conf/env; {{ {line}; }} 2>&1"))?;
+    // Hosts have no network, so `pip install` can only confirm the packages that the list has put there.
+    let has_pip = target.packages.iter().any(|package| package == "python3-pip");
+    let pip = if has_pip { "export PIP_NO_INDEX=1 PIP_BREAK_SYSTEM_PACKAGES=1; " } else { "" };
+    let output = host.run(0, &format!(". /conf/env; {pip}{{ {line}; }} 2>&1"))?;
     let said = String::from_utf8_lossy(&output.stdout).into_owned();
     let lines: Vec<&str> = said.lines().collect();
     let broken = if all { broken(&lines) } else { Vec::new() };
