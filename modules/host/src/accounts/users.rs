@@ -148,6 +148,9 @@ impl Accounts<'_> {
                 .into());
         }
         if desired.move_home && differences.iter().any(|d| d.name == "home") {
+            if self.host.files().stat_followed(Path::new(&user.entry.home))?.is_none() {
+                self.host.warn(format!("the home directory {} of {name} does not exist, so there is nothing to move", user.entry.home));
+            }
             // On another disk it is copied, and then removed with all that is mounted in it.
             self.host.files().require_no_mounts(Path::new(&user.entry.home))?;
         }

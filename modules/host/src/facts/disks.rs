@@ -10,7 +10,8 @@ use std::path::Path;
 type Links = BTreeMap<&'static str, BTreeMap<String, Vec<String>>>;
 
 /// The folders of links that udev makes, by the fact's name.
-const FOLDERS: [(&str, &str); 3] = [("ids", "/dev/disk/by-id"), ("uuids", "/dev/disk/by-uuid"), ("labels", "/dev/disk/by-label")];
+const FOLDERS: [(&str, &str); 4] =
+    [("paths", "/dev/disk/by-path"), ("ids", "/dev/disk/by-id"), ("uuids", "/dev/disk/by-uuid"), ("labels", "/dev/disk/by-label")];
 
 pub(super) fn gather(facts: &mut Facts) {
     let mut links: Links = FOLDERS.into_iter().map(|(kind, folder)| (kind, linked(Path::new(folder)))).collect();
@@ -46,10 +47,10 @@ fn masters(block: &Device, names: &[String]) -> BTreeMap<String, Vec<String>> {
     found
 }
 
-/// Returns a device's `links` fact: its IDs, labels, masters and UUIDs.
+/// Returns a device's `links` fact: its IDs, labels, masters, paths and UUIDs.
 fn links_of(links: &Links, device: &str) -> Value {
     let names = |kind: &str| links.get(kind).and_then(|l| l.get(device)).cloned().unwrap_or_default();
-    Value::map(["ids", "labels", "masters", "uuids"].map(|kind| (kind, Value::from(names(kind)))))
+    Value::map(["ids", "labels", "masters", "paths", "uuids"].map(|kind| (kind, Value::from(names(kind)))))
 }
 
 fn devices(block: &Device, names: &[String], links: &Links) -> Map {
@@ -173,7 +174,7 @@ mod tests {
         assert_eq!(["size", "model", "vendor"].map(told), ["2.00 MB", "Disk", "None"]);
         assert_eq!(
             told("partitions"),
-            "{'sda1': {'links': {'ids': [], 'labels': [], 'masters': ['md9'], 'uuids': []}, 'start': '64', 'sectors': 2048, \
+            "{'sda1': {'links': {'ids': [], 'labels': [], 'masters': ['md9'], 'paths': [], 'uuids': []}, 'start': '64', 'sectors': 2048, \
              'sectorsize': 512, 'size': '1.00 MB', 'uuid': None, 'holders': ['md9']}}"
         );
     }

@@ -268,6 +268,8 @@ pub(super) fn distribution(release: &HashMap<String, String>, debian_version: Op
     let name = known.map_or_else(|| field("NAME").to_string(), |(_, name, _)| name.to_string());
     let related = field("ID_LIKE").split_whitespace().find_map(|like| DISTRIBUTIONS.iter().find(|(i, ..)| *i == like));
     let family = known.or(related).map_or_else(|| name.clone(), |(_, _, family)| family.to_string());
+    // UOS Server is based on RPM, although it has the ID of the Debian-based desktop edition.
+    let family = if field("PLATFORM_ID").starts_with("platform:uel") { "RedHat".to_string() } else { family };
     // Debian's own point release stands in /etc/debian_version alone.
     let point = debian_version.filter(|v| id == "debian" && v.starts_with(|c: char| c.is_ascii_digit()));
     let version = point.unwrap_or(field("VERSION_ID")).to_string();
@@ -282,6 +284,7 @@ pub(super) fn distribution(release: &HashMap<String, String>, debian_version: Op
         ("distribution_version", version.as_str().into()),
         ("distribution_major_version", if major.is_empty() { "NA".into() } else { major.into() }),
         ("os_family", family.into()),
+        ("distribution_cpe_name", release.get("CPE_NAME").cloned().into()),
         ("distribution_file_parsed", true.into()),
         ("distribution_file_path", "/etc/os-release".into()),
         ("distribution_file_variety", known.map_or(id, |(_, name, _)| name).into()),

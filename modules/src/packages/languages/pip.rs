@@ -60,8 +60,15 @@ module! {
 /// Kind and field of what it changes.
 const CHANGES: (&str, &str) = ("python package", "version");
 
+/// Resolves a relative `virtualenv` against `chdir`, where pip runs, so that all steps mean the same directory.
+fn with_virtualenv_in_chdir(args: &Args) -> Args {
+    let resolved = args.virtualenv.as_ref().zip(args.chdir.as_ref()).and_then(|(path, chdir)| std::path::absolute(chdir.join(path)).ok());
+    Args { virtualenv: resolved.or_else(|| args.virtualenv.clone()), ..args.clone() }
+}
+
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     check(args)?;
+    let args = &with_virtualenv_in_chdir(args);
     if let Some(folder) = &args.virtualenv {
         make_environment(args, folder, host)?;
     }

@@ -46,7 +46,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (id, fingerprint) = match &content {
         None => (plain_id(&args.key), None),
         Some(content) => {
-            let found = keys(content).ok_or_else(|| Failure::new(format!("Not a public key: {}", args.key)))?;
+            let found = keys(content)
+                .ok_or_else(|| Failure::new(format!("Not a public key: {}", host::clients::http::without_password(&args.key))))?;
             let fingerprint = found[0].fingerprint.clone();
             (fingerprint.clone(), Some(fingerprint))
         }

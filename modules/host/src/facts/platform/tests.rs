@@ -95,3 +95,9 @@ fn clock() {
         assert_eq!(map.get(name).map(Value::to_string).as_deref(), Some(value), "{name}");
     }
 }
+
+#[test]
+fn uos_server_and_its_cpe_name() {
+    let server = facts("NAME=UOS\nID=uos\nPLATFORM_ID=\"platform:uel20\"\nCPE_NAME=\"cpe:/o:uos:server:20\"\n", None);
+    assert_eq!((server["os_family"].as_str(), server["distribution_cpe_name"].as_str()), ("RedHat", "cpe:/o:uos:server:20"));
+}

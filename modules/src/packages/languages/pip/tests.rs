@@ -81,3 +81,11 @@ fn refuses_as_documented() {
         "version is incompatible with state=latest"
     );
 }
+
+#[test]
+fn a_relative_virtualenv_is_in_chdir() {
+    for (virtualenv, expected) in [("venv", "/srv/app/venv"), ("/opt/venv", "/opt/venv")] {
+        let resolved = with_virtualenv_in_chdir(&args(json!({"name": "a", "virtualenv": virtualenv, "chdir": "/srv/app"})));
+        assert_eq!(resolved.virtualenv, Some(expected.into()));
+    }
+}

@@ -1,6 +1,7 @@
 //! Packages that come as a file.
 
 use super::AptOptions;
+use crate::clients::http::without_password;
 use crate::packages::spec::Spec;
 use crate::packages::{Packages, Wanted, did_not_converge};
 use crate::processes::environment::PrivateFolder;
@@ -15,7 +16,7 @@ impl Packages<'_> {
             return self.converge_deb(Path::new(place), options);
         }
         if !self.host.is_live() {
-            return Err(ModuleError::Unknown(format!("what the package file {place} holds")));
+            return Err(ModuleError::Unknown(format!("what the package file {} holds", without_password(place))));
         }
         let content = self.host.download(place)?;
         let folder = PrivateFolder::new()?;
