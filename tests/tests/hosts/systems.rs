@@ -225,8 +225,31 @@ fn packages_come_and_go() {
     assert_eq!((version(), bench.sh("ls /etc/one.conf")), ("1.0 config-files".to_owned(), "/etc/one.conf".to_owned()));
     bench.settles("- apt: {name: one, state: absent, purge: true}\n");
     assert_eq!(bench.sh("ls /etc/one.conf 2>/dev/null || echo gone"), "gone");
+    bench.settles("- apt: {name: 'one=?.*0'}\n");
+    assert_eq!(version(), "2.0 installed");
+    let older = bench.engine(&["apply", "--yes"], "- apt: {deb: /root/repo/one_1.0_all.deb}\n").expect(3);
+    assert!(older.err.contains("A later version is already installed"), "{}", older.err);
+    bench.settles("- apt: {deb: /root/repo/one_1.0_all.deb, allow_downgrade: true}\n");
+    assert_eq!(version(), "1.0 installed");
     bench.settles("- apt: {deb: /root/repo/three_1.0_all.deb}\n");
     assert_eq!(bench.sh("cat /usr/share/three/version"), "1.0");
+}
+
+#[test]
+fn a_masked_unit_is_disabled_and_mount_options_are_restored() {
+    let Some(bench) = Bench::new(&[]) else { return };
+    let links = || bench.sh("find /etc/systemd/system/*.wants -name cron.service");
+    for before in ["true", "systemctl unmask cron; systemctl enable cron; systemctl mask cron"] {
+        bench.sh(before);
+        assert_ne!(links(), "");
+        bench.settles("- systemd: {name: cron, enabled: false, masked: true}\n");
+        assert_eq!(links(), "");
+    }
+    let mount = "- mount: {src: tmpfs, path: /srv/scratch, fstype: tmpfs, opts: 'noexec,size=8m', state: mounted}\n";
+    bench.settles(mount);
+    bench.sh("mount -o remount,exec,size=16m /srv/scratch");
+    assert!(bench.settles(mount).out.contains("without noexec,size=8m"));
+    assert!(bench.sh("findmnt -no OPTIONS /srv/scratch").contains("noexec"));
 }
 
 #[test]
