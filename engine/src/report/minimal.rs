@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     fn minimal(one_line: bool) -> Minimal {
-        Minimal { paint: Paint { colour: false }, one_line, diff: false }
+        Minimal { paint: Paint { colour: false }, one_line, diff: false, diff_context: 3 }
     }
 
     fn map(pairs: &[(&str, Value)]) -> Map {
