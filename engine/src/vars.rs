@@ -142,6 +142,8 @@ pub struct HostMemory {
     pub included: RwLock<IndexMap<String, Node>>,
     /// In a plan, variables that the host may have.
     pub open: RwLock<UncertainVariables>,
+    /// The variables that an argument spec has declared `no_log`.
+    pub(crate) no_log_variables: RwLock<BTreeSet<String>>,
     /// The inventory's variables of the host, with the generation that they belong to.
     layers: RwLock<Option<(u64, Layers)>>,
 }

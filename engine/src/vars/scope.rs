@@ -385,6 +385,7 @@ impl Scope for Levels {
 
     fn is_secret(&self, name: &str) -> bool {
         self.fleet.options.sensitive.iter().any(|secret| secret == name)
+            || self.host.as_ref().is_some_and(|host| read(&host.no_log_variables).contains(name))
     }
 
     fn is_written(&self, text: &str) -> bool {
