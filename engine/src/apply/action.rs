@@ -63,6 +63,8 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     if let Some(argument) = subject_argument {
         done = done.map(|done| subject::name_if_unknown(ctx, scope, name, &argument, done));
     }
+    // `async_status` passes on the result of a module.
+    done.iter_mut().for_each(|done| external::register_secrets(ctx, done));
     let done = covered.done(done);
     match ctx.run.host_secrets.of(ctx.host) {
         Some(earlier) => earlier.done(done),

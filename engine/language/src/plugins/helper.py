@@ -12,12 +12,19 @@ import threading
 import traceback
 
 
+def without_secrets(text: str) -> str:
+    """Masks what plugins have registered with `module_utils.secrets`."""
+    secrets = sys.modules.get('ansible.module_utils.secrets')
+    return secrets.mask_secrets(text) if secrets else text
+
+
 def encoded(value):
     """A value as the other end reads it."""
     if value is None or isinstance(value, (bool, int)):
         return value if value is None or isinstance(value, bool) else int(value)
     if isinstance(value, str):
-        return str.__str__(value).encode('utf-8', 'replace').decode()
+        text = str.__str__(value).encode('utf-8', 'replace').decode()
+        return text if without_secrets(text) == text else {'secret': text}
     if isinstance(value, float):
         return float(value) if abs(value) < float('inf') else {'float': str(float(value))}
     if isinstance(value, bytes):
@@ -416,7 +423,7 @@ def reply(word, request):
     except BaseException as error:
         lines = [frame.lineno for frame in traceback.extract_tb(error.__traceback__) if frame.filename == request[1]]
         words = str(getattr(error, 'message', None) or error) or type(error).__name__
-        return ['error', words, lines[-1] if lines else getattr(error, 'lineno', None)]
+        return ['error', without_secrets(words), lines[-1] if lines else getattr(error, 'lineno', None)]
 
 
 class StandIns:

@@ -76,6 +76,7 @@ fn encoded(value: &Value) -> Json {
 fn decoded(json: &Json) -> Value {
     match json {
         Json::Array(items) => Value::list(items.iter().map(decoded)),
+        Json::Object(tagged) if tagged.contains_key("secret") => decoded(&tagged["secret"]).into_secret(),
         Json::Object(tagged) => match (tagged.get("map").and_then(Json::as_array), tagged.get("float").and_then(Json::as_str)) {
             (Some(pairs), _) => {
                 let pair = |pair: &Json| Some((decoded(pair.get(0)?), decoded(pair.get(1)?)));

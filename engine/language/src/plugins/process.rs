@@ -1,7 +1,7 @@
 //! The Python processes: one for the whole run, started at the first use, and one for each action that runs at the same time.
 
 use super::messages::{self, Answer};
-use super::stand_ins::{SOURCES, is_package};
+use super::stand_ins::{self, is_package};
 use super::{Answers, Trouble};
 use crate::collections::installed;
 use modules::value::Value;
@@ -77,7 +77,7 @@ impl Helper {
         let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map_err(failed)?;
         match (process.stdin.take(), process.stdout.take()) {
             (Some(mut to), Some(from)) => {
-                let sources: Vec<_> = SOURCES.iter().map(|(name, text)| (name, (text, is_package(name)))).collect();
+                let sources: Vec<_> = stand_ins::all().map(|(name, text)| (name, (text, is_package(name)))).collect();
                 writeln!(to, "{}", serde_json::json!([SCRIPT, sources])).map_err(failed)?;
                 Ok(Helper { process, to, from: BufReader::new(from) })
             }

@@ -47,8 +47,16 @@ pub const SOURCES: [(&str, &str); 42] = [
     ("jinja2", include_str!("stand_ins/jinja2.py")),
 ];
 
+/// Python modules of ansible-core 2.22. They are not in [`SOURCES`], whose length is part of its public type.
+const SOURCES_OF_2_22: &[(&str, &str)] = &[("ansible.module_utils.secrets", include_str!("stand_ins/module_utils/secrets.py"))];
+
+/// Returns the names and sources of all stand-ins.
+pub fn all() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
+    SOURCES.iter().chain(SOURCES_OF_2_22)
+}
+
 /// Returns true if a stand-in Python module is a package, with submodules. `ansible.plugins.action` is one: it has a submodule for each
 /// built-in action.
 pub fn is_package(name: &str) -> bool {
-    name == "ansible.plugins.action" || SOURCES.iter().any(|(other, _)| other.strip_prefix(name).is_some_and(|rest| rest.starts_with('.')))
+    name == "ansible.plugins.action" || all().any(|(other, _)| other.strip_prefix(name).is_some_and(|rest| rest.starts_with('.')))
 }

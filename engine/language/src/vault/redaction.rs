@@ -39,7 +39,16 @@ impl Redaction {
 
     /// Returns this redaction extended by the texts of `others` that have at least `SHORTEST_LINE` bytes; `None` if that adds nothing.
     pub fn with_long(&self, others: &Redaction) -> Option<Redaction> {
-        let new: Vec<&String> = others.texts.iter().filter(|text| text.len() >= SHORTEST_LINE && !self.texts.contains(text)).collect();
+        self.with_texts(others, SHORTEST_LINE)
+    }
+
+    /// Returns this redaction extended by all texts of `others`; `None` if that adds nothing.
+    pub fn with_all(&self, others: &Redaction) -> Option<Redaction> {
+        self.with_texts(others, 0)
+    }
+
+    fn with_texts(&self, others: &Redaction, min_bytes: usize) -> Option<Redaction> {
+        let new: Vec<&String> = others.texts.iter().filter(|text| text.len() >= min_bytes && !self.texts.contains(text)).collect();
         if new.is_empty() {
             return None;
         }

@@ -1,5 +1,6 @@
 //! `validate_argument_spec`: checks variables against the `argument_specs` of a role.
 
+mod no_log;
 mod types;
 
 use crate::apply::context::TaskContext;
@@ -20,6 +21,7 @@ pub(crate) fn validate(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> 
     let Some(options) = spec.as_map() else {
         return Ok(ActionResult::failed(format!("Incorrect type for argument_spec, expected dict and got {}", types::class_of(spec))));
     };
+    no_log::mark_variables(scope, options);
     let mut provided = variables(ctx, scope, options)?;
     match args.get("provided_arguments") {
         None | Some(Value::Null) => {}
@@ -28,11 +30,15 @@ pub(crate) fn validate(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> 
             None => return Err(Box::new(Diagnostic::input("`provided_arguments` must be a dictionary").at(place))),
         },
     }
+    let secrets = no_log::register_values(ctx, options, &provided);
     if let Some(what) = provided.values().find_map(Value::first_unknown) {
         return Ok(ActionResult::unknown(format!("checks arguments that depend on {what}")));
     }
     let mut errors = Vec::new();
     Level { options, path: &[] }.check(&mut provided, &mut errors);
+    // Messages quote the values, also those that are too short to be redacted from other output.
+    let redact = |error: String| secrets.texts().fold(error, |error, secret| error.replace(secret, crate::vault::REDACTED));
+    let errors: Vec<String> = errors.into_iter().map(redact).collect();
     let mut returns = Map::default();
     returns.insert("validate_args_context".into(), args.get("validate_args_context").cloned().unwrap_or_else(|| Map::default().into()));
     if errors.is_empty() {

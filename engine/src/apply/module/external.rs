@@ -5,6 +5,7 @@ use super::on_host;
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::UNKNOWN_RESULT;
 use crate::apply::outcome::action_result::ActionResult;
+use crate::apply::run::redaction::Redactor;
 use crate::error::{Diagnostic, Kind, Result};
 use crate::event::{Changed, Status};
 use crate::plan::compare::ARGUMENTS_FIELD;
@@ -78,6 +79,7 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, pa
     }
     let planned_call = ctx.run.fleet.prediction.is_some().then(|| self::call(&call));
     let mut done = on_host(ctx, scope, "foreign", call).await?;
+    register_secrets(ctx, &mut done);
     if let Some(planned_call) = planned_call {
         // The module did not run, so even the keys of its result are unknown.
         if done.status == Status::Ok && done.changes.iter().any(|change| change.action == Action::Run) {
@@ -98,6 +100,14 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, pa
         done.hint = Some("install ansible-core on this machine: its whole library then goes along".into());
     }
     Ok(done)
+}
+
+/// Takes from a result the secrets that the module has registered with `module_utils.secrets`. Since ansible-core 2.22 these include the
+/// values of its `no_log` options, which it no longer masks itself.
+pub(crate) fn register_secrets(ctx: &TaskContext<'_>, done: &mut ActionResult) {
+    if let Some(secrets) = done.returns.shift_remove("_ansible_new_secrets") {
+        ctx.run.host_secrets.register(ctx.host, &Redactor::of([&secrets.into_secret()], ctx.run.templates.vault()));
+    }
 }
 
 /// Returns the change that stands for one call of an external module, given the arguments of the module `foreign`. Only the module knows
@@ -152,7 +162,7 @@ fn pack(package: Option<&Path>, module: &Path, source: &str) -> std::io::Result<
             add_python_files(&package.join("module_utils"), Path::new("ansible/module_utils"), &mut files)?;
             files.insert("ansible/release.py".into(), std::fs::read(package.join("release.py"))?);
         }
-        None => files.extend(stand_ins::SOURCES.iter().filter(|(name, _)| name.starts_with("ansible")).map(|(name, text)| {
+        None => files.extend(stand_ins::all().filter(|(name, _)| name.starts_with("ansible")).map(|(name, text)| {
             let path = name.replace('.', "/");
             let file = if stand_ins::is_package(name) { format!("{path}/__init__.py") } else { format!("{path}.py") };
             (file.into(), text.as_bytes().to_vec())

@@ -48,6 +48,17 @@ impl HostSecrets {
         }
     }
 
+    /// Remembers values that an argument spec or a module has declared secret, however short they are.
+    pub(crate) fn register(&self, host: &str, values: &Redactor) {
+        let mut hosts = lock(&self.hosts);
+        let known = hosts.entry(host.to_owned()).or_default();
+        for redactor in [&mut known.results, &mut known.values] {
+            if let Some(extended) = redactor.extended_by_all(values) {
+                *redactor = Arc::new(extended);
+            }
+        }
+    }
+
     /// Makes a host's secret values known for all hosts.
     pub(crate) fn share(&self, host: &str) {
         let Some(values) = lock(&self.hosts).get(host).map(|known| known.values.clone()) else { return };

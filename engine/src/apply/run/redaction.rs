@@ -99,6 +99,11 @@ impl Redactor {
         self.secrets.with_long(&other.secrets).map(|secrets| Redactor { secrets, program: false })
     }
 
+    /// Like [`Redactor::extended`], with secrets of any length.
+    pub(super) fn extended_by_all(&self, other: &Redactor) -> Option<Redactor> {
+        self.secrets.with_all(&other.secrets).map(|secrets| Redactor { secrets, program: false })
+    }
+
     pub(crate) fn texts(&self) -> impl Iterator<Item = &str> {
         self.secrets.texts()
     }

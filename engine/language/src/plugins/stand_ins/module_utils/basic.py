@@ -7,6 +7,7 @@ import sys
 import syslog
 import tempfile
 
+from ansible.module_utils import secrets as _secrets
 from ansible.module_utils.common.arguments import Arguments, Refused, env_fallback, masked  # noqa: F401
 from ansible.module_utils.common.files import Files
 from ansible.module_utils.common.process import get_bin_path
@@ -74,7 +75,7 @@ class AnsibleModule(Files):
     def log(self, msg, log_args=None):
         if not self.no_log:
             syslog.openlog('ansible-%s' % self._name)
-            syslog.syslog(syslog.LOG_INFO, masked(to_text(msg), self.no_log_values).replace('\0', ''))
+            syslog.syslog(syslog.LOG_INFO, _secrets.mask_secrets(masked(to_text(msg), self.no_log_values)).replace('\0', ''))
 
     def jsonify(self, data):
         return jsonify(data)
@@ -89,7 +90,10 @@ class AnsibleModule(Files):
         hidden = {name for name, option in self.argument_spec.items() if option.get('no_log')}
         shown = {name: 'VALUE_SPECIFIED_IN_NO_LOG_PARAMETER' if name in hidden else value for name, value in self.params.items()}
         result.setdefault('invocation', dict(module_args=shown))
-        print('\n' + jsonify(masked(result, self.no_log_values)))
+        result = masked(result, self.no_log_values)
+        if _secrets._registered:
+            result['_ansible_new_secrets'] = sorted(_secrets._registered)
+        print('\n' + jsonify(result))
         if self._tmpdir:
             shutil.rmtree(self._tmpdir, ignore_errors=True)
         for path in self.cleanup_files:

@@ -3,6 +3,7 @@ import base64
 import http.client
 import ssl
 import urllib.error
+import urllib.parse
 import urllib.request
 
 
@@ -11,6 +12,23 @@ def url_argument_spec():
                 use_proxy=dict(type='bool', default=True), validate_certs=dict(type='bool', default=True), url_username=dict(type='str'),
                 url_password=dict(type='str', no_log=True), force_basic_auth=dict(type='bool', default=False),
                 client_cert=dict(type='path'), client_key=dict(type='path'), use_gssapi=dict(type='bool', default=False))
+
+
+def mask_url(url: str) -> str:
+    """Returns the URL with its user name and password masked."""
+    parts = urllib.parse.urlsplit(url)
+    credentials, _, host = parts.netloc.rpartition('@')
+    if not credentials:
+        return url
+    return parts._replace(netloc=('****:****@' if ':' in credentials else '****@') + host).geturl()
+
+
+def is_fetch_success(info: dict, additional_codes: 'list | None' = None) -> bool:
+    """Returns true if the `info` of `fetch_url` reports success. Only HTTP has status codes."""
+    status = info.get('status')
+    if urllib.parse.urlsplit(info.get('url', '')).scheme in ('file', 'ftp'):
+        return status is None
+    return status == 200 or status in (additional_codes or [])
 
 
 def open_url(url, data=None, headers=None, method=None, use_proxy=True, force=False, last_mod_time=None, timeout=10, validate_certs=True,
