@@ -20,6 +20,7 @@ use crate::vault::Vault;
 use crate::yaml::{Data, Node};
 pub use export::Format;
 use files::Folders;
+pub(crate) use formats::python_literal;
 use indexmap::{IndexMap, IndexSet};
 use modules::value::Value;
 pub(crate) use pattern::is_like;

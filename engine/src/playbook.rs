@@ -1,5 +1,6 @@
 //! Playbooks as written: plays, blocks, tasks, roles, handlers. Nothing is rendered, merged or imported here.
 
+pub(crate) mod composed_templates;
 mod files;
 mod item;
 mod keywords;

@@ -1,5 +1,6 @@
 //! Renders the arguments of a task: `module_defaults`, then `args`, then the task's own.
 
+pub(crate) mod before_2_19;
 pub(crate) mod content;
 pub(crate) mod defaults;
 mod folder;
@@ -48,8 +49,12 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
             (None, None) => return Err(not_a_dictionary(&value, template.place(), &action.module)),
         }
     }
+    let render = |name: &str, node: &Node| {
+        let explained = |error| Box::new(unresolved(before_2_19::explain(ctx, scope, node, error), &action.module, name));
+        run.templates.value(node, &shared).map_err(|error| explained(*error))
+    };
     for (name, node) in &action.args {
-        let value = run.templates.value(node, &shared).map_err(|e| Box::new(unresolved(*e, &action.module, name)))?;
+        let value = render(name, node)?;
         let name = match name.contains("{{") {
             true => run.templates.value(&Node::new(node.place().clone(), crate::yaml::Data::Str(name.as_str().into())), &shared)?,
             false => Value::str(name),
@@ -57,9 +62,9 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
         args.insert(name, value);
     }
     if let Some(free_form) = &action.free_form {
-        let value = run.templates.value(free_form, &shared).map_err(|e| Box::new(unresolved(*e, &action.module, "_raw_params")))?;
-        args.insert("_raw_params".into(), value);
+        args.insert("_raw_params".into(), render("_raw_params", free_form)?);
     }
+    before_2_19::convert_arguments(ctx, scope, module, &mut args);
     let mut args = defaults::complete(ctx, scope, module, without_omitted(args))?;
     // In a plan, the program that would validate the content may not be installed yet. The content can be planned without it.
     if !run.live && args.get("validate").is_some_and(|line| line.first_unknown().is_some()) {

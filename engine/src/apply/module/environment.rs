@@ -46,6 +46,7 @@ pub(crate) fn environment(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<(V
             Err(error) if error.kind == Kind::Unknown && !may_change(ctx, scope)? => partly_known(ctx, scope, node).ok_or(error)?,
             value => value?,
         };
+        let value = super::arguments::before_2_19::convert_string(ctx, "environment", &value, node.place()).unwrap_or(value);
         if value.has_secret() {
             hidden.push(value.clone());
         }
