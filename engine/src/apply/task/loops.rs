@@ -3,6 +3,7 @@
 use crate::apply::action::facts::is_name;
 use crate::apply::context::TaskContext;
 use crate::apply::context::keywords::{conditions_of, unconvertible};
+use crate::apply::module::arguments::before_2_19;
 use crate::apply::outcome::TaskOutcome;
 use crate::apply::outcome::action_result::FactOwner;
 use crate::error::{Diagnostic, Result};
@@ -47,9 +48,11 @@ impl TaskContext<'_> {
     pub(crate) fn items(&self, looped: &Loop) -> Result<Items> {
         let shared = self.scope.shared();
         let value = match &looped.lookup {
-            None => self.run.templates.value(&looped.items, &shared)?,
-            Some(name) => self.run.templates.lookup(name, &looped.items, &self.task.action.module, &shared)?,
+            None => self.run.templates.value(&looped.items, &shared),
+            Some(name) => self.run.templates.lookup(name, &looped.items, &self.task.action.module, &shared),
         };
+        let value = value.map_err(|error| Box::new(before_2_19::explain(self, &self.scope, &looped.items, *error)))?;
+        let value = before_2_19::convert_string(self, "loop", &value, looped.items.place()).unwrap_or(value);
         if let Value::Unknown(what) = value.reveal() {
             return Ok(Items::Unknown(what.to_string()));
         }
