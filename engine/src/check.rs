@@ -1,7 +1,10 @@
 //! Checks playbooks and roles without any host, and reports all mistakes at once, each with its place.
 
+mod before_2_19;
 mod conditions;
 mod conflicts;
+mod files;
+mod known_values;
 mod roles;
 mod tasks;
 mod variables;
@@ -66,7 +69,7 @@ pub fn check(paths: &[PathBuf], inventory: Option<&Inventory>, extra: &[String],
     }
     for name in extra {
         survey.names.define(name);
-        survey.conditions.forget(name);
+        survey.set_by_run(name);
     }
     paths.iter().for_each(|path| survey.path(path));
     let closed = inventory.is_some() && !survey.names.open;
@@ -106,6 +109,7 @@ pub fn check(paths: &[PathBuf], inventory: Option<&Inventory>, extra: &[String],
         }
     }
     wanted.sort();
+    survey.changed_meanings.warnings(&survey.names.texts).into_iter().for_each(|warning| survey.warning(warning));
     let refused = survey.conditions.refused(templates);
     let mut findings = survey.findings;
     findings.extend(refused);

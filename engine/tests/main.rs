@@ -20,8 +20,12 @@ mod released_program;
 
 #[path = "reading/bad_input.rs"]
 mod bad_input;
+#[path = "reading/before_2_19.rs"]
+mod before_2_19;
 #[path = "reading/check.rs"]
 mod check;
+#[path = "reading/check_files.rs"]
+mod check_files;
 #[path = "reading/clouds.rs"]
 mod clouds;
 #[path = "reading/config_file.rs"]
@@ -32,6 +36,8 @@ mod language;
 mod limits;
 #[path = "reading/parsers.rs"]
 mod parsers;
+#[path = "reading/registered_secrets.rs"]
+mod registered_secrets;
 #[path = "reading/registries.rs"]
 mod registries;
 #[path = "reading/settings.rs"]
@@ -103,6 +109,8 @@ mod callbacks;
 mod called;
 #[path = "commands/documentation.rs"]
 mod documentation;
+#[path = "commands/output_settings.rs"]
+mod output_settings;
 #[path = "commands/pulling.rs"]
 mod pulling;
 

@@ -19,14 +19,20 @@ pub(super) struct Conditions {
     kinds: BTreeMap<String, Option<Kind>>,
 }
 
+fn is_word(text: &str) -> bool {
+    WORDS.contains(&text.to_lowercase().as_str())
+}
+
 /// The type of a value, unless it is a truth value or only a run tells.
 fn kind_of(value: &Node) -> Option<Kind> {
     match value.data() {
         Data::Int(_) | Data::Float(_) => Some(Kind::Number),
         Data::List(_) => Some(Kind::List),
         Data::Map(_) => Some(Kind::Dictionary),
+        // `{% if … %}True{% else %}False{% endif %}`
+        Data::Str(text) if text.contains("{% else") && super::before_2_19::between_statements(text).all(is_word) => Some(Kind::Word),
         Data::Str(text) if text.contains("{{") || text.contains("{%") => None,
-        Data::Str(text) if WORDS.contains(&text.to_lowercase().as_str()) => Some(Kind::Word),
+        Data::Str(text) if is_word(text) => Some(Kind::Word),
         Data::Str(_) | Data::Exact(_) => Some(Kind::Text),
         Data::Null | Data::Bool(_) | Data::Vault(_) | Data::Unsafe(_) => None,
     }

@@ -1,5 +1,7 @@
 //! Checks roles: their files, and whether they are called with what their argument specs require.
 
+use super::known_values::Resolved;
+use super::tasks::argument;
 use super::walk::{PlayScope, SearchPath, Walk, files_below, folder, with_folders};
 use crate::error::{Diagnostic, Result};
 use crate::graph::check::has_template;
@@ -28,7 +30,7 @@ impl Walk<'_> {
         match self.loader.role(&whole.to_string_lossy(), &around, None) {
             Ok(role) => {
                 let entries: Vec<_> = files_below(&role.path.join("tasks")).into_iter().filter(|file| self.may_hold_tasks(file)).collect();
-                self.role(&role, &RoleFiles { tasks: "main", handlers: "main" }, false, &mut stage);
+                self.role(&role, &RoleFiles { tasks: "main", handlers: "main" }, &SearchPath::default(), &mut stage);
                 let mut ground = SearchPath { role: Some(role.clone()), collections: role.collections.clone(), ..SearchPath::default() };
                 // Other files may be used with `tasks_from`.
                 for file in entries {
@@ -48,29 +50,37 @@ impl Walk<'_> {
 
     /// Checks a role that a play lists or another role depends on, with its keywords and arguments.
     pub(super) fn role_use(&mut self, used: &RoleUse, ground: &SearchPath, stage: &mut PlayScope) {
-        let ground = &ground.within(&used.keywords);
+        let ground = &ground.within(&used.keywords).with_variables(&used.params);
         self.names.conditional = ground.conditional;
         self.keywords(&used.keywords);
         self.vars(&used.params);
         self.names.read_variables(&used.params, self.templates);
-        let Some(role) = self.load_role(&used.name, ground, stage) else { return };
-        self.role(&role, &RoleFiles { tasks: "main", handlers: "main" }, ground.conditional, stage);
+        let Some(role) = self.load_roles(&used.name, None, ground, stage).pop() else { return };
+        self.role(&role, &RoleFiles { tasks: "main", handlers: "main" }, ground, stage);
         let given: Vec<&(String, Node)> = used.keywords.vars.iter().chain(&used.params).collect();
         self.specification(&role, "main", &given, used.name.place());
     }
 
     /// Checks the role of an `import_role` or `include_role` task, and its variables against the role's argument specs.
     pub(super) fn role_call(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
-        let argument = |name: &str| task.action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node);
-        let Some(name) = argument("name").or_else(|| argument("role")) else { return };
-        let Some(role) = self.load_role(name, ground, stage) else { return };
-        let from = |name: &str| argument(name).map_or(Some("main"), |node| node.as_str().filter(|_| !has_template(node)));
+        let Some(name) = argument(task, "name").or_else(|| argument(task, "role")) else { return };
+        for role in self.load_roles(name, Some(task), ground, stage) {
+            self.called_role(&role, name, task, ground, stage);
+        }
+    }
+
+    fn called_role(&mut self, role: &Arc<Role>, name: &Node, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
+        let argument = |name: &str| argument(task, name);
+        let from =
+            |name: &str| argument(name).map_or_else(|| Some("main".into()), |node| self.resolve(node, None, ground, stage).names.pop());
         let (Some(tasks), Some(handlers)) = (from("tasks_from"), from("handlers_from")) else {
             stage.open = true;
             return;
         };
-        let (tasks, handlers) = (stem(tasks), stem(handlers));
-        self.role(&role, &RoleFiles { tasks, handlers }, ground.conditional, stage);
+        let (tasks, handlers) = (stem(&tasks), stem(&handlers));
+        // These replace the role's `vars/main`.
+        self.set_at_run_time.extend(role.vars.iter().filter(|_| argument("vars_from").is_some()).map(|(name, _)| name.clone()));
+        self.role(role, &RoleFiles { tasks, handlers }, ground, stage);
         for kind in ["vars", "defaults"] {
             let from = argument(&format!("{kind}_from")).and_then(Node::as_str).filter(|text| !text.contains("{{"));
             match from.map(|from| role.variables(kind, from)) {
@@ -80,46 +90,55 @@ impl Walk<'_> {
             }
         }
         let given: Vec<&(String, Node)> = task.keywords.vars.iter().collect();
-        self.specification(&role, tasks, &given, name.place());
+        self.specification(role, tasks, &given, name.place());
     }
 
-    /// Loads the role that a node names. Returns `None`, with a finding, if the name is a template or loading fails.
-    fn load_role(&mut self, name: &Node, ground: &SearchPath, stage: &mut PlayScope) -> Option<Arc<Role>> {
+    /// Loads the role that a node names, or one for each item of the task's loop. Adds a finding for each that is unknown or fails to load.
+    fn load_roles(&mut self, name: &Node, task: Option<&Task>, ground: &SearchPath, stage: &mut PlayScope) -> Vec<Arc<Role>> {
         let text = with_folders(name.as_str().unwrap_or_default(), ground, stage);
-        if text.contains("{{") {
+        let is_template = text.contains("{{");
+        let resolved =
+            if is_template { self.resolve(name, task, ground, stage) } else { Resolved { names: vec![text], is_complete: true } };
+        if !resolved.is_complete {
             self.not_looked_at("role", name);
-            // Nobody knows what that role defines.
-            stage.open = true;
-            self.names.open = true;
-            return None;
         }
         let near = ground.role.as_ref().map(|role| folder(&role.path));
-        match self.loader.role(&text, &stage.dir, near.as_deref()) {
-            Ok(role) => Some(role),
-            Err(error) => {
-                stage.open = true;
-                self.names.open = true;
-                self.error(error.at(name.place()));
-                None
+        let mut roles = Vec::new();
+        for text in &resolved.names {
+            match self.loader.role(text, &stage.dir, near.as_deref()) {
+                Ok(role) => roles.push(role),
+                Err(error) if is_template => self.report_missing(error.at(name.place()), name, task, ground, stage),
+                Err(error) => self.error(error.at(name.place())),
             }
         }
+        if !resolved.is_complete || roles.len() < resolved.names.len() {
+            // Nobody knows what the other roles define.
+            (stage.open, self.names.open) = (true, true);
+        }
+        roles
     }
 
     /// Checks a role's variables and dependencies, once per play, and the files of handlers and tasks that `entry` names.
-    fn role(&mut self, role: &Arc<Role>, entry: &RoleFiles<'_>, conditional: bool, stage: &mut PlayScope) {
+    fn role(&mut self, role: &Arc<Role>, entry: &RoleFiles<'_>, outer: &SearchPath, stage: &mut PlayScope) {
         let first = stage.read.insert(role.path.clone());
-        let ground = SearchPath {
+        let mut ground = SearchPath {
             dirs: vec![role.path.join("tasks")],
             role: Some(role.clone()),
-            conditional,
             collections: role.collections.clone(),
+            ..outer.clone().with_variables(&role.vars)
         };
+        ground.outer_roles.extend(outer.role.iter().map(|role| role.path.clone()));
+        // A role's variables may be visible in the rest of the play.
+        stage.variables.retain(|name, _| role.vars.get(name).is_none());
         if first {
             self.vars(&role.defaults);
             self.vars(&role.vars);
             // Files for other platforms define variables too.
             for file in files_below(&role.path.join("vars")) {
                 self.variable_file(&file);
+                if !file.strip_prefix(role.path.join("vars")).is_ok_and(|inner| inner.with_extension("").starts_with("main")) {
+                    self.set_at_run_time.extend(self.names_in(&file));
+                }
             }
             self.declare(role);
             for used in &role.dependencies {

@@ -1,5 +1,7 @@
 //! Checks tasks: their modules and arguments, the variables that they define and use, and the files that they include.
 
+use super::files::FileUse;
+use super::known_values::loop_variable;
 use super::walk::{PlayScope, SearchPath, Walk, folder, folders, missing, with_folders};
 use crate::error::Diagnostic;
 use crate::graph::check::{has_template, may_have_defaults, mistakes, refused_unless_omitted};
@@ -42,7 +44,9 @@ impl Walk<'_> {
                     self.names.conditional = ground.conditional;
                     self.keywords(&block.keywords);
                     block.notify.iter().for_each(|node| self.notify(node, stage));
-                    for items in [&block.body, &block.rescue, &block.always] {
+                    let tolerates_failure = ground.tolerates_failure || !block.rescue.is_empty();
+                    self.items(&block.body, &SearchPath { tolerates_failure, ..ground.clone() }, stage);
+                    for items in [&block.rescue, &block.always] {
                         self.items(items, ground, stage);
                     }
                 }
@@ -73,11 +77,17 @@ impl Walk<'_> {
         }
         self.names.conditional = ground.conditional;
         self.keywords(&task.keywords);
-        self.define(task);
+        self.changed_meanings.add_task(task);
         self.read(task);
         task.notify.iter().for_each(|node| self.notify(node, stage));
         self.contest(task, ground, stage);
+        if task.looped.is_some() {
+            self.set_at_run_time.insert(loop_variable(task).to_owned());
+        }
+        self.lookups(task, ground, stage);
+        self.define(task);
         self.follow(task, ground, stage);
+        self.note_outputs(task, ground, stage);
         let others = task.action.args.iter().filter(|(name, _)| name != "src").map(|(_, node)| node);
         stage.mentioned.extend(others.chain(&task.action.free_form).map(|node| node.raw().to_string()));
     }
@@ -86,7 +96,7 @@ impl Walk<'_> {
     fn define(&mut self, task: &Task) {
         for name in task.registered_names() {
             self.names.define(name);
-            self.conditions.forget(name);
+            self.set_by_run(name);
         }
         if task.reads_own_results {
             self.names.define("_task");
@@ -103,7 +113,7 @@ impl Walk<'_> {
             "set_fact" | "add_host" => {
                 for (name, _) in &task.action.args {
                     self.names.define(name);
-                    self.conditions.forget(name);
+                    self.set_by_run(name);
                 }
             }
             "set_stats" => argument(task, "data").into_iter().for_each(|data| self.names.define_keys(data)),
@@ -114,8 +124,9 @@ impl Walk<'_> {
             _ => {}
         }
         // The names may be given by a template.
-        self.names.open |= matches!(module, "set_fact") && !task.action.templates.is_empty();
-        self.names.open |= matches!(module, "set_fact") && task.action.args.iter().any(|(name, _)| name.contains("{{"));
+        if module == "set_fact" && (!task.action.templates.is_empty() || task.action.args.iter().any(|(name, _)| name.contains("{{"))) {
+            (self.names.open, self.has_unknown_effects) = (true, true);
+        }
     }
 
     /// Adds the variables that a task uses.
@@ -155,13 +166,17 @@ impl Walk<'_> {
             "include_tasks" | "import_tasks" | "include" => {
                 let file = argument(task, "file").or(task.action.free_form.as_ref());
                 let Some(file) = file else { return };
-                let found = self.matching(file, "tasks", ground, stage);
+                let used = FileUse { what: "task file", kind: "tasks", written: file, task: Some(task) };
+                let known = has_template(file).then(|| self.find_files(&used, ground, stage)).flatten();
+                let found = known.filter(|files| !files.is_empty()).unwrap_or_else(|| self.matching(file, "tasks", ground, stage));
                 if found.is_empty() && !has_template(file) {
                     return self.error(missing("task file", file, &folders(ground, stage, "tasks")));
                 }
                 if found.is_empty() {
                     stage.open = true;
-                    self.not_looked_at("file of tasks", file);
+                    if !self.resolve(file, Some(task), ground, stage).is_complete {
+                        self.not_looked_at("file of tasks", file);
+                    }
                 }
                 for file in found.iter().filter(|file| file.is_file()) {
                     self.task_file(file, ground, stage);
@@ -183,33 +198,52 @@ impl Walk<'_> {
             _ => argument(task, "src"),
         };
         let Some(written) = written else { return };
-        let text = with_folders(written.as_str().unwrap_or_default(), ground, stage);
-        // The arguments of a script follow its name.
-        let name =
-            if module == "script" { modules::host::command::words(&text).ok().and_then(|w| w.into_iter().next()) } else { Some(text) };
-        let Some(name) = name.filter(|name| !name.is_empty() && !name.contains("{{") && !name.contains("://")) else { return };
         // `assemble` reads files of the host by default, as others do with `remote_src`.
         let is_remote = argument(task, "remote_src").map_or(module == "assemble", |node| bool::from_value(&node.raw()).unwrap_or(true));
+        if is_remote || argument(task, "copy").is_some_and(|node| bool::from_value(&node.raw()) != Ok(true)) {
+            return;
+        }
+        // The arguments of a script follow its name.
+        let file_name = |text: String| {
+            if module == "script" {
+                modules::host::command::words(&text).ok().and_then(|words| words.into_iter().next())
+            } else {
+                Some(text)
+            }
+        };
+        let text = with_folders(written.as_str().unwrap_or_default(), ground, stage);
+        let Some(name) = file_name(text).filter(|name| !name.is_empty() && !name.contains("://")) else { return };
+        if name.contains("{{") || name.contains("{%") {
+            let used = FileUse { what: "file", kind: "files", written, task: Some(task) };
+            for name in self.resolve(written, Some(task), ground, stage).names.into_iter().filter_map(file_name) {
+                self.find_file(&name, &used, ground, stage);
+            }
+            return;
+        }
         let dirs = folders(ground, stage, "files");
-        if !is_remote && !may_come(&name, stage) && !dirs.iter().any(|dir| dir.join(&name).exists()) {
+        if !may_come(&name, stage) && !dirs.iter().any(|dir| dir.join(&name).exists()) {
             let shown = Node::new(written.place().clone(), crate::yaml::Data::Str(name.into()));
             self.error(missing("file", &shown, &dirs));
         }
     }
 
-    /// Records the variables that an `include_vars` task defines. If no file is found, any variable may be defined.
+    /// Checks the files of an `include_vars` task and records the variables that they define. If no file is found, any variable may be defined.
     fn include_vars(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
-        if let Some(name) = argument(task, "name").and_then(Node::as_str) {
-            return self.names.define(name);
-        }
         let written = argument(task, "file").or(task.action.free_form.as_ref()).or_else(|| argument(task, "dir"));
         let Some(written) = written else { return };
-        let found = self.matching(written, "vars", ground, stage);
-        // It may be found at run time, or exist only on some systems, so this is no error.
+        let what = if argument(task, "dir").is_some() { "directory" } else { "file of variables" };
+        let known = self.find_files(&FileUse { what, kind: "vars", written, task: Some(task) }, ground, stage);
+        if let Some(name) = argument(task, "name").and_then(Node::as_str) {
+            self.set_by_run(name);
+            return self.names.define(name);
+        }
+        let found = known.filter(|files| !files.is_empty()).unwrap_or_else(|| self.matching(written, "vars", ground, stage));
+        // It may be found at run time, or exist only on some systems.
         self.names.open |= found.is_empty();
-        for path in found {
-            let files = if path.is_dir() { super::walk::files_below(&path) } else { vec![path] };
-            files.iter().for_each(|file| self.variable_file(file));
+        self.has_unknown_effects |= found.is_empty() && has_template(written);
+        for file in found.into_iter().flat_map(|path| if path.is_dir() { super::walk::files_below(&path) } else { vec![path] }) {
+            self.variable_file(&file);
+            self.set_at_run_time.extend(self.names_in(&file));
         }
     }
 
@@ -217,7 +251,11 @@ impl Walk<'_> {
     fn template(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
         let Some(src) = argument(task, "src") else { return };
         let name = src.as_str().unwrap_or_default();
-        if has_template(src) || name.is_empty() {
+        if has_template(src) {
+            let found = self.find_files(&FileUse { what: "template", kind: "templates", written: src, task: Some(task) }, ground, stage);
+            return found.iter().flatten().for_each(|path| self.template_file(path, task));
+        }
+        if name.is_empty() {
             return;
         }
         let dirs = folders(ground, stage, "templates");
@@ -227,10 +265,15 @@ impl Walk<'_> {
             }
             return;
         };
+        self.template_file(&path, task);
+    }
+
+    /// Checks the syntax of a template file, and records the variables that it uses.
+    fn template_file(&mut self, path: &Path, task: &Task) {
         let custom =
             ["variable_start_string", "block_start_string", "comment_start_string"].iter().any(|key| argument(task, key).is_some());
         // An encrypted or binary file is left to the task.
-        let Ok(source) = Source::read(&path) else { return };
+        let Ok(source) = Source::read(path) else { return };
         if custom || source.text().starts_with("$ANSIBLE_VAULT") {
             return;
         }

@@ -67,6 +67,8 @@ pub(super) struct VariableNames {
     used: Vec<VariableUse>,
     required: Vec<(String, String, Place)>,
     called: BTreeMap<(Kind, String), Place>,
+    /// Every template and expression that was read.
+    pub(super) texts: Vec<(String, Place)>,
     /// True if something defines variables whose names are only known at run time.
     pub(super) open: bool,
     /// True while something under a condition is being read.
@@ -117,6 +119,7 @@ impl VariableNames {
     /// Adds the variables that a template or expression reads. Syntax errors are reported elsewhere.
     pub(super) fn read(&mut self, text: &str, place: &Place, condition: bool, templates: &Templates) {
         let Ok(names) = templates.names(text, place, condition) else { return };
+        self.texts.push((text.to_owned(), place.clone()));
         self.optional.extend(names.optional);
         names.called.into_iter().for_each(|(kind, name, ..)| self.call(kind, name, place.clone()));
         let (conditional, within) = (self.conditional, &self.within);
@@ -138,6 +141,7 @@ impl VariableNames {
         for (name, line, column) in names.read {
             let length = u32::try_from(name.chars().count()).unwrap_or(0);
             let place = Place { line, column, length, ..start.clone() };
+            self.texts.extend(start.source.line(line).map(|text| (text.to_owned(), Place { column: 1, length: 0, ..place.clone() })));
             let conditional = self.conditional || names.conditional.contains(&name);
             self.used.push(VariableUse { name, place, conditional, within: None });
         }

@@ -1,6 +1,8 @@
 //! Walks through playbooks, plays, roles and files of tasks. Each file is read once for each play.
 
+use super::before_2_19::ChangedMeanings;
 use super::conditions::Conditions;
+use super::files::{FileUse, runs_on_controller};
 use super::tasks::argument;
 use super::variables::VariableNames;
 use super::{Finding, Severity, is_role};
@@ -10,7 +12,7 @@ use crate::playbook::{Item, Keywords, Loader, Play, PlayItem, Role, Task, Vars, 
 use crate::source::Place;
 use crate::template::Templates;
 use crate::yaml::Node;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -30,6 +32,13 @@ pub(super) struct Walk<'a> {
     pub(super) patterns: Vec<Node>,
     /// True if a task may add hosts or groups to the inventory.
     pub(super) adds_hosts: bool,
+    pub(super) changed_meanings: ChangedMeanings,
+    /// Variables that `-e`, prompts or the tasks so far set, so that no definition decides their value.
+    pub(super) set_at_run_time: HashSet<String>,
+    /// The paths and commands of the tasks so far that run on the controller.
+    pub(super) controller_outputs: Vec<String>,
+    /// True if a task so far may create any controller file, or set any variable.
+    pub(super) has_unknown_effects: bool,
     playbooks: HashSet<PathBuf>,
 }
 
@@ -52,6 +61,8 @@ pub(super) struct PlayScope {
     pub(super) read: HashSet<PathBuf>,
     /// Everything that tasks so far have said about files, because one of them may create a file that a later one reads.
     pub(super) mentioned: Vec<String>,
+    /// The play's `vars` and `vars_files`, without those that a role overrides.
+    pub(super) variables: HashMap<String, Node>,
     /// Files that tasks so far write as a whole.
     pub(super) written: Vec<super::conflicts::WrittenFile>,
 }
@@ -67,13 +78,32 @@ pub(super) struct SearchPath {
     pub(super) conditional: bool,
     /// The nearest keyword `collections`.
     pub(super) collections: Option<Node>,
+    /// The directories of the roles that lead to this one, the innermost last.
+    pub(super) outer_roles: Vec<PathBuf>,
+    /// The variables of the roles, blocks and tasks that lead here.
+    pub(super) variables: Vec<Arc<Vars>>,
+    /// The conditions of the roles, blocks and tasks that lead here.
+    pub(super) conditions: Vec<Node>,
+    /// True under `ignore_errors`, or in a block with a `rescue`.
+    pub(super) tolerates_failure: bool,
+    /// True if tasks here may run on the controller.
+    pub(super) is_on_controller: bool,
 }
 
 impl SearchPath {
-    /// Returns this search path as it is inside a block or task with these keywords: its `when` and `collections` apply.
+    /// Returns this search path as it is inside a block or task with these keywords: its `when`, `vars` and others apply.
     pub(super) fn within(&self, keywords: &Keywords) -> SearchPath {
         let collections = keywords.other("collections").or(self.collections.as_ref()).cloned();
-        SearchPath { conditional: self.conditional || !keywords.when.is_empty(), collections, ..self.clone() }
+        let mut inner = SearchPath { conditional: self.conditional || !keywords.when.is_empty(), collections, ..self.clone() };
+        inner.conditions.extend(keywords.when.iter().cloned());
+        inner.tolerates_failure |= keywords.other("ignore_errors").is_some_and(|node| node.raw().truthy());
+        inner.is_on_controller |= runs_on_controller(keywords, None);
+        inner.with_variables(&keywords.vars)
+    }
+
+    pub(super) fn with_variables(mut self, vars: &Vars) -> SearchPath {
+        self.variables.extend((!vars.is_empty()).then(|| Arc::new(vars.clone())));
+        self
     }
 }
 
@@ -90,6 +120,10 @@ impl<'a> Walk<'a> {
             module_defaults: Vec::new(),
             patterns: Vec::new(),
             adds_hosts: false,
+            changed_meanings: ChangedMeanings::default(),
+            set_at_run_time: HashSet::new(),
+            controller_outputs: Vec::new(),
+            has_unknown_effects: false,
             playbooks,
         }
     }
@@ -100,6 +134,17 @@ impl<'a> Walk<'a> {
 
     pub(super) fn warning(&mut self, diagnostic: Diagnostic) {
         self.findings.push(Finding { weight: Severity::Warning, diagnostic });
+    }
+
+    /// Records that only a run decides the value of a variable.
+    pub(super) fn set_by_run(&mut self, name: &str) {
+        self.conditions.forget(name);
+        self.set_at_run_time.insert(name.to_owned());
+    }
+
+    /// Returns the names that a file defines. Its errors are reported where it is checked.
+    pub(super) fn names_in(&self, file: &Path) -> Vec<String> {
+        self.loader.variables(file).into_iter().flatten().map(|(name, _)| name).collect()
     }
 
     /// Warns that a role or file was not checked because its name is a template, so that nobody takes silence for approval.
@@ -127,6 +172,8 @@ impl<'a> Walk<'a> {
         match self.loader.document(path) {
             Err(error) => self.error(*error),
             Ok(document) if document.as_ref().is_some_and(holds_tasks) => {
+                // The playbook that includes it may be anywhere, and so may its files.
+                self.has_unknown_effects = true;
                 let mut stage = PlayScope { dir: folder(path), open: true, ..PlayScope::default() };
                 let ground = SearchPath { dirs: vec![folder(path)], ..SearchPath::default() };
                 self.task_file(path, &ground, &mut stage);
@@ -150,7 +197,13 @@ impl<'a> Walk<'a> {
                     self.vars(&import.keywords.vars);
                     let written = import.file.as_str().unwrap_or_default();
                     let stage = PlayScope { dir: folder(path), ..PlayScope::default() };
-                    let file = with_folders(written, &SearchPath::default(), &stage);
+                    let ground = SearchPath::default().with_variables(&import.keywords.vars);
+                    let mut file = with_folders(written, &ground, &stage);
+                    if file.contains("{{") {
+                        file = self.resolve(&import.file, None, &ground, &stage).names.pop().unwrap_or(file);
+                    }
+                    // They take precedence over the variables of the imported plays.
+                    self.set_at_run_time.extend(import.keywords.vars.iter().map(|(name, _)| name.clone()));
                     if file.contains("{{") {
                         self.not_looked_at("playbook", &import.file);
                         continue;
@@ -185,23 +238,32 @@ impl<'a> Walk<'a> {
     fn play(&mut self, play: &Play, dir: &Path) {
         let mut stage = PlayScope { dir: dir.to_path_buf(), ..PlayScope::default() };
         let collections = play.keywords.other("collections").cloned();
-        let ground = SearchPath { dirs: vec![dir.to_path_buf()], collections, ..SearchPath::default() };
+        let ground = SearchPath {
+            dirs: vec![dir.to_path_buf()],
+            collections,
+            tolerates_failure: play.keywords.other("ignore_errors").is_some_and(|node| node.raw().truthy()),
+            is_on_controller: runs_on_controller(&play.keywords, Some(&play.hosts)),
+            ..SearchPath::default()
+        };
+        stage.variables.extend(play.keywords.vars.iter().cloned());
         self.module_defaults.clear();
         self.patterns.push(play.hosts.clone());
         self.keywords(&play.keywords);
         for prompt in play.vars_prompt.iter().filter_map(|prompt| prompt.get("name").and_then(Node::as_str)) {
             self.names.define(prompt);
+            stage.variables.remove(prompt);
         }
         for node in &play.vars_files {
-            self.vars_file(node, &ground, &stage);
+            self.vars_file(node, &ground, &mut stage);
         }
         for node in [&play.serial, &play.strategy, &play.order, &play.gather_facts].into_iter().flatten() {
             self.names.read_node(node, self.templates);
         }
+        self.items(&play.pre_tasks, &ground, &mut stage);
         for used in &play.roles {
             self.role_use(used, &ground, &mut stage);
         }
-        for items in [&play.pre_tasks, &play.tasks, &play.post_tasks] {
+        for items in [&play.tasks, &play.post_tasks] {
             self.items(items, &ground, &mut stage);
         }
         self.handlers(&play.handlers, &ground, &mut stage);
@@ -272,6 +334,7 @@ impl<'a> Walk<'a> {
     pub(super) fn vars(&mut self, vars: &Vars) {
         vars.iter().for_each(|(name, _)| self.names.define(name));
         self.conditions.learn(vars);
+        self.changed_meanings.add_variables(vars);
         if let Some(problem) = readable_variables(vars, self.templates) {
             self.error(problem);
         }
@@ -296,14 +359,29 @@ impl<'a> Walk<'a> {
     }
 
     /// Checks one entry of `vars_files`: a file, or a list of which the first that exists is read.
-    fn vars_file(&mut self, node: &Node, ground: &SearchPath, stage: &PlayScope) {
+    fn vars_file(&mut self, node: &Node, ground: &SearchPath, stage: &mut PlayScope) {
         let choices = node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec);
         let mut found = false;
         for choice in &choices {
             self.names.read_node(choice, self.templates);
-            let files = self.matching(choice, "vars", ground, stage);
+            let used = FileUse { what: "file of variables", kind: "vars", written: choice, task: None };
+            let known = if choices.len() == 1 && has_template(choice) { self.find_files(&used, ground, stage) } else { None };
+            let is_certain = choices.len() == 1 && (known.is_some() || !has_template(choice));
+            let files = known.filter(|files| !files.is_empty()).unwrap_or_else(|| self.matching(choice, "vars", ground, stage));
             found |= !files.is_empty() || has_template(choice);
-            files.iter().filter(|file| file.is_file()).for_each(|file| self.variable_file(file));
+            self.has_unknown_effects |= files.is_empty() && !is_certain;
+            for file in files.iter().filter(|file| file.is_file()) {
+                self.variable_file(file);
+                // An encrypted file may override anything.
+                let vars = self.loader.variables(file).inspect_err(|_| stage.variables.clear());
+                for (name, node) in vars.into_iter().flatten() {
+                    if is_certain {
+                        stage.variables.insert(name, node)
+                    } else {
+                        stage.variables.remove(&name)
+                    };
+                }
+            }
         }
         if let Some(first) = choices.first().filter(|_| !found) {
             self.error(missing("file of variables", first, &folders(ground, stage, "vars")));
@@ -379,7 +457,12 @@ pub(super) fn folders(ground: &SearchPath, stage: &PlayScope, kind: &str) -> Vec
     let role = ground.role.as_ref().map(|role| role.path.as_path());
     match kind {
         "tasks" | "handlers" => search::task_folders(role, &ground.dirs, &stage.dir),
-        _ => search::folders(kind, role, &ground.dirs, Some(&stage.dir)),
+        _ => search::folders(
+            kind,
+            role.into_iter().chain(ground.outer_roles.iter().rev().map(PathBuf::as_path)),
+            &ground.dirs,
+            Some(&stage.dir),
+        ),
     }
 }
 

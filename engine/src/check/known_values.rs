@@ -1,0 +1,181 @@
+//! The values of variables that the playbook alone decides. Whatever the inventory, facts or earlier tasks can change is unknown.
+
+use super::walk::{PlayScope, SearchPath, Walk};
+use crate::graph::check::has_template;
+use crate::playbook::Task;
+use crate::template::{Binding, Scope};
+use crate::yaml::{Data, Node};
+use modules::value::Value;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// Filters and tests that a check may run: they have no side effects and give the same result everywhere.
+const PURE_FILTERS: &str = "basename bool d default defined dict2items dirname first flatten int join last list lower regex_replace replace \
+    splitext string ternary trim undefined unique upper";
+const LOOKUP_FUNCTIONS: [&str; 3] = ["lookup", "query", "q"];
+
+/// Each item costs a rendering and a search for each file name of its task.
+const MAX_ITEMS: usize = 1000;
+
+/// What a template needs to be rendered without a host.
+#[derive(Clone, Default)]
+pub(super) struct KnownValues(HashMap<String, Binding>);
+
+impl Scope for KnownValues {
+    fn lookup(&self, name: &str) -> Option<Binding> {
+        Some(self.0.get(name).cloned().unwrap_or_else(|| Binding::Value(Value::unknown(name))))
+    }
+
+    fn names(&self) -> Vec<String> {
+        self.0.keys().cloned().collect()
+    }
+
+    fn search_path(&self, _kind: &str) -> Vec<PathBuf> {
+        Vec::new()
+    }
+
+    fn is_over(&self) -> bool {
+        false
+    }
+
+    fn may_execute(&self) -> bool {
+        false
+    }
+}
+
+/// The strings that a template gives.
+#[derive(Default)]
+pub(super) struct Resolved {
+    pub(super) names: Vec<String>,
+    /// True if it gives no others.
+    pub(super) is_complete: bool,
+}
+
+impl Walk<'_> {
+    /// Renders a file or role name, once for each item if `task` has a loop.
+    pub(super) fn resolve(&self, node: &Node, task: Option<&Task>, ground: &SearchPath, stage: &PlayScope) -> Resolved {
+        if !has_template(node) {
+            return Resolved { names: node.as_str().map(str::to_owned).into_iter().collect(), is_complete: true };
+        }
+        if !self.is_pure(node) {
+            return Resolved::default();
+        }
+        let known = self.known_values(node, ground, stage);
+        let items = task.and_then(|task| Some((loop_variable(task), self.loop_items(task, ground, stage)?)));
+        let scopes = match items {
+            None => vec![known],
+            Some((variable, items)) => items.into_iter().map(|item| known.clone().with(variable, item)).collect(),
+        };
+        let values: Vec<Option<String>> = scopes.into_iter().map(|scope| self.render(node, scope)?.as_str().map(str::to_owned)).collect();
+        let is_complete = values.iter().all(Option::is_some);
+        Resolved { names: values.into_iter().flatten().collect::<indexmap::IndexSet<_>>().into_iter().collect(), is_complete }
+    }
+
+    /// Returns the items of `loop`, `with_list`, `with_items` or `with_dict`, if they are known.
+    fn loop_items(&self, task: &Task, ground: &SearchPath, stage: &PlayScope) -> Option<Vec<Value>> {
+        let looped = task.looped.as_ref().filter(|looped| self.is_pure(&looped.items))?;
+        let value = self.render(&looped.items, self.known_values(&looped.items, ground, stage))?;
+        let items: Vec<Value> = match looped.lookup.as_deref() {
+            None | Some("list") => value.as_list()?.to_vec(),
+            Some("items") => {
+                value.as_list()?.iter().flat_map(|item| item.as_list().unwrap_or(std::slice::from_ref(item))).cloned().collect()
+            }
+            Some("dict") => {
+                value.as_map()?.iter().map(|(key, value)| Value::map([("key", key.clone()), ("value", value.clone())])).collect()
+            }
+            Some(_) => return None,
+        };
+        (items.len() <= MAX_ITEMS).then_some(items)
+    }
+
+    /// Returns `None` for a secret, which no finding may quote, and on errors, which other checks or the run report.
+    fn render(&self, node: &Node, known: KnownValues) -> Option<Value> {
+        let scope: Arc<dyn Scope> = Arc::new(known);
+        self.templates.value(node, &scope).ok().filter(|value| !value.has_secret())
+    }
+
+    fn known_values(&self, node: &Node, ground: &SearchPath, stage: &PlayScope) -> KnownValues {
+        let definitions = self.definitions_used_by(node, ground, stage).into_iter().filter(|(_, node)| self.is_pure(node));
+        let mut known = KnownValues(definitions.map(|(name, node)| (name, Binding::Source(node))).collect());
+        if !stage.lone {
+            known = known.with("playbook_dir", absolute(&stage.dir).display().to_string().into());
+        }
+        match &ground.role {
+            Some(role) => known.with("role_path", absolute(&role.path).display().to_string().into()),
+            None => known,
+        }
+    }
+
+    /// Returns the known definitions of the variables that `node` reads, directly or through others.
+    pub(super) fn definitions_used_by(&self, node: &Node, ground: &SearchPath, stage: &PlayScope) -> BTreeMap<String, Node> {
+        let (mut found, mut pending) = (BTreeMap::new(), vec![node.clone()]);
+        while let Some(node) = pending.pop() {
+            for name in self.variables_read(&node, false) {
+                if let Some(definition) = self.definition(&name, ground, stage).filter(|_| !found.contains_key(&name)) {
+                    found.insert(name, definition.clone());
+                    pending.push(definition.clone());
+                }
+            }
+        }
+        found
+    }
+
+    /// Returns the definition of a variable if no other can take precedence.
+    fn definition<'n>(&self, name: &str, ground: &'n SearchPath, stage: &'n PlayScope) -> Option<&'n Node> {
+        if self.set_at_run_time.contains(name) {
+            return None;
+        }
+        let mut inner = ground.variables.iter().filter_map(|vars| vars.iter().rev().find(|(known, _)| known == name));
+        match (inner.next(), inner.next()) {
+            (None, _) => stage.variables.get(name),
+            (Some((_, node)), None) => Some(node),
+            // Parameters of an outer include beat inner `vars`, but outer `vars` do not.
+            (Some(_), Some(_)) => None,
+        }
+    }
+
+    /// Returns the variables that the templates in a node read, or its expressions if `is_condition`.
+    pub(super) fn variables_read(&self, node: &Node, is_condition: bool) -> BTreeSet<String> {
+        let texts = strings(node).into_iter().filter(|text| is_condition || has_template(text));
+        let parsed = texts.filter_map(|text| self.templates.names(text.as_str()?, text.place(), is_condition).ok());
+        parsed.flat_map(|names| names.read).map(|(name, ..)| name).collect()
+    }
+
+    /// Returns true if rendering the node neither runs a lookup or plugin, nor loops or includes.
+    fn is_pure(&self, node: &Node) -> bool {
+        strings(node).into_iter().filter(|text| has_template(text)).all(|node| {
+            let text = node.as_str().unwrap_or_default();
+            let Ok(names) = self.templates.names(text, node.place(), false) else { return false };
+            !text.contains("{%")
+                && names.called.iter().all(|(_, name, ..)| PURE_FILTERS.split_whitespace().any(|pure| pure == name))
+                && !names.read.iter().any(|(name, ..)| LOOKUP_FUNCTIONS.contains(&name.as_str()))
+        })
+    }
+}
+
+impl KnownValues {
+    fn with(mut self, name: &str, value: Value) -> KnownValues {
+        self.0.insert(name.to_owned(), Binding::Value(value));
+        self
+    }
+}
+
+pub(super) fn loop_variable(task: &Task) -> &str {
+    task.loop_control.as_ref().and_then(|control| control.get("loop_var")).and_then(Node::as_str).unwrap_or("item")
+}
+
+/// Returns the strings in a node, at any depth.
+pub(super) fn strings(node: &Node) -> Vec<&Node> {
+    match node.data() {
+        Data::Str(_) => vec![node],
+        Data::List(items) => items.iter().flat_map(strings).collect(),
+        Data::Map(pairs) => pairs.iter().flat_map(|(key, value)| [key, value]).flat_map(strings).collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// Returns an absolute path; the empty path is the current directory.
+pub(super) fn absolute(path: &Path) -> PathBuf {
+    std::path::absolute(Path::new(".").join(path)).unwrap_or_else(|_| path.to_path_buf())
+}
