@@ -24,7 +24,7 @@ pub(super) struct KnownValues(HashMap<String, Binding>);
 
 impl Scope for KnownValues {
     fn lookup(&self, name: &str) -> Option<Binding> {
-        Some(self.0.get(name).cloned().unwrap_or_else(|| Binding::Value(Value::unknown(name))))
+        self.0.get(name).cloned()
     }
 
     fn names(&self) -> Vec<String> {
@@ -96,8 +96,11 @@ impl Walk<'_> {
     }
 
     fn known_values(&self, node: &Node, ground: &SearchPath, stage: &PlayScope) -> KnownValues {
-        let definitions = self.definitions_used_by(node, ground, stage).into_iter().filter(|(_, node)| self.is_pure(node));
-        let mut known = KnownValues(definitions.map(|(name, node)| (name, Binding::Source(node))).collect());
+        let definitions = self.definitions_used_by(node, ground, stage);
+        // Other variables are unknown and not undefined, so that `default` does not replace them.
+        let read = definitions.values().chain([node]).flat_map(|node| self.variables_read(node, false));
+        let mut known = KnownValues(read.map(|name| (name.clone(), Binding::Value(Value::unknown(name)))).collect());
+        known.0.extend(definitions.into_iter().filter(|(_, node)| self.is_pure(node)).map(|(name, node)| (name, Binding::Source(node))));
         if !stage.lone {
             known = known.with("playbook_dir", absolute(&stage.dir).display().to_string().into());
         }

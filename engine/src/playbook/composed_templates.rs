@@ -1,10 +1,6 @@
 //! Templates that are more than one expression. Before ansible-core 2.19, their result was an empty string if they printed nothing, and a
 //! list or dictionary if it looked like one. Since 2.19 it is null, and a string.
 
-use crate::inventory::python_literal;
-use crate::source::Place;
-use modules::value::Value;
-
 pub(crate) const EMPTY_IS_NULL: &str = "since ansible-core 2.19, a template that prints nothing gives null instead of an empty string";
 pub(crate) const EMPTY_IS_NULL_HINT: &str = "to get an empty string, add `{{ '' }}` to the template";
 pub(crate) const STRING_STAYS: &str = "since ansible-core 2.19, a string that looks like a list or dictionary is not converted to one";
@@ -22,14 +18,6 @@ pub(crate) fn is_composed(template: &str) -> bool {
 pub(crate) fn lone_variable(template: &str) -> Option<&str> {
     let name = template.trim().strip_prefix("{{")?.strip_suffix("}}")?.trim();
     name.chars().all(|c| c.is_alphanumeric() || c == '_').then_some(name)
-}
-
-/// Returns the list or dictionary that a string spells in Python's syntax. Templates in it stay data, and a secret stays secret.
-pub(crate) fn spelled_collection(value: &Value, place: &Place) -> Option<Value> {
-    let text = value.as_str().filter(|text| text.starts_with(['[', '{']))?;
-    let parsed = python_literal::value(text.trim_end(), place).raw();
-    let is_collection = parsed.as_list().is_some() || parsed.as_map().is_some();
-    is_collection.then(|| if value.has_secret() { parsed.into_secret() } else { parsed })
 }
 
 /// Returns the variables whose key `diff` a template or expression reads without a fallback.

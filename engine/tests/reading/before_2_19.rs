@@ -45,7 +45,6 @@ fn check_and_the_error_name_the_other_forms() {
         r#"debug: {msg: "{{ mapped | dict2items }}"}"#,
         r#"debug: {msg: "{{ nothing | length }}"}"#,
         r#"{debug: {}, with_dict: "{{ mapped }}"}"#,
-        r#"{debug: {}, when: flag}"#,
         "{file: {path: .}, register: result}\n    - debug: {msg: '{{ result.diff.before }}'}",
     ] {
         let project = Project::with_tasks(&format!("\n    - {task}{VARIABLES}"));
@@ -54,6 +53,12 @@ fn check_and_the_error_name_the_other_forms() {
             assert!(output.contains("2.19"), "{command}: {task}\n{output}");
         }
     }
+}
+
+#[test]
+fn check_finds_a_condition_that_prints_its_boolean() {
+    let output = Project::with_tasks(&format!("\n    - {{debug: {{}}, when: flag}}{VARIABLES}")).run(0, "check site.yaml");
+    assert!(output.contains("2.19"), "{output}");
 }
 
 #[test]

@@ -254,7 +254,8 @@ fn files_that_tasks_take_from_here_are_looked_for() {
         ),
     ]);
     let said = check(folder.path(), &["site.yaml"]);
-    let missing: Vec<&str> = said.lines().filter(|line| line.contains("does not exist")).collect();
+    let missing: Vec<&str> = said.lines().filter(|line| line.starts_with("error") && line.contains("does not exist")).collect();
+    assert!(said.contains("warning: the file `a.conf` does not exist"), "{said}");
     assert_eq!(
         missing,
         ["deploy.pub", "migrate.sh", "app.tar.gz", "again.sh", "motd"].map(|name| format!("error: the file `{name}` does not exist")),

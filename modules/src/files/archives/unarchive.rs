@@ -37,7 +37,7 @@ crate::arguments! {
         /// Leave files that are newer than the archive's.
         keep_newer: bool = false,
         /// Options of tar or unzip, and names of members. Supported are `--strip-components`, `--transform`, `--one-top-level`,
-        /// `--exclude`, `--exclude-vcs`, `--add-file`, `--wildcards` and the other matching options, `--skip-old-files`,
+        /// `--exclude`, `--add-file`, `--wildcards` and the other matching options, `--skip-old-files`,
         /// `--keep-newer-files`, `--keep-directory-symlink`, `--no-overwrite-dir`, `--no-same-owner`, `--no-same-permissions`,
         /// `--numeric-owner` and `--touch`; for zip, `-j`, `-n` and `-C`.
         extra_opts: Vec<String> = Vec::new(),
@@ -320,7 +320,7 @@ mod tests {
             ("plain", &["--no-anchored", "app", "--strip-components", "1"]),
             ("plain", &["--add-file=app-1.2/a b+c"]),
             ("plain", &["--wildcards", "--no-wildcards-match-slash", "*/*/*.md"]),
-            ("plain", &["--exclude=*.md", "--exclude-vcs"]),
+            ("plain", &["--exclude=*.md", "--exclude=.git"]),
             ("plain", &["--ignore-case", "--exclude", "b.MD"]),
             ("plain", &["--anchored", "--exclude=doc"]),
             ("plain", &["--one-top-level"]),

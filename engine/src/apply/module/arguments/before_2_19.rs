@@ -3,9 +3,10 @@
 
 use crate::apply::context::TaskContext;
 use crate::error::Diagnostic;
+use crate::inventory::python_literal;
 use crate::playbook::composed_templates::{
     DIFF_ON_REQUEST, DIFF_ON_REQUEST_HINT, EMPTY_IS_NULL, EMPTY_IS_NULL_HINT, STRING_STAYS, STRING_STAYS_HINT, diff_readers, is_composed,
-    lone_variable, spelled_collection,
+    lone_variable,
 };
 use crate::source::Place;
 use crate::template::{Binding, Scope};
@@ -72,6 +73,14 @@ pub(crate) fn explain(ctx: &TaskContext<'_>, scope: &HostScope, node: &Node, mut
     error
 }
 
+/// Returns the list or dictionary that a string spells in Python's syntax. Templates in it stay data, and a secret stays secret.
+fn spelled_collection(value: &Value, place: &Place) -> Option<Value> {
+    let text = value.as_str().filter(|text| text.starts_with(['[', '{']))?;
+    let parsed = python_literal::value(text.trim_end(), place).raw();
+    let is_collection = parsed.as_list().is_some() || parsed.as_map().is_some();
+    is_collection.then(|| if value.has_secret() { parsed.into_secret() } else { parsed })
+}
+
 /// Returns true if the task fails when this argument is null.
 fn needs_string(module: &str, argument: &str, args: &Map) -> bool {
     match (module, argument) {
@@ -83,7 +92,9 @@ fn needs_string(module: &str, argument: &str, args: &Map) -> bool {
 
 fn takes_list(module: &str, name: &str) -> bool {
     let declared = modules::registry::find(module).map(|module| (module.arguments)()).unwrap_or_default();
-    declared.iter().any(|argument| (argument.name == name || argument.aliases.contains(&name)) && argument.kind == Vec::<String>::KIND)
+    declared.iter().any(|argument| {
+        (argument.name == name || argument.aliases.contains(&name)) && [Vec::<String>::KIND, Vec::<Value>::KIND].contains(&argument.kind)
+    })
 }
 
 /// Returns true for `[]` and `['a', …]`, but not for a pattern like `[0-9]`.

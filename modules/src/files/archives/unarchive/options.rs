@@ -12,9 +12,6 @@ const WITHOUT_EFFECT: &str = "-v --verbose -q -qq -z --gzip --gunzip -J --xz --b
 /// Options that take a value. tar ignores `--owner`, `--group` and `--mode` when it extracts.
 const WITH_VALUE: &str = "--strip-components --strip --transform --xform --exclude --add-file --owner --group --mode --warning";
 
-const VERSION_CONTROL_FILES: &str = "CVS .cvsignore RCS SCCS .git .gitignore .gitattributes .gitmodules .svn .arch-ids {arch} =RELEASE-ID \
-    =meta-update =update .bzr .bzrignore .bzrtags .hg .hgignore .hgtags _darcs";
-
 #[derive(Debug, Default)]
 pub(super) struct Options {
     /// The members to extract; all if there are none. Each must be in the archive.
@@ -86,10 +83,6 @@ impl Options {
             ("--anchored" | "--no-anchored", _) => self.matching.anchored = Some(flag == "--anchored"),
             ("--wildcards-match-slash", _) => self.matching.wildcards_stop_at_slash = false,
             ("--no-wildcards-match-slash", _) => self.matching.wildcards_stop_at_slash = true,
-            ("--exclude-vcs", _) => {
-                self.excluded
-                    .extend(VERSION_CONTROL_FILES.split_whitespace().map(|name| NamePattern::excluding(name, Matching::default())));
-            }
             ("--keep-newer-files", _) => self.keep_newer = true,
             ("--keep-directory-symlink", _) => self.keep_directory_symlinks = true,
             ("--no-overwrite-dir", _) => self.keep_directory_attributes = true,
