@@ -329,7 +329,7 @@ mod tests {
             ("plain", &["--transform=s,^,opt/,S"]),
             ("plain", &["--xform", r"s|^\([^/]*\)-[[:digit:].]\+|\1_&|;s/A/x/ig"]),
             ("plain", &["--transform", r"s/(doc|bin)(\/|$)/\1s\2/x", "--strip-components=1"]),
-            ("plain", &["--transform", "s/a b+c/d/", "--transform", "flags=r;s/p/q/2"]),
+            ("plain", &["--transform", "s/a b+c/d/", "--transform", "flags=r;s/p/q/g"]),
             ("dot", &["--strip-components=1"]),
             ("dot", &["--transform", r"s,^\./app-1.2,app,"]),
             ("dot", &["./app-1.2/bin"]),
