@@ -4,6 +4,7 @@ mod ansible_output;
 mod cache;
 mod contexts;
 mod exact_values;
+mod generated;
 mod networks;
 mod secrets;
 

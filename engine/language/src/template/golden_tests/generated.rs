@@ -1,0 +1,58 @@
+//! Templates from the generator in `tests/expressions`, with the answers that ansible-core gave.
+
+use super::{Names, written};
+use crate::template::{Binding, Scope, Templates};
+use modules::value::Value;
+use protocol::byte_text;
+use std::path::Path;
+use std::sync::Arc;
+
+const VARIABLES: &str = include_str!("../../../../../tests/expressions/variables.json");
+const RECORDED: &str = include_str!("../../../../../tests/expressions/recorded.jsonl");
+
+/// Writes a value with its type, as `canonical` in `reference.py` does.
+fn canonical(value: &Value) -> String {
+    match value.reveal() {
+        Value::Str(text) if value.as_big_integer().is_none() => format!("'{}'", byte_text::restored(text).escape_ascii()),
+        Value::List(items) => format!("[{}]", items.iter().map(canonical).collect::<Vec<_>>().join(", ")),
+        Value::Map(entries) => {
+            let entries: Vec<_> = entries.iter().map(|(key, item)| format!("{}: {}", canonical(key), canonical(item))).collect();
+            format!("{{{}}}", entries.join(", "))
+        }
+        scalar => scalar.to_string(),
+    }
+}
+
+/// Returns a function that renders a template to its canonical value, or to `!` and the error message.
+pub(super) fn renderer() -> impl Fn(&str) -> String {
+    let variables = Value::parse_json(VARIABLES).unwrap();
+    let bindings = variables.as_map().unwrap().iter().map(|(name, value)| (name.to_string(), Binding::Value(value.clone())));
+    let scope: Arc<dyn Scope> = Arc::new(Names(bindings.collect()));
+    let templates = Templates::new();
+    move |template| templates.value(&written(template), &scope).map_or_else(|error| format!("!{}", error.summary), |value| canonical(&value))
+}
+
+/// Renders the new templates that `compare.py` has put in a directory.
+fn answer_new_templates(directory: &Path) {
+    let templates: Vec<String> = serde_json::from_slice(&std::fs::read(directory.join("templates.json")).unwrap()).unwrap();
+    let render = renderer();
+    let answers: Vec<String> = templates.iter().map(|template| render(template)).collect();
+    std::fs::write(directory.join("answers.json"), serde_json::to_vec(&answers).unwrap()).unwrap();
+}
+
+#[test]
+fn generated_templates_give_the_recorded_answers() {
+    if let Some(directory) = std::env::var_os("ENGINE_TEST_EXPRESSIONS") {
+        return answer_new_templates(Path::new(&directory));
+    }
+    let render = renderer();
+    let mut differences = Vec::new();
+    for line in RECORDED.lines() {
+        let (template, expected): (String, Option<String>) = serde_json::from_str(line).unwrap();
+        let answer = render(&template);
+        if expected.as_ref().map_or(!answer.starts_with('!'), |expected| *expected != answer) {
+            differences.push(format!("{template}\n  ansible: {}\n  engine:  {answer}", expected.as_deref().unwrap_or("an error")));
+        }
+    }
+    assert!(!RECORDED.is_empty() && differences.is_empty(), "{}", differences.join("\n"));
+}
