@@ -18,6 +18,8 @@ from grammar import FAMILIES
 HERE = Path(__file__).resolve().parent
 ENGINE_TEST = "template::golden_tests::generated::"
 CARGO_TEST = ["cargo", "test", "--quiet", "--profile", "quick", "--package", "engine-language", "--lib", "--"]
+STARTUP_SECONDS = 30
+SECONDS_PER_TEMPLATE = 0.005
 
 SAME = "same"
 BOTH_FAIL = "both-fail"
@@ -33,7 +35,10 @@ def engine_answers(templates: list[str], test_binary: str | None) -> list[str]:
         Path(directory, "templates.json").write_text(json.dumps(templates))
         command = [test_binary] if test_binary else CARGO_TEST
         environment = {**os.environ, "ENGINE_TEST_EXPRESSIONS": directory}
-        subprocess.run([*command, ENGINE_TEST], cwd=HERE, env=environment, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([*command, "--list"], cwd=HERE, check=True, stdout=subprocess.DEVNULL)
+        # The test is built now, so that the timeout only catches a template that hangs.
+        timeout = STARTUP_SECONDS + len(templates) * SECONDS_PER_TEMPLATE
+        subprocess.run([*command, ENGINE_TEST], cwd=HERE, env=environment, check=True, stdout=subprocess.DEVNULL, timeout=timeout)
         return json.loads(Path(directory, "answers.json").read_text(encoding="utf-8"))
 
 

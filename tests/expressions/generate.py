@@ -46,7 +46,8 @@ class Generator:
     def operand(self, kind: str, depth: int) -> str:
         if kind in STATEMENTS:
             return self.expand(self.random.choice(self.rules[kind]), 0)
-        if self.random.random() < WRONG_TYPE_RATE:
+        # Ansible ignores a seed that is false or of another type, and then has no one answer.
+        if kind != "seed" and self.random.random() < WRONG_TYPE_RATE:
             kind = "any"
         while True:
             if depth > 0 and kind in self.rules and self.random.random() < COMPUTED_RATE:

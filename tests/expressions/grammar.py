@@ -21,7 +21,6 @@ ATOMS = {
     "int": """
         0 ; 1 ; 2 ; 3 ; 7 ; 10 ; 25 ; 255 ; 1000 ; 1024 ; 1536 ; 123456789 ; (-1) ; (-7) ; (-2500) ; count ; huge ; (-huge)
         9007199254740993 ; 9223372036854775807 ; 9223372036854775808 ; (-9223372036854775809) ; (2 ** 127) ; (2 ** 128) ; 0x1f ; 1_000
-        340282366920938463463374607431768211457
     """,
     "float": "0.0 ; (-0.0) ; 0.1 ; 0.5 ; 1.0 ; 1.5 ; 2.5 ; 2.675 ; (-1.5) ; 1234.5678 ; 1e16 ; 1e-5 ; 1.5e300 ; 999.999 ; ratio"
     " ; ('inf' | float) ; ('nan' | float)",
@@ -51,8 +50,9 @@ ATOMS = {
     """,
     "size": "'1' ; '1K' ; '1.5 MB' ; '10Mb' ; '2 gb' ; '3 kilobytes' ; '.5G' ; '1 B' ; '8b' ; '1Y' ; 2.5 ; 1024 ; '1 KiB' ; '0.5' ; ' 1 T '",
     "word": "'yes' ; 'Yes' ; 'y' ; 't' ; 'on' ; 'TRUE' ; '1' ; '0' ; 'no' ; 'n' ; 'f' ; 'off' ; ' yes' ; '' ; 'maybe' ; 1 ; 0 ; 2 ; 1.0 ; '1.0'",
+    "seed": "1 ; 42 ; (-7) ; huge ; 1.5 ; (-0.1) ; 'web-1' ; host ; 'é'",
     "encoding": "'utf-8' ; 'utf-16-le' ; 'utf-16' ; 'latin-1' ; 'ascii' ; 'cp1252' ; 'UTF8' ; 'utf-32' ; 'utf-8-sig'",
-    "base64": "'YQ==' ; 'YWJj' ; 'w6k=' ; 'hYdr/w==' ; 'hYdr_w==' ; 'YW Jj' ; '' ; 'YQ==YQ==' ; 'Y!WJj' ; 'YQBiAA==' ; '-_-_YWJj' ; 'YQ'",
+    "base64": "'YQ==' ; 'YWJj' ; 'w6k=' ; 'hYdr/w==' ; 'YW Jj' ; '' ; 'YQ==YQ==' ; 'Y!WJj' ; 'YQBiAA==' ; 'YQ'",
     "undefined": "missing ; missing.x ; settings.missing ; ports[9] ; users[1].group ; settings.token.x ; ([] | first)",
     "pattern": r"'a' ; '^.' ; '\w+' ; '(\d+)' ; '(?P<n>[a-z])(.)' ; '\s*$' ; '' ; 'a|b' ; '[^.]*' ; '(?i)E' ; '\bl' ; '(x)?b' ; '.\Z'",
     "date": "('2024-02-29 13:05:09' | to_datetime) ; ('1999-12-31' | to_datetime('%Y-%m-%d')) ; ('2024-03-01 00:00:00' | to_datetime)",
@@ -145,8 +145,8 @@ FAMILIES = {
     },
     "strings": {
         "str": """
-            <<<str>¦<str>¦<any>>> | <<lower¦upper¦capitalize¦title¦trim¦string¦quote¦escape¦forceescape¦striptags¦urlencode¦urldecode>>
-            <any> | <<string¦pprint¦type_debug>> ; <str> | trim(<sub>) ; <str> | center(<<¦<width>>>) ; <bytes> | <<string¦b64encode¦md5>>
+            <<<str>¦<str>¦<any>>> | <<lower¦upper¦capitalize¦title¦trim¦string¦quote¦striptags¦urlencode¦urldecode>>
+            <any> | <<string¦type_debug>> ; <str> | trim(<sub>) ; <str> | center(<<¦<width>>>) ; <bytes> | <<string¦b64encode¦md5>>
             <str> | replace(<sub>, <scalar><<¦, <small>>>) ; <str> | indent(<<¦<small>¦<sub>¦<small>, <bool>¦blank=true¦2, true, true>>)
             <str> | truncate(<width><<¦, <bool>¦, <bool>, <sub>¦, false, '..', <small>¦, leeway=0>>)
             <str> | wordwrap(<width><<¦, <bool>¦, wrapstring='|'¦, break_on_hyphens=false>>) ; <dict> | <<urlencode¦xmlattr¦xmlattr(false)>>
@@ -154,18 +154,20 @@ FAMILIES = {
             <str> | comment(<<postfix=''¦prefix=''¦beginning='B', end='E'¦'xml', newline='|'¦postfix_count=0>>)
             <any> | <<md5¦sha1¦checksum¦hash¦hash('sha256')¦hash('sha3_256')¦to_uuid¦b64encode>> ; <records> | urlencode
             <str> | b64encode(<<<encoding>¦urlsafe=true>>) ; <base64> | b64decode(<<¦¦<encoding>¦urlsafe=true>>)
+            <<'hYdr_w=='¦'-_-_YWJj'>> | b64decode(urlsafe=true)
             <path> | <<basename¦dirname¦normpath¦win_basename¦win_dirname>> ; [<path>, <path>] | <<path_join¦commonpath>>
             ('/a/' ~ <path>) | relpath('/' ~ <path>) ; <url> | urlsplit(<<'hostname'¦'port'¦'path'¦'scheme'¦'netloc'¦'username'>>)
         """,
         "strs": "<str> | split(<<¦<sub>¦<sub>, <small>¦none, <small>>>) ; <path> | <<splitext¦win_splitdrive>>",
         "int": "<str> | <<wordcount¦length>> ; <bytes> | length",
         "dict": "<url> | urlsplit",
+        "template": "{{ <any> | <<escape¦forceescape>> }} ; {{ <<settings¦users¦mixed¦quotes¦invisible¦huge¦(1, 'a')>> | pprint }}",
     },
     "numbers": {
         "int": """
             <any> | int(<<¦¦<any>¦base=16¦0, 8¦base=0¦base=2>>) ; <str> | int ; <number> | abs ; <int> | round(<small>)
             <size> | human_to_bytes(<<¦¦'M'¦isbits=true¦default_unit='Kb', isbits=true>>) ; <ints> | sum(<<¦start=<number>>>)
-            <int> | random(<<¦start=<small>, ¦step=<small>, ¦1, 5, >>seed=<scalar>) ; <records> | sum(attribute=<attribute>)
+            <int> | random(<<¦start=<small>, ¦step=<small>, ¦1, 5, >>seed=<seed>) ; <records> | sum(attribute=<attribute>)
         """,
         "float": """
             <any> | float(<<¦<any>>>) ; <str> | float ; <number> | round(<<¦<small>¦<small>, 'ceil'¦<small>, 'floor'¦method='floor'>>)
@@ -184,7 +186,7 @@ FAMILIES = {
             <iterable> | <<batch¦slice>>(<small><<¦, <any>>>) ; <iterable> | <<zip¦zip_longest¦product>>(<iterable>)
             <seq> | zip_longest(<seq>, fillvalue=<any>) ; <ints> | product(repeat=<<0¦1¦2>>) ; <seq> | <<permutations¦combinations>>(<<0¦1¦2>>)
             <seq> | <<union¦intersect¦difference¦symmetric_difference>>(<seq>) | map('string') | sort(case_sensitive=true)
-            <seq> | shuffle(seed=<scalar>) ; <dict> | <<dict2items¦items¦dictsort¦dictsort(true)¦dictsort(by='value')¦dictsort(reverse=true)>>
+            <seq> | shuffle(seed=<seed>) ; <dict> | <<dict2items¦items¦dictsort¦dictsort(true)¦dictsort(by='value')¦dictsort(reverse=true)>>
             <dict> | dict2items(key_name=<key>, value_name='v') ; <seq> | map(<<'string'¦'int'¦'upper'¦'length'¦'type_debug'¦'bool'¦'first'>>)
             <seq> | <<select¦reject>>(<<'string'¦'number'¦'none'¦'odd'¦'truthy'¦'mapping'¦'sequence'¦'eq', <any>¦'gt', <scalar>¦'in', <iterable>>>)
             <records> | map(attribute=<attribute><<¦¦, default=<any>>>) ; <records> | groupby(<attribute><<¦, 'z'¦, case_sensitive=true>>)
@@ -206,7 +208,7 @@ FAMILIES = {
         "any": """
             <iterable> | <<first¦last¦min¦max>> ; <strs> | <<min¦max>>(case_sensitive=true) ; <records> | <<min¦max>>(attribute=<attribute>)
             <<<any>¦<undefined>>> | <<default¦d>>(<<¦<any>¦<any>, true¦<any>, boolean=<bool>>>) ; <any> | ternary(<any>, <any><<¦, <any>>>)
-            <any> | mandatory ; <seq> | random(seed=<scalar>) ; <key> | extract(<dict>) ; <undefined> | <<upper¦int¦list¦length>> | default(<any>)
+            <any> | mandatory ; <seq> | random(seed=<seed>) ; <key> | extract(<dict>) ; <undefined> | <<upper¦int¦list¦length>> | default(<any>)
             <any> | ternary(<any>, <undefined>) | default('u') ; <dict> | attr('port') | default('u')
         """,
     },

@@ -66,6 +66,11 @@ impl Templates {
         self.environments.vault()
     }
 
+    /// Returns the warnings that templates have caused since the last call. Each is returned once per run.
+    pub fn take_warnings(&self) -> Vec<crate::diagnostic::Diagnostic> {
+        self.environments.take_warnings()
+    }
+
     /// Starts a rendering: clears the recorded undefined names and returns a new frame over this scope.
     fn frame(&self, scope: &Arc<dyn Scope>) -> Arc<Frame> {
         errors::forget_misses();

@@ -316,6 +316,7 @@ impl Run {
     /// Reports warnings about files that were read since the last call, such as duplicate keys.
     pub(crate) fn warn_of_files(&self) {
         self.compiler.loader.warnings().into_iter().for_each(|warning| self.warn(warning));
+        self.templates.take_warnings().into_iter().for_each(|warning| self.warn(warning));
     }
 
     /// Ends the run because of a mistake in its input that was only found now.

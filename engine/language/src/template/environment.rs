@@ -1,6 +1,6 @@
 //! The template engine with all that Ansible's templates can use: one environment per syntax, in which templates are compiled once.
 
-use super::functions::{globals, macros, methods, operators};
+use super::functions::{globals, loops, macros, methods, operators};
 use super::rendering::{self, condition, evaluate, files, gaps, printed};
 use super::syntax::delimiters::Syntax;
 use super::syntax::rewrite::{self, Printing, rewrite};
@@ -8,20 +8,25 @@ use super::syntax::{is_template, template_name};
 use super::values::errors::unreadable;
 use super::values::frame::{Engine, Frame};
 use super::values::undefined::{ChainableUndefined, ForeignNames, Gap, MissingElse};
-use super::values::{containers, limits, taint};
+use super::values::{comparison, containers, limits, sequences, taint};
 use super::{filters, jinja_tests, plugins};
+use crate::diagnostic::Diagnostic;
 use crate::locks;
 use crate::plugins::Kind;
 use crate::source::Place;
 use crate::vault::Vault;
 use crate::yaml::{Data, Node};
+use indexmap::IndexMap;
 use minijinja::{AutoEscape, Environment, Error, UndefinedBehavior, Value as JinjaValue};
 use std::borrow::Cow;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, RwLock};
+use std::sync::{Arc, Mutex, RwLock};
 
 /// How many templates an environment keeps compiled. Then it is replaced by a new one.
 const KEPT: usize = 20_000;
+
+/// Further warnings are dropped.
+const MAX_WARNINGS: usize = 20;
 
 /// The environments of a run, one per syntax.
 #[derive(Default)]
@@ -29,6 +34,8 @@ pub(super) struct Environments {
     /// These are few: nearly all templates are written in the usual syntax.
     by_syntax: RwLock<Vec<(Syntax, Arc<Loaded>)>>,
     vault: Arc<Vault>,
+    /// Each warning, and whether it has been taken.
+    warnings: Mutex<IndexMap<String, bool>>,
 }
 
 /// An environment with its templates.
@@ -44,6 +51,13 @@ impl Environments {
     /// Returns environments whose encrypted values this vault opens.
     pub(super) fn new(vault: Arc<Vault>) -> Environments {
         Environments { vault, ..Environments::default() }
+    }
+
+    /// Returns the warnings that were recorded since the last call.
+    pub(super) fn take_warnings(&self) -> Vec<Diagnostic> {
+        let mut warnings = locks::lock(&self.warnings);
+        let new = warnings.iter_mut().filter_map(|(summary, is_taken)| (!std::mem::replace(is_taken, true)).then_some(summary));
+        new.map(|summary| Diagnostic::new(crate::diagnostic::Kind::Template, summary.clone())).collect()
     }
 
     /// Checks the syntax of every template in a node, without rendering.
@@ -115,6 +129,13 @@ impl Engine for Environments {
 
     fn vault(&self) -> &Arc<Vault> {
         &self.vault
+    }
+
+    fn warn(&self, summary: String) {
+        let mut warnings = locks::lock(&self.warnings);
+        if warnings.len() < MAX_WARNINGS {
+            warnings.entry(summary).or_insert(false);
+        }
     }
 }
 
@@ -190,20 +211,28 @@ fn add_functions(environment: &mut Environment<'static>) {
     environment.add_function(rewrite::POWER, operator(operators::power));
     environment.add_function(rewrite::MODULO, operator(operators::modulo));
     environment.add_function(rewrite::CONCATENATE, operator(operators::concatenate));
-    let ordering =
-        |holds: fn(std::cmp::Ordering) -> bool| move |left: JinjaValue, right: JinjaValue| operators::compare(&left, &right).map(holds);
+    environment.add_function(rewrite::NEGATE, operators::negate);
+    environment.add_function(rewrite::COMPARE, operators::compare_in_chain);
+    environment.add_function(rewrite::PREVIOUS_OPERAND, operators::previous_operand);
+    environment.add_function(rewrite::SEARCHABLE, sequences::searchable);
+    let ordering = |holds: fn(std::cmp::Ordering) -> bool| {
+        move |left: JinjaValue, right: JinjaValue| comparison::order(&left, &right).map(|order| order.is_some_and(holds))
+    };
     environment.add_function(rewrite::LESS, ordering(std::cmp::Ordering::is_lt));
     environment.add_function(rewrite::LESS_OR_EQUAL, ordering(std::cmp::Ordering::is_le));
     environment.add_function(rewrite::GREATER, ordering(std::cmp::Ordering::is_gt));
     environment.add_function(rewrite::GREATER_OR_EQUAL, ordering(std::cmp::Ordering::is_ge));
-    environment.add_function(rewrite::ITEMS, containers::items);
-    environment.add_function(rewrite::VARIADIC, macros::variadic);
+    environment.add_function(rewrite::ITEMS, loops::iterable);
+    environment.add_function(rewrite::FILTERED_LOOP, loops::filtered);
+    environment.add_function(rewrite::MACRO, macros::wrap);
+    environment.add_function(rewrite::BEGIN_CAPTURE, printed::begin_capture);
+    environment.add_filter(rewrite::END_CAPTURE, printed::end_capture);
+    environment.add_filter(rewrite::NONE_AS_EMPTY, |value: JinjaValue| if value.is_none() { JinjaValue::from("") } else { value });
     environment.add_function(rewrite::IMPORTED, imported);
     environment.add_global(rewrite::FOREIGN, JinjaValue::from_object(ForeignNames));
     environment.add_global(rewrite::MISSING_ELSE, JinjaValue::from_object(MissingElse));
     environment.add_function(rewrite::CHAIN, ChainableUndefined::begin);
     environment.add_function(rewrite::UNCHAIN, ChainableUndefined::end);
-    environment.add_function(rewrite::SLICED, ChainableUndefined::sliced);
     environment.add_function(rewrite::BEGIN_DEFINED_TEST, rendering::begin_defined_test);
     environment.add_function(rewrite::END_DEFINED_TEST, rendering::end_defined_test);
     environment.add_function(rewrite::BEGIN_ENCRYPTED, || {

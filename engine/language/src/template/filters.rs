@@ -13,12 +13,12 @@ pub(crate) mod text;
 use super::datetime;
 use super::scope::omit::{OMIT, holds_omitted, without_omitted};
 use super::values::call_arguments::{Call, DataFilter, ValueFilter};
-use super::values::convert::{argument, to_jinja};
+use super::values::convert::{argument, text_of, to_jinja};
 use super::values::errors::of_plugin;
 use super::values::undefined::{ChainableUndefined, gap};
 use containers::{dicts, json_query, keys, lists, random, select, sets};
 use formats::{certificates, json, vaults, yaml};
-use minijinja::value::{Rest, ValueOrKwargs};
+use minijinja::value::{Rest, ValueKind, ValueOrKwargs};
 use minijinja::{Environment, Error, State, Value as JinjaValue};
 use modules::value::Value;
 use text::{encoding, paths, patterns, strings};
@@ -32,20 +32,55 @@ const DATA_FILTERS: &[&[(&str, DataFilter)]] = &[
     json::FILTERS,
     json_query::FILTERS,
     keys::FILTERS,
-    lists::FILTERS,
     network::FILTERS,
     numbers::FILTERS,
     passwords::FILTERS,
     paths::FILTERS,
     patterns::FILTERS,
-    sets::FILTERS,
     strings::FILTERS,
     vaults::FILTERS,
     yaml::FILTERS,
 ];
 
-const VALUE_FILTERS: &[&[(&str, ValueFilter)]] =
-    &[select::FILTERS, lists::VALUE_FILTERS, dicts::VALUE_FILTERS, dates::VALUE_FILTERS, random::VALUE_FILTERS, yaml::VALUE_FILTERS];
+const VALUE_FILTERS: &[&[(&str, ValueFilter)]] = &[
+    select::FILTERS,
+    lists::VALUE_FILTERS,
+    dicts::VALUE_FILTERS,
+    dates::VALUE_FILTERS,
+    random::VALUE_FILTERS,
+    sets::VALUE_FILTERS,
+    paths::VALUE_FILTERS,
+    yaml::VALUE_FILTERS,
+];
+
+/// Filters that convert any input to a string.
+const STRING_FILTERS: &[&str] = &[
+    "capitalize",
+    "center",
+    "e",
+    "escape",
+    "forceescape",
+    "format",
+    "lower",
+    "quote",
+    "replace",
+    "striptags",
+    "title",
+    "trim",
+    "upper",
+    "wordcount",
+];
+/// Filters that convert any input except bytes to a string.
+const BYTES_FILTERS: &[&str] = &["b64encode", "checksum", "comment", "hash", "md5", "sha1", "to_uuid"];
+
+/// Returns true if the filter needs Python's `str` of this input. Data cannot give it, because data has no tuples and no bytes.
+fn takes_as_string(filter: &str, input: &JinjaValue) -> bool {
+    match input.kind() {
+        ValueKind::Seq | ValueKind::Iterable | ValueKind::Map => STRING_FILTERS.contains(&filter) || BYTES_FILTERS.contains(&filter),
+        ValueKind::Bytes => STRING_FILTERS.contains(&filter),
+        _ => false,
+    }
+}
 
 /// Returns every filter's name.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
@@ -72,6 +107,7 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
             }
             arguments::refuse_unknown(name, &call).map_err(|e| failed(name, e))?;
             let value = datetime::written_for(name, || argument(&call.value))?;
+            let value = if takes_as_string(name, &call.value) { Value::from(text_of(&call.value)?) } else { value };
             let made = filter(&value, &call).map_err(|e| failed(name, e))?;
             // What became a text is made without what is omitted; what hands it on still can.
             let is_text = made.as_str().is_some_and(|text| text != OMIT);

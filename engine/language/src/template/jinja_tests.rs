@@ -3,19 +3,20 @@
 mod networks;
 
 use super::filters::text::patterns::pattern;
+use super::filters::text::urls::Url;
 use super::filters::text::versions::version;
+use super::rendering::plugins;
 use super::values::call_arguments::{Call, float};
-use super::values::convert::argument;
+use super::values::convert::{argument, list_of, text_of};
 use super::values::errors::{of_plugin, refuse};
 use super::values::undefined::gap;
-use super::values::{frame, integers, taint};
-use crate::python::order::order;
+use super::values::{comparison, frame, integers, sequences, taint, unicode};
+use crate::plugins::Kind;
 use minijinja::value::{Rest, ValueKind, ValueOrKwargs};
 use minijinja::{Environment, Error, ErrorKind, Value as JinjaValue};
 use modules::value::Value;
 use num_bigint::BigInt;
 use num_integer::Integer;
-use num_traits::Zero;
 use std::cmp::Ordering;
 use std::path::PathBuf;
 
@@ -25,8 +26,8 @@ const TESTS: &[(&str, Test)] = &[
     ("none", |c| Ok(c.value.is_none())),
     ("string", |c| Ok(c.value.kind() == ValueKind::String)),
     ("mapping", |c| Ok(c.value.kind() == ValueKind::Map)),
-    ("sequence", |c| Ok(matches!(c.value.kind(), ValueKind::Seq | ValueKind::Iterable | ValueKind::Map | ValueKind::String))),
-    ("iterable", |c| Ok(matches!(c.value.kind(), ValueKind::Seq | ValueKind::Iterable | ValueKind::Map | ValueKind::String))),
+    ("sequence", |c| Ok(is_iterable(&c.value))),
+    ("iterable", |c| Ok(is_iterable(&c.value))),
     ("number", |c| Ok(integers::is_number(&c.value))),
     ("integer", |c| Ok(integers::is_integer(&c.value))),
     ("float", |c| Ok(c.value.kind() == ValueKind::Number && !c.value.is_integer())),
@@ -36,18 +37,11 @@ const TESTS: &[(&str, Test)] = &[
     ("false", |c| Ok(c.value.kind() == ValueKind::Bool && !c.value.is_true())),
     ("truthy", |c| truthy(c)),
     ("falsy", |c| truthy(c).map(|t| !t)),
-    ("odd", |c| whole(c).map(|i| i.is_odd())),
-    ("even", |c| whole(c).map(|i| i.is_even())),
-    ("divisibleby", |c| {
-        let by = match integers::from_data(&c.needs(0, "num")?) {
-            Some(by) => Some(by),
-            None => c.int(0, "num")?.map(BigInt::from),
-        };
-        let by = by.filter(|by| !by.is_zero()).ok_or_else(|| refuse("division by zero"))?;
-        whole(c).map(|i| i.is_multiple_of(&by))
-    }),
-    ("lower", |c| text(c).map(|t| t == t.to_lowercase() && t != t.to_uppercase())),
-    ("upper", |c| text(c).map(|t| t == t.to_uppercase() && t != t.to_lowercase())),
+    ("odd", |c| has_remainder(c, &Value::Int(2), 1)),
+    ("even", |c| has_remainder(c, &Value::Int(2), 0)),
+    ("divisibleby", |c| has_remainder(c, &c.needs(0, "num")?, 0)),
+    ("lower", |c| text_of(&c.value).map(|t| unicode::is_lower(&t))),
+    ("upper", |c| text_of(&c.value).map(|t| unicode::is_upper(&t))),
     ("sameas", |c| Ok(c.arg(0, "other").is_some_and(|o| o.kind() == c.value.kind() && *o == c.value))),
     ("escaped", |_| Ok(false)),
     ("eq", |c| equal(c)),
@@ -55,26 +49,26 @@ const TESTS: &[(&str, Test)] = &[
     ("==", |c| equal(c)),
     ("ne", |c| equal(c).map(|e| !e)),
     ("!=", |c| equal(c).map(|e| !e)),
-    ("lt", |c| compared(c).map(Ordering::is_lt)),
-    ("lessthan", |c| compared(c).map(Ordering::is_lt)),
-    ("<", |c| compared(c).map(Ordering::is_lt)),
-    ("le", |c| compared(c).map(Ordering::is_le)),
-    ("<=", |c| compared(c).map(Ordering::is_le)),
-    ("gt", |c| compared(c).map(Ordering::is_gt)),
-    ("greaterthan", |c| compared(c).map(Ordering::is_gt)),
-    (">", |c| compared(c).map(Ordering::is_gt)),
-    ("ge", |c| compared(c).map(Ordering::is_ge)),
-    (">=", |c| compared(c).map(Ordering::is_ge)),
-    ("in", |c| holds(&c.needs(0, "seq")?, &argument(&c.value)?)),
-    ("contains", |c| holds(&argument(&c.value)?, &c.needs(0, "value")?)),
+    ("lt", |c| is_ordered(c, Ordering::is_lt)),
+    ("lessthan", |c| is_ordered(c, Ordering::is_lt)),
+    ("<", |c| is_ordered(c, Ordering::is_lt)),
+    ("le", |c| is_ordered(c, Ordering::is_le)),
+    ("<=", |c| is_ordered(c, Ordering::is_le)),
+    ("gt", |c| is_ordered(c, Ordering::is_gt)),
+    ("greaterthan", |c| is_ordered(c, Ordering::is_gt)),
+    (">", |c| is_ordered(c, Ordering::is_gt)),
+    ("ge", |c| is_ordered(c, Ordering::is_ge)),
+    (">=", |c| is_ordered(c, Ordering::is_ge)),
+    ("in", |c| holds(c.required(0, "seq")?, &c.value)),
+    ("contains", |c| holds(&c.value, c.required(0, "value")?)),
     ("subset", |c| subset(&argument(&c.value)?, &c.needs(0, "b")?)),
     ("issubset", |c| subset(&argument(&c.value)?, &c.needs(0, "b")?)),
     ("superset", |c| subset(&c.needs(0, "b")?, &argument(&c.value)?)),
     ("issuperset", |c| subset(&c.needs(0, "b")?, &argument(&c.value)?)),
-    ("any", |c| Ok(items(&argument(&c.value)?)?.iter().any(Value::truthy))),
-    ("all", |c| Ok(items(&argument(&c.value)?)?.iter().all(Value::truthy))),
-    ("nan", |c| Ok(float(&argument(&c.value)?).is_some_and(f64::is_nan))),
-    ("isnan", |c| Ok(float(&argument(&c.value)?).is_some_and(f64::is_nan))),
+    ("any", |c| Ok(list_of(&argument(&c.value)?)?.iter().any(Value::truthy))),
+    ("all", |c| Ok(list_of(&argument(&c.value)?)?.iter().all(Value::truthy))),
+    ("nan", |c| Ok(matches!(argument(&c.value)?, Value::Float(float) if float.is_nan()))),
+    ("isnan", |c| Ok(matches!(argument(&c.value)?, Value::Float(float) if float.is_nan()))),
     ("version", version),
     ("version_compare", version),
     ("search", |c| regex_test(c, "search")),
@@ -119,7 +113,7 @@ const TESTS: &[(&str, Test)] = &[
     ("tagged_with", tagged_with),
     ("uri", uri),
     ("url", url),
-    ("urn", |c| text(c).map(|t| t.to_lowercase().starts_with("urn:"))),
+    ("urn", |c| text(c).map(|t| Url::split(&t).scheme == "urn")),
     ("ipv4_address", |c| text(c).map(|t| t.parse::<std::net::Ipv4Addr>().is_ok())),
     ("ipv6_address", |c| text(c).map(|t| t.parse::<std::net::Ipv6Addr>().is_ok())),
     ("ipv4", |c| text(c).map(|t| network(&t).is_some_and(|a| a.is_ipv4()))),
@@ -140,6 +134,8 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
 
 /// Registers the built-in tests in a Jinja environment.
 pub(crate) fn add(environment: &mut Environment<'static>) {
+    environment.add_test("filter", |name: JinjaValue| is_plugin(Kind::Filter, &name));
+    environment.add_test("test", |name: JinjaValue| is_plugin(Kind::Test, &name));
     for (name, test) in all() {
         let test = *test;
         environment.add_test(*name, move |args: Rest<ValueOrKwargs>| -> Result<bool, Error> {
@@ -156,20 +152,33 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
     }
 }
 
+/// Implements the tests `filter` and `test`.
+fn is_plugin(kind: Kind, name: &JinjaValue) -> bool {
+    let native = plugins::native_names(kind);
+    let exists = |name: &str| !plugins::is_of_user(kind, name, native) || matches!(plugins::find(kind, name, native), Ok(Some(_)));
+    name.as_str().is_some_and(exists)
+}
+
 /// Returns the tested value as a string.
 fn text(call: &Call) -> Result<String, Error> {
     argument(&call.value).map(|v| v.to_string())
 }
 
-/// Returns the tested value as an integer; fails if it is none.
-fn whole(call: &Call) -> Result<BigInt, Error> {
-    integers::from_jinja(&call.value)
-        .or_else(|| call.value.as_i64().map(BigInt::from))
-        .ok_or_else(|| refuse("a whole number is needed here"))
+fn is_iterable(value: &JinjaValue) -> bool {
+    matches!(value.kind(), ValueKind::Seq | ValueKind::Iterable | ValueKind::Map | ValueKind::String | ValueKind::Bytes)
 }
 
-fn items(value: &Value) -> Result<Vec<Value>, Error> {
-    value.as_list().map(<[Value]>::to_vec).ok_or_else(|| refuse("a list is needed here"))
+/// Returns true if dividing the tested number leaves this remainder.
+fn has_remainder(call: &Call, divisor: &Value, remainder: u8) -> Result<bool, Error> {
+    let number = argument(&call.value)?;
+    let (true, Some(x), Some(y)) = (integers::is_number(&call.value), float(&number), float(divisor)) else {
+        return Err(refuse("a number is needed here"));
+    };
+    match (integers::from_data(&number), integers::from_data(divisor)) {
+        _ if y == 0.0 => Err(refuse("division by zero")),
+        (Some(number), Some(divisor)) => Ok(number.mod_floor(&divisor) == BigInt::from(remainder)),
+        _ => Ok((x % y).abs() == f64::from(remainder)),
+    }
 }
 
 fn truthy(call: &Call) -> Result<bool, Error> {
@@ -178,44 +187,41 @@ fn truthy(call: &Call) -> Result<bool, Error> {
         return Ok(value.truthy());
     }
     Ok(match &value {
-        Value::Str(s) => match s.to_lowercase().as_str() {
+        Value::Str(s) => match s.trim().to_lowercase().as_str() {
             "yes" | "on" | "1" | "true" | "t" | "y" => true,
             "no" | "off" | "0" | "false" | "f" | "n" => false,
-            other => !other.is_empty(),
+            _ => !s.is_empty(),
         },
         other => other.truthy(),
     })
 }
 
 fn equal(call: &Call) -> Result<bool, Error> {
-    Ok(argument(&call.value)? == call.needs(0, "other")?)
+    call.needs(0, "other")?;
+    argument(&call.value)?;
+    comparison::equal(&call.value, call.required(0, "other")?)
 }
 
-/// Compares the tested value with the argument; fails unless both are strings or both are numbers.
-fn compared(call: &Call) -> Result<Ordering, Error> {
-    let (a, b) = (argument(&call.value)?, call.needs(0, "other")?);
-    let is_number = |value: &Value| matches!(value.python_type(), "int" | "float" | "bool");
-    let is_string = |value: &Value| value.python_type() == "str";
-    if is_number(&a) && is_number(&b) || is_string(&a) && is_string(&b) {
-        Ok(order(&a, &b))
-    } else {
-        Err(refuse(format!("a {} and a {} cannot be ordered", a.type_name(), b.type_name())))
-    }
+fn is_ordered(call: &Call, holds: fn(Ordering) -> bool) -> Result<bool, Error> {
+    Ok(comparison::order(&call.value, call.required(0, "other")?)?.is_some_and(holds))
 }
 
 /// Returns true if the item is in a list, a key of a dictionary, or a substring of a string, as Python's `in` does.
-fn holds(container: &Value, item: &Value) -> Result<bool, Error> {
-    Ok(match container {
-        Value::List(l) => l.contains(item),
-        Value::Map(m) => m.contains_key(item),
-        Value::Str(s) => s.contains(item.to_string().as_str()),
+fn holds(container: &JinjaValue, item: &JinjaValue) -> Result<bool, Error> {
+    let wanted = argument(item)?;
+    if matches!(container.kind(), ValueKind::Seq | ValueKind::Iterable) {
+        return Ok(comparison::position(&sequences::items(container)?, item)?.is_some());
+    }
+    Ok(match argument(container)? {
+        Value::Map(m) => m.contains_key(&wanted),
+        Value::Str(s) => s.contains(wanted.to_string().as_str()),
         other => return Err(refuse(format!("a value of type {} holds nothing", other.type_name()))),
     })
 }
 
 fn subset(small: &Value, large: &Value) -> Result<bool, Error> {
-    let large = items(large)?;
-    Ok(items(small)?.iter().all(|x| large.contains(x)))
+    let large = list_of(large)?;
+    Ok(list_of(small)?.iter().all(|x| large.contains(x)))
 }
 
 /// Implements the tests `match`, `search` and `regex`; `default` is the `match_type` if the call gives none.
@@ -293,18 +299,9 @@ fn same_file(call: &Call) -> Result<bool, Error> {
     Ok(matches!((a, b), (Ok(a), Ok(b)) if a == b))
 }
 
-/// Returns the scheme and the host of a URI, each empty where it has none (RFC 3986, appendix B).
-fn uri_parts(text: &str) -> (String, String) {
-    let named =
-        |s: &str| s.starts_with(|c: char| c.is_ascii_alphabetic()) && s.chars().all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c));
-    let (scheme, rest) = text.split_once(':').filter(|(s, _)| named(s)).unwrap_or(("", text));
-    let host = rest.strip_prefix("//").map_or("", |r| r.split(['/', '?', '#']).next().unwrap_or_default());
-    (scheme.to_lowercase(), host.to_owned())
-}
-
 /// Implements the `uri` test: true unless a list of `schemes` is given that lacks the value's scheme.
 fn uri(call: &Call) -> Result<bool, Error> {
-    let (scheme, _) = uri_parts(&text(call)?);
+    let scheme = Url::split(&text(call)?).scheme;
     Ok(match call.data(0, "schemes")? {
         Some(Value::List(schemes)) if !schemes.is_empty() => schemes.iter().any(|s| s.to_string() == scheme),
         _ => true,
@@ -312,8 +309,8 @@ fn uri(call: &Call) -> Result<bool, Error> {
 }
 
 fn url(call: &Call) -> Result<bool, Error> {
-    let (scheme, host) = uri_parts(&text(call)?);
-    Ok(uri(call)? && !scheme.is_empty() && !host.is_empty())
+    let url = Url::split(&text(call)?);
+    Ok(uri(call)? && (!url.netloc.is_empty() || url.scheme == "file"))
 }
 
 /// Returns true if another file system starts at a path.

@@ -1,6 +1,7 @@
 //! The values that templates compute with, and the state of a template that runs.
 
 pub(crate) mod call_arguments;
+pub(crate) mod comparison;
 pub(crate) mod containers;
 pub(crate) mod convert;
 pub(crate) mod errors;
@@ -11,5 +12,7 @@ pub(crate) mod lazy_value;
 pub(crate) mod limits;
 mod location;
 pub(crate) mod node_values;
+pub(crate) mod sequences;
 pub(crate) mod taint;
 pub(crate) mod undefined;
+pub(crate) mod unicode;

@@ -1,14 +1,20 @@
 //! Filters on numbers and truth values.
 
+use super::containers::select::attribute;
+use crate::template::scope::guess::is_guess;
 use crate::template::values::call_arguments::{Call, DataFilter, float};
-use crate::template::values::convert::list_of;
+use crate::template::values::convert::argument;
 use crate::template::values::errors::refuse;
-use crate::template::values::integers;
+use crate::template::values::frame::Frame;
+use crate::template::values::{integers, sequences, taint};
 use minijinja::Error;
 use modules::value::Value;
 use num_bigint::BigInt;
 use num_integer::Integer;
 use num_traits::Signed;
+
+/// Rounding a float to more decimals than this, or to a larger power of ten, has the same result.
+const MAX_FLOAT_DECIMALS: u32 = 1100;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("int", to_int),
@@ -54,13 +60,12 @@ fn only_number(filter: &str, value: &Value) -> Result<f64, Error> {
 /// Jinja's `int`: a string that is not an integer in `base` is tried as a float before `default` applies.
 fn to_int(value: &Value, call: &Call) -> Result<Value, Error> {
     let default = call.data(0, "default")?.unwrap_or(Value::Int(0));
-    let base = u32::try_from(call.int(1, "base")?.unwrap_or(10)).unwrap_or(10);
+    let base = u32::try_from(call.int(1, "base")?.unwrap_or(10)).unwrap_or(u32::MAX);
     let integer = match value {
         Value::Int(_) => return Ok(value.clone()),
         Value::Float(float) => integers::from_float(*float),
         Value::Str(text) if value.as_big_integer().is_none() => {
-            let as_float = || text.split('_').all(|part| !part.is_empty()).then(|| text.trim().replace('_', "").parse().ok()).flatten();
-            integers::try_parse(text, base)?.or_else(|| as_float().and_then(integers::from_float))
+            integers::try_parse(text, base)?.or_else(|| float(value).and_then(integers::from_float))
         }
         other => integers::from_data(other),
     };
@@ -75,24 +80,68 @@ fn to_float(value: &Value, call: &Call) -> Result<Value, Error> {
 fn to_bool(value: &Value, _: &Call) -> Result<Value, Error> {
     Ok(match value {
         Value::Bool(b) => Value::Bool(*b),
-        Value::Str(s) => Value::Bool(matches!(s.to_lowercase().as_str(), "yes" | "on" | "1" | "true" | "t" | "y")),
+        Value::Str(word) => Value::Bool(match word.to_lowercase().as_str() {
+            "true" | "yes" | "on" | "1" => true,
+            "false" | "no" | "off" | "0" | "" => false,
+            _ => {
+                warn_of_invalid_boolean(word);
+                false
+            }
+        }),
         other => Value::Bool(float(other) == Some(1.0)),
     })
 }
 
+/// Warns that a word such as `y` counts as false, which its author may not expect.
+fn warn_of_invalid_boolean(word: &str) {
+    const MAX_QUOTED_BYTES: usize = 20;
+    let Some(frame) = Frame::running().filter(|_| !is_guess()) else { return };
+    let may_quote = !taint::current().secret && word.len() <= MAX_QUOTED_BYTES && word.chars().all(char::is_alphanumeric);
+    let subject = if may_quote { format!("`{word}`") } else { "a string that is not a boolean".to_owned() };
+    frame.engine().warn(format!("the `bool` filter treats {subject} as false; only `true`, `yes`, `on` and `1` are true"));
+}
+
 fn round(value: &Value, call: &Call) -> Result<Value, Error> {
-    let digits = i32::try_from(call.int(0, "precision")?.unwrap_or(0)).unwrap_or(0);
-    if let (Some(whole), None | Some("common")) = (integers::from_data(value), call.text(1, "method")?.as_deref()) {
-        return integers::to_data(if digits >= 0 { whole } else { tens(&whole, digits.unsigned_abs()) });
+    let digits = call.int(0, "precision")?.unwrap_or(0);
+    let places = u32::try_from(digits.unsigned_abs()).unwrap_or(u32::MAX);
+    match call.text(1, "method")?.as_deref() {
+        Some("ceil") => return round_towards(value, digits, f64::ceil).map(Value::Float),
+        Some("floor") => return round_towards(value, digits, f64::floor).map(Value::Float),
+        _ => {}
+    }
+    if let Some(whole) = integers::from_data(value) {
+        return integers::to_data(if digits >= 0 { whole } else { tens(&whole, places) });
     }
     let x = number(value)?;
-    let scale = 10f64.powi(digits);
-    Ok(Value::Float(match call.text(1, "method")?.as_deref() {
-        Some("ceil") => (x * scale).ceil() / scale,
-        Some("floor") => (x * scale).floor() / scale,
-        _ if digits >= 0 => even(x, digits as usize),
-        _ => (x * scale).round_ties_even() / scale,
-    }))
+    let places = places.min(MAX_FLOAT_DECIMALS);
+    match integers::from_float(x) {
+        None => Ok(Value::Float(x)),
+        Some(_) if matches!(call.data(0, "precision")?, Some(Value::Null)) => {
+            integers::to_data(integers::from_float(x.round_ties_even()).unwrap_or_default())
+        }
+        Some(_) if digits >= 0 => Ok(Value::Float(even(x, places as usize))),
+        Some(whole) => {
+            // One more digit records whether there is a fraction, which breaks a tie.
+            let magnitude = tens(&(whole.abs() * 10 + u8::from(x.fract() != 0.0)), places + 1) / 10;
+            Ok(Value::Float(integers::to_float(&magnitude)?.copysign(x)))
+        }
+    }
+}
+
+/// Rounds up or down as Jinja does: it scales the number, rounds to an integer, and scales back.
+fn round_towards(value: &Value, digits: i64, direction: fn(f64) -> f64) -> Result<f64, Error> {
+    let x = number(value)?;
+    let digits = i32::try_from(digits).ok().filter(|digits| digits.abs() <= f64::MAX_10_EXP).ok_or_else(integers::too_large)?;
+    if digits < 0 {
+        let scale = 10f64.powf(digits.into());
+        // An integer has no negative zero.
+        return Ok((direction(x * scale) + 0.0) / scale);
+    }
+    if integers::from_data(value).is_some() {
+        return Ok(x);
+    }
+    let scale = BigInt::from(10).pow(digits.unsigned_abs());
+    integers::from_float(direction(x * integers::to_float(&scale)?)).map_or(Ok(x), |scaled| integers::quotient(&scaled, &scale))
 }
 
 /// Rounds to a power of ten, ties to even.
@@ -112,23 +161,31 @@ fn even(x: f64, digits: usize) -> f64 {
     format!("{x:.digits$}").parse().unwrap_or(x)
 }
 
-fn sum(value: &Value, call: &Call) -> Result<Value, Error> {
-    let path = call.text(0, "attribute")?;
-    let start = call.data(1, "start")?.unwrap_or(Value::Int(0));
-    let mut total = start;
-    for item in list_of(value)? {
-        let part = path.iter().flat_map(|p| p.split('.')).try_fold(&item, |at, part| match part.parse::<usize>() {
-            Ok(i) if at.as_list().is_some() => at.as_list().and_then(|l| l.get(i)),
-            _ => at.get(part),
-        });
-        let part = part.ok_or_else(|| refuse("an item to sum lacks the attribute"))?;
-        total = match (&total, part) {
+fn sum(_: &Value, call: &Call) -> Result<Value, Error> {
+    let path = call.arg(0, "attribute").filter(|path| !path.is_none());
+    let mut total = call.data(1, "start")?.unwrap_or(Value::Int(0));
+    // Python compensates for the rounding errors of adding floats (Neumaier's algorithm).
+    let mut lost = 0.0;
+    if call.value.is_none() {
+        return Err(refuse("'NoneType' object is not iterable"));
+    }
+    for item in sequences::items(&call.value)? {
+        let part = argument(&path.map_or_else(|| Ok(item.clone()), |path| attribute(&item, path))?)?;
+        total = match (&total, &part) {
             (a, b) if let (Some(a), Some(b)) = (integers::from_data(a), integers::from_data(b)) => integers::to_data(a + b)?,
             (Value::List(a), Value::List(b)) => Value::list(a.iter().chain(b.iter()).cloned()),
+            (Value::Float(a), Value::Float(b)) => {
+                let (larger, smaller) = if a.abs() >= b.abs() { (a, b) } else { (b, a) };
+                lost += (larger - (a + b)) + smaller;
+                Value::Float(a + b)
+            }
             (a, b) => Value::Float(number(a)? + number(b)?),
         };
     }
-    Ok(total)
+    Ok(match total {
+        Value::Float(total) if lost != 0.0 && lost.is_finite() => Value::Float(total + lost),
+        total => total,
+    })
 }
 
 const UNITS: [&str; 9] = ["", "K", "M", "G", "T", "P", "E", "Z", "Y"];
@@ -150,7 +207,7 @@ fn human_readable(value: &Value, call: &Call) -> Result<Value, Error> {
                 0 => "Bytes".to_owned(),
                 _ => format!("{unit}{base}"),
             };
-            return Ok(Value::from(format!("{:.2} {name}", size / limit)));
+            return Ok(Value::from(format!("{} {name}", format!("{:.2}", size / limit).to_lowercase())));
         }
     }
     Err(refuse(format!("{} is no unit of size", wanted.unwrap_or_default())))
@@ -167,5 +224,5 @@ fn human_to_bytes(value: &Value, call: &Call) -> Result<Value, Error> {
     };
     let letter = unit.to_uppercase().chars().next().filter(|c| *c != 'B').map(String::from).unwrap_or_default();
     let power = UNITS.iter().position(|u| *u == letter).ok_or_else(|| refuse(format!("{unit} is no unit of size")))?;
-    integers::to_data(integers::from_float((size * 1024f64.powi(power as i32)).round()).ok_or_else(integers::too_large)?)
+    integers::to_data(integers::from_float((size * 1024f64.powi(power as i32)).round_ties_even()).ok_or_else(integers::too_large)?)
 }

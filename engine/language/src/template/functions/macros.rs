@@ -1,42 +1,63 @@
-//! Macros that take more arguments than they name: `varargs` and `kwargs`.
+//! Calls of macros: the result keeps its type, and `varargs` and `kwargs` take the arguments that the macro does not name.
 
+use crate::template::rendering::printed;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::containers::{dict, list};
-use minijinja::value::{Kwargs, Object, ObjectRepr, Rest, ValueOrKwargs, from_args};
+use minijinja::value::{Kwargs, Object, ObjectRepr};
 use minijinja::{Error, State, Value as JinjaValue};
 use std::fmt;
 use std::sync::Arc;
 
-/// A macro whose last two parameters are `varargs` and `kwargs`.
 #[derive(Debug)]
-struct VariadicMacro(JinjaValue);
-
-/// Makes a macro's calls fill its last two parameters with the arguments it does not name.
-pub(crate) fn variadic(inner: JinjaValue) -> JinjaValue {
-    JinjaValue::from_object(VariadicMacro(inner))
+struct Macro {
+    inner: JinjaValue,
+    /// Whether the last two parameters are `varargs` and `kwargs`.
+    is_variadic: bool,
 }
 
-impl Object for VariadicMacro {
+/// Wraps one of MiniJinja's macros.
+pub(crate) fn wrap(inner: JinjaValue, is_variadic: bool) -> JinjaValue {
+    JinjaValue::from_object(Macro { inner, is_variadic })
+}
+
+impl Macro {
+    /// Moves the arguments that the macro does not name into `varargs` and `kwargs`.
+    fn gather_extra_arguments(&self, call: &mut Call) -> Result<(), Error> {
+        let mut names: Vec<String> = self.inner.get_attr("arguments")?.try_iter()?.map(|name| name.to_string()).collect();
+        names.truncate(names.len().saturating_sub(2));
+        let varargs = list(call.positions.split_off(call.positions.len().min(names.len())));
+        let extra = call.named.extract_if(.., |(name, _)| name != "caller" && !names.contains(name));
+        let kwargs = dict(extra.map(|(name, value)| (JinjaValue::from(name), value)));
+        call.named.extend([("varargs".to_owned(), varargs), ("kwargs".to_owned(), kwargs)]);
+        Ok(())
+    }
+}
+
+impl Object for Macro {
     fn repr(self: &Arc<Self>) -> ObjectRepr {
         ObjectRepr::Plain
     }
     fn get_value(self: &Arc<Self>, key: &JinjaValue) -> Option<JinjaValue> {
-        self.0.get_item(key).ok()
+        self.inner.get_item(key).ok()
     }
     fn call(self: &Arc<Self>, state: &mut State<'_, '_>, args: &[JinjaValue]) -> Result<JinjaValue, Error> {
-        let mut names: Vec<String> = self.0.get_attr("arguments")?.try_iter()?.map(|n| n.to_string()).collect();
-        names.truncate(names.len().saturating_sub(2));
-        let call = Call::function(from_args::<(Rest<ValueOrKwargs>,)>(args)?.0)?;
-        let fixed = call.positions.len().min(names.len());
-        let mut positions = call.positions;
-        let more = positions.split_off(fixed);
-        let (mut named, others): (Vec<_>, Vec<_>) = call.named.into_iter().partition(|(name, _)| name == "caller" || names.contains(name));
-        named.push(("varargs".to_owned(), list(more)));
-        named.push(("kwargs".to_owned(), dict(others.into_iter().map(|(k, v)| (JinjaValue::from(k), v)))));
-        positions.push(Kwargs::from_iter(named).into());
-        self.0.call(state, &positions)
+        let mut call = Call::method(args)?;
+        if self.is_variadic {
+            self.gather_extra_arguments(&mut call)?;
+        }
+        if let Some((_, caller)) = call.named.iter_mut().find(|(name, _)| name == "caller")
+            && caller.downcast_object_ref::<Macro>().is_none()
+        {
+            *caller = wrap(caller.clone(), false);
+        }
+        let Call { mut positions, named, .. } = call;
+        if !named.is_empty() {
+            positions.push(Kwargs::from_iter(named).into());
+        }
+        printed::begin_capture();
+        self.inner.call(state, &positions).map(printed::end_capture)
     }
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.0)
+        write!(f, "{}", self.inner)
     }
 }

@@ -1,4 +1,4 @@
-//! Python's operators: `+`, `-`, `*`, `/`, `//`, `%`, `**`, `~` and ordering, with Python's types, results and refusals.
+//! Python's operators: `+`, `-`, `*`, `/`, `//`, `%`, `**`, `~` and chains of comparisons, with Python's types, results and refusals.
 
 use crate::template::datetime;
 use crate::template::filters::text::printf::percent;
@@ -6,12 +6,14 @@ use crate::template::values::containers::{List, list};
 use crate::template::values::convert::{argument, python_type, text_of};
 use crate::template::values::errors::refuse;
 use crate::template::values::integers::{self, is_number};
-use crate::template::values::limits;
+use crate::template::values::undefined::Gap;
+use crate::template::values::{comparison, limits, sequences};
 use minijinja::value::{Tuple, ValueKind};
-use minijinja::{Error, ErrorKind, Value as JinjaValue};
+use minijinja::{Error, Value as JinjaValue};
 use num_bigint::BigInt;
 use num_integer::Integer;
 use num_traits::{Signed, ToPrimitive, Zero};
+use std::cell::Cell;
 use std::cmp::Ordering;
 
 /// Two operands as numbers.
@@ -75,6 +77,10 @@ pub(crate) fn add(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Err
         Some(Numbers::Float(x, y)) => return Ok(JinjaValue::from(x + y)),
         None => {}
     }
+    if let (Some(x), Some(y)) = (sequences::as_bytes(&left), sequences::as_bytes(&right)) {
+        limits::text(x.len() + y.len())?;
+        return Ok(JinjaValue::from_bytes([x, y].concat()));
+    }
     if let (Some(x), Some(y)) = (left.as_str(), right.as_str()) {
         limits::text(x.len() + y.len())?;
         return Ok(JinjaValue::from(format!("{x}{y}")));
@@ -120,7 +126,7 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
         None => {}
     }
     needed(&left, &right)?;
-    let is_sequence = |v: &JinjaValue| v.as_str().is_some() || v.is_tuple() || is_list(v);
+    let is_sequence = |v: &JinjaValue| v.as_bytes().is_some() || v.is_tuple() || is_list(v);
     let (sequence, times) = match (is_sequence(&left), is_sequence(&right)) {
         (true, false) => (&left, &right),
         (false, true) => (&right, &left),
@@ -134,6 +140,10 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
         });
     };
     let times = if times.is_negative() { 0 } else { times.to_usize().unwrap_or(usize::MAX) };
+    if let Some(bytes) = sequences::as_bytes(sequence) {
+        limits::text(bytes.len().saturating_mul(times))?;
+        return Ok(JinjaValue::from_bytes(bytes.repeat(times)));
+    }
     if let Some(text) = sequence.as_str() {
         return limits::repeated(text, times).map(JinjaValue::from);
     }
@@ -147,7 +157,7 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
 pub(crate) fn divide(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numbers(&left, &right)? {
         Some(Numbers::Whole(_, y)) if y.is_zero() => Err(refuse("division by zero")),
-        Some(Numbers::Whole(x, y)) => quotient(&x, &y).map(JinjaValue::from),
+        Some(Numbers::Whole(x, y)) => integers::quotient(&x, &y).map(JinjaValue::from),
         Some(Numbers::Float(_, 0.0)) => Err(refuse("float division by zero")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x / y)),
         None => {
@@ -157,19 +167,16 @@ pub(crate) fn divide(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, 
     }
 }
 
-/// Returns the float nearest to `x / y`. Converting the operands first would round twice, and overflow for large ones.
-fn quotient(x: &BigInt, y: &BigInt) -> Result<f64, Error> {
-    // Scaled to 64 bits, of which the last is set if the division has a remainder, the quotient rounds as the exact one does.
-    let shift = 64 + y.bits().cast_signed() - x.bits().cast_signed();
-    let (scaled, remainder) = (x.abs() << shift.max(0)).div_rem(&(y.abs() << (-shift).max(0)));
-    let scaled = integers::to_float(&(scaled | BigInt::from(u8::from(!remainder.is_zero()))))?;
-    // In two steps, since the whole factor may be outside the range of floats while the result is not.
-    let exponent = i32::try_from(-shift).map_err(|_| integers::too_large())?;
-    let magnitude = scaled * 2f64.powi(exponent / 2) * 2f64.powi(exponent - exponent / 2);
-    if magnitude.is_infinite() {
-        return Err(refuse("integer division result too large for a float"));
+/// Returns the quotient, rounded down, and the exact remainder with the divisor's sign.
+fn float_div_mod(x: f64, y: f64) -> (f64, f64) {
+    let (mut remainder, mut quotient) = (x % y, (x - x % y) / y);
+    if remainder != 0.0 && (remainder < 0.0) != (y < 0.0) {
+        remainder += y;
+        quotient -= 1.0;
     }
-    Ok(if x.is_negative() == y.is_negative() { magnitude } else { -magnitude })
+    // The quotient is within rounding errors of an integer.
+    let nearest = if quotient - quotient.floor() > 0.5 { quotient.ceil() } else { quotient.floor() };
+    (if quotient == 0.0 { 0f64.copysign(x / y) } else { nearest }, remainder.copysign(y))
 }
 
 /// Does `//`: rounds the quotient down.
@@ -178,7 +185,7 @@ pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<Jinj
         Some(Numbers::Whole(_, y)) if y.is_zero() => Err(refuse("integer division or modulo by zero")),
         Some(Numbers::Whole(x, y)) => integers::to_jinja(x.div_floor(&y)),
         Some(Numbers::Float(_, 0.0)) => Err(refuse("float floor division by zero")),
-        Some(Numbers::Float(x, y)) => Ok(JinjaValue::from((x / y).floor())),
+        Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(float_div_mod(x, y).0)),
         None => {
             needed(&left, &right)?;
             Err(unsupported("//", &left, &right))
@@ -189,6 +196,7 @@ pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<Jinj
 /// Does `**`.
 pub(crate) fn power(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numbers(&left, &right)? {
+        Some(Numbers::Whole(x, y)) if x.bits() <= 1 && y.is_positive() => integers::to_jinja(if y.is_odd() { x } else { x.abs() }),
         Some(Numbers::Whole(x, y)) if !y.is_negative() => {
             // The size is checked first, because computing an oversized result may take all memory.
             let fits = |exponent: &u32| x.bits().saturating_sub(1) * u64::from(*exponent) <= integers::MAX_BITS;
@@ -207,14 +215,14 @@ pub(crate) fn power(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, E
 /// Does `%`: formats a text, or returns the remainder of numbers with the divisor's sign.
 pub(crate) fn modulo(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     if let Some(pattern) = left.as_str() {
-        let args: Vec<JinjaValue> = if right.is_tuple() { right.try_iter()?.collect() } else { vec![right] };
+        let args: Vec<JinjaValue> = if python_type(&right) == "tuple" { right.try_iter()?.collect() } else { vec![right] };
         return percent(pattern, &args).map(JinjaValue::from);
     }
     match numbers(&left, &right)? {
         Some(Numbers::Whole(_, y)) if y.is_zero() => Err(refuse("integer modulo by zero")),
         Some(Numbers::Whole(x, y)) => integers::to_jinja(x.mod_floor(&y)),
         Some(Numbers::Float(_, 0.0)) => Err(refuse("float modulo")),
-        Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x - y * (x / y).floor())),
+        Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(float_div_mod(x, y).1)),
         None => {
             needed(&left, &right)?;
             Err(unsupported("%", &left, &right))
@@ -222,17 +230,42 @@ pub(crate) fn modulo(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, 
     }
 }
 
-/// Orders the operands of `<`, `<=`, `>` and `>=`. MiniJinja alone would order every integer beyond 128 bits above all other numbers.
-pub(crate) fn compare(left: &JinjaValue, right: &JinjaValue) -> Result<Ordering, Error> {
-    if left.is_undefined() || right.is_undefined() {
-        return Err(ErrorKind::UndefinedError.into());
+/// Does unary `-`.
+pub(crate) fn negate(value: JinjaValue) -> Result<JinjaValue, Error> {
+    match integers::from_jinja(&value) {
+        Some(integer) => integers::to_jinja(-integer),
+        None if is_number(&value) => Ok(JinjaValue::from(-float_of(&value)?)),
+        None if value.downcast_object_ref::<Gap>().is_some() => Ok(value),
+        None => {
+            argument(&value)?;
+            Err(refuse(format!("bad operand type for unary -: '{}'", python_type(&value))))
+        }
     }
-    let has_big_integer = integers::as_big(left).or(integers::as_big(right)).is_some();
-    Ok(match if has_big_integer { numbers(left, right)? } else { None } {
-        Some(Numbers::Whole(x, y)) => x.cmp(&y),
-        Some(Numbers::Float(x, y)) => x.total_cmp(&y),
-        None => left.cmp(right),
-    })
+}
+
+thread_local! {
+    static PREVIOUS_OPERAND: Cell<JinjaValue> = const { Cell::new(JinjaValue::UNDEFINED) };
+}
+
+/// Does one link of `a < b <= c`, and keeps the right operand for the next link.
+pub(crate) fn compare_in_chain(left: JinjaValue, operator: &str, right: JinjaValue) -> Result<bool, Error> {
+    let holds = match operator {
+        "==" => comparison::equal(&left, &right)?,
+        "!=" => !comparison::equal(&left, &right)?,
+        _ => comparison::order(&left, &right)?.is_some_and(|order| {
+            operator.contains(match order {
+                Ordering::Less => '<',
+                Ordering::Equal => '=',
+                Ordering::Greater => '>',
+            })
+        }),
+    };
+    PREVIOUS_OPERAND.set(right);
+    Ok(holds)
+}
+
+pub(crate) fn previous_operand() -> JinjaValue {
+    PREVIOUS_OPERAND.take()
 }
 
 /// Does `~`: joins the texts of both.

@@ -4,6 +4,7 @@ use super::{Names, written};
 use crate::template::{Binding, Scope, Templates};
 use modules::value::Value;
 use protocol::byte_text;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -29,14 +30,17 @@ pub(super) fn renderer() -> impl Fn(&str) -> String {
     let bindings = variables.as_map().unwrap().iter().map(|(name, value)| (name.to_string(), Binding::Value(value.clone())));
     let scope: Arc<dyn Scope> = Arc::new(Names(bindings.collect()));
     let templates = Templates::new();
-    move |template| templates.value(&written(template), &scope).map_or_else(|error| format!("!{}", error.summary), |value| canonical(&value))
+    move |template| {
+        templates.value(&written(template), &scope).map_or_else(|error| format!("!{}", error.summary), |value| canonical(&value))
+    }
 }
 
 /// Renders the new templates that `compare.py` has put in a directory.
 fn answer_new_templates(directory: &Path) {
     let templates: Vec<String> = serde_json::from_slice(&std::fs::read(directory.join("templates.json")).unwrap()).unwrap();
     let render = renderer();
-    let answers: Vec<String> = templates.iter().map(|template| render(template)).collect();
+    let answers: Vec<String> =
+        templates.iter().map(|template| catch_unwind(AssertUnwindSafe(|| render(template))).unwrap_or_else(|_| "panic".into())).collect();
     std::fs::write(directory.join("answers.json"), serde_json::to_vec(&answers).unwrap()).unwrap();
 }
 

@@ -1,4 +1,4 @@
-//! What a template prints by its expressions: the value of a template that is one expression keeps its type.
+//! What a template prints by its expressions. Output that consists of one value keeps that value's type.
 
 use crate::template::values::call_arguments::is_undefined;
 use crate::template::values::convert::printed;
@@ -6,21 +6,32 @@ use crate::template::values::limits;
 use minijinja::{Error, ErrorKind, Output, State, Value as JinjaValue};
 use std::cell::RefCell;
 
+/// The values that were printed into one output: that of a template, a macro or a block.
+#[derive(Default)]
+struct Values {
+    count: usize,
+    last: Option<JinjaValue>,
+    /// The length of the last value's text.
+    last_bytes: usize,
+}
+
+impl Values {
+    /// Returns the value of the output: `None` if nothing was printed, the value if only one was, and otherwise the text.
+    fn into_value(self, output: JinjaValue) -> JinjaValue {
+        let is_all = output.as_str().is_some_and(|text| text.len() == self.last_bytes);
+        if self.count <= 1 && is_all { self.last.unwrap_or_else(|| JinjaValue::from(())) } else { output }
+    }
+}
+
 /// What the running template has printed by expressions.
 #[derive(Default)]
 struct Printed {
     /// The value of a template that is one expression.
     alone: Option<JinjaValue>,
-    /// How many values were printed.
-    count: usize,
-    /// The last of them.
-    last: Option<JinjaValue>,
-    /// The length of its text, in bytes.
-    length: usize,
-    /// Its text.
-    text: String,
-    /// The length of all texts, in bytes.
-    total: usize,
+    current: Values,
+    /// The outputs that running macros and blocks have interrupted, innermost last.
+    interrupted: Vec<Values>,
+    total_bytes: usize,
 }
 
 thread_local! {
@@ -33,12 +44,17 @@ pub(super) fn value_of(render: impl FnOnce() -> Result<String, Error>) -> Result
     let output = render();
     let printed = PRINTED.replace(outer);
     let output = output?;
-    Ok(match printed {
-        Printed { alone: Some(value), .. } => value,
-        Printed { count: 1, last: Some(value), length, .. } if length == output.len() => value,
-        Printed { count: 0, .. } if output.is_empty() => JinjaValue::from(()),
-        _ => JinjaValue::from(output),
-    })
+    Ok(printed.alone.unwrap_or_else(|| printed.current.into_value(JinjaValue::from(output))))
+}
+
+/// Starts the output of a macro or block.
+pub(crate) fn begin_capture() {
+    PRINTED.with_borrow_mut(|p| p.interrupted.push(std::mem::take(&mut p.current)));
+}
+
+/// Ends the output of a macro or block, and returns its value.
+pub(crate) fn end_capture(output: JinjaValue) -> JinjaValue {
+    PRINTED.with_borrow_mut(|p| std::mem::replace(&mut p.current, p.interrupted.pop().unwrap_or_default())).into_value(output)
 }
 
 /// Records the value of a template that is one expression, so that it keeps its type, and returns an empty string to print. An undefined
@@ -61,20 +77,10 @@ pub(crate) fn print(out: &mut Output<'_>, _: &mut State<'_, '_>, value: &JinjaVa
         return Ok(());
     }
     let text = printed(value)?;
-    let total = PRINTED.with_borrow_mut(|p| {
-        p.total += text.len();
-        p.total
-    });
-    limits::text(total)?;
-    PRINTED.with_borrow_mut(|p| {
-        // A macro's text is what its only expression printed: that value is what the macro says.
-        if p.count == 1 && p.length == text.len() && value.as_str().is_some() && p.text == text {
-            return;
-        }
-        p.count += 1;
-        p.text.clone_from(&text);
-        p.length = text.len();
-        p.last = Some(value.clone());
-    });
+    limits::text(PRINTED.with_borrow_mut(|p| {
+        p.current = Values { count: p.current.count + 1, last: Some(value.clone()), last_bytes: text.len() };
+        p.total_bytes += text.len();
+        p.total_bytes
+    }))?;
     std::fmt::Write::write_str(out, &text).map_err(|_| Error::from(ErrorKind::WriteFailure))
 }

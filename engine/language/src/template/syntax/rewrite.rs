@@ -1,8 +1,11 @@
 //! Rewrites a template so that the engine gives it Jinja's meaning: text is inserted at the places of expressions, lines never move.
 
+mod captures;
 mod chains;
 mod gaps;
+mod loops;
 mod names;
+mod operators;
 
 pub(crate) use names::*;
 
@@ -51,8 +54,9 @@ struct Rewriter<'s> {
     plugins: &'s dyn PluginResolver,
     tokens: Vec<(Token<'s>, usize, usize)>,
     edits: Vec<Edit>,
-    /// Between these offsets stands an operator that becomes a comma.
-    operators: Vec<(usize, usize)>,
+    mutations: loops::Mutations,
+    /// The variable that replaces `loop` here, if the innermost loop evaluates its condition item by item.
+    loop_variable: Option<String>,
     /// Blocks to add.
     blocks: Vec<Block>,
     /// Whether this is within the arguments of a lookup.
@@ -99,7 +103,8 @@ pub(crate) fn rewrite(
         tokens: repair::spots(source, syntax),
         plugins,
         edits: Vec::new(),
-        operators: Vec::new(),
+        mutations: loops::Mutations::of(&parsed),
+        loop_variable: None,
         blocks: Vec::new(),
         in_lookup: false,
         lookup_name: None,
@@ -128,7 +133,8 @@ pub(crate) fn rewrite(
 pub(crate) fn parsable<'s>(source: &'s str, syntax: &SyntaxConfig) -> Result<Cow<'s, str>, Error> {
     let source = tags::as_jinja_reads(source);
     let Err(error) = parse(&source, "template", syntax.clone()) else { return Ok(source) };
-    match repair::repaired(&source, syntax) {
+    let without_plus = operators::without_unary_plus(&source, syntax);
+    match repair::repaired(without_plus.as_deref().unwrap_or(&source), syntax).or(without_plus) {
         Some(repaired) if parse(&repaired, "template", syntax.clone()).is_ok() => Ok(Cow::Owned(repaired)),
         _ => Err(error),
     }
@@ -158,13 +164,13 @@ pub(super) fn start(e: &Expr<'_>) -> usize {
         Expr::Call(c) => own.min(start(&c.expr)),
         Expr::Filter(f) => f.expr.as_ref().map_or(own, |x| own.min(start(x))),
         Expr::Test(t) => own.min(start(&t.expr)),
-        // The parser starts a comparison at the token before it.
-        Expr::BinOp(b) if matches!(b.op, ast::BinOpKind::Lt | ast::BinOpKind::Lte | ast::BinOpKind::Gt | ast::BinOpKind::Gte) => {
-            start(&b.left)
-        }
+        // The parser starts comparisons and conditional expressions at the token before them.
+        Expr::BinOp(b) if is_comparison(b) => start(&b.left),
+        Expr::Compare(c) => start(&c.expr),
+        Expr::IfExpr(i) => start(&i.true_expr),
         Expr::BinOp(b) => own.min(start(&b.left)),
-        Expr::Compare(c) => own.min(start(&c.expr)),
-        Expr::IfExpr(i) => own.min(start(&i.true_expr)),
+        // `not in` has the span of its comparison, and `is not` that of its test.
+        Expr::UnaryOp(u) if u.expr.span().start_offset as usize == own => start(&u.expr),
         _ => own,
     }
 }
@@ -178,15 +184,33 @@ pub(crate) fn short(name: &str) -> &str {
     name.rsplit('.').next().unwrap_or(name)
 }
 
-fn is_operator(token: &Token<'_>) -> bool {
-    use Token::{Div, FloorDiv, Gt, Gte, Lt, Lte, Minus, Mod, Mul, Plus, Pow, Tilde};
-    matches!(token, Plus | Minus | Mul | Div | FloorDiv | Mod | Pow | Tilde | Lt | Lte | Gt | Gte)
+fn is_comparison(operation: &ast::BinOp<'_>) -> bool {
+    use ast::BinOpKind::{Eq, Gt, Gte, In, Lt, Lte, Ne};
+    matches!(operation.op, Eq | Ne | Lt | Lte | Gt | Gte | In)
 }
 
 impl Rewriter<'_> {
     /// Queues an insertion at an offset; `rank`, then `order`, sort edits at the same offset.
     fn insert(&mut self, at: usize, rank: u8, order: i64, text: impl Into<String>) {
         self.edits.push(Edit { start: at, end: at, rank, order, text: text.into() });
+    }
+
+    fn replace(&mut self, range: Range<usize>, text: impl Into<String>) {
+        self.edits.push(Edit { start: range.start, end: range.end, rank: 2, order: 0, text: text.into() });
+    }
+
+    /// The tag around an offset, as the positions of its first and last token.
+    fn tag(&self, at: usize) -> Option<(usize, usize)> {
+        let before = &self.tokens[..self.tokens.partition_point(|(_, start, _)| *start <= at)];
+        let first = before.iter().rposition(|(token, ..)| matches!(token, Token::BlockStart))?;
+        let last = self.tokens[first..].iter().position(|(token, ..)| matches!(token, Token::BlockEnd))? + first;
+        Some((first, last))
+    }
+
+    /// Returns the text that ends a statement and starts the next, in the delimiters of the tag with these first and last tokens.
+    fn tag_boundary(&self, first: usize, last: usize) -> String {
+        let text = |index: usize| &self.source[self.tokens[index].1..self.tokens[index].2];
+        format!(" {}{} ", text(last).trim_start_matches(['-', '+']), text(first).trim_end_matches(['-', '+']))
     }
 
     /// Wraps the source range in a call of `function`.
@@ -251,23 +275,6 @@ impl Rewriter<'_> {
         }
     }
 
-    /// Gives a macro that uses `varargs` or `kwargs` these as parameters, and wraps it so that calls fill them.
-    fn variadic(&mut self, name: &str, from: usize, to: usize) {
-        let inside: Vec<_> = self.tokens.iter().filter(|(_, start, end)| *start >= from && *end <= to).collect();
-        if !inside.iter().any(|(t, ..)| matches!(t, Token::Ident("varargs" | "kwargs"))) {
-            return;
-        }
-        let header = inside.iter().position(|(t, ..)| matches!(t, Token::BlockEnd)).unwrap_or(0);
-        let closing = self.tokens.iter().find(|(t, start, _)| matches!(t, Token::BlockEnd) && *start >= to);
-        let opening = self.tokens.iter().rfind(|(t, start, _)| matches!(t, Token::BlockStart) && *start < to);
-        let (Some((_, end, after)), Some((_, before, start)), 2..) = (closing, opening, header) else { return };
-        let comma = if matches!(inside[header - 2].0, Token::ParenOpen | Token::Comma) { "" } else { ", " };
-        let (parenthesis, after) = (inside[header - 1].1, *after);
-        let text = format!(" set {name}={VARIADIC}({name}) ");
-        self.blocks.push(Block { at: after, open: *before..*start, close: *end..after, text });
-        self.insert(parenthesis, 1, 0, format!("{comma}varargs=none, kwargs=none"));
-    }
-
     /// Replaces a fully qualified filter or test name at offset `at` by its last part, after following redirects.
     fn short_name(&mut self, kind: Kind, name: &str, at: usize) {
         if name.contains('.') {
@@ -298,6 +305,7 @@ impl Rewriter<'_> {
             return self.plugin(f.name, at, &f.args);
         }
         self.short_name(Kind::Filter, f.name, at);
+        self.accept_empty_output(f, at);
         let Some(x) = &f.expr else { return };
         if matches!(f.name, "default" | "d" | "ansible.builtin.default") {
             self.chain(x);
@@ -334,37 +342,23 @@ impl Rewriter<'_> {
         }
     }
 
-    /// Rewrites an arithmetic, ordering or `~` operation between these offsets as a call of the function with Python's semantics.
-    fn operator(&mut self, b: &ast::BinOp<'_>, from: usize, to: usize) {
-        let function = match b.op {
-            ast::BinOpKind::Add => Some(ADD),
-            ast::BinOpKind::Sub => Some(SUBTRACT),
-            ast::BinOpKind::Mul => Some(MULTIPLY),
-            ast::BinOpKind::Div => Some(DIVIDE),
-            ast::BinOpKind::FloorDiv => Some(DIVIDE_FLOORED),
-            ast::BinOpKind::Pow => Some(POWER),
-            ast::BinOpKind::Rem => Some(MODULO),
-            ast::BinOpKind::Concat => Some(CONCATENATE),
-            ast::BinOpKind::Lt => Some(LESS),
-            ast::BinOpKind::Lte => Some(LESS_OR_EQUAL),
-            ast::BinOpKind::Gt => Some(GREATER),
-            ast::BinOpKind::Gte => Some(GREATER_OR_EQUAL),
-            _ => None,
-        };
-        if let Some(function) = function {
-            self.wrap(function, from, to);
-            self.operators.push((end(&b.left), to));
+    /// Rewrites a loop and all that is in it.
+    fn for_loop(&mut self, f: &ast::ForLoop<'_>) {
+        let variable = self.filtered_loop_variable(f);
+        match &variable {
+            Some(variable) => self.filtered_loop(f, variable),
+            None => self.wrap(ITEMS, start(&f.iter), end(&f.iter)),
         }
+        self.expr(&f.iter);
+        f.filter_expr.iter().for_each(|condition| self.expr(condition));
+        let outer = std::mem::replace(&mut self.loop_variable, variable);
+        f.body.iter().for_each(|stmt| self.stmt(stmt));
+        self.loop_variable = outer;
+        f.else_body.iter().for_each(|stmt| self.stmt(stmt));
     }
 
     /// Applies all queued edits to the source and returns the result.
     fn finish(mut self, source: &str) -> String {
-        for (after, before) in std::mem::take(&mut self.operators) {
-            let operator = self.tokens.iter().find(|(t, start, _)| is_operator(t) && *start >= after && *start < before);
-            if let Some((_, start, end)) = operator {
-                self.edits.push(Edit { start: *start, end: *end, rank: 2, order: 0, text: ",".into() });
-            }
-        }
         for Block { at, open, close, text } in std::mem::take(&mut self.blocks) {
             let open = source[open].trim_end_matches(['-', '+']);
             self.insert(at, 0, 0, format!("{open}{text}{}", &source[close]));
@@ -386,8 +380,10 @@ impl Visit for Rewriter<'_> {
     fn stmt(&mut self, stmt: &Stmt<'_>) {
         self.sketch_stmt(stmt, self.source);
         match stmt {
-            Stmt::ForLoop(f) if !matches!(f.iter, Expr::List(_) | Expr::Tuple(_)) => self.wrap(ITEMS, start(&f.iter), end(&f.iter)),
-            Stmt::Macro(m) => self.variadic(m.name, m.span().start_offset as usize, m.span().end_offset as usize),
+            Stmt::ForLoop(f) => return self.for_loop(f),
+            Stmt::Macro(m) => self.wrap_macro(m),
+            Stmt::SetBlock(s) => self.capture_block(s.span().start_offset as usize, s.filter.as_ref()),
+            Stmt::FilterBlock(f) => self.capture_block(f.span().start_offset as usize, Some(&f.filter)),
             Stmt::Import(i) => self.mark_import(&i.expr, self.has_context(&i.expr, "with")),
             Stmt::FromImport(i) => self.mark_import(&i.expr, self.has_context(&i.expr, "with")),
             Stmt::Include(i) => self.mark_import(&i.name, !self.has_context(&i.name, "without")),
@@ -401,9 +397,18 @@ impl Visit for Rewriter<'_> {
         self.sketch_expr(e);
         self.chain_parts(e);
         match e {
-            Expr::Slice(_) | Expr::List(_) | Expr::Map(_) => self.wrap(FRESH, start(e), end(e)),
-            Expr::BinOp(b) => self.operator(b, start(e), end(e)),
-            Expr::IfExpr(i) if i.false_expr.is_none() => self.insert(end(e), 0, -(start(e) as i64), format!(" else {MISSING_ELSE}")),
+            Expr::List(_) | Expr::Map(_) => self.wrap(FRESH, start(e), end(e)),
+            Expr::Slice(_) => self.slice(e),
+            Expr::GetAttr(_) => self.filtered_loop_attribute(e),
+            Expr::BinOp(b) => self.binary_operator(b, start(e), end(e)),
+            Expr::Compare(c) => self.comparison_chain(c, start(e), end(e)),
+            Expr::UnaryOp(u) if matches!(u.op, ast::UnaryOpKind::Neg) && !matches!(&u.expr, Expr::Const(c) if c.value.is_number()) => {
+                self.negation(e);
+            }
+            // The `else` precedes the parentheses that close around the whole expression.
+            Expr::IfExpr(i) if i.false_expr.is_none() => {
+                self.insert(end(e), 0, -(self.balanced(start(e), end(e)) as i64) - 1, format!(" else {MISSING_ELSE}"));
+            }
             Expr::Filter(f) => self.filter(f, f.span().start_offset as usize),
             Expr::Test(t) => self.test(t, t.span().start_offset as usize),
             Expr::Const(c) if self.in_lookup && self.lookup_name != Some(start(e)) && c.value.as_str().is_some_and(syntax::is_template) => {

@@ -3,8 +3,9 @@
 use super::convert::{argument, text_of};
 use super::errors::refuse;
 use super::undefined::{ChainableUndefined, MissingElse};
-use minijinja::value::{Kwargs, Rest, ValueOrKwargs};
-use minijinja::{Error, State, Value as JinjaValue};
+use super::unicode;
+use minijinja::value::{Kwargs, Rest, ValueOrKwargs, from_args};
+use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
 use modules::value::Value;
 
 /// What a filter, test or function was called with. A filter's value is not among the positions.
@@ -34,6 +35,40 @@ impl Call {
             }
         }
         Ok(call)
+    }
+
+    /// Splits the arguments of a method or macro into positional and keyword ones.
+    pub(crate) fn method(args: &[JinjaValue]) -> Result<Call, Error> {
+        Call::function(from_args::<(Rest<ValueOrKwargs>,)>(args)?.0)
+    }
+
+    /// Fails if there are more positional arguments than `count`, or keyword arguments other than `names`.
+    pub(crate) fn at_most(&self, count: usize, names: &[&str]) -> Result<(), Error> {
+        match self.named.iter().find(|(name, _)| !names.contains(&name.as_str())) {
+            Some((name, _)) => Err(refuse(format!("unexpected keyword argument '{name}'"))),
+            None if self.positions.len() > count => Err(ErrorKind::TooManyArguments.into()),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns an argument that must be given.
+    pub(crate) fn required(&self, position: usize, name: &str) -> Result<&JinjaValue, Error> {
+        self.arg(position, name).ok_or_else(|| refuse(format!("the argument `{name}` is missing")))
+    }
+
+    /// Returns an argument that must be given, as a string.
+    pub(crate) fn required_text(&self, position: usize, name: &str) -> Result<String, Error> {
+        self.text(position, name)?.ok_or_else(|| refuse(format!("the argument `{name}` must be a string")))
+    }
+
+    /// Returns an argument that is a size; a negative size is zero.
+    pub(crate) fn size(&self, position: usize, name: &str) -> Result<Option<usize>, Error> {
+        Ok(self.int(position, name)?.map(|size| usize::try_from(size).unwrap_or(0)))
+    }
+
+    /// Returns an argument that limits a count; a negative limit is no limit.
+    pub(crate) fn limit(&self, position: usize, name: &str) -> Result<Option<usize>, Error> {
+        Ok(self.int(position, name)?.and_then(|limit| usize::try_from(limit).ok()))
     }
 
     /// Splits the raw arguments of a filter or test into its input value, positional and keyword ones.
@@ -157,9 +192,17 @@ pub(crate) fn float(value: &Value) -> Option<f64> {
         Value::Int(i) => Some(*i as f64),
         Value::Bool(b) => Some(f64::from(u8::from(*b))),
         Value::Float(f) => Some(*f),
-        Value::Str(s) => s.trim().parse().ok(),
+        Value::Str(s) => parse_float(s),
         _ => None,
     }
+}
+
+/// Parses a string as Python's `float` does.
+fn parse_float(text: &str) -> Option<f64> {
+    let text = unicode::ascii_digits(text.trim());
+    let is_digit = |c: char| c.is_ascii_digit();
+    let separates_digits = |(at, _): (usize, &str)| text[..at].ends_with(is_digit) && text[at + 1..].starts_with(is_digit);
+    text.match_indices('_').all(separates_digits).then(|| text.replace('_', "").parse().ok())?
 }
 
 /// A filter on data.

@@ -1,15 +1,14 @@
 //! Lists and dictionaries that templates can change, whose entries are rendered on first use.
 
-use super::convert::text_of;
-use super::errors::{Known, Owner, missed_entry, refuse};
+use super::call_arguments::Call;
+use super::convert::{python_type, text_of};
+use super::errors::{Known, Owner, missed_entry, missed_variable, refuse};
 use super::lazy_value::LazyValue;
-use super::limits;
-use super::undefined::ChainableUndefined;
+use super::{comparison, limits, sequences};
 use crate::diagnostic::Diagnostic;
 use indexmap::IndexMap;
-use minijinja::value::{DynObject, Enumerator, Kwargs, Object, ObjectRepr, Tuple, ValueKind, from_args};
+use minijinja::value::{Enumerator, Kwargs, Object, ObjectRepr, Tuple, ValueKind, from_args};
 use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
-use std::cmp::Ordering;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -36,7 +35,9 @@ pub(crate) fn list(values: impl IntoIterator<Item = JinjaValue>) -> JinjaValue {
 
 /// Returns a dictionary of values.
 pub(crate) fn dict(pairs: impl IntoIterator<Item = (JinjaValue, JinjaValue)>) -> JinjaValue {
-    JinjaValue::from_object(Dict { entries: Mutex::new(pairs.into_iter().map(|(k, v)| (k, LazyValue::Ready(v))).collect()), name: None })
+    let dict = Dict::default();
+    pairs.into_iter().for_each(|(key, value)| dict.insert(key, value));
+    JinjaValue::from_object(dict)
 }
 
 impl List {
@@ -64,8 +65,22 @@ impl List {
         }
         Some(settled.value())
     }
-    fn position(&self, wanted: &JinjaValue) -> Option<usize> {
-        self.items().iter().position(|x| x == wanted)
+    /// Returns an item as `item` does, but undefined instead of an error if its own template is undefined.
+    pub(crate) fn item_or_undefined(&self, index: usize) -> Option<JinjaValue> {
+        let item = self.item(index)?;
+        if item.kind() == ValueKind::Invalid
+            && let Some(LazyValue::Undefined(cause)) = locked(&self.0).get(index)
+        {
+            missed_variable(&index.to_string(), Some(cause.as_ref().clone()));
+            return Some(JinjaValue::UNDEFINED);
+        }
+        Some(item)
+    }
+    pub(crate) fn has_undefined_item(&self) -> bool {
+        locked(&self.0).iter().any(|slot| matches!(slot, LazyValue::Ready(item) if item.is_undefined()))
+    }
+    pub(crate) fn len(&self) -> usize {
+        locked(&self.0).len()
     }
     fn edit<T>(&self, f: impl FnOnce(&mut Vec<LazyValue>) -> T) -> T {
         f(&mut locked(&self.0))
@@ -90,9 +105,6 @@ impl Object for List {
     fn enumerator_len(self: &Arc<Self>) -> Option<usize> {
         Some(locked(&self.0).len())
     }
-    fn custom_cmp(self: &Arc<Self>, other: &DynObject) -> Option<Ordering> {
-        Some(self.items().cmp(&other.downcast_ref::<Self>()?.items()))
-    }
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&text_of(&JinjaValue::from_dyn_object(self.clone())).unwrap_or_else(|e| format!("<{e}>")))
     }
@@ -107,7 +119,7 @@ impl Object for List {
             }
             "extend" => {
                 let (v,): (JinjaValue,) = from_args(args)?;
-                let more: Vec<JinjaValue> = v.try_iter()?.checked().collect::<Result<_, _>>()?;
+                let more = sequences::items(&v)?;
                 limits::items(locked(&self.0).len() + more.len())?;
                 self.edit(|l| l.extend(more.into_iter().map(LazyValue::Ready)));
                 none
@@ -129,7 +141,8 @@ impl Object for List {
             }
             "remove" => {
                 let (v,): (JinjaValue,) = from_args(args)?;
-                let i = self.position(&v).ok_or_else(|| refuse("the list to remove from does not hold this value"))?;
+                let i =
+                    comparison::position(&self.items(), &v)?.ok_or_else(|| refuse("the list to remove from does not hold this value"))?;
                 self.edit(|l| l.remove(i));
                 none
             }
@@ -142,24 +155,13 @@ impl Object for List {
                 none
             }
             "sort" => {
-                let (named,): (Kwargs,) = from_args(args)?;
-                let mut items = self.items();
-                items.sort();
-                if named.get::<Option<bool>>("reverse")?.unwrap_or(false) {
-                    items.reverse();
-                }
+                let call = Call::method(args)?;
+                call.at_most(0, &["reverse"])?;
+                let items = comparison::sort(self.items(), call.flag(0, "reverse")?, &comparison::order)?;
                 self.edit(|l| *l = items.into_iter().map(LazyValue::Ready).collect());
                 none
             }
             "copy" => JinjaValue::from_object(List::new(self.slots())),
-            "index" => {
-                let (v,): (JinjaValue,) = from_args(args)?;
-                JinjaValue::from(self.position(&v).ok_or_else(|| refuse(format!("{v:?} is not in the list")))?)
-            }
-            "count" => {
-                let (v,): (JinjaValue,) = from_args(args)?;
-                JinjaValue::from(self.items().iter().filter(|x| **x == v).count())
-            }
             "__len__" => JinjaValue::from(locked(&self.0).len()),
             _ => return Err(Error::from(ErrorKind::UnknownMethod)),
         })
@@ -182,8 +184,26 @@ impl Dict {
     fn keys(&self) -> Vec<JinjaValue> {
         locked(&self.entries).keys().cloned().collect()
     }
+    /// Returns the form in which a key is stored. `true` and `1` are the same key, but MiniJinja hashes them differently.
+    fn stored_key(&self, key: &JinjaValue) -> JinjaValue {
+        // Hashing a container locks it, and it may be this dictionary.
+        if key.as_object().is_some() && !is_hashable(key) {
+            return JinjaValue::from(key.to_string());
+        }
+        let twin = match key.kind() {
+            ValueKind::Bool => Some(JinjaValue::from(i64::from(key.is_true()))),
+            ValueKind::Number => key.as_i64().filter(|number| matches!(number, 0 | 1)).map(|number| JinjaValue::from(number == 1)),
+            _ => None,
+        };
+        twin.and_then(|twin| Some(locked(&self.entries).get_key_value(&twin)?.0.clone())).unwrap_or_else(|| key.clone())
+    }
+    fn insert(&self, key: JinjaValue, value: JinjaValue) {
+        let key = self.stored_key(&key);
+        locked(&self.entries).insert(key, LazyValue::Ready(value));
+    }
     /// Returns the value under a key, rendering it on first use.
     fn item(&self, key: &JinjaValue) -> Option<JinjaValue> {
+        let key = &self.stored_key(key);
         let slot = locked(&self.entries).get(key)?.clone();
         if slot.is_resolved() {
             return Some(slot.value());
@@ -197,7 +217,8 @@ impl Dict {
     }
     /// Returns the error of an entry whose own template turned out to be undefined.
     fn undefined(&self, key: &JinjaValue) -> Option<Arc<Diagnostic>> {
-        match locked(&self.entries).get(key)? {
+        let key = self.stored_key(key);
+        match locked(&self.entries).get(&key)? {
             LazyValue::Undefined(cause) => Some(cause.clone()),
             _ => None,
         }
@@ -211,9 +232,17 @@ impl Dict {
         for key in named.args() {
             more.push((JinjaValue::from(key), named.get(key)?));
         }
-        locked(&self.entries).extend(more.into_iter().map(|(k, v)| (k, LazyValue::Ready(v))));
+        more.into_iter().for_each(|(key, value)| self.insert(key, value));
         Ok(())
     }
+}
+
+/// Returns false for lists and dictionaries, and for tuples that contain one.
+pub(crate) fn is_hashable(value: &JinjaValue) -> bool {
+    if value.is_tuple() {
+        return value.try_iter().is_ok_and(|mut items| items.all(|item| is_hashable(&item)));
+    }
+    !matches!(python_type(value), "list" | "dict")
 }
 
 /// Returns the pairs of a dictionary, or of a list of pairs.
@@ -229,7 +258,10 @@ pub(crate) fn pairs(value: &JinjaValue) -> Result<Vec<(JinjaValue, JinjaValue)>,
             let x = x?;
             match map {
                 true => value.get_item(&x).map(|v| (x, v)),
-                false => Ok((x.get_item_by_index(0)?, x.get_item_by_index(1)?)),
+                false => match <[JinjaValue; 2]>::try_from(sequences::items(&x)?) {
+                    Ok([key, value]) => Ok((key, value)),
+                    Err(items) => Err(refuse(format!("a dictionary is made of pairs, but an item has length {}", items.len()))),
+                },
             }
         })
         .collect()
@@ -253,15 +285,6 @@ impl Object for Dict {
     fn enumerator_len(self: &Arc<Self>) -> Option<usize> {
         Some(locked(&self.entries).len())
     }
-    fn custom_cmp(self: &Arc<Self>, other: &DynObject) -> Option<Ordering> {
-        let other = other.downcast_ref::<Self>()?;
-        let sorted = |d: &Dict| {
-            let mut items = d.items();
-            items.sort();
-            items
-        };
-        Some(sorted(self).cmp(&sorted(other)))
-    }
     fn render(self: &Arc<Self>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&text_of(&JinjaValue::from_dyn_object(self.clone())).unwrap_or_else(|e| format!("<{e}>")))
     }
@@ -282,17 +305,22 @@ impl Object for Dict {
                     return Ok(found);
                 }
                 let other = other.unwrap_or(none);
-                locked(&self.entries).insert(key, LazyValue::Ready(other.clone()));
+                self.insert(key, other.clone());
                 other
             }
             "__setitem__" => {
                 let (key, value): (JinjaValue, JinjaValue) = from_args(args)?;
-                locked(&self.entries).insert(key, LazyValue::Ready(value));
+                self.insert(key, value);
                 none
             }
             "pop" => {
-                let (key, other): (JinjaValue, Option<JinjaValue>) = from_args(args)?;
-                let found = self.item(&key).or(other).ok_or_else(|| refuse(format!("the dictionary has no key {key:?} to pop")))?;
+                // An `Option` parameter would take a default of `None` for no default.
+                let (key, _): (JinjaValue, Option<JinjaValue>) = from_args(args)?;
+                let key = self.stored_key(&key);
+                let found = self
+                    .item(&key)
+                    .or_else(|| args.get(1).cloned())
+                    .ok_or_else(|| refuse(format!("the dictionary has no key {key:?} to pop")))?;
                 locked(&self.entries).shift_remove(&key);
                 found
             }
@@ -311,6 +339,7 @@ impl Object for Dict {
             "items" | "iteritems" => list(self.items().into_iter().map(|(k, v)| JinjaValue::from(Tuple::from([k, v])))),
             "has_key" => {
                 let (key,): (JinjaValue,) = from_args(args)?;
+                let key = self.stored_key(&key);
                 JinjaValue::from(locked(&self.entries).contains_key(&key))
             }
             _ => return Err(Error::from(ErrorKind::UnknownMethod)),
@@ -327,21 +356,10 @@ pub(crate) fn fresh(value: JinjaValue) -> Result<JinjaValue, Error> {
     if object.downcast_ref::<List>().is_some() || object.downcast_ref::<Dict>().is_some() {
         return Ok(value);
     }
-    if let Some(undefined) = ChainableUndefined::whole(&value) {
-        return Ok(undefined);
-    }
     match object.repr() {
         ObjectRepr::Seq => Ok(list(value.try_iter()?.checked().collect::<Result<Vec<_>, _>>()?)),
         ObjectRepr::Iterable if object.enumerator_len().is_some() => Ok(list(value.try_iter()?.checked().collect::<Result<Vec<_>, _>>()?)),
         ObjectRepr::Map if object.downcast_ref::<IndexMap<JinjaValue, JinjaValue>>().is_some() => Ok(dict(pairs(&value)?)),
         _ => Ok(value),
-    }
-}
-
-/// Returns what a loop runs over: the characters of a text, other values as they are.
-pub(crate) fn items(value: JinjaValue) -> JinjaValue {
-    match value.as_str() {
-        Some(text) => list(text.chars().map(JinjaValue::from)),
-        None => value,
     }
 }

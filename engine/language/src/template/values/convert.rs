@@ -5,7 +5,7 @@ use super::containers::{self, Dict, List};
 use super::errors::refuse;
 use super::lazy_value::LazyValue;
 use super::undefined::ChainableUndefined;
-use super::{frame, group, integers, limits, taint};
+use super::{frame, group, integers, limits, taint, unicode};
 use crate::template::datetime;
 use crate::template::scope::omit::is_omitted;
 use minijinja::value::ValueKind;
@@ -43,7 +43,7 @@ pub(crate) fn python_type(value: &JinjaValue) -> &'static str {
         ValueKind::String => "str",
         ValueKind::Bytes => "bytes",
         ValueKind::Map => frame::python_type(value).unwrap_or("dict"),
-        _ if value.is_tuple() => "tuple",
+        _ if value.is_tuple() || group::is_group(value) => "tuple",
         ValueKind::Seq | ValueKind::Iterable => "list",
         ValueKind::Undefined => "Undefined",
         _ => datetime::python_type(value).unwrap_or("object"),
@@ -180,7 +180,8 @@ pub(crate) fn argument(value: &JinjaValue) -> Result<Value, Error> {
 pub(crate) fn printed(value: &JinjaValue) -> Result<String, Error> {
     match value.kind() {
         _ if is_omitted(value) => Ok(String::new()),
-        ValueKind::String | ValueKind::Bytes => text_of(value),
+        ValueKind::String => text_of(value),
+        ValueKind::Bytes => Ok(byte_text::lossless(value.as_bytes().unwrap_or_default())),
         _ => {
             let mut out = String::new();
             write(value, false, &mut out)?;
@@ -195,13 +196,21 @@ pub(crate) fn text_of(value: &JinjaValue) -> Result<String, Error> {
         // Within a text nothing stands for it.
         _ if is_omitted(value) => Ok(String::new()),
         ValueKind::String => Ok(value.as_str().unwrap_or_default().to_owned()),
-        ValueKind::Bytes => Ok(byte_text::lossless(value.as_bytes().unwrap_or_default())),
-        _ => {
-            let mut out = String::new();
-            write(value, true, &mut out)?;
-            Ok(out)
-        }
+        _ => repr(value),
     }
+}
+
+/// Implements Python's `repr`.
+pub(crate) fn repr(value: &JinjaValue) -> Result<String, Error> {
+    let mut out = String::new();
+    write(value, true, &mut out)?;
+    Ok(out)
+}
+
+fn write_bytes(bytes: &[u8], out: &mut String) {
+    let latin1: String = bytes.iter().map(|byte| char::from(*byte)).collect();
+    out.push('b');
+    out.push_str(&unicode::escape_unless(&python_quoted(&latin1), |c| c.is_ascii()));
 }
 
 /// Writes a value as Python would, with tuples as they are or as lists.
@@ -214,8 +223,10 @@ fn write(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error
         ValueKind::Bool => out.push_str(if value.is_true() { "True" } else { "False" }),
         ValueKind::Number if value.is_integer() => out.push_str(&value.to_string()),
         ValueKind::Number => out.push_str(&python_float(f64::try_from(value.clone())?)),
-        ValueKind::String => out.push_str(&python_quoted(value.as_str().unwrap_or_default())),
-        ValueKind::Bytes => out.push_str(&python_quoted(&byte_text::lossless(value.as_bytes().unwrap_or_default()))),
+        ValueKind::String => {
+            out.push_str(&unicode::escape_unless(&python_quoted(value.as_str().unwrap_or_default()), unicode::is_printable))
+        }
+        ValueKind::Bytes => write_bytes(value.as_bytes().unwrap_or_default(), out),
         ValueKind::Map => counted(|| write_map(value, tuples, out))?,
         _ if (value.is_tuple() && tuples) || group::is_group(value) => {
             counted(|| write_items(value, tuples, out, '('))?;

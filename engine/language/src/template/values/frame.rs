@@ -37,6 +37,8 @@ pub(crate) trait Engine: Send + Sync {
     fn native_names(&self, kind: PluginKind) -> &'static [&'static str];
     /// Returns what opens encrypted values.
     fn vault(&self) -> &Arc<Vault>;
+    /// Records a warning for the run to report, unless it is recorded already.
+    fn warn(&self, summary: String);
 }
 
 /// One scope during one rendering, with what has been looked up in it.
@@ -83,6 +85,7 @@ impl Frame {
             Some(label) => {
                 missed_entry(name, Owner { name: Some(label.clone()), has: "variable", known: Known::Scope(self.scope.clone()) }, None)
             }
+            None if FUNCTIONS.contains(&name) => {}
             None => missed_variable(name, None),
         }
     }

@@ -1,11 +1,13 @@
 //! Integers of any size, as in Python. MiniJinja's own integers hold 128 bits; larger ones are objects.
 
 use super::errors::refuse;
+use super::unicode;
 use minijinja::value::{DynObject, Object, ObjectRepr, ValueKind};
 use minijinja::{Error, Value as JinjaValue};
 use modules::value::Value;
 use num_bigint::BigInt;
-use num_traits::{FromPrimitive, ToPrimitive};
+use num_integer::Integer;
+use num_traits::{FromPrimitive, Signed, ToPrimitive, Zero};
 use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
@@ -106,6 +108,21 @@ pub(crate) fn to_float(integer: &BigInt) -> Result<f64, Error> {
     integer.to_f64().filter(|float| float.is_finite()).ok_or_else(|| refuse("int too large to convert to float"))
 }
 
+/// Returns the float nearest to `x / y`. Converting the operands first would round twice, and overflow for large ones.
+pub(crate) fn quotient(x: &BigInt, y: &BigInt) -> Result<f64, Error> {
+    // Scaled to 64 bits, of which the last is set if the division has a remainder, the quotient rounds as the exact one does.
+    let shift = 64 + y.bits().cast_signed() - x.bits().cast_signed();
+    let (scaled, remainder) = (x.abs() << shift.max(0)).div_rem(&(y.abs() << (-shift).max(0)));
+    let scaled = to_float(&(scaled | BigInt::from(u8::from(!remainder.is_zero()))))?;
+    // In two steps, since the whole factor may be outside the range of floats while the result is not.
+    let exponent = i32::try_from(-shift).map_err(|_| too_large())?;
+    let magnitude = scaled * 2f64.powi(exponent / 2) * 2f64.powi(exponent - exponent / 2);
+    if magnitude.is_infinite() {
+        return Err(refuse("integer division result too large for a float"));
+    }
+    Ok(if x.is_negative() == y.is_negative() { magnitude } else { -magnitude })
+}
+
 /// Splits text as Python's `int(text, base)` does into its sign, its digits without underscores, and their base. Base 0 is chosen by the
 /// prefix.
 fn split_literal(text: &str, base: u32) -> Option<(bool, String, u32)> {
@@ -127,7 +144,7 @@ fn split_literal(text: &str, base: u32) -> Option<(bool, String, u32)> {
 
 /// Parses text as Python's `int(text, base)` does. Returns `Ok(None)` if it is not an integer, and an error if it is too large.
 pub(crate) fn try_parse(text: &str, base: u32) -> Result<Option<BigInt>, Error> {
-    let Some((is_negative, digits, base)) = split_literal(text, base) else { return Ok(None) };
+    let Some((is_negative, digits, base)) = split_literal(&unicode::ascii_digits(text), base) else { return Ok(None) };
     // Parsing takes quadratic time, and each digit holds at least one bit.
     if digits.trim_start_matches('0').len() as u64 > MAX_BITS {
         return Err(too_large());

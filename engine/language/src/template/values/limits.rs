@@ -85,23 +85,6 @@ pub(crate) fn joined(parts: &[String], separator: &str) -> Result<String, Error>
     Ok(parts.join(separator))
 }
 
-/// Refuses a pattern of `printf`, or of Python's `format`, with a field wider than a text may be.
-///
-/// # Errors
-/// When a width or precision is too large.
-pub(crate) fn pattern(pattern: &str) -> Result<(), Error> {
-    let number = |digits: &str| if digits.is_empty() { 0 } else { digits.parse().unwrap_or(usize::MAX) };
-    let numbers = |field: &str| field.split(|c: char| !c.is_ascii_digit()).map(number).max().unwrap_or(0);
-    // `%(name)-5.2f`: what stands between the sign and the letter of its type.
-    let printf = pattern.split('%').skip(1).map(|field| {
-        let field = field.strip_prefix('(').and_then(|named| named.split_once(')')).map_or(field, |(_, field)| field);
-        numbers(&field[..field.find(|c: char| !c.is_ascii_digit() && !"-+ #.*".contains(c)).unwrap_or(field.len())])
-    });
-    // `{name:>5.2f}`: what stands behind the colon.
-    let braces = pattern.split('{').skip(1).filter_map(|field| Some(numbers(field.split_once('}')?.0.split_once(':')?.1)));
-    printf.chain(braces).try_for_each(text)
-}
-
 /// Takes what a template prints, up to the limit.
 #[derive(Default)]
 struct Bounded {
@@ -155,12 +138,5 @@ mod tests {
         assert!(replaced(&long, "x", &"y".repeat(1000), Some(2)).is_ok());
         assert!(repeated(&long, 129).is_err() && repeated(&long, 2).is_ok() && repeated("ab", usize::MAX).is_err());
         assert!(joined(&vec![String::new(); 1000], &long).is_err());
-        assert!(pattern("%9999999999d").is_err() && pattern("{:>999999999999999999999}").is_err());
-        assert!(pattern("%(size)-9999999999s").is_err() && pattern("%.9999999999f").is_err());
-        assert!(
-            ["%05d of 9999999999", "100% of 9999999999", "{a} 9999999999", "{9999999999}", "%", "{", "%(a"]
-                .iter()
-                .all(|p| pattern(p).is_ok())
-        );
     }
 }

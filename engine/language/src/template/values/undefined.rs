@@ -33,52 +33,10 @@ impl ChainableUndefined {
         JinjaValue::UNDEFINED
     }
 
-    /// Turns an undefined chain into a sequence that can be sliced, and that [`whole`](Self::whole) recognises afterwards; other values
-    /// stay as they are.
-    pub(crate) fn sliced(value: JinjaValue) -> JinjaValue {
-        match value.downcast_object::<ChainableUndefined>() {
-            Some(chain) => JinjaValue::from_object(UndefinedItems(chain)),
-            None => value,
-        }
-    }
-
-    /// Returns the undefined chain from which a slice was taken; `None` for an ordinary value.
-    pub(crate) fn whole(part: &JinjaValue) -> Option<JinjaValue> {
-        let first = part.try_iter().ok()?.next()?;
-        let item = first.downcast_object::<UndefinedItem>()?;
-        Some(JinjaValue::from_dyn_object(item.0.clone()))
-    }
-
     /// Returns the undefined error for using this value, and records the name that was missing for its message.
     pub(crate) fn used(&self) -> Error {
         self.0.iter().cloned().for_each(errors::record);
         Error::from(ErrorKind::UndefinedError)
-    }
-}
-
-/// An undefined value of which a part is taken: any part has items.
-#[derive(Debug)]
-struct UndefinedItems(Arc<ChainableUndefined>);
-
-/// An item of such a part.
-#[derive(Debug)]
-struct UndefinedItem(Arc<ChainableUndefined>);
-
-impl Object for UndefinedItems {
-    fn repr(self: &Arc<Self>) -> ObjectRepr {
-        ObjectRepr::Seq
-    }
-    fn get_value(self: &Arc<Self>, _: &JinjaValue) -> Option<JinjaValue> {
-        Some(JinjaValue::from_object(UndefinedItem(self.0.clone())))
-    }
-    fn enumerate(self: &Arc<Self>) -> Enumerator {
-        Enumerator::Seq(1 << 16)
-    }
-}
-
-impl Object for UndefinedItem {
-    fn repr(self: &Arc<Self>) -> ObjectRepr {
-        ObjectRepr::Plain
     }
 }
 

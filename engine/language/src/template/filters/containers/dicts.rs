@@ -1,8 +1,8 @@
 //! Filters on dictionaries.
 
-use super::select::tuples;
-use crate::python::order::order;
+use super::select::{case_folded, tuples};
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
+use crate::template::values::comparison;
 use crate::template::values::containers::{list, pairs};
 use crate::template::values::convert::argument;
 use crate::template::values::convert::list_of;
@@ -42,13 +42,9 @@ fn dictsort(call: &Call) -> Result<JinjaValue, Error> {
     let reverse = call.flag(2, "reverse")?;
     let mut keyed = Vec::new();
     for (key, item) in pairs(&call.value)? {
-        let sorted_by = match argument(if by_value { &item } else { &key })? {
-            Value::Str(s) if !case_sensitive => Value::from(s.to_lowercase()),
-            other => other,
-        };
-        keyed.push((sorted_by, key, item));
+        keyed.push((case_folded(if by_value { item.clone() } else { key.clone() }, case_sensitive), key, item));
     }
-    keyed.sort_by(|a, b| if reverse { order(&b.0, &a.0) } else { order(&a.0, &b.0) });
+    let keyed = comparison::sort(keyed, reverse, &|a, b| comparison::order(&a.0, &b.0))?;
     Ok(list(keyed.into_iter().map(|(_, k, v)| JinjaValue::from(Tuple::from([k, v])))))
 }
 
@@ -69,20 +65,25 @@ fn combine(value: &Value, call: &Call) -> Result<Value, Error> {
         Value::List(many) => many.to_vec(),
         one => vec![one],
     });
-    let all: Vec<Value> = one_level.filter(|v| *v != Value::Null).collect();
+    let all: Vec<Value> = one_level.filter(|v| *v != Value::Null && !matches!(v.as_str(), Some("None" | "null"))).collect();
     let mut result = Map::default();
-    for other in &all {
-        let Some(over) = other.as_map() else {
-            let names = (all[0].python_type(), other.python_type());
+    for other in all.iter().rev() {
+        let Some(base) = other.as_map() else {
+            let first_wrong = all.iter().find(|term| term.as_map().is_none()).unwrap_or(other);
+            let names = (all[0].python_type(), first_wrong.python_type());
             return Err(refuse(format!("failed to combine variables, expected dicts but got a '{}' and a '{}'", names.0, names.1)));
         };
-        result = merged(&result, over, recursive, &lists);
+        result = merged(base, &result, recursive, &lists);
     }
     Ok(Value::from(result))
 }
 
 /// Merges `over` into a copy of `base` as the `combine` filter does; `lists` is its `list_merge` mode.
 fn merged(base: &Map, over: &Map, recursive: bool, lists: &str) -> Map {
+    // Equal dictionaries are not merged, so their lists are not appended to themselves.
+    if base == over {
+        return over.clone();
+    }
     let mut out = base.clone();
     for (key, new) in over {
         let value = match (out.get(key), new) {
@@ -109,9 +110,10 @@ fn merge_lists(old: &[Value], new: &[Value], how: &str) -> Vec<Value> {
 }
 
 fn dict2items(value: &Value, call: &Call) -> Result<Value, Error> {
-    let key = call.text(0, "key_name")?.unwrap_or_else(|| "key".into());
-    let item = call.text(1, "value_name")?.unwrap_or_else(|| "value".into());
-    Ok(Value::list(map_of(value, "dict2items")?.iter().map(|(k, v)| Value::map([(&key, k.clone()), (&item, v.clone())]))))
+    let key = call.data(0, "key_name")?.unwrap_or_else(|| "key".into());
+    let item = call.data(1, "value_name")?.unwrap_or_else(|| "value".into());
+    let entry = |(k, v): (&Value, &Value)| Value::from(Map::from_iter([(key.clone(), k.clone()), (item.clone(), v.clone())]));
+    Ok(Value::list(map_of(value, "dict2items")?.iter().map(entry)))
 }
 
 fn items2dict(value: &Value, call: &Call) -> Result<Value, Error> {
@@ -125,7 +127,7 @@ fn items2dict(value: &Value, call: &Call) -> Result<Value, Error> {
         // Pairs are dictionaries whose keys are numbers.
         let part = |name: &Value| match (entry.as_list(), name.as_int()) {
             (Some(pair), Some(at)) => usize::try_from(at).ok().and_then(|at| pair.get(at)).cloned(),
-            _ => entry.get(&name.to_string()).cloned(),
+            _ => entry.as_map()?.get(name).cloned(),
         };
         let (Some(key), Some(value)) = (part(&key), part(&item)) else {
             return Err(refuse(match entry.as_map() {

@@ -1,20 +1,19 @@
 //! Filters on lists.
 
-use super::select::{self, items};
+use super::select;
 use super::subelements;
 use crate::diagnostic::{Diagnostic, Kind};
 use crate::template::scope::omit::is_omitted;
-use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter, int};
+use crate::template::values::call_arguments::{Call, ValueFilter, int};
 use crate::template::values::containers::list;
 use crate::template::values::convert::list_of;
 use crate::template::values::convert::{argument, python_type, text_of, to_jinja};
 use crate::template::values::errors::{missed_variable, refuse};
-use crate::template::values::limits;
-use minijinja::value::{Tuple, ValueKind};
+use crate::template::values::sequences::{self, items, tuple};
+use crate::template::values::{comparison, limits};
+use minijinja::value::ValueKind;
 use minijinja::{Error, Value as JinjaValue};
 use modules::value::Value;
-
-pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("flatten", flatten)];
 
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
     ("finalize", |_, c| argument(&c.value).map(to_jinja)),
@@ -26,6 +25,7 @@ pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
         argument(&c.value)?;
         text_of(&c.value).map(JinjaValue::from)
     }),
+    ("flatten", |_, c| flatten(c)),
     ("length", |_, c| length(c)),
     ("count", |_, c| length(c)),
     ("list", |_, c| items(&c.value).map(list)),
@@ -62,27 +62,27 @@ fn length(call: &Call) -> Result<JinjaValue, Error> {
     }
 }
 
-fn flatten(value: &Value, call: &Call) -> Result<Value, Error> {
-    let levels = call.int(0, "levels")?;
-    let skip_nulls = call.flag_or_none(1, "skip_nulls")?.unwrap_or(true);
-    fn add(value: &Value, levels: Option<i64>, skip: bool, out: &mut Vec<Value>) {
-        match value {
-            Value::List(l) if levels != Some(0) => l.iter().for_each(|v| add(v, levels.map(|n| n - 1), skip, out)),
-            Value::Null if skip => {}
-            Value::Str(s) if skip && matches!(s.as_ref(), "None" | "null") => {}
-            v => out.push(v.clone()),
+fn flatten(call: &Call) -> Result<JinjaValue, Error> {
+    fn add(value: &JinjaValue, levels: i64, skip_nulls: bool, out: &mut Vec<JinjaValue>) -> Result<(), Error> {
+        for item in items(value)? {
+            if levels > 0 && matches!(item.kind(), ValueKind::Seq | ValueKind::Iterable) {
+                add(&item, levels - 1, skip_nulls, out)?;
+            } else if !(skip_nulls && (item.is_none() || matches!(item.as_str(), Some("None" | "null")))) {
+                out.push(item);
+            }
         }
+        limits::items(out.len())
     }
+    // This refuses what is undefined, unknown, too large or not iterable.
+    list_of(&argument(&call.value)?)?;
     let mut out = Vec::new();
-    for item in list_of(value)? {
-        add(&item, levels, skip_nulls, &mut out);
-    }
-    Ok(Value::list(out))
+    add(&call.value, call.int(0, "levels")?.unwrap_or(i64::MAX), call.flag_or_none(1, "skip_nulls")?.unwrap_or(true), &mut out)?;
+    Ok(list(out))
 }
 
 /// Returns rows as a list of tuples.
-fn tuples(rows: Vec<Vec<Value>>) -> JinjaValue {
-    list(rows.into_iter().map(|row| JinjaValue::from(Tuple::from(row.into_iter().map(to_jinja).collect::<Vec<_>>()))))
+fn tuples(rows: Vec<Vec<JinjaValue>>) -> JinjaValue {
+    list(rows.into_iter().map(tuple))
 }
 
 fn subelements(call: &Call) -> Result<JinjaValue, Error> {
@@ -92,18 +92,21 @@ fn subelements(call: &Call) -> Result<JinjaValue, Error> {
         _ => return Err(refuse("subelements must be a list or a string")),
     };
     let pairs = subelements::subelements(&argument(&call.value)?, &path, call.flag(1, "skip_missing")?)?;
-    Ok(tuples(pairs.into_iter().map(Vec::from).collect()))
+    Ok(tuples(pairs.into_iter().map(|pair| Vec::from(pair.map(to_jinja))).collect()))
 }
 
 fn permutations(call: &Call) -> Result<JinjaValue, Error> {
-    let items = list_of(&argument(&call.value)?)?;
+    let items = items(&call.value)?;
     let size = call.int(0, "r")?.and_then(|n| usize::try_from(n).ok()).unwrap_or(items.len());
     // n!/(n-r)! rows.
     limits::items((0..size).fold(size, |rows, chosen| rows.saturating_mul(items.len().saturating_sub(chosen))))?;
+    if size > items.len() {
+        return Ok(list([]));
+    }
     let mut out = Vec::new();
     let mut chosen = Vec::new();
     /// Appends to `out` every permutation of `size` items that starts with the indices in `chosen`.
-    fn grow(items: &[Value], size: usize, chosen: &mut Vec<usize>, out: &mut Vec<Vec<Value>>) {
+    fn grow(items: &[JinjaValue], size: usize, chosen: &mut Vec<usize>, out: &mut Vec<Vec<JinjaValue>>) {
         if chosen.len() == size {
             out.push(chosen.iter().map(|i| items[*i].clone()).collect());
             return;
@@ -121,7 +124,7 @@ fn permutations(call: &Call) -> Result<JinjaValue, Error> {
 }
 
 fn combinations(call: &Call) -> Result<JinjaValue, Error> {
-    let items = list_of(&argument(&call.value)?)?;
+    let items = items(&call.value)?;
     let size = usize::try_from(int(&call.needs(0, "r")?).unwrap_or(0)).unwrap_or(0);
     if size <= items.len() {
         // n over r rows: the same for what is left out, and no step gets larger than that times n.
@@ -130,7 +133,7 @@ fn combinations(call: &Call) -> Result<JinjaValue, Error> {
     }
     let mut out = Vec::new();
     /// Appends to `out` every combination of `size` items that extends `chosen` with items from index `from` on.
-    fn grow(items: &[Value], from: usize, size: usize, chosen: &mut Vec<Value>, out: &mut Vec<Vec<Value>>) {
+    fn grow(items: &[JinjaValue], from: usize, size: usize, chosen: &mut Vec<JinjaValue>, out: &mut Vec<Vec<JinjaValue>>) {
         if chosen.len() == size {
             out.push(chosen.clone());
             return;
@@ -146,7 +149,7 @@ fn combinations(call: &Call) -> Result<JinjaValue, Error> {
 }
 
 fn reverse(call: &Call) -> Result<JinjaValue, Error> {
-    if let Some(text) = call.value.as_str() {
+    if let Some(text) = sequences::as_string(&call.value) {
         return Ok(JinjaValue::from(text.chars().rev().collect::<String>()));
     }
     let mut items = items(&call.value)?;
@@ -155,7 +158,7 @@ fn reverse(call: &Call) -> Result<JinjaValue, Error> {
 }
 
 fn join(call: &Call) -> Result<JinjaValue, Error> {
-    let separator = call.text(0, "d")?.unwrap_or_default();
+    let separator = call.arg(0, "d").map(text_of).transpose()?.unwrap_or_default();
     let path = call.arg(1, "attribute").filter(|p| !p.is_none());
     let parts = items(&call.value)?.into_iter().filter(|item| !is_omitted(item)).map(|item| match path {
         Some(path) => text_of(&select::attribute(&item, path)?),
@@ -165,23 +168,29 @@ fn join(call: &Call) -> Result<JinjaValue, Error> {
 }
 
 fn batch(call: &Call) -> Result<JinjaValue, Error> {
-    let size = usize::try_from(call.int(0, "linecount")?.unwrap_or(1)).unwrap_or(1).max(1);
-    let fill = call.arg(1, "fill_with").filter(|f| !f.is_none());
-    let items = items(&call.value)?;
-    if fill.is_some() && !items.is_empty() {
-        limits::items(size)?;
+    // Jinja only compares a row's length with the size, so a size that is not a positive number puts all items in one row.
+    let size = call.required(0, "linecount")?;
+    let (mut rows, mut row) = (Vec::new(), Vec::new());
+    for item in items(&call.value)? {
+        if comparison::equal(&JinjaValue::from(row.len()), size)? {
+            rows.push(list(std::mem::take(&mut row)));
+        }
+        row.push(item);
     }
-    Ok(list(items.chunks(size).map(|chunk| {
-        let mut row = chunk.to_vec();
-        if let Some(fill) = fill {
+    if !row.is_empty() {
+        if let Some(fill) = call.arg(1, "fill_with").filter(|fill| !fill.is_none()) {
+            let size = call.size(0, "linecount")?.unwrap_or(0).max(row.len());
+            limits::items(size)?;
             row.resize(size, fill.clone());
         }
-        list(row)
-    })))
+        rows.push(list(row));
+    }
+    Ok(list(rows))
 }
 
 fn slice(call: &Call) -> Result<JinjaValue, Error> {
-    let count = usize::try_from(call.int(0, "slices")?.unwrap_or(1)).unwrap_or(1).max(1);
+    let Ok(count) = usize::try_from(call.int(0, "slices")?.unwrap_or(1)) else { return Ok(list([])) };
+    let count = count.max(1);
     let fill = call.arg(1, "fill_with").filter(|f| !f.is_none());
     limits::items(count)?;
     let items = items(&call.value)?;
@@ -193,7 +202,6 @@ fn slice(call: &Call) -> Result<JinjaValue, Error> {
         at += size;
         if let Some(fill) = fill
             && i >= extra
-            && extra > 0
         {
             row.push(fill.clone());
         }
@@ -209,7 +217,7 @@ fn zip(call: &Call, longest: bool) -> Result<JinjaValue, Error> {
     let lengths = lists.iter().map(Vec::len);
     let rows = if longest { lengths.max() } else { lengths.min() }.unwrap_or(0);
     let fill = call.by_name("fillvalue").cloned().unwrap_or_else(|| JinjaValue::from(()));
-    let row = |i: usize| list(lists.iter().map(|l| l.get(i).cloned().unwrap_or_else(|| fill.clone())));
+    let row = |i: usize| tuple(lists.iter().map(|l| l.get(i).cloned().unwrap_or_else(|| fill.clone())));
     Ok(list((0..rows).map(row)))
 }
 
@@ -227,5 +235,5 @@ fn product(call: &Call) -> Result<JinjaValue, Error> {
     for items in all {
         rows = rows.iter().flat_map(|row| items.iter().map(|x| row.iter().cloned().chain([x.clone()]).collect())).collect();
     }
-    Ok(list(rows.into_iter().map(list)))
+    Ok(tuples(rows))
 }

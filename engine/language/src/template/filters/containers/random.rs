@@ -1,21 +1,35 @@
 //! Random choices; from a seed the same ones that Python makes (MT19937, Matsumoto and Nishimura 1998).
 
 use super::lists;
-use super::select::items;
 use crate::template::values::call_arguments::{Call, ValueFilter};
 use crate::template::values::containers::list;
-use crate::template::values::convert::argument;
 use crate::template::values::errors::refuse;
 use crate::template::values::frame::use_volatile;
 use crate::template::values::integers;
+use crate::template::values::sequences::items;
 use minijinja::value::ValueKind;
 use minijinja::{Error, Value as JinjaValue};
 use modules::value::Value;
+use num_bigint::{BigInt, BigUint};
+use num_integer::Integer;
+use num_traits::{Float, Zero};
 use sha2::{Digest, Sha512};
 
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[("random", |_, c| random(c)), ("shuffle", |_, c| shuffle(c))];
 
 const SIZE: usize = 624;
+
+/// Returns Python's hash of a float, as an unsigned number: the float's value modulo the prime 2^61 - 1.
+fn float_hash(float: f64) -> u64 {
+    let (mantissa, exponent, sign) = float.integer_decode();
+    let remainder = ((u128::from(mantissa) << exponent.rem_euclid(61)) % ((1 << 61) - 1)) as i64;
+    // Python reserves -1 for errors.
+    match remainder * i64::from(sign) {
+        -1 => -2_i64,
+        hash => hash,
+    }
+    .cast_unsigned()
+}
 
 /// Python's `random.Random`.
 pub(crate) struct PythonRandom {
@@ -26,7 +40,8 @@ pub(crate) struct PythonRandom {
 impl PythonRandom {
     /// Starts from a seed: a number counts as it is, anything else by its text and the text's SHA-512.
     pub(crate) fn seeded(seed: &Value) -> PythonRandom {
-        let mut bytes = match integers::from_data(seed) {
+        let number = if let Value::Float(float) = seed { Some(float_hash(*float).into()) } else { integers::from_data(seed) };
+        let mut bytes = match number {
             Some(integer) => integer.magnitude().to_bytes_be(),
             None => {
                 let text = seed.to_string();
@@ -97,28 +112,25 @@ impl PythonRandom {
         y ^ (y >> 18)
     }
 
-    fn bits(&mut self, count: u32) -> u64 {
-        if count <= 32 {
-            return u64::from(self.word() >> (32 - count));
-        }
-        let low = u64::from(self.word());
-        low | u64::from(self.word() >> (64 - count)) << 32
-    }
-
     /// Returns a number below `bound`, which is above zero.
     pub(crate) fn below(&mut self, bound: u64) -> u64 {
-        let count = u64::BITS - bound.max(1).leading_zeros();
+        self.below_big(&bound.max(1).into()).iter_u64_digits().next().unwrap_or(0)
+    }
+
+    fn below_big(&mut self, bound: &BigUint) -> BigUint {
+        let bits = bound.bits();
         loop {
-            let found = self.bits(count);
-            if found < bound.max(1) {
+            // The least significant word is drawn first, and the last word gives its highest bits.
+            let found = BigUint::new((0..bits).step_by(32).map(|drawn| self.word() >> (drawn + 32).saturating_sub(bits)).collect());
+            if found < *bound {
                 return found;
             }
         }
     }
 
     /// Returns a generator seeded from a filter's `seed` argument, or randomly if it has none.
-    fn of(call: &Call) -> Result<PythonRandom, Error> {
-        Ok(match call.by_name("seed").map(argument).transpose()? {
+    fn of(call: &Call, position: usize) -> Result<PythonRandom, Error> {
+        Ok(match call.data(position, "seed")? {
             None | Some(Value::Null) => PythonRandom::unseeded(),
             Some(seed) => PythonRandom::seeded(&seed),
         })
@@ -126,16 +138,16 @@ impl PythonRandom {
 }
 
 fn random(call: &Call) -> Result<JinjaValue, Error> {
-    let mut dice = PythonRandom::of(call)?;
-    if call.value.kind() == ValueKind::Number {
-        let end = i64::try_from(call.value.clone())?;
-        let start = call.int(0, "start")?.unwrap_or(0);
-        let step = call.int(1, "step")?.unwrap_or(1).max(1);
-        let count = u64::try_from((end - start + step - 1) / step).unwrap_or(0);
-        if count == 0 {
-            return Err(refuse("there is no number to choose from"));
-        }
-        return Ok(JinjaValue::from(start + step * dice.below(count) as i64));
+    let mut dice = PythonRandom::of(call, 2)?;
+    if let Some(end) = integers::from_jinja(&call.value).or_else(|| call.value.as_i64().map(BigInt::from)) {
+        let start = match call.positions.first().or(call.by_name("start")).and_then(integers::from_jinja) {
+            Some(start) => start,
+            None => call.int(0, "start")?.unwrap_or(0).into(),
+        };
+        let step = BigInt::from(call.int(1, "step")?.filter(|step| *step != 0).unwrap_or(1));
+        let count = Integer::div_ceil(&(end - &start), &step).to_biguint().filter(|count| !count.is_zero());
+        let count = count.ok_or_else(|| refuse("there is no number to choose from"))?;
+        return integers::to_jinja(start + step * BigInt::from(dice.below_big(&count)));
     }
     if call.data(0, "start")?.is_some_and(|v| v.truthy()) || call.data(1, "step")?.is_some_and(|v| v.truthy()) {
         return Err(refuse("start and step can only be used with integer values"));
@@ -152,8 +164,8 @@ fn random(call: &Call) -> Result<JinjaValue, Error> {
 }
 
 fn shuffle(call: &Call) -> Result<JinjaValue, Error> {
-    let mut dice = PythonRandom::of(call)?;
-    if !matches!(call.value.kind(), ValueKind::Seq | ValueKind::Iterable | ValueKind::String) {
+    let mut dice = PythonRandom::of(call, 0)?;
+    if !matches!(call.value.kind(), ValueKind::Seq | ValueKind::Iterable | ValueKind::String | ValueKind::Map) {
         return Ok(call.value.clone());
     }
     let mut items = items(&call.value)?;

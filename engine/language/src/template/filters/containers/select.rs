@@ -2,16 +2,16 @@
 
 use super::lists;
 use crate::plugins::Kind;
-use crate::python::order::order;
 use crate::template::rendering::plugins;
 use crate::template::values::call_arguments::{Call, ValueFilter, is_undefined};
-use crate::template::values::containers::{list, pairs};
+use crate::template::values::comparison;
+use crate::template::values::containers::{Dict, list, pairs};
 use crate::template::values::convert::argument;
-use crate::template::values::errors::{from_diagnostic, last_miss, refuse};
+use crate::template::values::errors::{from_diagnostic, last_miss, missed_variable, refuse};
 use crate::template::values::group::Group;
+use crate::template::values::sequences::{self, items};
 use minijinja::value::{Tuple, ValueKind};
 use minijinja::{Error, State, Value as JinjaValue};
-use modules::value::Value;
 use std::cmp::Ordering;
 
 pub(crate) const FILTERS: &[(&str, ValueFilter)] = &[
@@ -27,7 +27,7 @@ pub(crate) const FILTERS: &[(&str, ValueFilter)] = &[
     ("groupby", groupby),
     ("min", |_, c| extreme(c, Ordering::Less)),
     ("max", |_, c| extreme(c, Ordering::Greater)),
-    ("attr", |_, c| c.value.get_item(c.arg(0, "name").unwrap_or(&JinjaValue::UNDEFINED))),
+    ("attr", |_, c| attr(c)),
     ("ternary", ternary),
     ("extract", extract),
 ];
@@ -80,48 +80,57 @@ fn ternary(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
 const METHODS_OF_DICTIONARIES: [&str; 11] =
     ["clear", "copy", "fromkeys", "get", "items", "keys", "pop", "popitem", "setdefault", "update", "values"];
 
-/// Returns the value at a dotted path such as `a.b.0`.
-pub(crate) fn attribute(item: &JinjaValue, path: &JinjaValue) -> Result<JinjaValue, Error> {
-    if path.is_integer() {
-        return item.get_item(path);
+/// Implements `attr`, which does not look at the keys of a dictionary.
+fn attr(call: &Call) -> Result<JinjaValue, Error> {
+    let name = call.required(0, "name")?;
+    if call.value.downcast_object_ref::<Dict>().is_none() {
+        return call.value.get_item(name);
     }
-    let Some(path) = path.as_str() else { return item.get_item(path) };
-    let mut at = item.clone();
-    for part in path.split('.') {
-        let owner = at.clone();
-        at = match part.parse::<i64>() {
-            Ok(i) if matches!(at.kind(), ValueKind::Seq | ValueKind::Iterable) => at.get_item(&JinjaValue::from(i))?,
-            _ => at.get_item(&JinjaValue::from(part))?,
-        };
-        if at.is_undefined() {
-            let is_method = owner.kind() == ValueKind::Map && METHODS_OF_DICTIONARIES.contains(&part);
-            return Ok(if is_method { JinjaValue::from_function(|| Err::<(), _>(refuse("a method is no value"))) } else { at });
-        }
-    }
-    Ok(at)
+    let error = crate::diagnostic::Diagnostic::new(crate::diagnostic::Kind::Undefined, format!("the dictionary has no attribute `{name}`"));
+    missed_variable("attr", Some(error.note("the `attr` filter does not look at keys; use `dictionary[name]`")));
+    Ok(JinjaValue::UNDEFINED)
 }
 
-/// Returns the items of a list, the keys of a dictionary, the characters of a text.
-pub(crate) fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
-    if let Some(text) = value.as_str() {
-        return Ok(text.chars().map(|c| JinjaValue::from(c.to_string())).collect());
+/// Returns the value at a dotted path such as `a.b.0`, which is undefined if any part of the path is.
+pub(crate) fn attribute(item: &JinjaValue, path: &JinjaValue) -> Result<JinjaValue, Error> {
+    attribute_or(item, path, None)
+}
+
+/// Returns the value at a dotted path. As in Jinja, `default` replaces each part that is undefined.
+fn attribute_or(item: &JinjaValue, path: &JinjaValue, default: Option<&JinjaValue>) -> Result<JinjaValue, Error> {
+    let step = |owner: JinjaValue, key: JinjaValue| {
+        let index = key.as_str().filter(|key| key.bytes().all(|byte| byte.is_ascii_digit())).and_then(|key| key.parse::<i64>().ok());
+        let mut found = JinjaValue::UNDEFINED;
+        for key in index.map(JinjaValue::from).iter().chain([&key]) {
+            if found.is_undefined() && !is_undefined(&owner) {
+                found = owner.get_item(key)?;
+            }
+        }
+        Ok(match default {
+            _ if !is_undefined(&found) => found,
+            _ if owner.kind() == ValueKind::Map && key.as_str().is_some_and(|key| METHODS_OF_DICTIONARIES.contains(&key)) => {
+                JinjaValue::from_function(|| Err::<(), _>(refuse("a method is no value")))
+            }
+            Some(default) => default.clone(),
+            None => found,
+        })
+    };
+    match path.as_str() {
+        Some(path) => path.split('.').map(JinjaValue::from).try_fold(item.clone(), step),
+        None if path.is_none() => Ok(item.clone()),
+        None => step(item.clone(), argument(path).map(|_| path.clone())?),
     }
-    value.try_iter()?.checked().collect()
+}
+
+/// Returns the items for `map` and the selecting filters, which take any false value as empty.
+fn items_or_none(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
+    if value.kind() == ValueKind::Invalid || value.is_true() { items(value) } else { Ok(Vec::new()) }
 }
 
 fn map(state: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
-    let items = items(&call.value)?;
+    let items = items_or_none(&call.value)?;
     if let Some(path) = call.by_name("attribute") {
-        let other = call.by_name("default");
-        let found = items.iter().map(|item| {
-            let found = attribute(item, path)?;
-            match (is_undefined(&found), other) {
-                (true, Some(other)) => Ok(other.clone()),
-                (true, None) => Err(undefined_attribute(path)),
-                (false, _) => Ok(found),
-            }
-        });
-        return found.collect::<Result<Vec<_>, _>>().map(list);
+        return items.iter().map(|item| attribute_or(item, path, call.by_name("default"))).collect::<Result<Vec<_>, _>>().map(list);
     }
     let Some(name) = call.positions.first().and_then(JinjaValue::as_str) else {
         return Err(refuse("map needs the name of a filter, or `attribute`"));
@@ -151,7 +160,7 @@ fn filtered(state: &mut State<'_, '_>, call: &Call, wanted: bool, by_attribute: 
     let test = call.positions.get(skip);
     let native = plugins::native_names(Kind::Test);
     let mut kept = Vec::new();
-    for item in items(&call.value)? {
+    for item in items_or_none(&call.value)? {
         let looked_at = path.map_or_else(|| Ok(item.clone()), |p| attribute(&item, p))?;
         let name = match test {
             None => None,
@@ -185,105 +194,65 @@ fn filtered(state: &mut State<'_, '_>, call: &Call, wanted: bool, by_attribute: 
 }
 
 /// Lowercases a string unless `case_sensitive`; other values stay as they are.
-fn case_folded(value: Value, case_sensitive: bool) -> Value {
-    match value {
-        Value::Str(ref s) if !case_sensitive && value.as_big_integer().is_none() => Value::from(s.to_lowercase()),
-        v => v,
+pub(super) fn case_folded(value: JinjaValue, case_sensitive: bool) -> JinjaValue {
+    match sequences::as_string(&value) {
+        Some(text) if !case_sensitive => JinjaValue::from(text.to_lowercase()),
+        _ => value,
     }
 }
 
-/// Pairs each item with its sort key: the item itself, or the attributes named by the `attribute` argument at position `at`.
-fn keyed(call: &Call, at: usize, case_sensitive: bool) -> Result<Vec<(Vec<Value>, JinjaValue)>, Error> {
-    let path = call.arg(at, "attribute").filter(|p| !p.is_none());
-    let other = call.by_name("default");
-    let paths: Vec<JinjaValue> = match path {
-        Some(p) => match p.as_str() {
-            Some(text) => text.split(',').map(|x| JinjaValue::from(x.trim())).collect(),
-            None => vec![p.clone()],
-        },
-        None => Vec::new(),
-    };
-    let key = |item: &JinjaValue| -> Result<Vec<Value>, Error> {
-        if paths.is_empty() {
-            return Ok(vec![case_folded(argument(item)?, case_sensitive)]);
-        }
-        let parts = paths.iter().map(|p| {
-            let found = attribute(item, p)?;
-            match (is_undefined(&found), other) {
-                (true, None) => Err(undefined_attribute(p)),
-                (true, Some(other)) => argument(other),
-                (false, _) => argument(&found),
-            }
-        });
-        parts.map(|v| v.map(|v| case_folded(v, case_sensitive))).collect()
-    };
-    items(&call.value)?.into_iter().map(|item| Ok((key(&item)?, item))).collect()
+/// An item with the values that it is sorted by.
+struct Keyed {
+    key: Vec<JinjaValue>,
+    item: JinjaValue,
 }
 
-/// Compares two sort keys element by element.
-fn order_all(a: &[Value], b: &[Value]) -> Ordering {
-    a.iter().zip(b).map(|(x, y)| order(x, y)).find(|o| o.is_ne()).unwrap_or(Ordering::Equal)
-}
-
-/// Refuses to order values of different kinds, as Python does.
-fn comparable(items: &[(Vec<Value>, JinjaValue)]) -> Result<(), Error> {
-    let kind = |v: &Value| match v.python_type() {
-        "bool" | "int" | "float" => "a number",
-        other => other,
-    };
-    let orders = |a: &Value, b: &Value| match (a, b) {
-        (Value::Map(_), _) | (_, Value::Map(_)) | (Value::Null, _) | (_, Value::Null) => false,
-        _ => kind(a) == kind(b),
-    };
-    for pair in items.windows(2) {
-        for (a, b) in pair[0].0.iter().zip(&pair[1].0) {
-            if !orders(a, b) {
-                return Err(refuse(format!("'<' not supported between instances of '{}' and '{}'", b.python_type(), a.python_type())));
-            }
-        }
+impl Keyed {
+    fn order(&self, other: &Keyed) -> Result<Option<Ordering>, Error> {
+        comparison::order_items(&self.key, &other.key)
     }
-    Ok(())
+}
+
+/// Pairs each item with its sort key: the item itself, or the attributes that `path` names, separated by commas.
+fn keyed(call: &Call, path: Option<&JinjaValue>, default: Option<&JinjaValue>, case_sensitive: bool) -> Result<Vec<Keyed>, Error> {
+    let paths: Vec<JinjaValue> = match path.and_then(JinjaValue::as_str) {
+        Some(text) => text.split(',').map(|path| JinjaValue::from(path.trim())).collect(),
+        None => vec![path.cloned().unwrap_or_else(|| JinjaValue::from(()))],
+    };
+    let part = |item: &JinjaValue, path: &JinjaValue| match attribute_or(item, path, default)? {
+        found if is_undefined(&found) && !path.is_none() => Err(undefined_attribute(path)),
+        found => Ok(case_folded(found, case_sensitive)),
+    };
+    let with_key = |item: JinjaValue| Ok(Keyed { key: paths.iter().map(|path| part(&item, path)).collect::<Result<_, Error>>()?, item });
+    items(&call.value)?.into_iter().map(with_key).collect()
 }
 
 fn sort(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
-    let reverse = call.flag(0, "reverse")?;
-    let mut items = keyed(call, 2, call.flag(1, "case_sensitive")?)?;
-    comparable(&items)?;
-    items.sort_by(|(a, _), (b, _)| if reverse { order_all(b, a) } else { order_all(a, b) });
-    Ok(list(items.into_iter().map(|(_, item)| item)))
+    let items = keyed(call, call.arg(2, "attribute"), None, call.flag(1, "case_sensitive")?)?;
+    Ok(list(comparison::sort(items, call.flag(0, "reverse")?, &Keyed::order)?.into_iter().map(|keyed| keyed.item)))
 }
 
 /// Implements `min` (`wanted` is `Less`) and `max` (`Greater`); undefined for an empty list.
 fn extreme(call: &Call, wanted: Ordering) -> Result<JinjaValue, Error> {
-    let mut best: Option<(Vec<Value>, JinjaValue)> = None;
-    let items = keyed(call, 1, call.flag(0, "case_sensitive")?)?;
-    comparable(&items)?;
-    for (key, item) in items {
-        if best.as_ref().is_none_or(|(b, _)| order_all(&key, b) == wanted) {
-            best = Some((key, item));
+    let mut items = keyed(call, call.arg(1, "attribute"), None, call.flag(0, "case_sensitive")?)?.into_iter();
+    let Some(mut best) = items.next() else { return Ok(lists::nothing_of(if wanted.is_lt() { "min" } else { "max" }, "aggregated")) };
+    for candidate in items {
+        if candidate.order(&best)? == Some(wanted) {
+            best = candidate;
         }
     }
-    let filter = if wanted == Ordering::Less { "min" } else { "max" };
-    Ok(best.map_or_else(|| lists::nothing_of(filter, "aggregated"), |(_, item)| item))
+    Ok(best.item)
 }
 
 fn groupby(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
-    let path = call.arg(0, "attribute").ok_or_else(|| refuse("groupby needs an attribute"))?.clone();
-    let mut items = keyed(call, 0, call.flag(2, "case_sensitive")?)?;
-    comparable(&items)?;
-    items.sort_by(|(a, _), (b, _)| order_all(a, b));
-    let mut groups: Vec<(Vec<Value>, JinjaValue, Vec<JinjaValue>)> = Vec::new();
-    for (key, item) in items {
-        match groups.last_mut() {
-            Some((last, _, members)) if order_all(last, &key).is_eq() => members.push(item),
-            _ => {
-                let found = attribute(&item, &path)?;
-                let found = if is_undefined(&found) { call.arg(1, "default").cloned().unwrap_or(found) } else { found };
-                groups.push((key, found, vec![item]));
-            }
-        }
-    }
-    Ok(list(groups.into_iter().map(|(_, name, members)| JinjaValue::from_object(Group(name, list(members))))))
+    let path = call.arg(0, "attribute").ok_or_else(|| refuse("groupby needs an attribute"))?;
+    let default = call.arg(1, "default");
+    let items = comparison::sort(keyed(call, Some(path), default, call.flag(2, "case_sensitive")?)?, false, &Keyed::order)?;
+    let group = |members: &[Keyed]| {
+        let name = attribute_or(&members[0].item, path, default)?;
+        Ok(JinjaValue::from_object(Group(name, list(members.iter().map(|keyed| keyed.item.clone())))))
+    };
+    items.chunk_by(|a, b| a.key == b.key).map(group).collect::<Result<Vec<_>, _>>().map(list)
 }
 
 fn extract(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {

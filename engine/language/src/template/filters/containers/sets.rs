@@ -1,57 +1,62 @@
 //! Filters that treat lists as sets, keeping the order of first occurrence.
 
-use crate::template::values::call_arguments::{Call, DataFilter};
-use crate::template::values::convert::list_of;
+use super::select::{attribute, case_folded};
+use crate::template::values::call_arguments::{Call, ValueFilter};
+use crate::template::values::containers::{is_hashable, list};
+use crate::template::values::convert::argument;
 use crate::template::values::errors::refuse;
-use minijinja::Error;
+use crate::template::values::sequences;
+use indexmap::IndexMap;
+use minijinja::{Error, Value as JinjaValue};
 use modules::value::Value;
 
-pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
-    ("unique", unique),
-    ("difference", |a, c| {
-        let b = other(c)?;
-        Ok(Value::list(distinct(list_of(a)?.into_iter().filter(|x| !b.contains(x)))))
-    }),
-    ("intersect", |a, c| {
-        let b = other(c)?;
-        Ok(Value::list(distinct(list_of(a)?.into_iter().filter(|x| b.contains(x)))))
-    }),
-    ("union", |a, c| Ok(Value::list(distinct(list_of(a)?.into_iter().chain(other(c)?))))),
-    ("symmetric_difference", |a, c| {
-        let (a, b) = (list_of(a)?, other(c)?);
-        let only_a = a.iter().filter(|x| !b.contains(x));
-        let only_b = b.iter().filter(|x| !a.contains(x));
-        Ok(Value::list(distinct(only_a.chain(only_b).cloned())))
-    }),
+pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
+    ("unique", |_, c| unique(c)),
+    ("difference", |_, c| combine(c, |in_first, in_second| in_first && !in_second)),
+    ("intersect", |_, c| combine(c, |in_first, in_second| in_first && in_second)),
+    ("union", |_, c| combine(c, |_, _| true)),
+    ("symmetric_difference", |_, c| combine(c, |in_first, in_second| in_first != in_second)),
 ];
 
-/// Returns the required first argument of a set filter as a list.
-fn other(call: &Call) -> Result<Vec<Value>, Error> {
-    list_of(&call.needs(0, "other")?)
+/// Items by the key that they are compared by.
+type Set = IndexMap<Value, JinjaValue>;
+
+fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
+    if value.is_undefined() || value.is_none() {
+        argument(value)?;
+        return Err(refuse("'NoneType' object is not iterable"));
+    }
+    sequences::items(value)
 }
 
-fn distinct(items: impl IntoIterator<Item = Value>) -> Vec<Value> {
-    let mut seen = indexmap::IndexSet::new();
-    seen.extend(items);
-    seen.into_iter().collect()
+fn distinct(items: Vec<JinjaValue>, key: impl Fn(&JinjaValue) -> Result<Value, Error>) -> Result<Set, Error> {
+    let mut set = Set::new();
+    for item in items {
+        set.entry(key(&item)?).or_insert(item);
+    }
+    Ok(set)
 }
 
-fn unique(value: &Value, call: &Call) -> Result<Value, Error> {
-    let case_sensitive = call.flag(0, "case_sensitive")?;
-    let path = call.text(1, "attribute")?;
-    let unhashable = |v: &Value| matches!(v, Value::List(_) | Value::Map(_));
-    if call.arg(0, "case_sensitive").is_some() && !case_sensitive && path.is_none() && list_of(value)?.iter().any(unhashable) {
+/// Returns the items of the input and the argument for which `keep` holds, given which of the two contain them.
+fn combine(call: &Call, keep: fn(bool, bool) -> bool) -> Result<JinjaValue, Error> {
+    let (first, second) = (distinct(items(&call.value)?, argument)?, distinct(items(call.required(0, "b")?)?, argument)?);
+    let from_first = first.iter().filter(|(key, _)| keep(true, second.contains_key(*key)));
+    let from_second = second.iter().filter(|(key, _)| !first.contains_key(*key) && keep(false, true));
+    Ok(list(from_first.chain(from_second).map(|(_, item)| item.clone())))
+}
+
+fn unique(call: &Call) -> Result<JinjaValue, Error> {
+    let items = items(&call.value)?;
+    let path = call.arg(1, "attribute").filter(|path| !path.is_none());
+    // Ansible compares exactly if Jinja cannot hash an item.
+    let must_be_exact = path.is_none() && !items.iter().all(is_hashable);
+    if must_be_exact && matches!(call.data(0, "case_sensitive")?, Some(Value::Bool(false))) {
         return Err(refuse(
             "lists and dictionaries are no texts or numbers: unique cannot fall back to comparing them with these arguments",
         ));
     }
-    let mut seen = indexmap::IndexSet::new();
-    let kept = list_of(value)?.into_iter().filter(|item| {
-        let key = path.iter().flat_map(|p| p.split('.')).fold(item, |at, part| at.get(part).unwrap_or(&Value::Null));
-        seen.insert(match key {
-            Value::Str(s) if !case_sensitive => Value::from(s.to_lowercase()),
-            other => other.clone(),
-        })
-    });
-    Ok(Value::list(kept.collect::<Vec<_>>()))
+    let case_sensitive = must_be_exact || call.flag(0, "case_sensitive")?;
+    let key =
+        |item: &JinjaValue| argument(&case_folded(path.map_or_else(|| Ok(item.clone()), |path| attribute(item, path))?, case_sensitive));
+    Ok(list(distinct(items, key)?.into_values()))
 }

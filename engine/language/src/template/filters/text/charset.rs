@@ -1,14 +1,15 @@
 //! Text in encodings by Python's names.
 
 use crate::template::values::errors::refuse;
+use crate::template::values::unicode;
 use minijinja::Error;
 use protocol::byte_text;
 
 /// The encodings that are known.
 enum Charset {
-    Utf8,
+    Utf8 { marked: bool },
     Utf16 { big: bool, marked: bool },
-    Utf32 { big: bool },
+    Utf32 { big: bool, marked: bool },
     Latin1,
     Windows1252,
     Ascii,
@@ -22,12 +23,14 @@ const WINDOWS_1252: [u16; 32] = [
 
 fn named(name: &str) -> Result<Charset, Error> {
     Ok(match name.to_lowercase().replace(['_', ' '], "-").as_str() {
-        "" | "utf-8" | "utf8" => Charset::Utf8,
+        "" | "utf-8" | "utf8" => Charset::Utf8 { marked: false },
+        "utf-8-sig" => Charset::Utf8 { marked: true },
+        "utf-32" | "utf32" => Charset::Utf32 { big: false, marked: true },
         "utf-16" | "utf16" => Charset::Utf16 { big: false, marked: true },
         "utf-16-le" | "utf-16le" => Charset::Utf16 { big: false, marked: false },
         "utf-16-be" | "utf-16be" => Charset::Utf16 { big: true, marked: false },
-        "utf-32-le" | "utf-32le" => Charset::Utf32 { big: false },
-        "utf-32-be" | "utf-32be" => Charset::Utf32 { big: true },
+        "utf-32-le" | "utf-32le" => Charset::Utf32 { big: false, marked: false },
+        "utf-32-be" | "utf-32be" => Charset::Utf32 { big: true, marked: false },
         "latin-1" | "latin1" | "iso-8859-1" | "iso8859-1" => Charset::Latin1,
         "windows-1252" | "cp1252" | "1252" => Charset::Windows1252,
         "ascii" | "us-ascii" => Charset::Ascii,
@@ -35,30 +38,121 @@ fn named(name: &str) -> Result<Charset, Error> {
     })
 }
 
+const BYTE_ORDER_MARK: char = '\u{feff}';
+
+/// What to do with a character or byte that an encoding does not have: Python's `errors` argument.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum OnError {
+    /// Binary data passes through UTF-8; anything else is an error.
+    Default,
+    Ignore,
+    Replace,
+    BackslashReplace,
+    XmlReplace,
+}
+
+impl OnError {
+    pub(crate) fn named(name: &str) -> OnError {
+        match name {
+            "ignore" => OnError::Ignore,
+            "replace" => OnError::Replace,
+            "backslashreplace" => OnError::BackslashReplace,
+            "xmlcharrefreplace" => OnError::XmlReplace,
+            _ => OnError::Default,
+        }
+    }
+}
+
+impl Charset {
+    fn is_marked(&self) -> bool {
+        matches!(self, Charset::Utf8 { marked: true } | Charset::Utf16 { marked: true, .. } | Charset::Utf32 { marked: true, .. })
+    }
+
+    /// Appends a character's bytes. Returns `None` if the encoding does not have the character.
+    fn push(&self, c: char, out: &mut Vec<u8>) -> Option<()> {
+        let byte = u8::try_from(c).ok();
+        match self {
+            _ if byte_text::surrogate(c).is_some() => return None,
+            Charset::Utf8 { .. } => out.extend(c.encode_utf8(&mut [0; 4]).bytes()),
+            Charset::Utf16 { big, .. } => {
+                out.extend(c.encode_utf16(&mut [0; 2]).iter().flat_map(|unit| if *big { unit.to_be_bytes() } else { unit.to_le_bytes() }));
+            }
+            Charset::Utf32 { big, .. } => out.extend(if *big { u32::from(c).to_be_bytes() } else { u32::from(c).to_le_bytes() }),
+            Charset::Latin1 => out.push(byte?),
+            Charset::Ascii => out.push(byte.filter(u8::is_ascii)?),
+            Charset::Windows1252 => out.push(match WINDOWS_1252.iter().position(|unit| u32::from(*unit) == u32::from(c) && *unit != 0) {
+                Some(index) => u8::try_from(index + 0x80).ok()?,
+                None => byte.filter(|byte| !(0x80..0xa0).contains(byte))?,
+            }),
+        }
+        Some(())
+    }
+
+    /// Returns the first character of bytes that are not empty, if it is valid, and how many bytes it takes.
+    fn first(&self, bytes: &[u8]) -> (Option<char>, usize) {
+        match self {
+            Charset::Utf8 { .. } => {
+                let Some(chunk) = bytes[..bytes.len().min(4)].utf8_chunks().next() else { return (None, 1) };
+                chunk.valid().chars().next().map_or((None, chunk.invalid().len()), |c| (Some(c), c.len_utf8()))
+            }
+            Charset::Utf16 { big, .. } => {
+                let units = bytes.as_chunks().0.iter().map(|pair| if *big { u16::from_be_bytes(*pair) } else { u16::from_le_bytes(*pair) });
+                let first = char::decode_utf16(units).next().and_then(Result::ok);
+                (first, first.map_or(2, |c| 2 * c.len_utf16()))
+            }
+            Charset::Utf32 { big, .. } => (
+                bytes
+                    .first_chunk()
+                    .and_then(|unit| char::from_u32(if *big { u32::from_be_bytes(*unit) } else { u32::from_le_bytes(*unit) })),
+                4,
+            ),
+            Charset::Ascii => (Some(char::from(bytes[0])).filter(char::is_ascii), 1),
+            Charset::Windows1252 if (0x80..0xa0).contains(&bytes[0]) => {
+                (char::from_u32(WINDOWS_1252[usize::from(bytes[0]) - 0x80].into()).filter(|c| *c != '\0'), 1)
+            }
+            Charset::Latin1 | Charset::Windows1252 => (Some(char::from(bytes[0])), 1),
+        }
+    }
+}
+
 /// Returns the bytes of a text in an encoding.
 ///
 /// # Errors
 /// Unknown encodings, and characters that one does not have.
 pub(crate) fn encoded(text: &str, name: &str) -> Result<Vec<u8>, Error> {
-    let lacks = |c: char| refuse(format!("the encoding {name} has no character {c:?}"));
-    let single = |pick: fn(char) -> Option<u8>| text.chars().map(|c| pick(c).ok_or_else(|| lacks(c))).collect();
-    match named(name)? {
-        Charset::Utf8 => Ok(byte_text::restored(text)),
-        _ if text.chars().any(|c| byte_text::surrogate(c).is_some()) => Err(refuse(format!("binary data cannot be encoded as {name}"))),
-        Charset::Utf16 { big, marked } => {
-            let units = marked.then_some(0xfeff).into_iter().chain(text.encode_utf16());
-            Ok(units.flat_map(|u| if big { u.to_be_bytes() } else { u.to_le_bytes() }).collect())
-        }
-        Charset::Utf32 { big } => {
-            Ok(text.chars().flat_map(|c| if big { (c as u32).to_be_bytes() } else { (c as u32).to_le_bytes() }).collect())
-        }
-        Charset::Latin1 => single(|c| u8::try_from(c as u32).ok()),
-        Charset::Ascii => single(|c| u8::try_from(c as u32).ok().filter(u8::is_ascii)),
-        Charset::Windows1252 => single(|c| match WINDOWS_1252.iter().position(|u| u32::from(*u) == c as u32 && *u != 0) {
-            Some(i) => u8::try_from(i + 0x80).ok(),
-            None => u8::try_from(c as u32).ok().filter(|b| !(0x80..0xa0).contains(b)),
-        }),
+    encode(text, name, OnError::Default)
+}
+
+/// Implements `str.encode`.
+pub(crate) fn encode(text: &str, name: &str, on_error: OnError) -> Result<Vec<u8>, Error> {
+    let charset = named(name)?;
+    let mut out = Vec::new();
+    if charset.is_marked() {
+        charset.push(BYTE_ORDER_MARK, &mut out);
     }
+    if matches!(charset, Charset::Utf8 { .. }) && on_error == OnError::Default {
+        out.append(&mut byte_text::restored(text));
+        return Ok(out);
+    }
+    for c in text.chars() {
+        if charset.push(c, &mut out).is_some() {
+            continue;
+        }
+        let replacement = match on_error {
+            OnError::Ignore => String::new(),
+            OnError::Replace => "?".to_owned(),
+            OnError::BackslashReplace => unicode::escape(c),
+            OnError::XmlReplace => format!("&#{};", u32::from(c)),
+            OnError::Default if byte_text::surrogate(c).is_some() => {
+                return Err(refuse(format!("binary data cannot be encoded as {name}")));
+            }
+            OnError::Default => return Err(refuse(format!("the encoding {name} has no character {c:?}"))),
+        };
+        for c in replacement.chars() {
+            charset.push(c, &mut out);
+        }
+    }
+    Ok(out)
 }
 
 /// Returns the text that bytes mean in an encoding.
@@ -66,30 +160,36 @@ pub(crate) fn encoded(text: &str, name: &str) -> Result<Vec<u8>, Error> {
 /// # Errors
 /// Unknown encodings, and bytes that mean nothing.
 pub(crate) fn decoded(bytes: &[u8], name: &str) -> Result<String, Error> {
-    let wrong = || refuse(format!("these bytes are no text in {name}"));
-    match named(name)? {
-        Charset::Utf8 => Ok(byte_text::lossless(bytes)),
-        Charset::Utf16 { big, marked } => {
-            let units: Vec<u16> = bytes
-                .chunks(2)
-                .map(|p| [p[0], p.get(1).copied().unwrap_or(0)])
-                .map(|p| if big { u16::from_be_bytes(p) } else { u16::from_le_bytes(p) })
-                .collect();
-            let from = usize::from(marked && units.first() == Some(&0xfeff));
-            String::from_utf16(&units[from..]).map_err(|_| wrong())
-        }
-        Charset::Utf32 { big } => {
-            let word = |p: &[u8]| <[u8; 4]>::try_from(p).ok().map(|p| if big { u32::from_be_bytes(p) } else { u32::from_le_bytes(p) });
-            bytes.chunks(4).map(|p| word(p).and_then(char::from_u32).ok_or_else(wrong)).collect()
-        }
-        Charset::Latin1 => Ok(bytes.iter().map(|b| char::from(*b)).collect()),
-        Charset::Ascii => bytes.iter().map(|b| b.is_ascii().then_some(char::from(*b)).ok_or_else(wrong)).collect(),
-        Charset::Windows1252 => bytes
-            .iter()
-            .map(|b| match b {
-                0x80..0xa0 => char::from_u32(WINDOWS_1252[usize::from(*b) - 0x80].into()).filter(|c| *c != '\0').ok_or_else(wrong),
-                b => Ok(char::from(*b)),
-            })
-            .collect(),
+    decode(bytes, name, OnError::Default)
+}
+
+/// Implements `bytes.decode`.
+pub(crate) fn decode(mut bytes: &[u8], name: &str, on_error: OnError) -> Result<String, Error> {
+    let charset = match named(name)? {
+        Charset::Utf16 { marked: true, .. } => Charset::Utf16 { big: bytes.starts_with(&[0xfe, 0xff]), marked: true },
+        Charset::Utf32 { marked: true, .. } => Charset::Utf32 { big: bytes.starts_with(&[0, 0, 0xfe, 0xff]), marked: true },
+        other => other,
+    };
+    if charset.is_marked() {
+        let mut mark = Vec::new();
+        charset.push(BYTE_ORDER_MARK, &mut mark);
+        bytes = bytes.strip_prefix(mark.as_slice()).unwrap_or(bytes);
     }
+    if matches!(charset, Charset::Utf8 { .. }) && on_error == OnError::Default {
+        return Ok(byte_text::lossless(bytes));
+    }
+    let mut out = String::new();
+    while !bytes.is_empty() {
+        let (character, length) = charset.first(bytes);
+        let (taken, rest) = bytes.split_at(length.min(bytes.len()));
+        match (character, on_error) {
+            (Some(c), _) => out.push(c),
+            (None, OnError::Ignore) => {}
+            (None, OnError::Replace) => out.push(char::REPLACEMENT_CHARACTER),
+            (None, OnError::BackslashReplace) => out.extend(taken.iter().map(|byte| unicode::escape(char::from(*byte)))),
+            (None, _) => return Err(refuse(format!("these bytes are no text in {name}"))),
+        }
+        bytes = rest;
+    }
+    Ok(out)
 }

@@ -1,6 +1,6 @@
 //! Filters on encodings and digests.
 
-use super::charset;
+use super::{charset, urls};
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::errors::refuse;
 use base64::Engine;
@@ -28,7 +28,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("to_uuid", to_uuid),
     ("urlencode", urlencode),
     ("urldecode", |v, _| Ok(Value::from(percent_decoded(&v.to_string())))),
-    ("urlsplit", urlsplit),
+    ("urlsplit", urls::urlsplit),
 ];
 
 /// Without padding, with other alphabets, with blanks: what Python reads too.
@@ -39,17 +39,35 @@ const LENIENT: GeneralPurpose = GeneralPurpose::new(
         .with_decode_allow_trailing_bits(true),
 );
 
-fn b64decode(value: &Value, call: &Call) -> Result<Value, Error> {
-    let text: String = value
-        .to_string()
-        .chars()
-        .filter(|c| !c.is_whitespace())
-        .map(|c| match c {
+/// Returns the base64 digits of a text in the standard alphabet, up to the padding that completes a group. Other characters are skipped.
+fn base64_digits(text: &str) -> String {
+    let (mut digits, mut padding) = (String::with_capacity(text.len()), 0);
+    for c in text.chars() {
+        let digit = match c {
+            '=' if digits.len() % 4 >= 2 && digits.len() % 4 + padding >= 3 => break,
+            '=' => {
+                padding += 1;
+                continue;
+            }
             '-' => '+',
             '_' => '/',
-            c => c,
-        })
-        .collect();
+            'A'..='Z' | 'a'..='z' | '0'..='9' | '+' | '/' => c,
+            _ => continue,
+        };
+        digits.push(digit);
+        padding = 0;
+    }
+    digits
+}
+
+fn b64decode(value: &Value, call: &Call) -> Result<Value, Error> {
+    let given = value.to_string();
+    let text = base64_digits(&given);
+    // Padding may be missing, but not from a text that also has foreign characters: that is no base64.
+    let is_foreign = |c: char| !c.is_ascii_alphanumeric() && !c.is_whitespace() && !"+/-_=".contains(c);
+    if !text.len().is_multiple_of(4) && !given.contains('=') && given.contains(is_foreign) {
+        return Err(refuse("this is not base64"));
+    }
     let bytes = LENIENT.decode(text).map_err(|e| refuse(format!("this is not base64: {e}")))?;
     charset::decoded(&bytes, &call.text(0, "encoding")?.unwrap_or_else(|| "utf-8".into())).map(Value::from)
 }
@@ -114,48 +132,13 @@ fn percent_decoded(text: &str) -> String {
     let mut out = Vec::with_capacity(bytes.len());
     let mut i = 0;
     while i < bytes.len() {
-        let coded = (bytes[i] == b'%').then(|| text.get(i + 1..i + 3)).flatten().and_then(|h| u8::from_str_radix(h, 16).ok());
+        let coded = (bytes[i] == b'%')
+            .then(|| text.get(i + 1..i + 3))
+            .flatten()
+            .filter(|h| !h.starts_with('+'))
+            .and_then(|h| u8::from_str_radix(h, 16).ok());
         out.push(coded.unwrap_or(if bytes[i] == b'+' { b' ' } else { bytes[i] }));
         i += if coded.is_some() { 3 } else { 1 };
     }
     String::from_utf8_lossy(&out).into_owned()
-}
-
-fn urlsplit(value: &Value, call: &Call) -> Result<Value, Error> {
-    let url = value.to_string();
-    let (rest, fragment) = url.split_once('#').unwrap_or((&url, ""));
-    let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
-    let (scheme, rest) = match rest.split_once(':') {
-        Some((s, r)) if !s.is_empty() && s.chars().all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c)) => (s, r),
-        _ => ("", rest),
-    };
-    let (netloc, path) = match rest.strip_prefix("//") {
-        Some(r) => r.split_at(r.find('/').unwrap_or(r.len())),
-        None => ("", rest),
-    };
-    let (user_info, host) = netloc.rsplit_once('@').map_or((None, netloc), |(u, h)| (Some(u), h));
-    let (username, password) = match user_info.map(|u| u.split_once(':')) {
-        Some(Some((u, p))) => (Value::str(u), Value::str(p)),
-        Some(None) => (Value::from(user_info), Value::Null),
-        None => (Value::Null, Value::Null),
-    };
-    let (hostname, port) = match host.strip_prefix('[').and_then(|h| h.split_once(']')) {
-        Some((h, p)) => (h, p.strip_prefix(':').unwrap_or("")),
-        None => host.split_once(':').unwrap_or((host, "")),
-    };
-    let parts = Value::map([
-        ("fragment", Value::str(fragment)),
-        ("hostname", if hostname.is_empty() { Value::Null } else { Value::from(hostname.to_lowercase()) }),
-        ("netloc", Value::str(netloc)),
-        ("password", password),
-        ("path", Value::str(path)),
-        ("port", port.parse::<i64>().map_or(Value::Null, Value::Int)),
-        ("query", Value::str(query)),
-        ("scheme", Value::from(scheme.to_lowercase())),
-        ("username", username),
-    ]);
-    match call.text(0, "query")? {
-        Some(part) if !part.is_empty() => parts.get(&part).cloned().ok_or_else(|| refuse(format!("unknown URL component: {part}"))),
-        _ => Ok(parts),
-    }
 }

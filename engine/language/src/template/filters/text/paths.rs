@@ -1,12 +1,12 @@
 //! Filters on paths, and what files match a pattern.
 
-use super::patterns;
+use super::{patterns, windows_paths};
 use crate::template::scope::cache;
-use crate::template::values::call_arguments::{Call, DataFilter};
-use crate::template::values::convert::list_of;
+use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
+use crate::template::values::convert::{argument, list_of};
 use crate::template::values::errors::refuse;
-use crate::template::values::frame;
-use minijinja::Error;
+use crate::template::values::{frame, sequences};
+use minijinja::{Error, Value as JinjaValue};
 use modules::value::Value;
 use std::path::{Component, Path, PathBuf};
 
@@ -16,13 +16,6 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         Ok(Value::str(path.rsplit('/').next().unwrap_or_default()))
     }),
     ("dirname", |v, _| Ok(Value::from(dirname(&v.to_string())))),
-    ("splitext", |v, _| {
-        let path = v.to_string();
-        let name = path.rfind('/').map_or(0, |i| i + 1);
-        let start = name + path[name..].chars().take_while(|c| *c == '.').count();
-        let cut = path[start..].rfind('.').map_or(path.len(), |i| start + i);
-        Ok(Value::list([Value::str(&path[..cut]), Value::str(&path[cut..])]))
-    }),
     ("path_join", |v, _| {
         let parts = match v {
             Value::List(_) => list_of(v)?,
@@ -46,20 +39,24 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         before_file_access()?;
         Ok(Value::list(glob(Path::new(&v.to_string())).into_iter().map(|p| Value::from(p.display().to_string()))))
     }),
-    ("win_basename", |v, _| {
-        let path = v.to_string();
-        Ok(Value::str(path.rsplit(['\\', '/']).next().unwrap_or_default()))
-    }),
-    ("win_dirname", |v, _| {
-        let path = v.to_string();
-        Ok(Value::str(path.rfind(['\\', '/']).map_or("", |i| path[..i].trim_end_matches(['\\', '/']))))
-    }),
-    ("win_splitdrive", |v, _| {
-        let path = v.to_string();
-        let cut = if path.as_bytes().get(1) == Some(&b':') { 2 } else { 0 };
-        Ok(Value::list([Value::str(&path[..cut]), Value::str(&path[cut..])]))
-    }),
+    ("win_basename", |v, _| Ok(Value::str(windows_paths::basename(&v.to_string())))),
+    ("win_dirname", |v, _| Ok(Value::str(windows_paths::dirname(&v.to_string())))),
 ];
+
+pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] =
+    &[("splitext", |_, c| split(c, split_extension)), ("win_splitdrive", |_, c| split(c, windows_paths::split_drive))];
+
+/// Splits the input path into a tuple of two strings.
+fn split(call: &Call, halves: fn(&str) -> (&str, &str)) -> Result<JinjaValue, Error> {
+    let path = argument(&call.value)?.to_string();
+    Ok(sequences::tuple(<[&str; 2]>::from(halves(&path)).map(JinjaValue::from)))
+}
+
+fn split_extension(path: &str) -> (&str, &str) {
+    let name = path.rfind('/').map_or(0, |i| i + 1);
+    let start = name + path[name..].chars().take_while(|c| *c == '.').count();
+    path.split_at(path[start..].rfind('.').map_or(path.len(), |i| start + i))
+}
 
 fn dirname(path: &str) -> String {
     let Some(cut) = path.rfind('/') else { return String::new() };
@@ -94,6 +91,8 @@ fn normal(path: &str) -> String {
         }
     }
     match (rooted, parts.join("/")) {
+        // POSIX leaves the meaning of exactly two leading slashes open.
+        (true, rest) if path.starts_with("//") && !path.starts_with("///") => format!("//{rest}"),
         (true, rest) => format!("/{rest}"),
         (false, rest) if rest.is_empty() => ".".into(),
         (false, rest) => rest,
@@ -125,14 +124,14 @@ fn commonpath(value: &Value, _: &Call) -> Result<Value, Error> {
     let paths: Vec<String> = paths.iter().map(ToString::to_string).collect();
     let mut common: Option<Vec<&str>> = None;
     for path in &paths {
-        let parts: Vec<&str> = path.split('/').collect();
+        let parts: Vec<&str> = path.split('/').filter(|part| !matches!(*part, "" | ".")).collect();
         common = Some(match common {
             None => parts,
             Some(c) => c.iter().zip(&parts).take_while(|(a, b)| a == b).map(|(a, _)| *a).collect(),
         });
     }
     let text = common.unwrap_or_default().join("/");
-    Ok(Value::from(if text.is_empty() && paths.iter().all(|p| p.starts_with('/')) { "/".into() } else { text }))
+    Ok(Value::from(if paths.iter().all(|p| p.starts_with('/')) { format!("/{text}") } else { text }))
 }
 
 /// Prepares for reading this machine's files: keeps the rendering from being cached, and fails if earlier tasks have not finished.

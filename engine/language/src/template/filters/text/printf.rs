@@ -1,72 +1,94 @@
 //! Formats text as Python does with `%`.
 
-use crate::template::values::convert::text_of;
-use crate::template::values::{integers, limits};
-use minijinja::formatting::{FormatStyle, format};
+use super::format_spec::{self, Spec, take, take_size};
+use crate::template::values::convert::{argument, python_type};
+use crate::template::values::errors::refuse;
+use crate::template::values::{integers, limits, sequences};
 use minijinja::value::ValueKind;
 use minijinja::{Error, Value as JinjaValue};
-use num_bigint::BigInt;
-use std::borrow::Cow;
 
-/// Formats values by a pattern. Containers and null print as in Python.
-pub(crate) fn percent(pattern: &str, args: &[JinjaValue]) -> Result<String, Error> {
-    limits::pattern(pattern)?;
-    // `%*d` takes its width from the values.
-    if pattern.contains('*') {
-        args.iter().filter_map(|a| usize::try_from(a.clone()).ok()).try_for_each(limits::text)?;
-    }
-    let (pattern, args) = with_big_integers_filled_in(pattern, args);
-    let whole = pattern.ends_with('d') && pattern.matches('%').count() == 1;
-    let args = args
-        .iter()
-        .map(|a| match a.kind() {
-            ValueKind::None | ValueKind::Bool if pattern.contains("%s") => text_of(a).map(JinjaValue::from),
-            ValueKind::Seq | ValueKind::Iterable => text_of(a).map(JinjaValue::from),
-            ValueKind::Number if !a.is_integer() && whole && !pattern.contains("%s") => {
-                integers::from_float(f64::try_from(a.clone())?).map_or_else(|| Ok(a.clone()), integers::to_jinja)
-            }
-            _ => Ok(a.clone()),
-        })
-        .collect::<Result<Vec<_>, _>>()?;
-    format(FormatStyle::Printf, &pattern, &args)
+struct Arguments<'a> {
+    remaining: std::slice::Iter<'a, JinjaValue>,
+    /// The only argument, if it has keys or indexes. Such an argument need not be used.
+    container: Option<&'a JinjaValue>,
 }
 
-/// Formats the integers beyond 128 bits, which MiniJinja cannot, and returns the pattern and the arguments that are left.
-fn with_big_integers_filled_in<'a>(pattern: &'a str, args: &'a [JinjaValue]) -> (Cow<'a, str>, Cow<'a, [JinjaValue]>) {
-    if pattern.contains('*') || args.iter().all(|arg| integers::as_big(arg).is_none()) {
-        return (pattern.into(), args.into());
+impl Arguments<'_> {
+    fn next(&mut self) -> Result<JinjaValue, Error> {
+        self.remaining.next().cloned().ok_or_else(|| refuse("not enough arguments for format string"))
     }
-    let (mut filled, mut left, mut args, mut rest) = (String::new(), Vec::new(), args.iter(), pattern);
-    while let Some((literal, after)) = rest.split_once('%')
-        && let Some(length) = after.find(|c: char| c.is_ascii_alphabetic() || c == '%')
-    {
-        let (options, conversion) = (&after[..length], &after[length..=length]);
-        let arg = if conversion == "%" { None } else { args.next() };
-        filled.push_str(literal);
-        match arg.and_then(integers::as_big).and_then(|big| format_big_integer(big, options, conversion)) {
-            Some(text) => filled.push_str(&text),
-            None => {
-                filled.extend(["%", options, conversion]);
-                left.extend(arg.cloned());
-            }
+
+    fn by_key(&self, key: &str) -> Result<JinjaValue, Error> {
+        let mapping = self.container.filter(|container| container.kind() == ValueKind::Map);
+        mapping.ok_or_else(|| refuse("format requires a mapping"))?.get_item(&JinjaValue::from(key))
+    }
+
+    /// Reads a width or precision, which `*` takes from the arguments. Returns whether it is negative, and its magnitude.
+    fn size(&mut self, rest: &mut &str) -> Result<(bool, usize), Error> {
+        if take(rest, "*").is_none() {
+            return Ok((false, take_size(rest)?));
         }
-        rest = &after[length + 1..];
+        let size = sequences::bound(Some(&self.next()?))?.ok_or_else(|| refuse("`*` in a format string needs an integer"))?;
+        Ok((size < 0, usize::try_from(size.unsigned_abs()).unwrap_or(usize::MAX)))
     }
-    left.extend(args.cloned());
-    ((filled + rest).into(), left.into())
 }
 
-/// Supports a width with optional zero padding. Returns `None` for other options and for conversions that are not for integers.
-fn format_big_integer(integer: &BigInt, options: &str, conversion: &str) -> Option<String> {
-    let digits = match conversion {
-        "d" | "i" => integer.to_string(),
-        "x" => format!("{integer:x}"),
-        "X" => format!("{integer:X}"),
-        "o" => format!("{integer:o}"),
-        _ => return None,
+/// Formats values by a pattern.
+pub(crate) fn percent(pattern: &str, args: &[JinjaValue]) -> Result<String, Error> {
+    let container = args.first().filter(|only| args.len() == 1 && matches!(only.kind(), ValueKind::Map | ValueKind::Seq));
+    let mut arguments = Arguments { remaining: args.iter(), container };
+    let (mut out, mut rest) = (String::new(), pattern);
+    while let Some((literal, after)) = rest.split_once('%') {
+        out.push_str(literal);
+        rest = after;
+        match take(&mut rest, "%") {
+            Some(percent) => out.push(percent),
+            None => out.push_str(&field(&mut rest, &mut arguments)?),
+        }
+        limits::text(out.len())?;
+    }
+    if arguments.remaining.len() > 0 && container.is_none() {
+        return Err(refuse("not all arguments converted during string formatting"));
+    }
+    Ok(out + rest)
+}
+
+/// Removes the field that follows a `%` from `rest`, and formats its argument.
+fn field(rest: &mut &str, arguments: &mut Arguments<'_>) -> Result<String, Error> {
+    let mut keyed = None;
+    if let Some((key, after)) = rest.strip_prefix('(').and_then(|inside| inside.split_once(')')) {
+        keyed = Some(arguments.by_key(key)?);
+        *rest = after;
+    }
+    let flags: String = std::iter::from_fn(|| take(rest, "-+ #0")).collect();
+    let (is_negative, width) = arguments.size(rest)?;
+    let precision =
+        take(rest, ".").map(|_| arguments.size(rest)).transpose()?.map(|(is_negative, size)| if is_negative { 0 } else { size });
+    take(rest, "hlL");
+    let kind = take(rest, "diouxXeEfFgGcrsa").ok_or_else(|| refuse("the format string has an incomplete or unsupported `%` field"))?;
+    let value = keyed.map_or_else(|| arguments.next(), Ok)?;
+    let is_left_aligned = is_negative || flags.contains('-');
+    let text_spec = Spec { align: Some(if is_left_aligned { '<' } else { '>' }), width, precision, ..Spec::default() };
+    let zero_padded = flags.contains('0') && !is_left_aligned;
+    let number_spec = Spec {
+        align: text_spec.align.filter(|_| !zero_padded),
+        positive_sign: ["+", " "].into_iter().find(|sign| flags.contains(sign)).unwrap_or(""),
+        alternate: flags.contains('#'),
+        zero_padded,
+        kind: Some(kind),
+        ..text_spec
     };
-    let width: usize = if options.is_empty() { 0 } else { options.parse().ok().filter(|_| !options.starts_with('+'))? };
-    let padding = width.saturating_sub(digits.len());
-    let (sign, magnitude) = digits.split_at(usize::from(digits.starts_with('-')));
-    Some(if options.starts_with('0') { [sign, &"0".repeat(padding), magnitude].concat() } else { " ".repeat(padding) + &digits })
+    match kind {
+        's' | 'r' | 'a' => text_spec.string(&format_spec::convert(&value, kind)?),
+        'c' if let Some(character) = value.as_str().filter(|text| text.chars().count() == 1) => text_spec.string(character),
+        'd' | 'i' | 'u' if python_type(&value) == "float" => {
+            let whole = integers::from_float(f64::try_from(value)?).ok_or_else(|| refuse("cannot convert this float to an integer"))?;
+            number_spec.integer(&whole)
+        }
+        _ if integers::is_number(&value) => number_spec.number(&value),
+        _ => {
+            argument(&value)?;
+            Err(refuse(format!("%{kind} format: a number is required, not {}", python_type(&value))))
+        }
+    }
 }

@@ -4,44 +4,38 @@ use super::patterns::pattern;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::convert::argument;
 use crate::template::values::errors::refuse;
+use crate::template::values::{integers, unicode};
 use minijinja::Error;
 use modules::value::Value;
+use num_bigint::BigUint;
 use std::cmp::Ordering;
 
 /// Pieces of a version: numbers and words between dots.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Piece {
     Word(String),
-    Number(u64),
+    Number(BigUint),
 }
 
-/// Splits a version into numbers and words, dropping the dots.
+fn piece(text: &str) -> Piece {
+    let number = text.bytes().all(|byte| byte.is_ascii_digit()).then(|| integers::parse(text, 10)).flatten();
+    number.map_or_else(|| Piece::Word(text.to_owned()), |number| Piece::Number(number.into_parts().1))
+}
+
+/// Splits a version into runs of digits, of lower-case letters and of other characters, dropping the dots.
 fn pieces(text: &str) -> Vec<Piece> {
-    let mut out = Vec::new();
-    let mut rest = text;
-    while let Some(c) = rest.chars().next() {
-        let digits = c.is_ascii_digit();
-        let end = match c.is_alphanumeric() {
-            true => rest.find(|x: char| x.is_ascii_digit() != digits || !x.is_alphanumeric()).unwrap_or(rest.len()),
-            false => c.len_utf8(),
-        };
-        let (piece, tail) = rest.split_at(end);
-        match piece.parse() {
-            Ok(n) if digits => out.push(Piece::Number(n)),
-            _ if c == '.' => {}
-            _ => out.push(Piece::Word(piece.to_owned())),
-        }
-        rest = tail;
-    }
-    out
+    let class = |c: &char| (c.is_ascii_digit(), c.is_ascii_lowercase(), *c == '.');
+    let characters: Vec<char> = unicode::ascii_digits(text).chars().collect();
+    characters.chunk_by(|a, b| class(a) == class(b)).filter(|run| run[0] != '.').map(|run| piece(&String::from_iter(run))).collect()
 }
 
-/// Returns the sort key of a semantic version (semver.org, section 11): its release, whether it is final, and its pre-release. Build
-/// metadata does not count.
-fn semantic(text: &str) -> (Vec<Piece>, bool, Vec<Piece>) {
-    let text = text.trim_start_matches('v').split('+').next().unwrap_or_default();
+/// Returns the sort key of a semantic version (semver.org, section 11): its release, whether it is final, and its pre-release, in which
+/// numbers precede words. Build metadata does not count.
+fn semantic(text: &str) -> (Vec<Piece>, bool, Vec<(bool, Piece)>) {
+    let text = text.split('+').next().unwrap_or_default();
     let (release, pre) = text.split_once('-').map_or((text, None), |(r, p)| (r, Some(p)));
-    (pieces(release), pre.is_none(), pieces(pre.unwrap_or_default()))
+    let identifiers = pre.into_iter().flat_map(|pre| pre.split('.')).map(piece);
+    (pieces(release), pre.is_none(), identifiers.map(|identifier| (matches!(identifier, Piece::Word(_)), identifier)).collect())
 }
 
 /// Compares two versions piece by piece, like Python's `LooseVersion`.
@@ -49,22 +43,70 @@ pub(crate) fn loose(a: &str, b: &str) -> Ordering {
     pieces(a).cmp(&pieces(b))
 }
 
-/// Returns the sort key of a PEP 440 version: its release numbers, a rank (development, pre-release, final, post-release) and its suffix.
-fn python(text: &str) -> (Vec<u64>, i8, Vec<Piece>) {
-    let text = text.trim().trim_start_matches('v').to_lowercase();
-    let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
-    let mut release: Vec<u64> = text[..end].split('.').filter_map(|p| p.parse().ok()).collect();
-    while release.last() == Some(&0) {
-        release.pop();
-    }
-    let suffix = text[end..].trim_start_matches(['-', '_', '.']);
-    let rank = match suffix {
-        "" => 0,
-        s if s.starts_with("dev") => -2,
-        s if s.starts_with("post") || s.starts_with('+') => 1,
-        _ => -1,
+/// The sort key of a PEP 440 version.
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Pep440 {
+    epoch: BigUint,
+    release: Vec<BigUint>,
+    pre: (Phase, BigUint),
+    post: Option<BigUint>,
+    is_not_dev: bool,
+    dev: BigUint,
+    local: Vec<Piece>,
+}
+
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Phase {
+    Development,
+    Alpha,
+    Beta,
+    Candidate,
+    #[default]
+    Final,
+}
+
+/// Parses a well-formed PEP 440 version.
+fn python(text: &str) -> Pep440 {
+    let text = text.trim().to_lowercase();
+    let text = text.trim_start_matches('v');
+    let (text, local) = text.split_once('+').unwrap_or((text, ""));
+    let (epoch, text) = text.split_once('!').unwrap_or(("0", text));
+    let (release, suffix) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()));
+    let number = |digits: &str| integers::parse(digits, 10).map(|number| number.into_parts().1);
+    let mut key = Pep440 {
+        epoch: number(epoch).unwrap_or_default(),
+        release: release.split('.').filter_map(number).collect(),
+        is_not_dev: true,
+        local: local.split(['-', '_', '.']).filter(|part| !part.is_empty()).map(piece).collect(),
+        ..Pep440::default()
     };
-    (release, rank, pieces(suffix))
+    while key.release.pop_if(|last| *last == BigUint::ZERO).is_some() {}
+    let mut parts = pieces(&suffix.replace(['-', '_'], ".")).into_iter().peekable();
+    while let Some(part) = parts.next() {
+        let word = match part {
+            Piece::Word(word) => word,
+            // `1.0-2` is a post-release.
+            Piece::Number(number) => {
+                key.post = Some(number);
+                continue;
+            }
+        };
+        let number = match parts.next_if(|next| matches!(next, Piece::Number(_))) {
+            Some(Piece::Number(number)) => number,
+            _ => BigUint::ZERO,
+        };
+        match word.as_str() {
+            "a" | "alpha" => key.pre = (Phase::Alpha, number),
+            "b" | "beta" => key.pre = (Phase::Beta, number),
+            "post" | "rev" | "r" => key.post = Some(number),
+            "dev" => (key.is_not_dev, key.dev) = (false, number),
+            _ => key.pre = (Phase::Candidate, number),
+        }
+    }
+    if !key.is_not_dev && key.post.is_none() && key.pre.0 == Phase::Final {
+        key.pre.0 = Phase::Development;
+    }
+    key
 }
 
 /// Returns the sort key of a strict version such as `1.2.3b1`: three numbers, whether it is final (an alpha or beta sorts first), and its

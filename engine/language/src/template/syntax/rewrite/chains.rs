@@ -1,7 +1,7 @@
 //! Chains that begin with something undefined: their attributes, items, parts and results of calls are undefined too, and no error as long
 //! as nobody needs them.
 
-use super::{CHAIN, Rewriter, SLICED, UNCHAIN, end, start};
+use super::{CHAIN, Rewriter, UNCHAIN, end, start};
 use crate::template::syntax::FUNCTIONS;
 use minijinja::machinery::ast::{CallArg, Expr};
 
@@ -73,9 +73,6 @@ impl Rewriter<'_> {
             if let Expr::GetItem(item) = link {
                 // What stands in brackets may be undefined as well.
                 self.chain(&item.subscript_expr);
-            }
-            if matches!(link, Expr::Slice(_)) {
-                self.wrap(SLICED, start(inner), end(inner));
             }
             let may_be_undefined = before(inner).is_some() || matches!(inner, Expr::Var(_) | Expr::Filter(_));
             if may_be_undefined && !is_plain(link, inner) {

@@ -12,7 +12,7 @@ use modules::value::GAP;
 use std::collections::BTreeSet;
 
 /// Methods that change what they are called on.
-const CHANGE: [&str; 13] =
+pub(super) const CHANGE: [&str; 13] =
     ["add", "append", "clear", "discard", "extend", "insert", "pop", "popitem", "remove", "reverse", "setdefault", "sort", "update"];
 
 /// The names to which a template gives values of its own, with those that its macros take along, and the functions that it defines or imports.
@@ -69,7 +69,7 @@ impl Visit for LocalNames {
 }
 
 /// The expressions that a call hands over.
-fn arguments<'a, 's>(all: &'a [CallArg<'s>]) -> impl Iterator<Item = &'a Expr<'s>> {
+pub(super) fn arguments<'a, 's>(all: &'a [CallArg<'s>]) -> impl Iterator<Item = &'a Expr<'s>> {
     all.iter().map(|argument| match argument {
         CallArg::Pos(e) | CallArg::Kwarg(_, e) | CallArg::PosSplat(e) | CallArg::KwargSplat(e) => e,
     })
@@ -246,13 +246,6 @@ impl<'s> Rewriter<'s> {
         after.map(|(_, _, end)| *end).last().unwrap_or(end(e))
     }
 
-    /// The tag around an offset, as the positions of its first and last token.
-    fn tag(&self, at: usize) -> Option<(usize, usize)> {
-        let first = self.tokens.iter().rposition(|(token, start, _)| matches!(token, Token::BlockStart) && *start <= at)?;
-        let last = self.tokens.iter().skip(first).position(|(token, ..)| matches!(token, Token::BlockEnd))? + first;
-        Some((first, last))
-    }
-
     /// The last tag of the loop whose first token is at this position.
     fn end_of_loop(&self, first: usize) -> Option<(usize, usize)> {
         let mut depth = 0;
@@ -320,7 +313,8 @@ impl<'s> Rewriter<'s> {
         self.edits.push(Edit { start: word, end: from, rank: 2, order: 0, text: "if".into() });
         self.begin_gaps(OPEN, from);
         let at = self.end_outside(&f.iter);
-        self.insert(at, 0, i64::MAX, format!(") {close}{text}{open} else {close}{open} for {target} in {TOLD}()"));
+        let header = self.filtered_loop_variable(f).map_or_else(|| format!("for {target} in"), |name| Self::filtered_loop_start(&name));
+        self.insert(at, 0, i64::MAX, format!(") {close}{text}{open} else {close}{open} {header} {TOLD}()"));
         let ((_, from, to), (_, start, end)) = (&self.tokens[first], &self.tokens[last]);
         self.blocks.push(Block { at: *end, open: *from..*to, close: *start..*end, text: " endif ".into() });
     }

@@ -10,8 +10,24 @@ pub(crate) const CONCATENATE: &str = "_concatenate";
 pub(crate) const CHAIN: &str = "_chain";
 /// Ends such a chain.
 pub(crate) const UNCHAIN: &str = "_unchain";
-/// Lets a part of something undefined be undefined.
-pub(crate) const SLICED: &str = "_sliced";
+/// The method that stands for a slice.
+pub(crate) const SLICE: &str = "_slice";
+/// Stands for unary `-`.
+pub(crate) const NEGATE: &str = "_negate";
+/// Stands for one link of a chain of comparisons.
+pub(crate) const COMPARE: &str = "_compare";
+/// Returns the right operand of the previous link.
+pub(crate) const PREVIOUS_OPERAND: &str = "_previous_operand";
+/// Wraps the right operand of `in`.
+pub(crate) const SEARCHABLE: &str = "_searchable";
+/// Starts the output of a `set` or `filter` block.
+pub(crate) const BEGIN_CAPTURE: &str = "_capture";
+/// The filter that turns that output into its value.
+pub(crate) const END_CAPTURE: &str = "_captured";
+/// The filter that turns `None` into an empty string.
+pub(crate) const NONE_AS_EMPTY: &str = "_none_as_empty";
+/// Creates the state of a loop whose condition is evaluated item by item.
+pub(crate) const FILTERED_LOOP: &str = "_filtered_loop";
 /// Marks a file that is imported without context.
 pub(crate) const IMPORTED: &str = "_imported";
 /// Holds the variables around such a file, of which it sees none.
@@ -48,10 +64,10 @@ pub(crate) const GREATER: &str = "_greater";
 pub(crate) const GREATER_OR_EQUAL: &str = "_greater_or_equal";
 /// What an inline `if` without `else` gives.
 pub(crate) const MISSING_ELSE: &str = "_nothing";
-/// Makes a text a list of its characters, for loops.
+/// Wraps what a loop iterates over.
 pub(crate) const ITEMS: &str = "_items";
-/// Makes a macro take more arguments than it names.
-pub(crate) const VARIADIC: &str = "_gathering";
+/// Wraps a macro, so that its result keeps its type.
+pub(crate) const MACRO: &str = "_macro";
 /// Renders a text that is written as an argument of a lookup.
 pub(crate) const RENDERED: &str = "_rendered";
 /// Starts a printed expression whose value may stay open.
@@ -76,7 +92,7 @@ pub(crate) const FORGET: &str = "_forget";
 /// Calls a user's filter or test, whose name is its first argument.
 pub(crate) const BY_NAME: &str = "_plugin";
 
-const OWN: [&str; 36] = [
+const OWN: &[&str] = &[
     FRESH,
     MODULO,
     CONCATENATE,
@@ -86,7 +102,15 @@ const OWN: [&str; 36] = [
     GREATER_OR_EQUAL,
     CHAIN,
     UNCHAIN,
-    SLICED,
+    SLICE,
+    NEGATE,
+    COMPARE,
+    PREVIOUS_OPERAND,
+    SEARCHABLE,
+    BEGIN_CAPTURE,
+    END_CAPTURE,
+    NONE_AS_EMPTY,
+    FILTERED_LOOP,
     IMPORTED,
     FOREIGN,
     BEGIN_DEFINED_TEST,
@@ -102,7 +126,7 @@ const OWN: [&str; 36] = [
     POWER,
     MISSING_ELSE,
     ITEMS,
-    VARIADIC,
+    MACRO,
     RENDERED,
     BEGIN_GAPS,
     END_GAPS,

@@ -1,0 +1,53 @@
+//! The methods of `bytes`. Most are those of `str`, applied to a string that has one character per byte.
+
+use super::strings;
+use crate::template::filters::text::charset;
+use crate::template::values::call_arguments::Call;
+use crate::template::values::containers::list;
+use crate::template::values::convert::python_type;
+use crate::template::values::limits;
+use crate::template::values::sequences::{self, tuple};
+use minijinja::{Error, Value as JinjaValue};
+
+/// Private-use characters have no case and are not whitespace. They stand for the bytes that must be neither.
+const PRIVATE_USE: u32 = 0xe000;
+
+fn widen(bytes: &[u8]) -> String {
+    let character = |byte: &u8| char::from_u32(u32::from(*byte) + if matches!(byte, 0x1c..=0x1f | 0x80..) { PRIVATE_USE } else { 0 });
+    bytes.iter().filter_map(character).collect()
+}
+
+fn narrow(text: &str) -> Vec<u8> {
+    text.chars().map(|c| u32::from(c).to_le_bytes()[0]).collect()
+}
+
+/// Converts a value, or each item of a list or tuple.
+fn convert(value: &JinjaValue, one: fn(&JinjaValue) -> Option<JinjaValue>) -> Result<JinjaValue, Error> {
+    let each = |value: JinjaValue| one(&value).unwrap_or(value);
+    Ok(match python_type(value) {
+        "list" => list(sequences::items(value)?.into_iter().map(each)),
+        "tuple" => tuple(sequences::items(value)?.into_iter().map(each)),
+        _ => each(value.clone()),
+    })
+}
+
+pub(super) fn call(bytes: &[u8], method: &str, call: &Call) -> Result<JinjaValue, Error> {
+    match method {
+        "decode" => {
+            call.at_most(2, &["encoding", "errors"])?;
+            charset::decode(bytes, &call.text(0, "encoding")?.unwrap_or_default(), strings::error_handler(call)?).map(JinjaValue::from)
+        }
+        "hex" => {
+            call.at_most(1, &["sep"])?;
+            let digits: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+            limits::joined(&digits, &call.text(0, "sep")?.unwrap_or_default()).map(JinjaValue::from)
+        }
+        _ => {
+            let widened = |value: &JinjaValue| convert(value, |value| Some(widen(value.as_bytes()?).into()));
+            let positions = call.positions.iter().map(widened).collect::<Result<_, _>>()?;
+            let named = call.named.iter().map(|(name, value)| Ok((name.clone(), widened(value)?))).collect::<Result<_, Error>>()?;
+            let result = strings::call(&widen(bytes), method, &Call { positions, named, ..Call::default() })?;
+            convert(&result, |value| Some(JinjaValue::from_bytes(narrow(sequences::as_string(value)?))))
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! Jinja evaluates the condition of `{% for x in xs if condition %}` item by item, and MiniJinja for all items before the first iteration.
+//! If the body can change what the condition reads, the opening tag is rewritten to:
+//!
+//! ```text
+//! {% set _loop7 = _filtered_loop(xs) %}
+//! {% macro _loop7_test(_item) %}{% set x = _item %}{% if condition %}{% set _ = _loop7.accept(_item) %}{% endif %}{% endmacro %}
+//! {% for _ in _loop7 %}{% if not _loop7.advance(_loop7_test) %}{% break %}{% endif %}{% set x = _loop7.item() %}
+//! ```
+//!
+//! In the body, `loop.last` becomes `_loop7.last()`. MiniJinja runs the `else` block after a `break` in the first iteration.
+
+use super::gaps::{CHANGE, arguments};
+use super::{FILTERED_LOOP, Rewriter, end, start};
+use crate::template::syntax::walk::{Visit, in_expr, in_stmt};
+use minijinja::machinery::Token;
+use minijinja::machinery::ast::{Expr, ForLoop, Stmt};
+use std::collections::BTreeSet;
+
+/// The variables that expressions read.
+#[derive(Default)]
+struct Variables(BTreeSet<String>);
+
+impl Visit for Variables {
+    fn stmt(&mut self, stmt: &Stmt<'_>) {
+        in_stmt(self, stmt);
+    }
+
+    fn expr(&mut self, expr: &Expr<'_>) {
+        if let Expr::Var(variable) = expr {
+            self.0.insert(variable.id.to_owned());
+        }
+        in_expr(self, expr);
+    }
+
+    fn target(&mut self, target: &Expr<'_>) {
+        self.expr(target);
+    }
+}
+
+/// What a template changes in place.
+#[derive(Default)]
+pub(super) struct Mutations {
+    /// The variables whose values are changed: by a method, by an assignment to an attribute, or possibly by a macro that receives them.
+    variables: Variables,
+    macros: BTreeSet<String>,
+    has_change: bool,
+}
+
+impl Mutations {
+    pub(super) fn of(template: &Stmt<'_>) -> Mutations {
+        let mut mutations = Mutations::default();
+        mutations.stmt(template);
+        mutations
+    }
+
+    /// Returns true if the template defines or imports a macro, or a module of macros, with this name.
+    pub(super) fn is_macro(&self, callee: &Expr<'_>) -> bool {
+        match callee {
+            Expr::Var(variable) => variable.id == "caller" || self.macros.contains(variable.id),
+            Expr::GetAttr(attribute) => self.is_macro(&attribute.expr),
+            _ => false,
+        }
+    }
+
+    fn change(&mut self, subject: &Expr<'_>) {
+        self.has_change = true;
+        self.variables.expr(subject);
+    }
+
+    /// Returns true if a loop's condition reads something that is changed, or calls a macro that may do so.
+    fn affect(&self, condition: &Expr<'_>, target: &Expr<'_>) -> bool {
+        let (mut read, mut own) = (Variables::default(), Variables::default());
+        read.expr(condition);
+        own.expr(target);
+        self.has_change && read.0.difference(&own.0).any(|name| self.variables.0.contains(name) || self.macros.contains(name))
+    }
+}
+
+impl Visit for Mutations {
+    fn stmt(&mut self, stmt: &Stmt<'_>) {
+        let mut imported = Variables::default();
+        match stmt {
+            Stmt::Macro(definition) => _ = self.macros.insert(definition.name.to_owned()),
+            Stmt::Import(import) => imported.expr(&import.name),
+            Stmt::FromImport(import) => import.names.iter().for_each(|(name, alias)| imported.expr(alias.as_ref().unwrap_or(name))),
+            Stmt::Do(statement) => {
+                if let Expr::GetAttr(method) = &statement.call.expr {
+                    self.change(&method.expr);
+                }
+            }
+            _ => {}
+        }
+        self.macros.extend(imported.0);
+        in_stmt(self, stmt);
+    }
+
+    fn expr(&mut self, expr: &Expr<'_>) {
+        if let Expr::Call(call) = expr {
+            match &call.expr {
+                Expr::GetAttr(method) if CHANGE.contains(&method.name) => self.change(&method.expr),
+                callee if self.is_macro(callee) => arguments(&call.args).for_each(|argument| self.variables.expr(argument)),
+                _ => {}
+            }
+        }
+        in_expr(self, expr);
+    }
+
+    fn target(&mut self, target: &Expr<'_>) {
+        if let Expr::GetAttr(attribute) = target {
+            self.change(&attribute.expr);
+        }
+    }
+}
+
+impl Rewriter<'_> {
+    /// Returns the variable that replaces `loop` if this loop's condition must be evaluated item by item.
+    pub(super) fn filtered_loop_variable(&self, f: &ForLoop<'_>) -> Option<String> {
+        let condition = f.filter_expr.as_ref()?;
+        (!f.recursive && self.mutations.affect(condition, &f.target)).then(|| format!("_loop{}", start(condition)))
+    }
+
+    /// Returns what replaces `for x in` in such a loop.
+    pub(super) fn filtered_loop_start(variable: &str) -> String {
+        format!("set {variable} = {FILTERED_LOOP}(")
+    }
+
+    /// Rewrites the opening tag of such a loop.
+    pub(super) fn filtered_loop(&mut self, f: &ForLoop<'_>, variable: &str) {
+        let Some((first, last)) = self.tag(start(&f.iter)) else { return };
+        let span = |wanted: &str, from: usize| {
+            let found =
+                self.tokens[first..last].iter().find(|(token, at, _)| *at >= from && matches!(token, Token::Ident(w) if *w == wanted));
+            found.map(|(_, start, end)| *start..*end)
+        };
+        let (Some(for_word), Some(in_word), Some(if_word)) = (span("for", 0), span("in", 0), span("if", end(&f.iter))) else { return };
+        let target = self.source[for_word.end..in_word.start].replace('\n', " ");
+        let next = self.tag_boundary(first, last);
+        // Partial rendering has replaced these words itself.
+        if self.locals.is_none() {
+            self.replace(for_word.start..in_word.end, Self::filtered_loop_start(variable));
+        }
+        self.replace(if_word, format!("){next}macro {variable}_test(_item){next}set {target} = _item{next}if "));
+        let statements = [
+            &format!("set _ = {variable}.accept(_item)"),
+            "endif",
+            "endmacro",
+            &format!("for _ in {variable}"),
+            &format!("if not {variable}.advance({variable}_test)"),
+            "break",
+            "endif",
+            &format!("set {target} = {variable}.item() "),
+        ];
+        self.insert(self.tokens[last].1, 1, 0, format!("{next}{}", statements.join(&next)));
+    }
+
+    /// Rewrites `loop.NAME` in the body of such a loop.
+    pub(super) fn filtered_loop_attribute(&mut self, e: &Expr<'_>) {
+        let (Some(variable), Expr::GetAttr(attribute)) = (self.loop_variable.clone(), e) else { return };
+        if matches!(&attribute.expr, Expr::Var(name) if name.id == "loop") {
+            self.replace(start(&attribute.expr)..end(&attribute.expr), variable);
+            if !matches!(attribute.name, "cycle" | "changed") {
+                self.insert(end(e), 0, i64::MIN, "()");
+            }
+        }
+    }
+}
