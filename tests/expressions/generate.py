@@ -14,6 +14,8 @@ COMPUTED_RATE = 0.35
 MAX_DEPTH = 2
 # These kinds are template text, not expressions.
 STATEMENTS = ("body", "template")
+# These kinds are parts of a literal.
+FRAGMENTS = ("piece", "digits")
 
 OPERAND = re.compile("<({})>".format("|".join([*ATOMS, *UNIONS, *STATEMENTS])))
 # Operands are matched as a whole, so that their closing bracket does not end the choice.
@@ -46,6 +48,8 @@ class Generator:
     def operand(self, kind: str, depth: int) -> str:
         if kind in STATEMENTS:
             return self.expand(self.random.choice(self.rules[kind]), 0)
+        if kind in FRAGMENTS:
+            return self.random.choice(self.atoms[kind])
         # Ansible ignores a seed that is false or of another type, and then has no one answer.
         if kind != "seed" and self.random.random() < WRONG_TYPE_RATE:
             kind = "any"
@@ -53,7 +57,7 @@ class Generator:
             if depth > 0 and kind in self.rules and self.random.random() < COMPUTED_RATE:
                 return "(" + self.expand(self.random.choice(self.rules[kind]), depth - 1) + ")"
             if kind not in UNIONS:
-                atom = self.random.choice(self.atoms[kind])
+                atom = self.expand(self.random.choice(self.atoms[kind]), 0)
                 # A method cannot follow a bare number.
                 return f"({atom})" if atom[0].isdigit() else atom
             kind = self.random.choice(UNIONS[kind])

@@ -12,8 +12,12 @@ ATOMS = {
         '' ; ' ' ; 'a' ; 'abc' ; 'Hello World' ; 'my_service-name x2y' ; '  padded  ' ; 'a,b,,c' ; 'aXbXXc' ; 'ABC' ; "o'neil mc-x"
         'straße' ; 'ÉCOLE été' ; 'ΟΔΟΣ ΣΑΣ' ; 'İıǆﬁ' ; '日本語' ; '😀 x' ; '²³' ; '٣٤' ; '½' ; '12' ; '-7' ; '007' ; '1.50' ; '1e3' ; ' 42 '
         '0x1F' ; '1_000' ; 'nan' ; 'true' ; 'None' ; 'a b  c' ; '<b>x &amp; y</b><!-- <i> -->' ; 'a=1&b=x+y%20z%e9' ; '100%' ; '$a {b}'
+        '<piece><piece><piece>' ; '<piece><piece><piece><piece><piece><piece>' ; '<piece><piece> <piece><piece><piece>-<piece><piece>'
+        '<digits><<¦.¦_¦e>><digits>' ; '<<¦-¦+¦ ¦0x¦0b>><digits>'
         host ; lines ; separators ; quotes ; invisible ; prose ; ('hYdr/w==' | b64decode) ; ('YQBi6Q==' | b64decode)
     """,
+    "piece": "a ; b ; ab ; X ; Foo ; word ; l ; e ; - ; -- ; _ ; . ; , ; / ; : ; = ; # ; 0 ; 1 ; 42 ; é ; ß ; Σ ; ǅ ; 中 ; \" ; ( ; < ; > ; & ; %",
+    "digits": "0 ; 1 ; 5 ; 9 ; 10 ; 25 ; 99 ; 125 ; 995 ; 4096 ; 99999 ; 123456789012",
     "sub": "'' ; 'a' ; 'b' ; '.' ; ' ' ; ',' ; 'X' ; 'XX' ; 'l' ; 'e' ; 'ab' ; '-' ; 'é' ; 'line' ; '0' ; 'Hello' ; 'org'",
     "char": "'*' ; '0' ; ' ' ; 'é' ; '-'",
     "small": "0 ; 1 ; 1 ; 2 ; 2 ; 3 ; 4 ; 5 ; 8 ; (-1) ; (-2) ; (-5) ; count",
@@ -21,15 +25,16 @@ ATOMS = {
     "int": """
         0 ; 1 ; 2 ; 3 ; 7 ; 10 ; 25 ; 255 ; 1000 ; 1024 ; 1536 ; 123456789 ; (-1) ; (-7) ; (-2500) ; count ; huge ; (-huge)
         9007199254740993 ; 9223372036854775807 ; 9223372036854775808 ; (-9223372036854775809) ; (2 ** 127) ; (2 ** 128) ; 0x1f ; 1_000
+        <digits> ; (-<digits>)
     """,
     "float": "0.0 ; (-0.0) ; 0.1 ; 0.5 ; 1.0 ; 1.5 ; 2.5 ; 2.675 ; (-1.5) ; 1234.5678 ; 1e16 ; 1e-5 ; 1.5e300 ; 999.999 ; ratio"
-    " ; ('inf' | float) ; ('nan' | float)",
+    " ; ('inf' | float) ; ('nan' | float) ; <digits>.<digits> ; (-<digits>.<digits>) ; <digits>.<digits>e<<-7¦-3¦4¦15>>",
     "bool": "true ; false ; True ; yes_flag",
     "none": "none ; None ; nothing",
     "bytes": "'abc'.encode() ; 'é x'.encode() ; ''.encode() ; 'é'.encode('latin-1') ; quotes.encode()",
     "list": "[] ; [none] ; mixed ; nested ; [[2, 1], [1, 3], [1]] ; [('a', 1), ('b', 2)] ; [0, false, '', 0.0] ; users",
-    "ints": "[] ; [1] ; [3, 1, 2] ; ports ; [1, 1.0, true, 2] ; [0.1, 0.2, 0.3] ; [huge, -1, 2 ** 64] ; (range(7) | list) ; (2, 1)",
-    "strs": "[] ; ['a'] ; names ; ['b', 'B', 'a', ''] ; ['10', '9', '1.5'] ; ('x', 'y') ; ['a b', 'ß', 'SS']",
+    "ints": "[<digits>, <digits>, <digits>, <digits>] ; [] ; [1] ; [3, 1, 2] ; ports ; [1, 1.0, true, 2] ; [0.1, 0.2, 0.3] ; [huge, -1, 2 ** 64] ; (range(7) | list) ; (2, 1)",
+    "strs": "['<piece>', '<piece><piece>', '<piece>'] ; [] ; ['a'] ; names ; ['b', 'B', 'a', ''] ; ['10', '9', '1.5'] ; ('x', 'y') ; ['a b', 'ß', 'SS']",
     "tuple": "() ; (1,) ; (1, 2) ; ('a', 1, none) ; ((1, 2), [3])",
     "dict": "{} ; {'a': 1} ; settings ; overrides ; sizes ; {1: 'a', 2: 'b'} ; {'a': none, 'b': ''} ; {true: 1, none: 2, 1.5: 3} ; result",
     "records": "users ; users ; [] ; [{'name': 'x', 'uid': 1}, {'name': 'X', 'uid': 1.0}] ; (sizes | dict2items) ; [[1, 'b'], [0, 'a']]",
@@ -37,6 +42,7 @@ ATOMS = {
     "attribute": "'name' ; 'name' ; 'uid' ; 'uid' ; 'group' ; 'home.path' ; 'keys_.0' ; 'value' ; 0 ; '1' ; 'missing.x'",
     "path": """
         '' ; '/' ; '//a' ; '///a//b/' ; '/etc/ssh/sshd_config' ; '/etc/ssh/' ; 'a/b/../c' ; './a/.' ; '../..' ; '.bashrc' ; 'a.tar.gz'
+        '<<¦/¦//¦./>><piece><<¦/¦.¦/../>><piece><<¦/¦.x>>'
         '/x.d/y' ; 'a.' ; '/etc//ssl/./a' ; windows ; share ; 'C:' ; 'C:/' ; 'c:x' ; 'C:/a'
     """,
     "url": """
@@ -46,7 +52,7 @@ ATOMS = {
     "version": """
         '1.0' ; '1.0.0' ; '1.10' ; '1.9.2' ; '2.0.0-rc.1' ; '2.0.0' ; '2.0.0-rc.10' ; '2.0.0+b1' ; '1.0a1' ; '1.0b2' ; '1.0.post1' ; 1.1
         '1.0.dev1' ; '1!0.5' ; 'v1.2' ; '1.2.3-4ubuntu1' ; '1.2.3-4Ubuntu~1' ; '22.04' ; '1.0+local.1' ; 8 ; '1.0RC1' ; '1_2' ; '2.0.0-a-1'
-        '20240101000000000000001'
+        '20240101000000000000001' ; '<digits>.<digits><<¦.0¦.1>><<¦a1¦rc2¦-1¦-beta.2¦.post0¦.dev3¦+x>>' ; '1.0<<¦.0>><<a¦b1¦-a¦.dev0¦-2¦+1¦+a>>'
     """,
     "size": "'1' ; '1K' ; '1.5 MB' ; '10Mb' ; '2 gb' ; '3 kilobytes' ; '.5G' ; '1 B' ; '8b' ; '1Y' ; 2.5 ; 1024 ; '1 KiB' ; '0.5' ; ' 1 T '",
     "word": "'yes' ; 'Yes' ; 'y' ; 't' ; 'on' ; 'TRUE' ; '1' ; '0' ; 'no' ; 'n' ; 'f' ; 'off' ; ' yes' ; '' ; 'maybe' ; 1 ; 0 ; 2 ; 1.0 ; '1.0'",
@@ -79,10 +85,13 @@ FAMILIES = {
     "operators": {
         "int": """
             <int> <<+¦-¦*¦//¦%>> <int> ; <int> ** <<0¦1¦2¦5>> ; -<int> ; +<int> ; <bool> + <int> ; -<bool> ; <ints>[<small>]
-            <small> - <small> * <small> ; <ints>[<bool>]
+            <small> - <small> * <small> ; <ints>[<bool>] ; -<small> ** 2 ; -<int> | abs ; <small> - -<small> ; <int> + <str> | length * 2
+            <small> + (<small> not in <ints>) ; (<any> is not string) * <small> ; (<small> == <small>) + <small> ; <bytes>[<small>]
+            (<small> if <bool> else <small>) - (<small>) ; <ints>[<small> if <bool> else 0:][0] ; <ints>[-<ints>[1:] | length]
         """,
         "float": "<number> <<+¦-¦*¦/¦//¦%>> <number> ; <float> ** <small> ; <small> ** <<-1¦0.5¦-2>> ; -<float>",
-        "str": f"<str> + <str> ; <any> ~ <any> ; <str> * <small> ; <str>{SLICE} ; <str>[<small>] ; <bytes> ~ ''",
+        "str": f"<str> + <str> ; <any> ~ <any> ; <str> * <small> ; <str>{SLICE} ; <str>[<small>] ; <bytes> ~ ''"
+        " ; (<any> if <bool>) ~ <any> ; <small> ~ <small> * <small> ; <str>[<int>:<int>] ; <str>[<str> | length // 2:]",
         "list": f"<seq> + <seq> ; <seq> * <small> ; <seq>{SLICE} ; [<any>, <any>] ; range(<small>, <width>, <small>) | list",
         "tuple": "(<any>, <any>) ; <tuple> + <tuple>",
         "dict": "{<key>: <any>, <key>: <any>} ; dict(<dict>, a=<any>) ; dict(<strs> | zip(<seq>)) ; dict(**sizes) ; dict(['ab', 'cd'])",
@@ -91,6 +100,8 @@ FAMILIES = {
             <number> {COMPARISON} <number> ; <str> {COMPARISON} <str> ; <seq> {COMPARISON} <seq> ; <any> <<==¦!=>> <any> ; <int> > <float>
             <number> < <number> <= <number> ; <any> <<in¦not in>> <iterable> ; <sub> in <str> ; <key> in <dict> ; not <any>
             <dict> == <dict> ; <bytes> == <str> ; <small> in <ints> ; [<number>] {COMPARISON} [<number>] ; <small> == <small> != <bool>
+            not <small> < <small> < <small> ; (<small>) <= <number> < (<number>) > <small> ; <int> == (<int> | float) ; <small> in range(<width>)
+            <tuple> in (<seq> | zip(<seq>)) ; <bytes> in <bytes> ; not <any> in <seq>
         """,
         "any": "<any> <<and¦or>> <any> ; <any> if <any> else <any> ; <dict>[<key>] ; <dict>.<<a¦port¦tls.on¦tags.0>> ; <seq>[<small>]",
     },
@@ -118,11 +129,11 @@ FAMILIES = {
         """,
         "bytes": """
             <str>.encode(<<¦<encoding>¦'ascii', 'ignore'¦'ascii', errors='replace'¦encoding='latin-1', errors='backslashreplace'>>)
-            <bytes>.<<upper¦lower¦strip>>() ; <bytes>.replace(<bytes>, <bytes>) ; <int>.to_bytes(<<4¦16>>, <<'big'¦'little'>>)
+            <bytes>.<<upper¦lower¦strip>>() ; <bytes>.replace(<bytes>, <bytes>) ; <bytes>.join([<bytes>, <bytes>]) ; <int>.to_bytes(<<4¦16>>, <<'big'¦'little'>>)
         """,
         "int": f"""
-            <str>.<<find¦rfind¦index¦rindex¦count>>(<sub>{RANGE}) ; <seq>.count(<any>) ; <ints>.index(<<1¦80¦2>>{RANGE})
-            <int>.<<bit_length¦bit_count>>() ; <seq>.index(<any>)
+            <str>.<<find¦rfind¦index¦rindex¦count>>(<sub>{RANGE}) ; (<any>, <any>, 1).count(<any>) ; <ints>.index(<<1¦80¦2>>{RANGE})
+            <int>.<<bit_length¦bit_count>>() ; <seq>.index(<any>) ; <bytes>.<<find¦count>>(<bytes>)
         """,
         "bool": f"""
             <str>.<<isalnum¦isalpha¦isascii¦isdecimal¦isdigit¦isidentifier¦islower¦isnumeric¦isprintable¦isspace¦istitle¦isupper>>()
@@ -146,7 +157,7 @@ FAMILIES = {
     "strings": {
         "str": """
             <<<str>¦<str>¦<any>>> | <<lower¦upper¦capitalize¦title¦trim¦string¦quote¦striptags¦urlencode¦urldecode>>
-            <any> | <<string¦type_debug>> ; <str> | trim(<sub>) ; <str> | center(<<¦<width>>>) ; <bytes> | <<string¦b64encode¦md5>>
+            <any> | string ; <str> | trim(<sub>) ; <str> | center(<<¦<width>>>) ; <bytes> | <<string¦b64encode¦md5>>
             <str> | replace(<sub>, <scalar><<¦, <small>>>) ; <str> | indent(<<¦<small>¦<sub>¦<small>, <bool>¦blank=true¦2, true, true>>)
             <str> | truncate(<width><<¦, <bool>¦, <bool>, <sub>¦, false, '..', <small>¦, leeway=0>>)
             <str> | wordwrap(<width><<¦, <bool>¦, wrapstring='|'¦, break_on_hyphens=false>>) ; <dict> | <<urlencode¦xmlattr¦xmlattr(false)>>
@@ -161,7 +172,7 @@ FAMILIES = {
         "strs": "<str> | split(<<¦<sub>¦<sub>, <small>¦none, <small>>>) ; <path> | <<splitext¦win_splitdrive>>",
         "int": "<str> | <<wordcount¦length>> ; <bytes> | length",
         "dict": "<url> | urlsplit",
-        "template": "{{ <any> | <<escape¦forceescape>> }} ; {{ <<settings¦users¦mixed¦quotes¦invisible¦huge¦(1, 'a')>> | pprint }}",
+        "template": "{{ <any> | <<escape¦forceescape¦type_debug>> }} ; {{ <<settings¦users¦mixed¦quotes¦invisible¦huge¦(1, 'a')>> | pprint }}",
     },
     "numbers": {
         "int": """
@@ -208,6 +219,7 @@ FAMILIES = {
         "any": """
             <iterable> | <<first¦last¦min¦max>> ; <strs> | <<min¦max>>(case_sensitive=true) ; <records> | <<min¦max>>(attribute=<attribute>)
             <<<any>¦<undefined>>> | <<default¦d>>(<<¦<any>¦<any>, true¦<any>, boolean=<bool>>>) ; <any> | ternary(<any>, <any><<¦, <any>>>)
+            <records> | groupby(<attribute>) | map(<<'first'¦'last'¦attribute='grouper'¦attribute='list'>>) | list
             <any> | mandatory ; <seq> | random(seed=<seed>) ; <key> | extract(<dict>) ; <undefined> | <<upper¦int¦list¦length>> | default(<any>)
             <any> | ternary(<any>, <undefined>) | default('u') ; <dict> | attr('port') | default('u')
         """,
@@ -246,6 +258,14 @@ FAMILIES = {
             {% for k, v in <dict><<.items()¦ | dictsort>><<¦ if v>> %}{{ k }}={{ v }},{% endfor %} ; {% set a, b = <iterable> %}{{ [b, a] }}
             {% set x = <seq> | list %}{% for i in x if x | length < 9 %}{% set _ = x.<<append(1)¦pop()>> %}{% endfor %}{{ x }}
             {% for x in nested recursive %}{{ loop(x) if x is sequence and x is not string else x }}{{ loop.depth }}{% endfor %}
+            {% set c = cycler(<any>, <any>) %}{% set j = joiner(<<¦<sub>>>) %}{% for x in <seq> %}{{ j() }}{{ c.<<next()¦current>> }}{% endfor %}
+            {% set n = namespace(<<v=<any>¦{'v': 1}>>) %}{% for x in <seq> %}{% set n.v = <<x¦[n.v, x]¦n.v ~ x>> %}{% endfor %}{{ n.v }}
+            {% for k, v in <records> | groupby(<attribute>) %}{{ k }}{{ v | length }}{% endfor %} ; {% for x in (<seq> if <bool>) %}{{ x }}{% endfor %}
+            {% for x in <records> | map(attribute=<attribute>) if x is defined %}{{ x }}{% endfor %}
+            {% set d = {} %}{% for k, v in <seq> | zip(<seq>) if k | string not in d -%} {{ d.update({k | string: v}) }}{{ loop.revindex }}{% endfor %}
+            {% set s = [] %}{% for x in <seq> if x not in s %}{% for y in <seq> if y not in s %}{{ s.append(y) }}{{ loop.index }}{% endfor %}{{ loop.last }}{% endfor %}
+            {% for d in users<<¦ | reverse¦ | unique¦ | flatten¦ | select>> %}{{ d.update(a=<small>) }}{% endfor %}{{ users }}
+            {% macro m(f) %}{{ [caller(f)] }}{% endmacro %}{% call(v) m(<any>) %}{{ v }}<<¦<body>>>{% endcall %}
             {% with a = <any> %}{{ a }}{% endwith %} ; <{{ <any> if <bool> }}> ; <{{ <bytes> }}>
         """,
     },

@@ -18,6 +18,9 @@ from ansible.template import Templar, trust_as_template
 MAX_MEMORY_BYTES = 1 << 30
 TIMEOUT_SECONDS = 2
 
+# What `type_debug` returns for an operand that has failed.
+DEFERRED_ERRORS = ("'CapturedExceptionMarker'", "'UndefinedMarker'")
+
 ESCAPES = {9: "\\t", 10: "\\n", 13: "\\r", 34: '\\"', 39: "\\'", 92: "\\\\"}
 
 
@@ -52,7 +55,8 @@ def answers(templates: list[str], variables: dict[str, Any]) -> list[str]:
             signal.setitimer(signal.ITIMER_VIRTUAL, TIMEOUT_SECONDS)
             try:
                 templar = Templar(loader=loader, variables=copy.deepcopy(variables))
-                found.append(canonical(templar.template(trust_as_template(template))))
+                answer = canonical(templar.template(trust_as_template(template)))
+                found.append(f"!{answer}" if answer in DEFERRED_ERRORS else answer)
             except Exception as error:
                 found.append(f"!{error}")
     signal.setitimer(signal.ITIMER_VIRTUAL, 0)

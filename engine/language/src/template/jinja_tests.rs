@@ -302,6 +302,9 @@ fn same_file(call: &Call) -> Result<bool, Error> {
 /// Implements the `uri` test: true unless a list of `schemes` is given that lacks the value's scheme.
 fn uri(call: &Call) -> Result<bool, Error> {
     let scheme = Url::split(&text(call)?).scheme;
+    if call.value.as_str().is_none() && call.value.is_true() {
+        return Ok(false);
+    }
     Ok(match call.data(0, "schemes")? {
         Some(Value::List(schemes)) if !schemes.is_empty() => schemes.iter().any(|s| s.to_string() == scheme),
         _ => true,

@@ -94,9 +94,9 @@ fn to_bool(value: &Value, _: &Call) -> Result<Value, Error> {
 
 /// Warns that a word such as `y` counts as false, which its author may not expect.
 fn warn_of_invalid_boolean(word: &str) {
-    const MAX_QUOTED_BYTES: usize = 20;
     let Some(frame) = Frame::running().filter(|_| !is_guess()) else { return };
-    let may_quote = !taint::current().secret && word.len() <= MAX_QUOTED_BYTES && word.chars().all(char::is_alphanumeric);
+    // A longer word may be a password that is not marked as secret.
+    let may_quote = !taint::current().secret && word.len() == 1 && word.chars().all(char::is_alphanumeric);
     let subject = if may_quote { format!("`{word}`") } else { "a string that is not a boolean".to_owned() };
     frame.engine().warn(format!("the `bool` filter treats {subject} as false; only `true`, `yes`, `on` and `1` are true"));
 }

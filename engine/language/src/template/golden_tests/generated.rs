@@ -25,7 +25,7 @@ fn canonical(value: &Value) -> String {
 }
 
 /// Returns a function that renders a template to its canonical value, or to `!` and the error message.
-pub(super) fn renderer() -> impl Fn(&str) -> String {
+fn renderer() -> impl Fn(&str) -> String {
     let variables = Value::parse_json(VARIABLES).unwrap();
     let bindings = variables.as_map().unwrap().iter().map(|(name, value)| (name.to_string(), Binding::Value(value.clone())));
     let scope: Arc<dyn Scope> = Arc::new(Names(bindings.collect()));
@@ -59,4 +59,43 @@ fn generated_templates_give_the_recorded_answers() {
         }
     }
     assert!(!RECORDED.is_empty() && differences.is_empty(), "{}", differences.join("\n"));
+}
+
+#[test]
+fn values_behave_as_in_python() {
+    let render = renderer();
+    for (template, expected) in [
+        (
+            "{{ [sizes.pop('token', none), host.find('.', 5), 'my_service'.title(), '{:.0%}'.format(ratio)] }}",
+            "[None, 7, 'My_Service', '75%']",
+        ),
+        ("{% macro large(n) %}{{ n > 4096 }}{% endmacro %}{{ 16 if large(512) else 2 }}", "2"),
+        ("{{ users | map(attribute='group') | select('defined') | join(',') }}", "'admins,Admins'"),
+        (
+            "{% set s = [] %}{% for p in ports if p not in s %}{{ s.append(p) }}{{ p }}{{ '.' if loop.last else ',' }}{% endfor %}",
+            "'443,80,8080.'",
+        ),
+        ("{{ [][::-1] }}", "[]"),
+        ("{{ settings.get(settings) }}", "None"),
+        // Deliberate differences from ansible-core 2.21.
+        ("{{ ports.count(80) }}", "2"),
+        ("{% filter indent(2) %}{% endfilter %}x", "'x'"),
+    ] {
+        assert_eq!(render(template), expected, "{template}");
+    }
+    for template in
+        ["{{ 'x' in users | map(attribute='group') }}", "{{ '10' > 5 }}", "{{ '%9999999999d' % 1 }}", "{{ '{:.99999f}'.format(1.0) }}"]
+    {
+        assert!(render(template).starts_with('!'), "{template}");
+    }
+}
+
+#[test]
+fn bool_warns_once_of_a_word_that_it_treats_as_false() {
+    let templates = Templates::new();
+    let value = templates.value(&written("{{ ['y', 'y', 'no', 'hunter2'] | map('bool') }}"), &super::data([])).unwrap();
+    assert_eq!(canonical(&value), "[False, False, False, False]");
+    let warnings = templates.take_warnings();
+    assert!(warnings.len() == 2 && warnings[0].summary.contains("`y`") && !warnings[1].summary.contains("hunter2"), "{warnings:?}");
+    assert!(templates.take_warnings().is_empty());
 }
