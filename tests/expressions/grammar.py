@@ -169,7 +169,7 @@ FAMILIES = {
             <path> | <<basename¦dirname¦normpath¦win_basename¦win_dirname>> ; [<path>, <path>] | <<path_join¦commonpath>>
             ('/a/' ~ <path>) | relpath('/' ~ <path>) ; <url> | urlsplit(<<'hostname'¦'port'¦'path'¦'scheme'¦'netloc'¦'username'>>)
         """,
-        "strs": "<str> | split(<<¦<sub>¦<sub>, <small>¦none, <small>>>) ; <path> | <<splitext¦win_splitdrive>>",
+        "strs": "<str> | split(<<¦<sub>¦<sub>, <small>¦none, <small>>>) ; <path> | <<splitext¦ansible.builtin.win_splitdrive>>",
         "int": "<str> | <<wordcount¦length>> ; <bytes> | length",
         "dict": "<url> | urlsplit",
         "template": "{{ <any> | <<escape¦forceescape¦type_debug>> }} ; {{ <<settings¦users¦mixed¦quotes¦invisible¦huge¦(1, 'a')>> | pprint }}",

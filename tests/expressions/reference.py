@@ -57,7 +57,7 @@ def answers(templates: list[str], variables: dict[str, Any]) -> list[str]:
                 templar = Templar(loader=loader, variables=copy.deepcopy(variables))
                 answer = canonical(templar.template(trust_as_template(template)))
                 found.append(f"!{answer}" if answer in DEFERRED_ERRORS else answer)
-            except Exception as error:
+            except Exception as error:  # noqa: BLE001 - any failure is an answer
                 found.append(f"!{error}")
     signal.setitimer(signal.ITIMER_VIRTUAL, 0)
     resource.setrlimit(resource.RLIMIT_AS, limits)
