@@ -1,5 +1,6 @@
 //! Pythons of this machine. They look for modules where these are installed, never in the current folder, which others may write to.
 
+pub(crate) mod datetime;
 pub(crate) mod order;
 
 use std::ffi::{OsStr, OsString};

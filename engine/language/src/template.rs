@@ -77,6 +77,15 @@ impl Templates {
         Frame::new(scope.clone(), self.environments.clone())
     }
 
+    /// Marks registered secrets in the result, and reports it to the scope if it contains any secret.
+    fn report_secrets(&self, value: Result<Value>, scope: &Arc<dyn Scope>) -> Result<Value> {
+        let value = self.vault().mark_registered(value?);
+        if value.has_secret() {
+            scope.hear(&value);
+        }
+        Ok(value)
+    }
+
     /// Renders every template in `node`, recursively; dictionary entries and list items that are `omit` are left out.
     /// A lone `{{ expression }}` keeps its type. What depends on an unknown value is unknown, as deep down as possible.
     ///
@@ -85,10 +94,10 @@ impl Templates {
     pub fn value(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Value> {
         // Most that tasks say is no template.
         match node_values::constant(node) {
-            Some(value) => Ok(value),
+            Some(value) => self.report_secrets(Ok(value), scope),
             None => {
                 let render = || evaluate::node_value(node, &self.frame(scope));
-                report_secrets(self.values.of(NodeKey(node.clone()), scope, render), scope)
+                self.report_secrets(self.values.of(NodeKey(node.clone()), scope, render), scope)
             }
         }
     }
@@ -140,7 +149,7 @@ impl Templates {
     /// # Errors
     /// As for [`Templates::value`], at the place in the file; `place` is the file's start.
     pub fn text(&self, text: &str, place: &Place, scope: &Arc<dyn Scope>) -> Result<Value> {
-        report_secrets(files::render_file(text, &[], place, &self.frame(scope)), scope)
+        self.report_secrets(files::render_file(text, &[], place, &self.frame(scope)), scope)
     }
 
     /// Renders a template file, with Jinja's options (`trim_blocks`, `block_start_string`, …) where its header has none. The result is
@@ -151,7 +160,7 @@ impl Templates {
     pub fn file(&self, file: &Source, options: &[(&'static str, String)], scope: &Arc<dyn Scope>) -> Result<Value> {
         let place = Place { source: file.clone(), line: 1, column: 1, length: 0 };
         let render = || files::render_file(file.text(), options, &place, &self.frame(scope));
-        report_secrets(self.files.of(FileKey(file.clone(), options.to_vec()), scope, render), scope)
+        self.report_secrets(self.files.of(FileKey(file.clone(), options.to_vec()), scope, render), scope)
     }
 
     /// Renders an argument partially, for a plan: [`modules::value::GAP`] stands for each value known only after apply and for parts that
@@ -179,7 +188,7 @@ impl Templates {
             missing = answer.is_none();
             Ok(convert::to_jinja(answer.unwrap_or(Value::Null)))
         };
-        let value = report_secrets(evaluate::as_data(&place, &frame, || frame.run(answer)), scope)?;
+        let value = self.report_secrets(evaluate::as_data(&place, &frame, || frame.run(answer)), scope)?;
         Ok(Some(value).filter(|_| !missing))
     }
 
@@ -188,23 +197,13 @@ impl Templates {
     /// # Errors
     /// Those of rendering `terms`, and what the lookup cannot find.
     pub fn lookup(&self, name: &str, terms: &Node, module: &str, scope: &Arc<dyn Scope>) -> Result<Value> {
-        report_secrets(lookups::with(name, terms, module, &self.frame(scope)), scope)
+        self.report_secrets(lookups::with(name, terms, module, &self.frame(scope)), scope)
     }
 }
 
 /// Returns the files that a pattern with `*`, `?` and `[…]` stands for.
 pub fn glob(pattern: &std::path::Path) -> Vec<PathBuf> {
     filters::text::paths::glob(pattern)
-}
-
-/// Returns the result unchanged, after reporting it to the scope if it contains a secret.
-fn report_secrets(value: Result<Value>, scope: &Arc<dyn Scope>) -> Result<Value> {
-    if let Ok(secret) = &value
-        && secret.has_secret()
-    {
-        scope.hear(secret);
-    }
-    value
 }
 
 /// Returns the bytes of a text in an encoding; without a name in UTF-8.

@@ -2,6 +2,7 @@
 
 mod cipher;
 mod envelope;
+mod masking;
 mod password;
 mod redaction;
 pub(crate) mod sops;
@@ -50,6 +51,7 @@ pub struct Vault {
     opened: Mutex<HashMap<String, Arc<[u8]>>>,
     read: FileCache<Source>,
     texts: Mutex<BTreeSet<Arc<str>>>,
+    masking: Mutex<masking::Masking>,
     /// Encrypted texts by what they say.
     sealed: Mutex<HashMap<Arc<str>, Arc<str>>>,
 }
@@ -168,6 +170,7 @@ impl Vault {
 
     /// Remembers a text out of an encrypted file, so that results which repeat it can be hidden.
     pub fn remember(&self, text: Arc<str>) {
+        locked(&self.masking).add_known(text.clone());
         locked(&self.texts).insert(text);
     }
 
@@ -180,7 +183,7 @@ impl Vault {
         let is_worth = |member: &&Value| member.as_str().is_none_or(|text| text.len() >= MIN_MEMBER_BYTES);
         match value.reveal() {
             _ if locked(&self.texts).len() >= MAX_TEXTS => {}
-            Value::Str(text) => self.remember(text.clone()),
+            Value::Str(text) => _ = locked(&self.texts).insert(text.clone()),
             Value::List(items) => items.iter().take(MAX_MEMBERS).filter(is_worth).for_each(|item| self.remember_used(item)),
             Value::Map(map) => map.values().take(MAX_MEMBERS).filter(is_worth).for_each(|member| self.remember_used(member)),
             _ => {}

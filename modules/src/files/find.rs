@@ -109,15 +109,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let names = |sources: &[String]| -> Result<Vec<Name>, ModuleError> {
         let read = |source: &String| match args.use_regex {
-            // Python's `match` begins at the beginning.
-            true => Pattern::new(&format!("\\A(?:{source})"), Flags::default()).map(Name::Regex).map_err(ModuleError::failed),
+            true => Pattern::at_start(source, Flags::default()).map(Name::Regex).map_err(ModuleError::failed),
             false => Ok(Name::Wildcard(source.clone())),
         };
         sources.iter().map(read).collect()
     };
     let contains = args.contains.as_ref().map(|source| {
-        let source = if args.read_whole_file { source.clone() } else { format!("\\A(?:{source})") };
-        Pattern::new(&source, Flags::default())
+        let compile = if args.read_whole_file { Pattern::new } else { Pattern::at_start };
+        compile(source, Flags::default())
     });
     let mut search = Search {
         args,
@@ -275,7 +274,9 @@ impl Search<'_> {
                 }
             },
         };
-        Ok(Ok(if self.args.read_whole_file { pattern.found(&text) } else { text.lines().any(|line| pattern.found(line)) }))
+        // Python reads the file with universal newlines, and each line keeps its newline.
+        let text = text.replace("\r\n", "\n").replace('\r', "\n");
+        Ok(Ok(if self.args.read_whole_file { pattern.found(&text) } else { text.split_inclusive('\n').any(|line| pattern.found(line)) }))
     }
 
     /// Adds a match to the results, with its stat fields, owner names and, if asked for, checksum.

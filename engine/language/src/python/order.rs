@@ -1,5 +1,6 @@
 //! The order of values, as Python has it.
 
+use super::datetime::Temporal;
 use modules::value::Value;
 use num_bigint::BigInt;
 use num_traits::FromPrimitive;
@@ -10,6 +11,7 @@ pub(crate) fn order(a: &Value, b: &Value) -> Ordering {
     match (a, b) {
         (Value::Int(a), Value::Int(b)) => a.cmp(b),
         _ if let Some(ordering) = order_with_big_integer(a, b) => ordering,
+        _ if let (Some(a), Some(b)) = (Temporal::from_data(a), Temporal::from_data(b)) => a.sort_key().cmp(&b.sort_key()),
         (Value::Str(a), Value::Str(b)) => a.cmp(b),
         (Value::List(a), Value::List(b)) => {
             let first = a.iter().zip(b.iter()).map(|(x, y)| order(x, y)).find(|o| o.is_ne());

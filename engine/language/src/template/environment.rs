@@ -86,8 +86,8 @@ impl Environments {
     }
 
     fn check_text(&self, text: &str, place: &Place) -> crate::diagnostic::Result<()> {
-        let name = template_name::of_text(text);
-        let read = self.for_syntax(&Syntax::default()).and_then(|loaded| loaded.environment.get_template(&name).map(|_| ()));
+        let read = Syntax::of(text)
+            .and_then(|(syntax, body, _)| self.for_syntax(&syntax)?.environment.get_template(&template_name::of_text(body)).map(|_| ()));
         read.map_err(|error| Box::new(unreadable(&error, place, None)))
     }
 
@@ -152,9 +152,10 @@ impl Loaded {
         environment.set_undefined_behavior(UndefinedBehavior::Strict);
         environment.set_unknown_method_callback(methods::call);
         environment.set_formatter(printed::print);
-        environment.set_path_join_callback(|name, parent| {
+        let outer_syntax = syntax.clone();
+        environment.set_path_join_callback(move |name, parent| {
             let (is_apart, name) = template_name::seeing(name).map_or((false, name), |name| (true, name));
-            match files::find(name, parent).map(|(path, text)| template_name::of_file(&path, &text)) {
+            match files::find(name, parent, &outer_syntax).map(|(path, text)| template_name::of_file(&path, &text)) {
                 Some(file) => {
                     let file = if template_name::has_gaps(parent) { template_name::with_gaps(&file) } else { file };
                     Cow::Owned(if is_apart { template_name::apart(&file) } else { file })

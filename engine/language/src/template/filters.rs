@@ -10,14 +10,13 @@ mod numbers;
 pub(crate) mod passwords;
 pub(crate) mod text;
 
-use super::datetime;
 use super::scope::omit::{OMIT, holds_omitted, without_omitted};
 use super::values::call_arguments::{Call, DataFilter, ValueFilter};
 use super::values::convert::{argument, text_of, to_jinja};
 use super::values::errors::of_plugin;
 use super::values::undefined::{ChainableUndefined, gap};
 use containers::{dicts, json_query, keys, lists, random, select, sets};
-use formats::{certificates, json, vaults, yaml};
+use formats::{certificates, json, masking, vaults, yaml};
 use minijinja::value::{Rest, ValueKind, ValueOrKwargs};
 use minijinja::{Environment, Error, State, Value as JinjaValue};
 use modules::value::Value;
@@ -32,6 +31,7 @@ const DATA_FILTERS: &[&[(&str, DataFilter)]] = &[
     json::FILTERS,
     json_query::FILTERS,
     keys::FILTERS,
+    masking::FILTERS,
     network::FILTERS,
     numbers::FILTERS,
     passwords::FILTERS,
@@ -47,6 +47,7 @@ const VALUE_FILTERS: &[&[(&str, ValueFilter)]] = &[
     lists::VALUE_FILTERS,
     dicts::VALUE_FILTERS,
     dates::VALUE_FILTERS,
+    patterns::VALUE_FILTERS,
     random::VALUE_FILTERS,
     sets::VALUE_FILTERS,
     paths::VALUE_FILTERS,
@@ -106,7 +107,7 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
                 return Ok(gap);
             }
             arguments::refuse_unknown(name, &call).map_err(|e| failed(name, e))?;
-            let value = datetime::written_for(name, || argument(&call.value))?;
+            let value = argument(&call.value)?;
             let value = if takes_as_string(name, &call.value) { Value::from(text_of(&call.value)?) } else { value };
             let made = filter(&value, &call).map_err(|e| failed(name, e))?;
             // What became a text is made without what is omitted; what hands it on still can.

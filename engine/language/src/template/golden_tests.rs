@@ -5,7 +5,10 @@ mod cache;
 mod contexts;
 mod exact_values;
 mod generated;
+mod masking;
 mod networks;
+mod outside_world;
+mod recorded;
 mod secrets;
 
 use super::scope::{Binding, Scope, Scopes, omit};

@@ -2,7 +2,8 @@
 
 mod networks;
 
-use super::filters::text::patterns::pattern;
+use super::filters::network::address::Address;
+use super::filters::text::patterns::regex_test;
 use super::filters::text::urls::Url;
 use super::filters::text::versions::version;
 use super::rendering::plugins;
@@ -116,9 +117,9 @@ const TESTS: &[(&str, Test)] = &[
     ("urn", |c| text(c).map(|t| Url::split(&t).scheme == "urn")),
     ("ipv4_address", |c| text(c).map(|t| t.parse::<std::net::Ipv4Addr>().is_ok())),
     ("ipv6_address", |c| text(c).map(|t| t.parse::<std::net::Ipv6Addr>().is_ok())),
-    ("ipv4", |c| text(c).map(|t| network(&t).is_some_and(|a| a.is_ipv4()))),
-    ("ipv6", |c| text(c).map(|t| network(&t).is_some_and(|a| a.is_ipv6()))),
-    ("ip", |c| text(c).map(|t| network(&t).is_some())),
+    ("ipv4", |c| text(c).map(|t| Address::parse_strict(&t).is_some_and(|a| !a.is_v6))),
+    ("ipv6", |c| text(c).map(|t| Address::parse_strict(&t).is_some_and(|a| a.is_v6))),
+    ("ip", |c| text(c).map(|t| Address::parse_strict(&t).is_some())),
     ("ip_address", |c| text(c).map(|t| t.parse::<std::net::IpAddr>().is_ok())),
 ];
 
@@ -224,20 +225,6 @@ fn subset(small: &Value, large: &Value) -> Result<bool, Error> {
     Ok(list_of(small)?.iter().all(|x| large.contains(x)))
 }
 
-/// Implements the tests `match`, `search` and `regex`; `default` is the `match_type` if the call gives none.
-fn regex_test(call: &Call, default: &str) -> Result<bool, Error> {
-    let how = call.text(3, "match_type")?.unwrap_or_else(|| default.to_owned());
-    let given = call.text(0, "pattern")?.unwrap_or_default();
-    let given = match how.as_str() {
-        "match" => format!(r"\A(?:{given})"),
-        "fullmatch" => format!(r"\A(?:{given})\z"),
-        "search" => given,
-        other => return Err(refuse(format!("Invalid match_type specified. Expected one of: match, fullmatch, search, not '{other}'."))),
-    };
-    let regex = pattern(&given, call.flag(1, "ignorecase")?, call.flag(2, "multiline")?)?;
-    regex.is_match(&text(call)?).map_err(|e| refuse(format!("this regular expression went wrong: {e}")))
-}
-
 /// Returns a flag such as `failed` or `changed` of a task result, false if it is absent; `changed` then falls back on the loop's `results`.
 /// Also takes the flags of older engines: text, `finished: 1`.
 fn outcome(call: &Call, flag: &str) -> Result<bool, Error> {
@@ -322,12 +309,4 @@ fn is_mount(path: &std::path::Path) -> bool {
     let Ok(own) = path.symlink_metadata() else { return false };
     let Ok(above) = path.join("..").symlink_metadata() else { return false };
     !own.is_symlink() && (own.dev() != above.dev() || own.ino() == above.ino())
-}
-
-/// Parses an IP address with an optional prefix length and returns the address; `None` if either is invalid.
-fn network(text: &str) -> Option<std::net::IpAddr> {
-    let (address, length) = text.split_once('/').map_or((text, None), |(a, l)| (a, Some(l)));
-    let address: std::net::IpAddr = address.parse().ok()?;
-    let most = if address.is_ipv4() { 32 } else { 128 };
-    length.is_none_or(|l| l.parse::<u8>().is_ok_and(|l| l <= most)).then_some(address)
 }

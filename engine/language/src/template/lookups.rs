@@ -15,7 +15,7 @@ use super::rendering::plugins;
 use super::scope::{cache, guess};
 use super::values::call_arguments::{self, Call};
 use super::values::convert::{self, argument, to_jinja};
-use super::values::errors::{diagnose, from_diagnostic, of_plugin, refuse};
+use super::values::errors::{diagnose, from_diagnostic, missed_variable, of_plugin, refuse, undefined_cause};
 use super::values::frame::{self, Frame};
 use super::values::{containers, lazy_value, taint};
 use crate::diagnostic::{Diagnostic, Kind, Result};
@@ -160,6 +160,15 @@ pub(crate) fn function(mut call: Call, wants_list: bool) -> std::result::Result<
     let found = match (found, errors.as_deref()) {
         (Err(_), Some("ignore" | "warn")) if !taint::is_unknown() => {
             return Ok(to_jinja(if wants_list { Value::list([]) } else { Value::Null }));
+        }
+        // The result is undefined as the variable itself would be, so that `default` applies to it.
+        (Err(e), _)
+            if !wants_list
+                && name.rsplit('.').next() == Some("vars")
+                && let Some(cause) = undefined_cause(&e) =>
+        {
+            missed_variable("lookup", Some(cause));
+            return Ok(JinjaValue::UNDEFINED);
         }
         (found, _) => found?,
     };

@@ -17,5 +17,5 @@ pub(crate) const FUNCTIONS: [&str; 11] =
 
 /// Returns true if a text holds a template and has to be rendered.
 pub(crate) fn is_template(text: &str) -> bool {
-    text.contains('{') && text.as_bytes().windows(2).any(|w| matches!(w, b"{{" | b"{%" | b"{#"))
+    text.contains('{') && text.as_bytes().windows(2).any(|w| matches!(w, b"{{" | b"{%" | b"{#")) || delimiters::has_header(text)
 }

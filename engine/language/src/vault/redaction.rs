@@ -18,7 +18,8 @@ pub struct Redaction {
 }
 
 impl Redaction {
-    /// Collects the secrets in these values, their longer lines, and the decrypted texts that they are made of.
+    /// Collects the secrets in these values, their longer lines, the decrypted texts that they are made of, and the
+    /// secrets that playbooks have registered.
     pub fn of<'a>(values: impl IntoIterator<Item = &'a Value>, vault: &Vault) -> Redaction {
         let mut texts = Vec::new();
         for value in values {
@@ -26,6 +27,7 @@ impl Redaction {
         }
         let parts: Vec<String> = texts.iter().flat_map(|t| vault.within(t)).map(|t| t.to_string()).collect();
         texts.extend(parts);
+        texts.extend(vault.registered().iter().map(ToString::to_string));
         let lines: Vec<String> =
             texts.iter().flat_map(|t| t.lines()).map(str::trim).filter(|l| l.len() >= SHORTEST_LINE).map(str::to_owned).collect();
         texts.extend(lines);

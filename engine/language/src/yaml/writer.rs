@@ -1,31 +1,57 @@
-//! Writes YAML as PyYAML's dumper does: its choice of styles, quotes and line breaks.
+//! Writes YAML as Ansible does: PyYAML's choice of tags and styles, laid out by libyaml's emitter.
 
+use crate::python::datetime::Temporal;
 use crate::python::order::order;
-use modules::value::{Value, python_float};
+use libyaml_safer::{Break, Emitter, Encoding, Event, MappingStyle, ScalarStyle, SequenceStyle, VersionDirective};
+use modules::value::{Map, Value, python_float};
+use protocol::byte_text;
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 
-/// How to lay it out.
+/// The options of PyYAML's dumper.
 pub(crate) struct Layout {
-    /// Blanks a level.
-    pub(crate) indent: usize,
-    /// Lines are folded at blanks after this column.
-    pub(crate) width: usize,
-    /// Whether keys are sorted.
-    pub(crate) sorted: bool,
-    /// Block style; nothing means flow style for containers without containers.
-    pub(crate) block: Option<bool>,
-    /// How texts are written: `"`, `'`, `|` or `>`; nothing means as plainly as possible.
-    pub(crate) style: Option<char>,
-    /// Whether texts of several lines are written line by line.
-    pub(crate) lines: bool,
-    /// `---` first.
-    pub(crate) start: bool,
-    /// `...` last.
-    pub(crate) end: bool,
+    /// Spaces per level. Values outside 2 to 9 mean 2.
+    pub(crate) indent: i32,
+    /// Lines are folded at spaces after this column; never if it is negative.
+    pub(crate) width: i32,
+    pub(crate) sort_keys: bool,
+    /// `None` means flow style for collections of plain scalars, and block style for the others.
+    pub(crate) flow_style: Option<bool>,
+    /// The style of all scalars: `"`, `'`, `|` or `>`. `None` means the plainest that is possible.
+    pub(crate) scalar_style: Option<char>,
+    /// Whether strings of several lines become literal blocks, even at the cost of their trailing spaces and tabs.
+    pub(crate) readable_lines: bool,
+    pub(crate) explicit_start: bool,
+    pub(crate) explicit_end: bool,
+    pub(crate) canonical: bool,
+    pub(crate) line_break: Break,
+    pub(crate) version: Option<VersionDirective>,
+    /// The collections, by [`address`], that are written once with an anchor and then as aliases.
+    pub(crate) shared: HashSet<usize>,
+}
+
+impl Default for Layout {
+    fn default() -> Layout {
+        Layout {
+            indent: 2,
+            width: 80,
+            sort_keys: true,
+            flow_style: Some(false),
+            scalar_style: None,
+            readable_lines: false,
+            explicit_start: false,
+            explicit_end: false,
+            canonical: false,
+            line_break: Break::Ln,
+            version: None,
+            shared: HashSet::new(),
+        }
+    }
 }
 
 /// Returns a value in YAML, as Ansible's programs print it: block style, keys sorted.
 pub fn to_yaml(value: &Value) -> String {
-    BLOCKS.text(value)
+    Layout::default().text(value)
 }
 
 /// Returns a value in YAML with four blanks a level and lines of any length; `lines` writes texts of several lines line by line.
@@ -36,405 +62,215 @@ pub fn to_indented_yaml(value: &Value, lines: bool) -> String {
 /// Returns a value in YAML with so many blanks a level, and lines folded at blanks after `width`; `lines` writes texts of several lines
 /// line by line.
 pub fn to_folded_yaml(value: &Value, indent: usize, width: usize, lines: bool) -> String {
-    // PyYAML takes other indents for mistakes.
-    let indent = if (2..10).contains(&indent) { indent } else { 2 };
-    Layout { indent, width, lines, ..BLOCKS }.text(value)
+    let (indent, width) = (indent.try_into().unwrap_or(2), width.try_into().unwrap_or(-1));
+    Layout { indent, width, readable_lines: lines, ..Layout::default() }.text(value)
 }
 
-const BLOCKS: Layout =
-    Layout { indent: 2, width: 80, sorted: true, block: Some(true), style: None, lines: false, start: false, end: false };
-
-struct Writer<'a> {
-    layout: &'a Layout,
-    out: String,
-    column: usize,
+/// Returns the identity of a list or dictionary, which its clones share.
+pub(crate) fn address(value: &Value) -> Option<usize> {
+    match value {
+        Value::List(items) => Some(Arc::as_ptr(items).addr()),
+        Value::Map(map) => Some(Arc::as_ptr(map).addr()),
+        _ => None,
+    }
 }
 
 impl Layout {
-    /// Serialises a value as a YAML document in this layout.
+    /// Serialises a value as a YAML document.
     pub(crate) fn text(&self, value: &Value) -> String {
-        let mut writer = Writer { layout: self, out: String::new(), column: 0 };
-        if self.start {
-            writer.put("---");
-            match self.is_flow(value) || !is_container(value) {
-                true => writer.put(" "),
-                false => writer.line(0),
+        let mut out = Vec::new();
+        let mut emitter = Emitter::new();
+        emitter.set_output_string(&mut out);
+        emitter.set_unicode(true);
+        emitter.set_indent(self.indent);
+        emitter.set_width(self.width);
+        emitter.set_canonical(self.canonical);
+        emitter.set_break(self.line_break);
+        let mut anchors = HashMap::new();
+        self.name_anchors(value, &mut HashSet::new(), &mut anchors);
+        let mut writer = Writer { layout: self, emitter, anchors, written: HashSet::new(), astral: AstralEscapes::for_document(value) };
+        writer.document(value).expect("the events are well-formed and the output is in memory");
+        let Writer { astral, .. } = writer;
+        astral.restore(String::from_utf8_lossy(&out).into_owned())
+    }
+
+    /// Numbers the shared collections in the order of their second occurrence, as PyYAML does.
+    fn name_anchors(&self, value: &Value, seen: &mut HashSet<usize>, anchors: &mut HashMap<usize, String>) {
+        if let Some(address) = address(value).filter(|address| self.shared.contains(address))
+            && !seen.insert(address)
+        {
+            let name = format!("id{:03}", anchors.len() + 1);
+            anchors.entry(address).or_insert(name);
+        } else if !self.shared.is_empty() {
+            self.children(value).into_iter().for_each(|child| self.name_anchors(child, seen, anchors));
+        }
+    }
+
+    /// Returns the items of a list, or the alternating keys and values of a dictionary, in the order in which they are written.
+    fn children<'v>(&self, value: &'v Value) -> Vec<&'v Value> {
+        match value {
+            Value::List(items) => items.iter().collect(),
+            Value::Map(map) => {
+                let mut pairs: Vec<_> = map.iter().collect();
+                if self.sort_keys && has_comparable_keys(map) {
+                    pairs.sort_by(|a, b| order(a.0, b.0));
+                }
+                pairs.into_iter().flat_map(<[&Value; 2]>::from).collect()
             }
-        }
-        writer.node(value, 0, false, false);
-        writer.out.push('\n');
-        if self.end {
-            writer.out.push_str("...\n");
-        }
-        writer.out
-    }
-
-    fn is_flow(&self, value: &Value) -> bool {
-        match (value, self.block) {
-            (Value::List(l), _) if l.is_empty() => true,
-            (Value::Map(m), _) if m.is_empty() => true,
-            (Value::List(_) | Value::Map(_), Some(block)) => !block,
-            (Value::List(l), None) => !l.iter().any(is_large),
-            (Value::Map(m), None) => !m.values().any(is_large),
-            _ => false,
+            _ => Vec::new(),
         }
     }
 }
 
-fn is_container(value: &Value) -> bool {
-    matches!(value, Value::List(_) | Value::Map(_))
+/// PyYAML leaves a dictionary unsorted if Python cannot compare its keys.
+fn has_comparable_keys(map: &Map) -> bool {
+    let mut kinds = map.keys().map(|key| match key.python_type() {
+        "int" | "float" | "bool" => "number",
+        other => Temporal::from_data(key).map_or(other, |temporal| temporal.type_name()),
+    });
+    kinds.next().is_none_or(|first| kinds.all(|kind| kind == first))
 }
 
-/// Returns true for a container or a secret, either of which keeps its parent from being written in flow style.
-fn is_large(value: &Value) -> bool {
-    is_container(value) || matches!(value, Value::Secret(_))
-}
-
-/// Returns the encrypted text that stands for a value, with its last line ended.
-fn encrypted(value: &Value) -> Option<String> {
-    let Value::Secret(hidden) = value else { return None };
-    Some(format!("{}\n", hidden.sealed()?.trim_end()))
+struct Writer<'a> {
+    layout: &'a Layout,
+    emitter: Emitter<'a>,
+    anchors: HashMap<usize, String>,
+    /// The anchored collections that have been written.
+    written: HashSet<usize>,
+    astral: AstralEscapes,
 }
 
 impl Writer<'_> {
-    fn put(&mut self, text: &str) {
-        self.out.push_str(text);
-        self.column += text.chars().count();
+    fn document(&mut self, value: &Value) -> libyaml_safer::Result<()> {
+        self.emitter.emit(Event::stream_start(Encoding::Utf8))?;
+        self.emitter.emit(Event::document_start(self.layout.version, &[], !self.layout.explicit_start))?;
+        self.node(value)?;
+        self.emitter.emit(Event::document_end(!self.layout.explicit_end))?;
+        self.emitter.emit(Event::stream_end())
     }
 
-    /// Starts a new line at this indentation, dropping trailing spaces from the current one.
-    fn line(&mut self, indent: usize) {
-        while self.out.ends_with(' ') {
-            self.out.pop();
+    fn node(&mut self, value: &Value) -> libyaml_safer::Result<()> {
+        let Some(address) = address(value) else { return self.scalar(value) };
+        let anchor = self.anchors.get(&address).map(String::as_str);
+        if let Some(anchor) = anchor.filter(|_| !self.written.insert(address)) {
+            return self.emitter.emit(Event::alias(anchor));
         }
-        self.out.push('\n');
-        self.out.push_str(&" ".repeat(indent));
-        self.column = indent;
-    }
-
-    /// Writes a value where the cursor stands; block containers start there and continue at `indent`.
-    fn node(&mut self, value: &Value, indent: usize, key: bool, flow: bool) {
-        match value {
-            Value::List(items) if flow || self.layout.is_flow(value) => self.flow_list(items, indent),
-            Value::Map(map) if flow || self.layout.is_flow(value) => self.flow_map(&self.pairs(map), indent),
-            Value::List(items) => {
-                for (i, item) in items.iter().enumerate() {
-                    if i > 0 {
-                        self.line(indent);
-                    }
-                    self.put("-");
-                    self.put(&" ".repeat(if is_container(item) && !self.layout.is_flow(item) { self.layout.indent - 1 } else { 1 }));
-                    self.node(item, indent + self.layout.indent, false, false);
-                }
-            }
-            Value::Map(map) => {
-                for (i, (name, item)) in self.pairs(map).into_iter().enumerate() {
-                    if i > 0 {
-                        self.line(indent);
-                    }
-                    self.node(&name, indent, true, false);
-                    self.put(":");
-                    match &item {
-                        v if self.layout.is_flow(v) || !is_container(v) => {
-                            self.put(" ");
-                            self.node(v, indent + self.layout.indent, false, false);
-                        }
-                        v @ Value::List(_) => {
-                            self.line(indent);
-                            self.node(v, indent, false, false);
-                        }
-                        v => {
-                            self.line(indent + self.layout.indent);
-                            self.node(v, indent + self.layout.indent, false, false);
-                        }
-                    }
-                }
-            }
-            scalar => self.scalar(scalar, indent, key, flow),
-        }
-    }
-
-    fn pairs(&self, map: &modules::value::Map) -> Vec<(Value, Value)> {
-        let mut pairs: Vec<_> = map.iter().map(|(k, v)| (k.clone(), v.clone())).collect();
-        if self.layout.sorted {
-            pairs.sort_by(|a, b| order(&a.0, &b.0));
-        }
-        pairs
-    }
-
-    fn flow_list(&mut self, items: &[Value], indent: usize) {
-        self.put("[");
-        for (i, item) in items.iter().enumerate() {
-            self.flow_gap(i, indent);
-            self.node(item, indent, false, true);
-        }
-        self.put("]");
-    }
-
-    fn flow_map(&mut self, pairs: &[(Value, Value)], indent: usize) {
-        self.put("{");
-        for (i, (name, item)) in pairs.iter().enumerate() {
-            self.flow_gap(i, indent);
-            self.node(name, indent, true, true);
-            self.put(": ");
-            self.node(item, indent, false, true);
-        }
-        self.put("}");
-    }
-
-    /// Writes the separator before item `i` of a flow collection, breaking the line if it is too long.
-    fn flow_gap(&mut self, i: usize, indent: usize) {
-        if i > 0 {
-            self.put(",");
-        }
-        if self.column > self.layout.width {
-            self.line(indent.max(self.layout.indent));
-        } else if i > 0 {
-            self.put(" ");
-        }
-    }
-
-    fn scalar(&mut self, value: &Value, indent: usize, key: bool, flow: bool) {
-        if let Some(text) = encrypted(value) {
-            self.put("!vault ");
-            let indent = indent.max(self.layout.indent);
-            return if flow || key { self.double(&text, indent, false) } else { self.block('|', &text, indent) };
-        }
-        let text = match value {
-            Value::Null => "null".into(),
-            Value::Bool(b) => b.to_string(),
-            Value::Float(f) if f.is_nan() => ".nan".into(),
-            Value::Float(f) if f.is_infinite() => if *f > 0.0 { ".inf" } else { "-.inf" }.into(),
-            Value::Float(f) => exponent(&python_float(*f)),
-            Value::Str(s) if value.as_big_integer().is_none() => {
-                return self.text(s, indent.max(if indent == 0 { self.layout.indent } else { 0 }), key, flow);
-            }
-            other => other.to_string(),
+        let children = self.layout.children(value);
+        let is_plain =
+            |child: &&Value| self.layout.scalar_style.is_none() && !matches!(child, Value::List(_) | Value::Map(_) | Value::Secret(_));
+        let is_flow = self.layout.flow_style.unwrap_or_else(|| children.iter().all(is_plain));
+        let (start, end) = if matches!(value, Value::List(_)) {
+            let style = if is_flow { SequenceStyle::Flow } else { SequenceStyle::Block };
+            (Event::sequence_start(anchor, Some("tag:yaml.org,2002:seq"), true, style), Event::sequence_end())
+        } else {
+            let style = if is_flow { MappingStyle::Flow } else { MappingStyle::Block };
+            (Event::mapping_start(anchor, Some("tag:yaml.org,2002:map"), true, style), Event::mapping_end())
         };
-        self.put(&text);
+        self.emitter.emit(start)?;
+        children.into_iter().try_for_each(|child| self.node(child))?;
+        self.emitter.emit(end)
     }
 
-    /// Writes a string in the layout's style, or else in the plainest style that preserves it.
-    fn text(&mut self, text: &str, indent: usize, key: bool, flow: bool) {
-        let wanted = self.layout.style.or((self.layout.lines && text.contains('\n')).then_some('|'));
-        let block = matches!(wanted, Some('|' | '>')) && !flow && !key && text.chars().all(|c| is_printable(c) || c == '\n');
-        if let Some(mark) = wanted.filter(|_| block) {
-            return self.block(mark, text, indent);
+    fn scalar(&mut self, value: &Value) -> libyaml_safer::Result<()> {
+        if let Value::Secret(hidden) = value
+            && let Some(ciphertext) = hidden.sealed()
+        {
+            let text = format!("{}\n", ciphertext.trim_end());
+            return self.emitter.emit(Event::scalar(None, Some("!vault"), &text, false, false, ScalarStyle::Literal));
         }
-        let style = match self.layout.style {
-            Some('\'') => Style::Single,
-            Some(_) => Style::Double,
-            None => style(text, flow || key),
+        let (tag, mut text) = tag_and_text(value);
+        let style = match self.layout.scalar_style {
+            Some('"') => ScalarStyle::DoubleQuoted,
+            Some('\'') => ScalarStyle::SingleQuoted,
+            Some('>') if folds_correctly(&text) => ScalarStyle::Folded,
+            Some('|' | '>') => ScalarStyle::Literal,
+            _ if self.layout.readable_lines && text.contains('\n') => {
+                text = text.split('\n').map(|line| expand_tabs(line.trim_end())).collect::<Vec<_>>().join("\n");
+                ScalarStyle::Literal
+            }
+            _ => ScalarStyle::Plain,
         };
-        match style {
-            Style::Plain => self.folded(text, indent, !key),
-            Style::Single if !(key && text.contains('\n')) => {
-                self.put("'");
-                self.single(text, indent, !key);
-                self.put("'");
-            }
-            _ => self.double(text, indent, !key),
-        }
-    }
-
-    /// Writes a block scalar: `|-` and the lines beneath.
-    fn block(&mut self, mark: char, text: &str, indent: usize) {
-        self.put(&mark.to_string());
-        if text.starts_with([' ', '\n']) {
-            self.put(&self.layout.indent.to_string());
-        }
-        match (text.ends_with('\n'), text.ends_with("\n\n") || text == "\n") {
-            (false, _) => self.put("-"),
-            (true, true) => self.put("+"),
-            (true, false) => {}
-        }
-        let body = text.strip_suffix('\n').unwrap_or(text);
-        for line in body.split('\n') {
-            self.line(if line.is_empty() { 0 } else { indent });
-            self.put(line);
-        }
-    }
-
-    /// Writes a plain scalar; with `fold`, breaks it at single spaces once the line is too long.
-    fn folded(&mut self, text: &str, indent: usize, fold: bool) {
-        for (i, word) in text.split(' ').enumerate() {
-            if i > 0 {
-                let single = !word.is_empty() && !self.out.ends_with(' ');
-                match fold && single && self.column > self.layout.width {
-                    true => self.line(indent),
-                    false => self.put(" "),
-                }
-            }
-            self.put(word);
-        }
-    }
-
-    /// Writes the inside of a single-quoted scalar; with `fold`, breaks long lines.
-    fn single(&mut self, text: &str, indent: usize, fold: bool) {
-        let mut rest = text;
-        let mut first = true;
-        while !rest.is_empty() {
-            let breaks = rest.len() - rest.trim_start_matches('\n').len();
-            if breaks > 0 {
-                for _ in 0..=breaks {
-                    self.out.push('\n');
-                }
-                self.out.push_str(&" ".repeat(indent));
-                self.column = indent;
-                rest = &rest[breaks..];
-                first = true;
-                continue;
-            }
-            let end = rest.find('\n').unwrap_or(rest.len());
-            let piece = rest[..end].replace('\'', "''");
-            let words: Vec<&str> = piece.split(' ').collect();
-            for (i, word) in words.iter().enumerate() {
-                if i > 0 {
-                    let single = !word.is_empty() && !words[i - 1].is_empty();
-                    let inside = !(first && i == 1 && words[0].is_empty());
-                    match fold && single && inside && self.column > self.layout.width {
-                        true => self.line(indent),
-                        false => self.put(" "),
-                    }
-                }
-                self.put(word);
-            }
-            first = false;
-            rest = &rest[end..];
-        }
-    }
-
-    /// Writes a double-quoted scalar with escapes; with `fold`, breaks long lines.
-    fn double(&mut self, text: &str, indent: usize, fold: bool) {
-        self.put("\"");
-        let count = text.chars().count();
-        for (i, c) in text.chars().enumerate() {
-            if fold && c == ' ' && i > 0 && i + 1 < count && self.column > self.layout.width {
-                self.put("\\");
-                self.out.push('\n');
-                self.out.push_str(&" ".repeat(indent));
-                self.column = indent;
-                self.put("\\ ");
-                continue;
-            }
-            let escaped = match c {
-                '"' => "\\\"".to_owned(),
-                '\\' => "\\\\".to_owned(),
-                '\n' => "\\n".to_owned(),
-                '\t' => "\\t".to_owned(),
-                '\r' => "\\r".to_owned(),
-                '\0' => "\\0".to_owned(),
-                '\u{1b}' => "\\e".to_owned(),
-                c if !is_printable(c) && (c as u32) < 0x100 => format!("\\x{:02X}", c as u32),
-                c if !is_printable(c) => format!("\\u{:04X}", c as u32),
-                c => c.to_string(),
-            };
-            self.put(&escaped);
-        }
-        self.put("\"");
+        let (is_string, tag) = (tag == "str", format!("tag:yaml.org,2002:{tag}"));
+        let may_be_plain = !is_string || !is_other_type(&text);
+        let text = if self.layout.readable_lines { text } else { self.astral.hide(text) };
+        self.emitter.emit(Event::scalar(None, Some(&tag), &text, may_be_plain, is_string, style))
     }
 }
 
-/// Returns a value in canonical form: every value with its tag, every text between double quotes.
-pub(crate) fn canonical(value: &Value) -> String {
-    let mut out = String::from("---\n");
-    write_canonical(value, 0, &mut out);
-    out.push('\n');
-    out
-}
-
-fn write_canonical(value: &Value, depth: usize, out: &mut String) {
-    let inner = "  ".repeat(depth + 1);
-    let scalar = |tag: &str, text: &str| format!("!!{tag} {}", serde_json::Value::from(text));
+fn tag_and_text(value: &Value) -> (&'static str, String) {
     match value {
-        Value::Null => out.push_str(&scalar("null", "null")),
-        Value::Bool(b) => out.push_str(&scalar("bool", &b.to_string())),
-        _ if value.python_type() == "int" => out.push_str(&scalar("int", &value.to_string())),
-        Value::Float(f) => out.push_str(&scalar("float", &exponent(&python_float(*f)))),
-        Value::List(items) => {
-            out.push_str("!!seq [\n");
-            for item in items.iter() {
-                out.push_str(&inner);
-                write_canonical(item, depth + 1, out);
-                out.push_str(",\n");
-            }
-            out.push_str(&format!("{}]", "  ".repeat(depth)));
+        Value::Null => ("null", "null".into()),
+        Value::Bool(b) => ("bool", b.to_string()),
+        Value::Float(f) if f.is_nan() => ("float", ".nan".into()),
+        Value::Float(f) if f.is_infinite() => ("float", if *f > 0.0 { ".inf" } else { "-.inf" }.into()),
+        Value::Float(f) => {
+            // YAML 1.1 requires a point in the mantissa.
+            let text = python_float(*f);
+            ("float", if text.contains('.') { text } else { text.replace('e', ".0e") })
         }
-        Value::Map(map) => {
-            out.push_str("!!map {\n");
-            let mut pairs: Vec<_> = map.iter().collect();
-            pairs.sort_by(|a, b| order(a.0, b.0));
-            for (key, item) in pairs {
-                out.push_str(&format!("{inner}? "));
-                write_canonical(key, depth + 1, out);
-                out.push_str(&format!("\n{inner}: "));
-                write_canonical(item, depth + 1, out);
-                out.push_str(",\n");
-            }
-            out.push_str(&format!("{}}}", "  ".repeat(depth)));
-        }
-        other => match encrypted(other) {
-            Some(text) => out.push_str(&format!("!vault {}", serde_json::Value::from(text))),
-            None => out.push_str(&scalar("str", &other.to_string())),
-        },
+        _ if value.python_type() == "int" => ("int", value.to_string()),
+        _ if matches!(Temporal::from_data(value), Some(Temporal::Date(_) | Temporal::DateTime(..))) => ("timestamp", value.to_string()),
+        _ => ("str", value.to_string()),
     }
 }
 
-/// Adds `.0` to a float's mantissa that has no point (`1e+20` becomes `1.0e+20`), as YAML 1.1 requires.
-fn exponent(text: &str) -> String {
-    match text.split_once('e') {
-        Some((mantissa, power)) if !mantissa.contains('.') => format!("{mantissa}.0e{power}"),
-        _ => text.to_owned(),
-    }
+/// libyaml-safer 0.3 tests the second character of a line instead of the first to decide whether the line is indented. It then adds or
+/// loses a line break, unless both tests agree.
+fn folds_correctly(text: &str) -> bool {
+    let is_blank = |c: Option<char>| matches!(c, None | Some(' ' | '\t'));
+    let agrees = |line: &str| is_blank(line.chars().next()) == is_blank(line.chars().nth(1));
+    text.split(['\n', '\u{85}', '\u{2028}', '\u{2029}']).skip(1).all(agrees)
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Style {
-    Plain,
-    Single,
-    Double,
+fn expand_tabs(line: &str) -> String {
+    const TAB_STOP: usize = 8;
+    let pad = |part: &str| part.strip_suffix('\t').map(|text| text.to_owned() + &" ".repeat(TAB_STOP - text.chars().count() % TAB_STOP));
+    line.split_inclusive('\t').map(|part| pad(part).unwrap_or_else(|| part.into())).collect()
 }
 
-fn is_printable(c: char) -> bool {
-    matches!(c, ' '..='~' | '\u{85}' | '\u{a0}'..='\u{d7ff}' | '\u{e000}'..='\u{fffd}' | '\u{10000}'..) && c != '\u{feff}'
+/// Makes the emitter escape characters beyond U+FFFF, as the C library does and its Rust port does not.
+///
+/// Each is replaced by two unprintable characters that have the same length, both in UTF-8 and escaped, so the layout is the same.
+struct AstralEscapes {
+    /// False if the document itself could be mistaken for a placeholder. The characters then stay as they are, which is valid too.
+    is_enabled: bool,
+    hidden: Vec<char>,
 }
 
-/// Chooses the plainest quoting style that preserves a string; `flow` is true inside a flow collection or for a key.
-fn style(text: &str, flow: bool) -> Style {
-    if text.chars().any(|c| !(is_printable(c) || c == '\n')) {
-        return Style::Double;
-    }
-    let space_and_break = text.contains(" \n") || text.contains("\n ");
-    if space_and_break {
-        return if text.contains(" \n") || text.contains("\n ") { Style::Double } else { Style::Single };
-    }
-    if text.is_empty() || text.contains('\n') || text.starts_with(' ') || text.ends_with(' ') {
-        return Style::Single;
-    }
-    if has_indicators(text, flow) || is_other_type(text) { Style::Single } else { Style::Plain }
-}
+impl AstralEscapes {
+    const PLACEHOLDER: &str = "\u{fffe}\u{1}";
+    const ESCAPED_PLACEHOLDER: &str = r"\uFFFE\x01";
 
-fn has_indicators(text: &str, flow: bool) -> bool {
-    if text.starts_with("---") || text.starts_with("...") {
-        return true;
+    fn for_document(value: &Value) -> AstralEscapes {
+        AstralEscapes { is_enabled: !Self::has_lookalike(value), hidden: Vec::new() }
     }
-    let chars: Vec<char> = text.chars().collect();
-    for (i, c) in chars.iter().enumerate() {
-        let followed = chars.get(i + 1).is_none_or(|n| n.is_whitespace());
-        let hit = match c {
-            '#' if i > 0 => chars[i - 1].is_whitespace(),
-            '#' | ',' | '[' | ']' | '{' | '}' | '&' | '*' | '!' | '|' | '>' | '\'' | '"' | '%' | '@' | '`' if i == 0 => true,
-            ',' | '?' | '[' | ']' | '{' | '}' if flow => true,
-            '?' if i == 0 => followed,
-            ':' => flow || followed,
-            '-' if i == 0 => followed,
+
+    fn has_lookalike(value: &Value) -> bool {
+        match value {
+            Value::Str(text) => text.contains('\u{fffe}') || text.contains(r"\uFFFE"),
+            Value::List(items) => items.iter().any(Self::has_lookalike),
+            Value::Map(map) => map.keys().chain(map.values()).any(Self::has_lookalike),
             _ => false,
-        };
-        if hit {
-            return true;
         }
     }
-    false
+
+    fn hide(&mut self, text: String) -> String {
+        // Characters that stand for bytes must reach the file as those bytes.
+        let is_astral = |c: char| c > '\u{ffff}' && byte_text::surrogate(c).is_none();
+        if !self.is_enabled || text.is_ascii() {
+            return text;
+        }
+        self.hidden.extend(text.chars().filter(|c| is_astral(*c)));
+        text.replace(is_astral, Self::PLACEHOLDER)
+    }
+
+    fn restore(self, yaml: String) -> String {
+        if self.hidden.is_empty() {
+            return yaml;
+        }
+        let mut escapes = self.hidden.into_iter().map(|c| format!(r"\U{:08X}", u32::from(c)));
+        yaml.split(Self::ESCAPED_PLACEHOLDER).map(|part| part.to_owned() + &escapes.next().unwrap_or_default()).collect()
+    }
 }
 
 /// Returns true if plain text would be read as another type.
@@ -442,7 +278,7 @@ fn is_other_type(text: &str) -> bool {
     use std::sync::LazyLock;
     static OTHER: LazyLock<Option<regex::Regex>> = LazyLock::new(|| {
         regex::Regex::new(
-            r"(?x)^(?:~|null|Null|NULL|<<|=|yes|Yes|YES|no|No|NO|true|True|TRUE|false|False|FALSE|on|On|ON|off|Off|OFF
+            r"(?x)^(?:|~|null|Null|NULL|<<|=|yes|Yes|YES|no|No|NO|true|True|TRUE|false|False|FALSE|on|On|ON|off|Off|OFF
             |[-+]?0b[0-1_]+|[-+]?0[0-7_]+|[-+]?(?:0|[1-9][0-9_]*)|[-+]?0x[0-9a-fA-F_]+|[-+]?[1-9][0-9_]*(?::[0-5]?[0-9])+
             |[-+]?(?:[0-9][0-9_]*)\.[0-9_]*(?:[eE][-+][0-9]+)?|\.[0-9][0-9_]*(?:[eE][-+][0-9]+)?
             |[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+\.[0-9_]*|[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN)

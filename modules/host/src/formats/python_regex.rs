@@ -1,13 +1,28 @@
-//! Regular expressions as Python's `re` reads them, on top of fancy-regex.
+//! Regular expressions as Python's `re` reads them, on top of fancy-regex. Modules and templates share this implementation.
 
-use fancy_regex::{Regex, RegexBuilder};
+mod replacement;
+mod translate;
+
+use fancy_regex::{CompileError, Regex, RegexBuilder, RegexInput};
+use replacement::Replacement;
+use std::sync::OnceLock;
+
+const MAX_BACKTRACKING_STEPS: usize = 10_000_000;
+/// Unicode classes are large, and a repetition such as `\w{1,255}` copies its class each time.
+const MAX_COMPILED_BYTES: usize = 64 << 20;
 
 /// A match with its groups.
 pub type Captures<'t> = fancy_regex::Captures<'t, str>;
 
 /// A pattern with Python's meaning.
 #[derive(Debug)]
-pub struct Pattern(Regex);
+pub struct Pattern {
+    regex: Regex,
+    /// Whether a match must begin where the search begins. Wrapping the pattern in `\A(?:…)` instead would make a final `$` backtrack.
+    is_anchored: bool,
+    /// The same pattern without its empty matches, or `None` if it has no others. Compiled after the first empty match.
+    non_empty: OnceLock<Result<Option<Box<Regex>>, String>>,
+}
 
 /// Python's flags that modules set.
 #[derive(Debug, Clone, Copy, Default)]
@@ -26,30 +41,84 @@ impl Pattern {
     /// # Errors
     /// What is wrong with it, in words.
     pub fn new(source: &str, flags: Flags) -> Result<Pattern, String> {
-        let mut multiline = flags.multiline;
-        // A global flag in the pattern itself decides what `$` means.
-        if let Some(set) = source.strip_prefix("(?").and_then(|rest| rest.split_once(')')).map(|(set, _)| set) {
-            multiline |= set.chars().all(|c| c.is_ascii_alphabetic()) && set.contains('m');
-        }
-        let translated = translate(source, multiline);
-        RegexBuilder::new(&translated)
-            .multi_line(multiline)
-            .dot_matches_new_line(flags.dotall)
-            .case_insensitive(flags.ignorecase)
-            .backtrack_limit(10_000_000)
-            .build()
-            .map(Pattern)
-            .map_err(|e| format!("{source:?} is not a regular expression: {e}"))
+        Pattern::compile(source, flags, "", "")
     }
 
-    /// Whether it matches anywhere in `text`.
+    /// Compiles a pattern that matches only at the start of a text, like `re.match`.
+    ///
+    /// # Errors
+    /// As for [`Pattern::new`].
+    pub fn at_start(source: &str, flags: Flags) -> Result<Pattern, String> {
+        Ok(Pattern { is_anchored: true, ..Pattern::new(source, flags)? })
+    }
+
+    /// Compiles a pattern that matches only a whole text, like `re.fullmatch`.
+    ///
+    /// # Errors
+    /// As for [`Pattern::new`].
+    pub fn whole(source: &str, flags: Flags) -> Result<Pattern, String> {
+        Pattern::compile(source, flags, r"\A(?:", r")\z")
+    }
+
+    fn compile(source: &str, flags: Flags, prefix: &str, suffix: &str) -> Result<Pattern, String> {
+        let build = |translated: String| builder(&[prefix, &translated, suffix].concat()).build().map_err(|e| e.to_string());
+        let regex = translate::translate(source, flags).and_then(build);
+        let regex = regex.map_err(|reason| format!("{source:?} is not a regular expression: {reason}"))?;
+        Ok(Pattern { regex, is_anchored: false, non_empty: OnceLock::new() })
+    }
+
+    /// Whether it matches anywhere in `text`. A search that exceeds the backtracking limit counts as no match.
     pub fn found(&self, text: &str) -> bool {
-        self.0.is_match(text).unwrap_or(false)
+        self.is_match(text).unwrap_or(false)
     }
 
-    /// The first match in `text` with its groups.
+    /// Returns true if it matches anywhere in `text`.
+    ///
+    /// # Errors
+    /// The search exceeds the backtracking limit.
+    pub fn is_match(&self, text: &str) -> Result<bool, String> {
+        // fancy-regex 0.20 ignores `anchored` in `is_match_input`.
+        self.regex.find_input(RegexInput::new(text).anchored(self.is_anchored)).map(|found| found.is_some()).map_err(|e| e.to_string())
+    }
+
+    /// The first match in `text` with its groups. A search that exceeds the backtracking limit counts as no match.
     pub fn search<'t>(&self, text: &'t str) -> Option<Captures<'t>> {
-        self.0.captures(text).ok().flatten()
+        self.matches(text).next()?.ok()
+    }
+
+    /// Iterates over the matches like `re.finditer`. The iterator ends with an error if a search exceeds the backtracking limit.
+    pub fn matches<'t>(&self, text: &'t str) -> impl Iterator<Item = Result<Captures<'t>, String>> {
+        let mut cursor = Some((0, false));
+        std::iter::from_fn(move || {
+            let (position, follows_empty) = cursor.take()?;
+            let found = self.next_match(text, position, follows_empty).transpose()?;
+            cursor = found.as_ref().ok().and_then(|captures| captures.get(0)).map(|whole| (whole.end(), whole.range().is_empty()));
+            Some(found)
+        })
+    }
+
+    /// Finds the first match from `position`. After an empty match, only a longer match may start at the same position.
+    fn next_match<'t>(&self, text: &'t str, mut position: usize, follows_empty: bool) -> Result<Option<Captures<'t>>, String> {
+        if follows_empty {
+            let Some(next) = text[position..].chars().next() else { return Ok(None) };
+            let here = RegexInput::new(text).from_pos(position).anchored(true);
+            if let Some(regex) = self.non_empty()?
+                && let Some(longer) = regex.captures_input(here).map_err(|e| e.to_string())?
+            {
+                return Ok(Some(longer));
+            }
+            position += next.len_utf8();
+        }
+        self.regex.captures_input(RegexInput::new(text).from_pos(position).anchored(self.is_anchored)).map_err(|e| e.to_string())
+    }
+
+    fn non_empty(&self) -> Result<Option<&Regex>, String> {
+        let compiled = self.non_empty.get_or_init(|| match builder(self.regex.as_str()).find_not_empty(true).build() {
+            Ok(regex) => Ok(Some(Box::new(regex))),
+            Err(fancy_regex::Error::CompileError(error)) if matches!(*error, CompileError::PatternCanNeverMatch) => Ok(None),
+            Err(error) => Err(error.to_string()),
+        });
+        compiled.as_ref().map(Option::as_deref).map_err(String::clone)
     }
 
     /// Replaces every match with `template`, as Python's `re.subn` does. Returns the new text and the number of replacements.
@@ -57,178 +126,69 @@ impl Pattern {
     /// # Errors
     /// When `template` names a group that the pattern does not have, or holds an escape without meaning.
     pub fn replace_all(&self, text: &str, template: &str) -> Result<(String, usize), String> {
-        let (mut out, mut last, mut count, mut from) = (String::with_capacity(text.len()), 0, 0, 0);
-        self.check_template(template)?;
-        while from <= text.len() {
-            let Some(captures) = self.0.captures_from_pos(text, from).map_err(|e| e.to_string())? else { break };
-            let whole = captures.get(0).map_or(from..from, |m| m.range());
-            out.push_str(&text[last..whole.start]);
-            out.push_str(&expand(&captures, template)?);
-            last = whole.end;
-            count += 1;
-            // As in Python, an empty match may follow a match at once, but not another empty one.
-            let step = text[whole.end..].chars().next().map_or(1, char::len_utf8);
-            from = if whole.is_empty() { whole.end + step } else { whole.end };
+        self.replace(text, template, usize::MAX, usize::MAX)
+    }
+
+    /// Replaces the first `max_count` matches. Stops early once the result is longer than `max_bytes`, which the caller must check.
+    ///
+    /// # Errors
+    /// As for [`Pattern::replace_all`].
+    pub fn replace(&self, text: &str, template: &str, max_count: usize, max_bytes: usize) -> Result<(String, usize), String> {
+        let replacement = self.replacement(template)?;
+        let (mut out, mut copied, mut count) = (String::with_capacity(text.len()), 0, 0);
+        for captures in self.matches(text).take(max_count) {
+            let captures = captures?;
+            let Some(whole) = captures.get(0).filter(|_| out.len() <= max_bytes) else { break };
+            out.push_str(&text[copied..whole.start()]);
+            replacement.append(&captures, &mut out, max_bytes);
+            (copied, count) = (whole.end(), count + 1);
         }
-        out.push_str(&text[last..]);
+        out.push_str(&text[copied..]);
         Ok((out, count))
     }
 
-    /// Fails if a replacement template has a bad escape or refers to a group that the pattern lacks.
-    fn check_template(&self, template: &str) -> Result<(), String> {
-        fill_template(template, |group| match group.parse::<usize>() {
-            Ok(number) if number < self.0.captures_len() => Ok(""),
-            Ok(number) => Err(format!("invalid group reference {number}")),
-            Err(_) if self.names().any(|name| name == group) => Ok(""),
-            Err(_) => Err(format!("unknown group name {group:?}")),
-        })
-        .map(drop)
+    /// Fills a replacement template from one match of this pattern, like `Match.expand`.
+    ///
+    /// # Errors
+    /// As for [`Pattern::replace_all`].
+    pub fn expand(&self, captures: &Captures<'_>, template: &str) -> Result<String, String> {
+        Ok(self.replacement(template)?.expand(captures))
+    }
+
+    fn replacement(&self, template: &str) -> Result<Replacement, String> {
+        Replacement::parse(template, self.regex.captures_len(), &|name| self.regex.capture_names().position(|own| own == Some(name)))
     }
 
     /// The names of the named groups.
     pub fn names(&self) -> impl Iterator<Item = &str> {
-        self.0.capture_names().flatten()
+        self.regex.capture_names().flatten()
     }
 }
 
-/// Fills `\1`, `\g<name>` and escapes such as `\n` of a replacement.
+/// Fills `\1`, `\g<name>` and escapes such as `\n` of a replacement. Unlike [`Pattern::expand`], it fails for a named group that took no
+/// part in the match.
 pub fn expand(captures: &Captures<'_>, template: &str) -> Result<String, String> {
-    fill_template(template, |group| group_text(captures, group))
-}
-
-/// Expands the escapes and group references of a replacement template; `text_of` returns a group's text by its number or name.
-fn fill_template<'t>(template: &str, text_of: impl Fn(&str) -> Result<&'t str, String>) -> Result<String, String> {
-    let mut out = String::with_capacity(template.len());
-    let mut chars = template.chars().peekable();
-    while let Some(c) = chars.next() {
-        if c != '\\' {
-            out.push(c);
-            continue;
-        }
-        let group = match chars.next() {
-            None => return Err("bad escape (end of pattern)".into()),
-            Some('g') => {
-                let rest: String = chars.by_ref().take_while(|c| *c != '>').collect();
-                rest.strip_prefix('<').ok_or("missing < after \\g")?.to_string()
-            }
-            Some('0') => {
-                out.push('\0');
-                continue;
-            }
-            Some(digit @ '1'..='9') => {
-                let mut number = digit.to_string();
-                if let Some(next) = chars.next_if(char::is_ascii_digit) {
-                    number.push(next);
-                }
-                number
-            }
-            Some(escaped) => {
-                match "abfnrtv\\".find(escaped) {
-                    Some(at) => out.push(['\x07', '\x08', '\x0c', '\n', '\r', '\t', '\x0b', '\\'][at]),
-                    None if escaped.is_ascii_alphabetic() => return Err(format!("bad escape \\{escaped} in the replacement")),
-                    None => out.extend(['\\', escaped]),
-                }
-                continue;
-            }
-        };
-        out.push_str(text_of(&group)?);
-    }
-    Ok(out)
-}
-
-fn group_text<'t>(captures: &Captures<'t>, group: &str) -> Result<&'t str, String> {
-    let found = match group.parse::<usize>() {
-        Ok(number) if number < captures.len() => captures.get(number),
-        Ok(number) => return Err(format!("invalid group reference {number}")),
-        Err(_) => Some(captures.name(group).ok_or_else(|| format!("unknown group name {group:?}"))?),
+    let group_named = |name: &str| {
+        let named = captures.name(name)?;
+        captures.iter().position(|group| group == Some(named))
     };
-    Ok(found.map_or("", |m| m.as_str()))
+    Ok(Replacement::parse(template, captures.len(), &group_named)?.expand(captures))
 }
 
-/// Translates a pattern from the syntax of Python's `re` to that of fancy-regex.
-fn translate(source: &str, multiline: bool) -> String {
-    let chars: Vec<char> = source.chars().collect();
-    let mut out = String::with_capacity(source.len() + 8);
-    let mut at = 0;
-    while at < chars.len() {
-        match chars[at] {
-            '\\' => at += escape(&chars[at..], &mut out, false),
-            '[' => at += translate_class(&chars[at..], &mut out),
-            // Python's `$` also matches before a newline at the very end.
-            '$' if !multiline => {
-                out.push_str(r"(?=\n?\z)");
-                at += 1;
-            }
-            '{' => {
-                match count_lacks_minimum(&chars[at..]) {
-                    Some(true) => out.push_str("{0"),
-                    Some(false) => out.push('{'),
-                    None => out.push_str(r"\{"),
-                }
-                at += 1;
-            }
-            c => {
-                out.push(c);
-                at += 1;
-            }
-        }
-    }
-    out
+fn builder(translated: &str) -> RegexBuilder {
+    let mut builder = RegexBuilder::new(translated);
+    builder.backtrack_limit(MAX_BACKTRACKING_STEPS).delegate_size_limit(MAX_COMPILED_BYTES);
+    builder
 }
 
-/// Returns whether the repetition count `{…}` that starts `chars` lacks its lower bound, or `None` if the brace starts no count.
-fn count_lacks_minimum(chars: &[char]) -> Option<bool> {
-    let inner: String = chars[1..].iter().take_while(|c| **c != '}').collect();
-    let closed = chars.len() > inner.chars().count() + 1;
-    let digits = inner.chars().all(|c| c.is_ascii_digit() || c == ',') && inner.matches(',').count() <= 1;
-    (closed && digits && inner.chars().any(|c| c.is_ascii_digit() || c == ',')).then(|| inner.starts_with(','))
+/// Returns the character for the letter of an escape such as `\n`.
+fn control_character(letter: char) -> Option<char> {
+    "abfnrtv".find(letter).map(|index| char::from(b"\x07\x08\x0c\n\r\t\x0b"[index]))
 }
 
-/// Appends the translation of the backslash escape that starts `chars` to `out`. Returns the number of characters consumed.
-fn escape(chars: &[char], out: &mut String, in_class: bool) -> usize {
-    match chars.get(1) {
-        None => out.push_str(r"\\"),
-        Some('Z') if !in_class => out.push_str(r"\z"),
-        Some(c) if c.is_ascii_alphanumeric() => out.extend(['\\', *c]),
-        Some(c) if in_class => out.extend(['\\', *c]),
-        Some(c) => out.push_str(&fancy_regex::escape(&c.to_string())),
-    }
-    2.min(chars.len())
-}
-
-/// Appends the translation of the character class that starts `chars` to `out`, and returns the number of characters consumed. Nested
-/// brackets and set operators are escaped, since they are literals in Python.
-fn translate_class(chars: &[char], out: &mut String) -> usize {
-    out.push('[');
-    let mut at = 1;
-    if chars.get(at) == Some(&'^') {
-        out.push('^');
-        at += 1;
-    }
-    let first = at;
-    while at < chars.len() {
-        match chars[at] {
-            ']' if at > first => {
-                out.push(']');
-                return at + 1;
-            }
-            '\\' => at += escape(&chars[at..], out, true),
-            c @ ('[' | ']' | '&' | '~') => {
-                out.extend(['\\', c]);
-                at += 1;
-            }
-            // `--` would be a set difference; a range from a dash is written the long way.
-            '-' if chars.get(at + 1) == Some(&'-') => {
-                out.push_str(r"\-");
-                at += 1;
-            }
-            c => {
-                out.push(c);
-                at += 1;
-            }
-        }
-    }
-    at
+/// Returns the value and the number of the octal digits, at most three, that start a text.
+fn octal(text: &str) -> (u32, usize) {
+    text.chars().take(3).map_while(|c| c.to_digit(8)).fold((0, 0), |(value, length), digit| (value * 8 + digit, length + 1))
 }
 
 #[cfg(test)]
@@ -255,11 +215,26 @@ mod tests {
             ("[a&&b]", "&", true),
             (r"^\s*#?\s*PermitRootLogin", "  # PermitRootLogin no", true),
             (r"[\w.-]+", "-", true),
+            (r"\033\[", "\x1b[", true),
+            ("[[:digit:]]", "1", false),
+            ("(?x) a \\  b # comment", "a b", true),
+            ("^a(?i)B", "Ab", true),
+            (r"^\w{1,255}$", "name", true),
         ] {
             assert_eq!(Pattern::new(pattern, Flags::default()).unwrap().found(text), found, "{pattern} in {text:?}");
         }
-        assert!(Pattern::new("(", Flags::default()).is_err());
+        for invalid in ["(", ")", "[a", "a**", "^*", r"\q", r"\1", "[b-a]", "a{2,1}", "(?(1)a)", "(?P<n>a)(?P<n>b)", "\\"] {
+            assert!(Pattern::new(invalid, Flags::default()).is_err(), "{invalid}");
+        }
         assert!(Pattern::new("(?m)^b$", Flags::default()).unwrap().found("a\nb\nc"));
+    }
+
+    #[test]
+    fn a_final_dollar_needs_no_backtracking() {
+        let pattern = Pattern::at_start(r"(\w+\s?)*$", Flags::default()).unwrap();
+        assert_eq!(pattern.is_match(&("word ".repeat(30) + "!")), Ok(false));
+        assert_eq!(pattern.is_match("two words\n"), Ok(true));
+        assert_eq!(pattern.is_match("! word"), Ok(false));
     }
 
     #[test]
@@ -271,5 +246,9 @@ mod tests {
         let anything = Pattern::new(".*", Flags { multiline: true, ..Flags::default() }).unwrap();
         assert_eq!(anything.replace_all("a\nb", "x").unwrap(), ("xx\nxx".to_string(), 4));
         assert!(pattern.replace_all("a=1", r"\q").is_err());
+        let optional = Pattern::new("(?P<comment>#)?(a)", Flags::default()).unwrap();
+        assert_eq!(optional.expand(&optional.search("a").unwrap(), r"\g<comment>\2\101").unwrap(), "aA");
+        let lazy = Pattern::new("a*?", Flags::default()).unwrap();
+        assert_eq!(lazy.replace_all("a", "-").unwrap(), ("---".to_string(), 3));
     }
 }

@@ -4,7 +4,7 @@ use host::Host;
 use host::files::edit::lines::{bare, end_of};
 use host::files::encoding;
 use host::files::{Content, FileKind};
-use host::formats::python_regex::{Flags, Pattern, expand};
+use host::formats::python_regex::{Flags, Pattern};
 use host::ledger::Part;
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::borrow::Cow;
@@ -308,7 +308,7 @@ fn find(args: &Args, lines: &[String], line: &str) -> Result<(Spot, Option<Strin
         let pattern = compile(regexp)?;
         if let Some(at) = pick(&mut numbered().filter(|(_, l)| pattern.found(&plain(l))).map(|(i, _)| i)) {
             let filled = match (args.backrefs, pattern.search(&plain(&lines[at]))) {
-                (true, Some(captures)) => Some(expand(&captures, line).map_err(ModuleError::failed)?),
+                (true, Some(captures)) => Some(pattern.expand(&captures, line).map_err(ModuleError::failed)?),
                 _ => None,
             };
             return Ok((Spot::At(at), filled));

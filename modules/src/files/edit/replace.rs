@@ -94,7 +94,8 @@ fn section(args: &Args, text: &str) -> Result<Option<(usize, usize)>, ModuleErro
         return Ok(Some((0, text.len())));
     };
     let pattern = Pattern::new(&source, Flags { dotall: true, ..Flags::default() }).map_err(ModuleError::failed)?;
-    Ok(pattern.search(text).and_then(|captures| captures.name("subsection")).map(|m| (m.start(), m.end())))
+    let found = pattern.matches(text).next().transpose().map_err(ModuleError::failed)?;
+    Ok(found.and_then(|captures| captures.name("subsection")).map(|m| (m.start(), m.end())))
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use minijinja::Error;
 use modules::value::Value;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
-    ("ipaddr", |v, c| asked(v, c, None)),
+    ("ipaddr", |v, c| asked(v, c, c.int(1, "version")?.filter(|version| *version != 0).map(|version| version == 6))),
     ("ipv4", |v, c| asked(v, c, Some(false))),
     ("ipv6", |v, c| asked(v, c, Some(true))),
     ("ipwrap", |v, _| Ok(wrapped(v))),
@@ -64,31 +64,26 @@ fn needed(value: &Value) -> Result<Address, Error> {
 /// Implements `ipaddr`, `ipv4` and `ipv6` for one address, or for each in a list, dropping those that do not match. `v6` restricts it to
 /// IPv6 (true) or IPv4 (false).
 fn asked(value: &Value, call: &Call, v6: Option<bool>) -> Result<Value, Error> {
-    let query = call.text(0, "query")?.unwrap_or_default();
     if let Some(items) = value.as_list() {
-        let answers = items.iter().map(|v| query_address(v, &query, v6)).collect::<Result<Vec<_>, _>>()?;
-        return Ok(Value::list(answers.into_iter().filter(|a| !matches!(a, Value::Null | Value::Bool(false)))));
+        let answers = items.iter().map(|item| asked(item, call, v6)).collect::<Result<Vec<_>, _>>()?;
+        return Ok(Value::list(answers.into_iter().filter(Value::truthy)));
     }
-    query_address(value, &query, v6)
-}
-
-/// Answers an `ipaddr` query for a single value; false if it is no address of the wanted IP version.
-fn query_address(value: &Value, query: &str, v6: Option<bool>) -> Result<Value, Error> {
-    match parsed(value).filter(|a| v6.is_none_or(|v6| a.is_v6 == v6)) {
-        Some(address) => queries::answer(&address, query),
-        None => Ok(Value::Bool(false)),
-    }
+    let address = match v6 {
+        _ if !value.truthy() => None,
+        Some(is_v6) => Address::parse_as(&value.to_string(), is_v6),
+        None => parsed(value),
+    };
+    let query = call.text(0, "query")?.unwrap_or_default();
+    let Some(address) = address else { return Ok(Value::Bool(false)) };
+    let original = value.as_str().filter(|text| text.contains(['.', ':'])).map_or_else(|| address.with_prefix(), str::to_owned);
+    queries::answer(&address, &original, &query)
 }
 
 /// Puts brackets around IPv6 addresses and leaves everything else as it is.
 fn wrapped(value: &Value) -> Value {
     match value {
         Value::List(items) => Value::list(items.iter().map(wrapped)),
-        _ => match parsed(value).filter(|a| a.is_v6) {
-            Some(a) if a.is_bare => Value::from(format!("[{}]", a.host())),
-            Some(a) => Value::from(format!("[{}]/{}", a.host(), a.prefix)),
-            None => value.clone(),
-        },
+        _ => parsed(value).map_or_else(|| value.clone(), |address| Value::from(queries::wrapped(&address))),
     }
 }
 
@@ -130,6 +125,10 @@ fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
     }
     let index = call.int(1, "index")?;
     if prefix < a.prefix {
+        // Only a single address has numbered supernets.
+        if let Some(index) = index.filter(|_| a.host_mask() > 0) {
+            return Ok(if index == 0 { Value::from(format!("{}/{prefix}", a.written(a.first()))) } else { Value::Bool(false) });
+        }
         let prefix = i64::from(prefix) + index.map_or(0, |i| if i < 0 { i64::from(a.prefix - prefix) + i } else { i });
         let wider = u32::try_from(prefix).ok().filter(|p| *p < a.prefix);
         return Ok(wider.map_or(Value::Bool(false), |prefix| Value::from(Address { prefix, ..a }.subnet())));

@@ -91,8 +91,8 @@ pub(crate) fn add(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Err
     if is_list(&left) && is_list(&right) {
         return lists_joined(&left, &right);
     }
-    if let Some(moment) = datetime::later(&left, &right) {
-        return Ok(moment);
+    if let Some(result) = datetime::arithmetic::apply("+", &left, &right) {
+        return result;
     }
     needed(&left, &right)?;
     match python_type(&left) {
@@ -105,8 +105,8 @@ pub(crate) fn add(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Err
 
 /// Does `-` for numbers, and for moments and the time between them.
 pub(crate) fn subtract(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
-    if let Some(result) = datetime::difference(&left, &right) {
-        return Ok(result);
+    if let Some(result) = datetime::arithmetic::apply("-", &left, &right) {
+        return result;
     }
     match numbers(&left, &right)? {
         Some(Numbers::Whole(x, y)) => integers::to_jinja(x - y),
@@ -120,6 +120,9 @@ pub(crate) fn subtract(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
 
 /// Does `*` for numbers, and repeats a text or list.
 pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
+    if let Some(result) = datetime::arithmetic::apply("*", &left, &right) {
+        return result;
+    }
     match numbers(&left, &right)? {
         Some(Numbers::Whole(x, y)) => return integers::to_jinja(x * y),
         Some(Numbers::Float(x, y)) => return Ok(JinjaValue::from(x * y)),
@@ -155,6 +158,9 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
 
 /// Does `/`, whose result is always a float.
 pub(crate) fn divide(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
+    if let Some(result) = datetime::arithmetic::apply("/", &left, &right) {
+        return result;
+    }
     match numbers(&left, &right)? {
         Some(Numbers::Whole(_, y)) if y.is_zero() => Err(refuse("division by zero")),
         Some(Numbers::Whole(x, y)) => integers::quotient(&x, &y).map(JinjaValue::from),
@@ -181,6 +187,9 @@ fn float_div_mod(x: f64, y: f64) -> (f64, f64) {
 
 /// Does `//`: rounds the quotient down.
 pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
+    if let Some(result) = datetime::arithmetic::apply("//", &left, &right) {
+        return result;
+    }
     match numbers(&left, &right)? {
         Some(Numbers::Whole(_, y)) if y.is_zero() => Err(refuse("integer division or modulo by zero")),
         Some(Numbers::Whole(x, y)) => integers::to_jinja(x.div_floor(&y)),
@@ -214,6 +223,9 @@ pub(crate) fn power(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, E
 
 /// Does `%`: formats a text, or returns the remainder of numbers with the divisor's sign.
 pub(crate) fn modulo(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
+    if let Some(result) = datetime::arithmetic::apply("%", &left, &right) {
+        return result;
+    }
     if let Some(pattern) = left.as_str() {
         let args: Vec<JinjaValue> = if python_type(&right) == "tuple" { right.try_iter()?.collect() } else { vec![right] };
         return percent(pattern, &args).map(JinjaValue::from);

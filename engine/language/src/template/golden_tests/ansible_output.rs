@@ -74,7 +74,7 @@ fn an_if_without_else_is_undefined_and_prints_nothing() {
 #[test]
 fn dates() {
     print_as_seen(&[
-        ("{{ '%Y-%m-%d %H:%M:%S %Z %z' | strftime(second=0, utc=true) }}", "1970-01-01 00:00:00 GMT +0000"),
+        ("{{ '%Y-%m-%d %H:%M:%S %Z %z' | strftime(second=0, utc=true) }}", "1970-01-01 00:00:00 UTC +0000"),
         ("{{ '%G-W%V %u %k %l %C %g %P %r %h' | strftime(0, utc=true) }}", "1970-W01 4  0 12 19 70 am 12:00:00 AM Jan"),
         ("{{ '%-d %-m %_d %-H %^a' | strftime(0, utc=true) }}", "1 1  1 0 THU"),
         ("{{ '%H' | strftime('1700000000.9', true) }}", "22"),

@@ -1,7 +1,7 @@
 //! Tests of network addresses, as the collection `ansible.utils` has them; what is no address fails them all.
 
 use super::{Test, text};
-use crate::template::filters::network::address::Address;
+use crate::template::filters::network::address::{Address, SHARED_ADDRESS_SPACE};
 use crate::template::values::call_arguments::Call;
 use minijinja::Error;
 use modules::value::Value;
@@ -12,8 +12,8 @@ pub(crate) const TESTS: &[(&str, Test)] = &[
     ("supernet_of", |c| within(c, |network, a| network.holds(a))),
     ("in_any_network", |c| among(c, |count| count > 0)),
     ("in_one_network", |c| among(c, |count| count == 1)),
-    ("private", |c| single(c, Address::is_private)),
-    ("public", |c| single(c, Address::is_public)),
+    ("private", |c| single(c, |a| unmapped(a).is_private() && !unmapped(a).is_in(&[SHARED_ADDRESS_SPACE]))),
+    ("public", |c| single(c, |a| !unmapped(a).is_private())),
     ("loopback", |c| single(c, Address::is_loopback)),
     ("multicast", |c| single(c, Address::is_multicast)),
     ("unspecified", |c| single(c, |a| a.value == 0)),
@@ -28,7 +28,13 @@ pub(crate) const TESTS: &[(&str, Test)] = &[
 
 /// Parses the tested value as an IP address or network; `None` if it is neither.
 fn tested_address(call: &Call) -> Result<Option<Address>, Error> {
-    text(call).map(|t| Address::parse(&t))
+    text(call).map(|t| Address::parse_strict(&t))
+}
+
+/// Returns the IPv4 address inside an IPv4-mapped IPv6 address, and any other address unchanged.
+fn unmapped(address: &Address) -> Address {
+    let is_mapped = address.is_v6 && address.value >> 32 == 0xffff;
+    if is_mapped { Address { is_v6: false, value: address.value & 0xffff_ffff, prefix: 32, is_bare: true } } else { *address }
 }
 
 /// Returns true if the tested value is an address without a prefix length that satisfies `holds`.
@@ -38,7 +44,7 @@ fn single(call: &Call, holds: fn(&Address) -> bool) -> Result<bool, Error> {
 
 /// Returns true if the tested value and the `network` argument both parse and satisfy `holds`, in that order.
 fn within(call: &Call, holds: fn(&Address, &Address) -> bool) -> Result<bool, Error> {
-    let other = Address::parse(&call.needs(0, "network")?.to_string());
+    let other = Address::parse_strict(&call.needs(0, "network")?.to_string());
     Ok(matches!((tested_address(call)?, other), (Some(a), Some(b)) if holds(&a, &b)))
 }
 
@@ -46,7 +52,7 @@ fn within(call: &Call, holds: fn(&Address, &Address) -> bool) -> Result<bool, Er
 fn among(call: &Call, enough: fn(usize) -> bool) -> Result<bool, Error> {
     let Some(a) = tested_address(call)? else { return Ok(false) };
     let networks = call.needs(0, "networks")?;
-    let parsed = networks.as_list().unwrap_or_default().iter().map(Value::to_string).filter_map(|n| Address::parse(&n));
+    let parsed = networks.as_list().unwrap_or_default().iter().map(Value::to_string).filter_map(|n| Address::parse_strict(&n));
     Ok(enough(parsed.filter(|n| n.holds(&a)).count()))
 }
 

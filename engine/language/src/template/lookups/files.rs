@@ -69,6 +69,7 @@ pub(crate) fn bytes(request: &Request<'_>, name: &str, kind: &str) -> Result<(Pa
     let planned_secret = matches!(planned::content(&path), Ok(Some((_, true))));
     if let Some(secret) = plain.as_deref().or(planned_secret.then_some(bytes.as_slice())) {
         let text = Value::str(byte_text::lossless(secret));
+        request.frame.engine().vault().remember(text.to_string().into());
         taint::used_secret(&lazy_value::LazyValue::Data(text));
     }
     Ok((path, plain.map_or(bytes, |plain| plain.to_vec())))
@@ -117,7 +118,8 @@ fn template(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         }
         let (syntax, body, lines) = syntax.with_header(&text)?;
         let place = Place { source: Source::new(path, text.as_str()), line: 1, column: 1, length: 0 };
-        let rendered = evaluate_with(&syntax, body, &place, Some(lines), &frame).map_err(|d| from_diagnostic(*d))?;
+        let rendered =
+            evaluate_with(&syntax, &syntax.normalize_newlines(body), &place, Some(lines), &frame).map_err(|d| from_diagnostic(*d))?;
         out.push(if request.flag("convert_data", true)? { data(&rendered)? } else { Value::from(text_of(&rendered)?) });
     }
     Ok(out)
@@ -144,13 +146,14 @@ fn globbed(pattern: &Path) -> Result<Vec<PathBuf>, Error> {
 }
 
 fn fileglob(request: &Request<'_>) -> Result<Vec<Value>, Error> {
+    // Asking for the search path also records that the controller's files are read, which absolute patterns need too.
+    let folders = request.frame.search_path("files");
     let mut out = Vec::new();
     for term in request.texts() {
         let term = paths::expanded_user(&term);
         let found = match Path::new(&term).is_absolute() {
             true => globbed(Path::new(&term))?,
             false => {
-                let folders = request.frame.search_path("files");
                 let found =
                     folders.iter().map(|folder| globbed(&folder.join(&term))).find(|found| !matches!(found, Ok(files) if files.is_empty()));
                 found.transpose()?.unwrap_or_default()

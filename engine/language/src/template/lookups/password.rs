@@ -90,6 +90,7 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     if is_kept && !is_complete {
         write_password_file(&path, &kept).map_err(|e| refuse(format!("cannot write {}: {e}", path.display())))?;
     }
+    request.frame.engine().vault().remember(kept.password.as_str().into());
     match scheme {
         Some(scheme) => {
             hashed(scheme, &kept.password, kept.salt.as_deref().unwrap_or_default(), None, kept.ident.as_deref()).map(Value::from)

@@ -5,10 +5,10 @@ use crate::diagnostic::{Diagnostic, Kind};
 use crate::files::planned;
 use crate::template::filters::text::patterns;
 use crate::template::values::convert::data;
-use crate::template::values::errors::{from_diagnostic, refuse};
+use crate::template::values::errors::{self, from_diagnostic, refuse};
 use crate::template::values::frame::use_volatile;
 use crate::template::values::taint;
-use minijinja::Error;
+use minijinja::{Error, Value as JinjaValue};
 use modules::args::FromValue;
 use modules::host::formats::command_line::{is_volatile, words};
 use modules::value::Value;
@@ -42,7 +42,9 @@ fn vars(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             return Err(refuse(format!("Variable name must be 'str' not '{}'", term.python_type())));
         };
         match (request.frame.lookup(name), request.options.by_name("default")) {
-            (Some(found), _) => data(&found),
+            // A checked iterator yields the error of a variable that failed to render.
+            (Some(found), _) => data(&JinjaValue::from(vec![found]).try_iter()?.checked().next().transpose()?.unwrap_or_default()),
+            (None, _) if let Some(cause) = errors::latest().and_then(|miss| miss.cause_for(name)) => Err(from_diagnostic(cause)),
             (None, Some(_)) => Ok(request.option("default")?.unwrap_or_default()),
             (None, None) => {
                 let error = Diagnostic::new(Kind::Undefined, format!("`{name}` is undefined"));

@@ -24,8 +24,9 @@ pub(crate) fn nested(text: &str) -> std::result::Result<JinjaValue, Error> {
 
 /// Renders a text that stands at `place`. The result is the value of a lone expression, else text.
 pub(crate) fn evaluate(text: &str, place: &Place, frame: &Arc<Frame>) -> Result<JinjaValue> {
-    let value = run(&Syntax::default(), &template_name::of_playbook(without_last_break(text)), place, None, frame)?;
-    Ok(with_breaks(value, text, "\n"))
+    let (syntax, body, _) = Syntax::of(text).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
+    let value = run(&syntax, &template_name::of_playbook(without_last_break(&syntax.normalize_newlines(body))), place, None, frame)?;
+    Ok(with_breaks(value, body, "\n"))
 }
 
 /// Renders an expression that stands alone, whose texts have Jinja's escapes.

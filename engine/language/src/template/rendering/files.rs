@@ -35,8 +35,8 @@ pub(super) fn within<T>(folder: Option<&Path>, render: impl FnOnce() -> T) -> T 
     result
 }
 
-/// Finds the file that `include`, `import` or `extends` names, and returns its path and text.
-pub(crate) fn find(name: &str, parent: &str) -> Option<(PathBuf, String)> {
+/// Finds the file that `include`, `import` or `extends` names, and returns its path and its text with the line endings of `syntax`.
+pub(crate) fn find(name: &str, parent: &str, syntax: &Syntax) -> Option<(PathBuf, String)> {
     if crate::template::scope::guess::is_guess() {
         return None;
     }
@@ -55,7 +55,7 @@ pub(crate) fn find(name: &str, parent: &str) -> Option<(PathBuf, String)> {
             taint::mark_secret();
         }
         let (_, body, _) = Syntax::of(source.text()).ok()?;
-        Some((path, byte_text::escaped(without_last_break(body).to_owned())))
+        Some((path, byte_text::escaped(without_last_break(&syntax.normalize_newlines(body)).to_owned())))
     })
 }
 
@@ -67,10 +67,7 @@ pub(super) fn body_of<'t>(text: &'t str, options: &[(&str, String)]) -> std::res
         syntax.set(name, value);
     }
     let (syntax, body, lines) = syntax.with_header(text)?;
-    let body = match body.contains('\r') || syntax.newline != "\n" {
-        true => Cow::Owned(body.replace("\r\n", "\n").replace('\r', "\n").replace('\n', &syntax.newline)),
-        false => Cow::Borrowed(body),
-    };
+    let body = syntax.normalize_newlines(body);
     let body = if body.is_ascii() { body } else { Cow::Owned(byte_text::escaped(body.into_owned())) };
     Ok((syntax, body, lines))
 }

@@ -127,7 +127,8 @@ pub(crate) fn file_with_gaps(text: &str, options: &[(&str, String)], place: &Pla
 /// file.
 pub(crate) fn text_with_gaps(node: &Node, frame: &Arc<Frame>) -> Option<String> {
     let text = node.as_str().filter(|text| is_template(text) && !node.place().source.is_secret())?;
-    with_gaps(&Syntax::default(), &template_name::of_playbook(without_last_break(text)), text, node.place(), None, frame)
+    let (syntax, body, _) = Syntax::of(text).ok()?;
+    with_gaps(&syntax, &template_name::of_playbook(without_last_break(&syntax.normalize_newlines(body))), body, node.place(), None, frame)
 }
 
 /// Renders the template `name` with placeholders; `None` if it fails, or uses an unknown value or a secret that no placeholder covers.

@@ -10,7 +10,7 @@ use crate::template::syntax::rewrite::short;
 use crate::template::values::call_arguments::Call;
 use crate::template::values::convert::{argument, to_jinja};
 use crate::template::values::errors::{diagnose, from_diagnostic, of_plugin, refuse};
-use crate::template::values::frame::Frame;
+use crate::template::values::frame::{self, Frame};
 use crate::template::values::taint;
 use indexmap::IndexMap;
 use minijinja::{Error, ErrorKind as JinjaErrorKind, Value as JinjaValue};
@@ -103,6 +103,7 @@ pub(crate) fn run(plugin: &Plugin, name: &str, args: &[Value], call: &Call) -> R
     let named = call.named.iter().map(|(name, value)| Ok((name.clone(), argument(value)?))).collect::<Result<Vec<_>, Error>>()?;
     taint::known_only(&format!("the {} `{name}`", plugin.kind.word()))?;
     let frame = Frame::running();
+    frame::in_time(frame.as_deref())?;
     let mut answers = |question| match &frame {
         Some(frame) => answer(question, frame).map_err(|e| diagnose(&e, &Place::nowhere("a plugin"), None, frame).words().to_owned()),
         None => Ok(None),

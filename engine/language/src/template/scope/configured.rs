@@ -1,7 +1,7 @@
 //! Settings of Ansible's configuration that change what templates say.
 
 use crate::locks::{read, write};
-use crate::template::datetime::moment::{Moment, Zone};
+use crate::python::datetime::{MICROS_PER_SECOND, strftime};
 use std::path::Path;
 use std::sync::RwLock;
 
@@ -38,7 +38,7 @@ pub fn managed(name: &str, path: &Path) -> String {
         return text;
     }
     let changed = about.map(|about| about.mtime()).unwrap_or_default();
-    Moment::at(changed + Zone::local(changed).offset, 0).format(&text, None)
+    strftime::local(i128::from(changed) * MICROS_PER_SECOND, &text)
 }
 
 /// Returns the name of a user of this machine, or the number if there is none.

@@ -4,6 +4,14 @@ use minijinja::syntax::SyntaxConfig;
 use minijinja::{Error, ErrorKind};
 use std::borrow::Cow;
 
+/// Starts a first line that sets options for the template.
+const HEADER: &str = "#jinja2:";
+
+/// Returns true if the text starts with a complete `#jinja2:` line.
+pub(crate) fn has_header(text: &str) -> bool {
+    text.starts_with(HEADER) && text.contains('\n')
+}
+
 type Text = Cow<'static, str>;
 
 /// How a template is written: delimiters and treatment of blanks.
@@ -48,7 +56,7 @@ impl Syntax {
     /// Applies a template's `#jinja2:` header to this syntax, keeping what it does not set. Returns the syntax, the text after the header,
     /// and the number of header lines.
     pub(crate) fn with_header(mut self, text: &str) -> std::result::Result<(Syntax, &str, usize), Error> {
-        let Some(header) = text.strip_prefix("#jinja2:") else { return Ok((self, text, 0)) };
+        let Some(header) = text.strip_prefix(HEADER) else { return Ok((self, text, 0)) };
         let (header, body) = header.split_once('\n').unwrap_or((header, ""));
         for option in header.split(',') {
             let missing = || wrong(format!("Missing key-value separator `:` in the template's header: {}", option.trim()));
@@ -58,6 +66,14 @@ impl Syntax {
             }
         }
         Ok((self, body, 1))
+    }
+
+    /// Replaces every line ending in a template by `newline_sequence`, as Jinja's lexer does.
+    pub(crate) fn normalize_newlines<'t>(&self, text: &'t str) -> Cow<'t, str> {
+        if self.newline == "\n" && !text.contains('\r') {
+            return Cow::Borrowed(text);
+        }
+        Cow::Owned(text.replace("\r\n", "\n").replace('\r', "\n").replace('\n', &self.newline))
     }
 
     /// Sets an option by its Jinja name; returns false if there is no such option.

@@ -1,4 +1,4 @@
-//! Repairs what the engine's parser does not read though Jinja does: `{% do x if c %}` and `{% for x in 1, 2 %}`.
+//! Repairs syntax that Jinja accepts and MiniJinja does not: `{% do x if c %}`, tuples without parentheses, and `{% if x: %}`.
 
 use minijinja::machinery::{Token, tokenize};
 use minijinja::syntax::SyntaxConfig;
@@ -12,20 +12,31 @@ pub(crate) fn spots<'s>(source: &'s str, syntax: &SyntaxConfig) -> Vec<(Token<'s
     tokens.map(|(t, s)| (t, s.start_offset as usize, s.end_offset as usize)).collect()
 }
 
-/// Rewrites `{% do … %}` and `{% for x in a, b %}` to forms that MiniJinja parses; `None` if there are none.
+/// Rewrites such statements to forms that MiniJinja parses; `None` if there are none.
 pub(crate) fn repaired(source: &str, syntax: &SyntaxConfig) -> Option<String> {
     let tokens = spots(source, syntax);
     let mut edits: Vec<(usize, usize, &str)> = Vec::new();
     for (i, pair) in tokens.windows(2).enumerate() {
+        if matches!(pair[0].0, Token::VariableStart) {
+            let length = tokens[i + 1..].iter().take_while(|(token, ..)| !matches!(token, Token::VariableEnd)).count();
+            edits.extend(parenthesize_tuple(&tokens[i + 1..][..length]));
+        }
         if !matches!(pair[0].0, Token::BlockStart) {
             continue;
         }
+        let length = tokens[i + 1..].iter().take_while(|(token, ..)| !matches!(token, Token::BlockEnd | Token::BlockStart)).count();
+        let (statement, colon) = match &tokens[i + 1..][..length] {
+            [statement @ .., (Token::Colon, start, end)] if has_body(statement) => (statement, Some((*start, *end, " "))),
+            statement => (statement, None),
+        };
         match pair[1].0 {
             // `{% do E %}` takes calls only; as `{% set _=E %}` it takes any expression.
             Token::Ident("do") => edits.push((pair[1].1, pair[1].2, "set _=")),
-            Token::Ident("for") => edits.extend(tuple_of_loop(&tokens[i + 2..])),
+            Token::Ident("for") => edits.extend(parenthesize_tuple(iterable(statement))),
+            Token::Ident("if" | "elif") => edits.extend(parenthesize_tuple(&statement[1..])),
             _ => {}
         }
+        edits.extend(colon);
     }
     if edits.is_empty() {
         return None;
@@ -37,23 +48,40 @@ pub(crate) fn repaired(source: &str, syntax: &SyntaxConfig) -> Option<String> {
     Some(out)
 }
 
-/// Puts parentheses around what a loop runs over, if it is items with commas between them.
-fn tuple_of_loop<'t>(tokens: &[(Token<'_>, usize, usize)]) -> Vec<(usize, usize, &'t str)> {
-    let (mut depth, mut from, mut to, mut commas) = (0, None, 0, false);
-    for (token, _, end) in tokens {
+/// Returns true if a body follows the statement. Jinja allows a colon before any body.
+fn has_body(statement: &[(Token<'_>, usize, usize)]) -> bool {
+    match statement {
+        [(Token::Ident("set"), ..), _, (Token::Assign, ..), ..] => false,
+        [(Token::Ident("if" | "elif" | "else" | "for" | "macro" | "call" | "filter" | "block" | "set" | "autoescape"), ..), ..] => true,
+        _ => false,
+    }
+}
+
+/// Returns the position of the first token outside all brackets that `is_wanted` accepts.
+fn find_outside_brackets(tokens: &[(Token<'_>, usize, usize)], is_wanted: fn(&Token<'_>) -> bool) -> Option<usize> {
+    let mut depth = 0;
+    tokens.iter().position(|(token, ..)| {
         match token {
-            Token::BlockEnd => break,
-            Token::Ident("if" | "recursive") if depth == 0 && from.is_some() => break,
             Token::ParenOpen | Token::BracketOpen | Token::BraceOpen => depth += 1,
             Token::ParenClose | Token::BracketClose | Token::BraceClose => depth -= 1,
-            Token::Comma if depth == 0 && from.is_some() => commas = true,
-            Token::Ident("in") if depth == 0 && from.is_none() => from = Some(*end),
             _ => {}
         }
-        to = *end;
-    }
-    match from {
-        Some(from) if commas => vec![(from, from, " ("), (to, to, ")")],
+        depth == 0 && is_wanted(token)
+    })
+}
+
+/// Returns the expression that a `for` statement iterates over.
+fn iterable<'t, 's>(statement: &'t [(Token<'s>, usize, usize)]) -> &'t [(Token<'s>, usize, usize)] {
+    let rest = find_outside_brackets(statement, |token| matches!(token, Token::Ident("in"))).map_or(&[][..], |at| &statement[at + 1..]);
+    &rest[..find_outside_brackets(rest, |token| matches!(token, Token::Ident("if" | "recursive"))).unwrap_or(rest.len())]
+}
+
+/// Returns the edits that put parentheses around an expression, if it is a tuple without them.
+fn parenthesize_tuple(expression: &[(Token<'_>, usize, usize)]) -> Vec<(usize, usize, &'static str)> {
+    match expression {
+        [(_, start, _), .., (_, _, end)] if find_outside_brackets(expression, |token| matches!(token, Token::Comma)).is_some() => {
+            vec![(*start, *start, " ("), (*end, *end, ")")]
+        }
         _ => Vec::new(),
     }
 }

@@ -27,6 +27,7 @@ pub(crate) fn to_jinja(value: Value) -> JinjaValue {
         Value::Bool(b) => JinjaValue::from(b),
         Value::Int(i) => JinjaValue::from(i),
         Value::Float(f) => JinjaValue::from(f),
+        Value::Str(_) if let Some(temporal) = datetime::from_data(&value) => temporal,
         Value::Str(s) => JinjaValue::from(s),
         Value::Unknown(what) => taint::unknown_value(&what),
         v @ (Value::List(_) | Value::Map(_) | Value::Secret(_)) => LazyValue::Data(v).resolve(None).value(),
@@ -70,6 +71,7 @@ pub(crate) fn data(value: &JinjaValue) -> Result<Value, Error> {
         ValueKind::Bool => Value::Bool(value.is_true()),
         ValueKind::Number => number(value)?,
         ValueKind::Plain if integers::is_integer(value) => number(value)?,
+        ValueKind::Plain if let Some(temporal) = datetime::of(value) => temporal.to_data(),
         ValueKind::String => Value::str(value.as_str().unwrap_or_default()),
         ValueKind::Bytes => Value::str(byte_text::lossless(value.as_bytes().unwrap_or_default())),
         ValueKind::Invalid => return Err(invalid(value)),
@@ -227,6 +229,8 @@ fn write(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error
             out.push_str(&unicode::escape_unless(&python_quoted(value.as_str().unwrap_or_default()), unicode::is_printable))
         }
         ValueKind::Bytes => write_bytes(value.as_bytes().unwrap_or_default(), out),
+        // Only inside a container has something been written already.
+        ValueKind::Plain if let Some(temporal) = datetime::of(value).filter(|_| !out.is_empty()) => out.push_str(&temporal.repr()),
         ValueKind::Map => counted(|| write_map(value, tuples, out))?,
         _ if (value.is_tuple() && tuples) || group::is_group(value) => {
             counted(|| write_items(value, tuples, out, '('))?;

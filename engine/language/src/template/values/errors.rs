@@ -44,6 +44,19 @@ pub(crate) struct Miss {
     cause: Option<Diagnostic>,
 }
 
+impl Miss {
+    /// Returns the error if this is a miss of the variable `name`, which exists but whose own template is undefined.
+    pub(crate) fn cause_for(self, name: &str) -> Option<Diagnostic> {
+        self.cause.filter(|_| self.key == name)
+    }
+}
+
+/// Returns the diagnostic that [`from_diagnostic`] wrapped, if it reports something undefined.
+pub(crate) fn undefined_cause(error: &Error) -> Option<Diagnostic> {
+    let problem = std::error::Error::source(error)?.downcast_ref::<Problem>()?;
+    (problem.0.kind == Kind::Undefined).then(|| problem.0.clone())
+}
+
 /// Where the names that something has are found, once a message needs them.
 #[derive(Clone)]
 pub(crate) enum Known {

@@ -2,6 +2,7 @@
 
 use super::frame::Frame;
 use crate::diagnostic::Result;
+use crate::python::datetime::Temporal;
 use crate::template::datetime;
 use crate::template::syntax::is_template;
 use crate::yaml::{Data, Node};
@@ -17,8 +18,8 @@ pub(crate) fn plain(node: &Node) -> Value {
         Data::Float(f) => Value::Float(*f),
         Data::Str(s) | Data::Vault(s) => Value::Str(s.clone()),
         Data::Exact(s) => {
-            let text = datetime::exact(s).to_string();
-            Value::integer(&text).unwrap_or_else(|| Value::from(text))
+            let (exact, text) = (datetime::exact(s), || Value::Str(s.clone()));
+            datetime::of(&exact).map(Temporal::to_data).or_else(|| Value::integer(&exact.to_string())).unwrap_or_else(text)
         }
         Data::Unsafe(inner) => plain(inner),
         Data::List(items) => Value::list(items.iter().map(plain)),

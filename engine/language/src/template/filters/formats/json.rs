@@ -1,5 +1,7 @@
 //! Filters from and to JSON.
 
+use crate::python::datetime::Temporal;
+use crate::python::order::order;
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::errors::refuse;
 use minijinja::Error;
@@ -10,35 +12,42 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("from_json", |v, _| from_json(&v.to_string())),
     ("to_json", |v, c| {
         let style = Json {
-            indent: indent(c, usize::MAX)?,
-            sorted: flag(c, "sort_keys", false)?,
+            indent: indent(c, usize::MAX, None)?,
+            key_order: if flag(c, "sort_keys", false)? { KeyOrder::AsStrings } else { KeyOrder::Insertion },
             ascii: flag(c, "ensure_ascii", true)?,
             separators: separators(c)?,
         };
         Ok(Value::from(style.text(v)))
     }),
     ("to_nice_json", |v, c| {
-        let indent = indent(c, usize::MAX)?.unwrap_or(4);
         let style = Json {
-            indent: Some(indent),
-            sorted: flag(c, "sort_keys", true)?,
+            indent: indent(c, 0, Some("    "))?,
+            key_order: if c.flag_or_none(1, "sort_keys")?.unwrap_or(true) { KeyOrder::AsStrings } else { KeyOrder::Insertion },
             ascii: flag(c, "ensure_ascii", true)?,
-            separators: separators(c)?,
+            // Ansible ignores the argument `separators` here.
+            separators: Some((",".into(), ": ".into())),
         };
         Ok(Value::from(style.text(v)))
     }),
     ("tojson", |v, c| {
-        let style = Json { indent: indent(c, 0)?, sorted: true, ascii: true, separators: None };
+        let style = Json { indent: indent(c, 0, None)?, key_order: KeyOrder::AsValues, ascii: true, separators: None };
         let text = style.text(v);
         Ok(Value::from(text.replace('<', "\\u003c").replace('>', "\\u003e").replace('&', "\\u0026").replace('\'', "\\u0027")))
     }),
 ];
 
-/// Returns the `indent` argument, if given. More than 1000 is refused, since small data would become a huge text.
-fn indent(call: &Call, position: usize) -> Result<Option<i64>, Error> {
-    match call.int(position, "indent")? {
-        Some(indent) if indent > 1000 => Err(refuse(format!("an indentation of {indent} is more than a thousand"))),
-        indent => Ok(indent),
+/// Returns one level of indentation, or `None` for a single line. More than 1000 is refused, since small data would become a huge text.
+fn indent(call: &Call, position: usize, default: Option<&str>) -> Result<Option<String>, Error> {
+    const MAX_INDENT: usize = 1000;
+    let (unit, count) = match call.data(position, "indent")? {
+        None => return Ok(default.map(str::to_owned)),
+        Some(Value::Null) => return Ok(None),
+        Some(Value::Str(text)) => (text.to_string(), 1),
+        Some(_) => (" ".into(), call.int(position, "indent")?.and_then(|count| count.try_into().ok()).unwrap_or(0)),
+    };
+    match unit.len() * count {
+        length if length > MAX_INDENT => Err(refuse(format!("an indentation of {length} is more than a thousand"))),
+        _ => Ok(Some(unit.repeat(count))),
     }
 }
 
@@ -65,10 +74,17 @@ pub(super) fn excerpt(text: &str) -> String {
     format!("{short:?}")
 }
 
+enum KeyOrder {
+    Insertion,
+    /// Sorted after conversion to strings, so 10 precedes 2.
+    AsStrings,
+    AsValues,
+}
+
 /// How Python's `json.dumps` writes.
 struct Json {
-    indent: Option<i64>,
-    sorted: bool,
+    indent: Option<String>,
+    key_order: KeyOrder,
     ascii: bool,
     separators: Option<(String, String)>,
 }
@@ -93,28 +109,31 @@ impl Json {
             Value::Float(f) => out.push_str(&python_float(*f)),
             Value::List(l) => self.all(l.iter().map(|v| (None, v)), ('[', ']'), depth, out),
             Value::Map(m) => {
-                let mut pairs: Vec<(String, &Value)> = m.iter().map(|(k, v)| (key(k), v)).collect();
-                if self.sorted {
-                    pairs.sort_by(|a, b| a.0.cmp(&b.0));
+                let mut pairs: Vec<_> = m.iter().collect();
+                match self.key_order {
+                    KeyOrder::Insertion => {}
+                    KeyOrder::AsValues if m.keys().all(|k| k.python_type() != "str") => pairs.sort_by(|a, b| order(a.0, b.0)),
+                    KeyOrder::AsValues | KeyOrder::AsStrings => pairs.sort_by_cached_key(|(k, _)| key(k)),
                 }
-                self.all(pairs.into_iter().map(|(k, v)| (Some(k), v)), ('{', '}'), depth, out);
+                self.all(pairs.into_iter().map(|(k, v)| (Some(key(k)), v)), ('{', '}'), depth, out);
             }
+            _ if let Some(text) = Temporal::from_data(value).and_then(|temporal| temporal.isoformat("T", "auto")) => self.quote(&text, out),
             other => self.quote(&other.to_string(), out),
         }
     }
 
     /// Writes the entries of an array or object between the brackets `marks`, with separators and indentation.
     fn all<'a>(&self, entries: impl Iterator<Item = (Option<String>, &'a Value)>, marks: (char, char), depth: usize, out: &mut String) {
-        let comma = match (&self.separators, self.indent) {
+        let comma = match (&self.separators, &self.indent) {
             (Some((comma, _)), _) => comma.as_str(),
             (None, Some(_)) => ",",
             (None, None) => ", ",
         };
         let colon = self.separators.as_ref().map_or(": ", |(_, colon)| colon);
         let line = |depth: usize, out: &mut String| {
-            if let Some(indent) = self.indent {
+            if let Some(indent) = &self.indent {
                 out.push('\n');
-                out.push_str(&" ".repeat(usize::try_from(indent).unwrap_or(0) * depth));
+                out.push_str(&indent.repeat(depth));
             }
         };
         out.push(marks.0);
@@ -149,7 +168,7 @@ impl Json {
                 '\u{8}' => out.push_str("\\b"),
                 '\u{c}' => out.push_str("\\f"),
                 c if let Some(surrogate) = byte_text::surrogate(c).filter(|_| self.ascii) => out.push_str(&format!("\\u{surrogate:04x}")),
-                c if (c as u32) < 0x20 || (self.ascii && !c.is_ascii()) => {
+                c if (c as u32) < 0x20 || (self.ascii && c > '~') => {
                     for unit in c.encode_utf16(&mut [0; 2]) {
                         out.push_str(&format!("\\u{unit:04x}"));
                     }

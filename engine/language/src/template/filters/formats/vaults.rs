@@ -123,7 +123,10 @@ fn opened(value: &Value, call: &Call) -> Result<Value, Error> {
 /// older name.
 fn secret(call: &Call, positions: [usize; 2]) -> Result<Secret, Error> {
     let password = match call.needs(0, "secret")? {
-        Value::Str(password) => password.as_bytes().to_vec(),
+        Value::Str(password) => {
+            Frame::running().inspect(|frame| frame.engine().vault().remember(password.clone()));
+            password.as_bytes().to_vec()
+        }
         other => {
             return Err(refuse(format!("Secret passed is required to be a string, instead we got <class '{}'>.", other.python_type())));
         }

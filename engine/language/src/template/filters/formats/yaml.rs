@@ -2,11 +2,13 @@
 
 use super::json::{excerpt, flag};
 use super::vaults::as_wanted;
+use super::yaml_aliases;
 use crate::source::Source;
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
 use crate::template::values::errors::refuse;
 use crate::template::values::node_values::plain;
 use crate::yaml::writer;
+use libyaml_safer::{Break, VersionDirective};
 use minijinja::{Error, Value as JinjaValue};
 use modules::value::Value;
 
@@ -23,16 +25,8 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 ];
 
 /// Those that may keep encrypted texts as they are.
-pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
-    ("to_yaml", |_, c| {
-        let block = c.flag_or_none(usize::MAX, "default_flow_style")?.map(|flow| !flow);
-        yaml_text(c, &layout(c, 2, block)?)
-    }),
-    ("to_nice_yaml", |_, c| {
-        let indent = c.int(0, "indent")?.unwrap_or(4);
-        yaml_text(c, &layout(c, indent, Some(true))?)
-    }),
-];
+pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] =
+    &[("to_yaml", |_, c| yaml_text(c, 2, None)), ("to_nice_yaml", |_, c| yaml_text(c, c.int(0, "indent")?.unwrap_or(4), Some(false)))];
 
 /// What PyYAML's dumper takes.
 const OF_YAML: [&str; 13] = [
@@ -51,27 +45,46 @@ const OF_YAML: [&str; 13] = [
     "tags",
 ];
 
-fn yaml_text(call: &Call, layout: &writer::Layout) -> Result<JinjaValue, Error> {
+/// Serialises the filter's input. `indent` and `flow_style` are the filter's defaults.
+fn yaml_text(call: &Call, indent: i64, flow_style: Option<bool>) -> Result<JinjaValue, Error> {
     if let Some((name, _)) = call.named.iter().find(|(name, _)| !OF_YAML.contains(&name.as_str()) && name != "vault_behavior") {
         return Err(refuse(format!("there is no argument '{name}': got an unexpected keyword argument")));
     }
-    let value = as_wanted(&call.value, call.text(usize::MAX, "vault_behavior")?.as_deref())?;
-    Ok(JinjaValue::from(if flag(call, "canonical", false)? { writer::canonical(&value) } else { layout.text(&value) }))
+    let mut value = as_wanted(&call.value, call.text(usize::MAX, "vault_behavior")?.as_deref())?;
+    let layout = writer::Layout {
+        indent: call.int(usize::MAX, "indent")?.unwrap_or(indent).try_into().unwrap_or(2),
+        width: call.int(usize::MAX, "width")?.unwrap_or(80).try_into().unwrap_or(-1),
+        sort_keys: flag(call, "sort_keys", true)?,
+        flow_style: call.data(usize::MAX, "default_flow_style")?.map_or(flow_style, |given| (given != Value::Null).then(|| given.truthy())),
+        scalar_style: call.text(usize::MAX, "default_style")?.and_then(|style| style.chars().next()),
+        readable_lines: false,
+        explicit_start: flag(call, "explicit_start", false)?,
+        explicit_end: flag(call, "explicit_end", false)?,
+        canonical: flag(call, "canonical", false)?,
+        line_break: match call.text(usize::MAX, "line_break")?.as_deref() {
+            Some("\r") => Break::Cr,
+            Some("\r\n") => Break::CrLn,
+            _ => Break::Ln,
+        },
+        version: version(call)?,
+        shared: yaml_aliases::share_repeated(&call.value, &mut value),
+    };
+    Ok(JinjaValue::from(layout.text(&value)))
 }
 
-/// Builds the YAML output style from the call's PyYAML arguments; `indent` is the default indentation.
-fn layout(call: &Call, indent: i64, block: Option<bool>) -> Result<writer::Layout, Error> {
-    let indent = call.int(usize::MAX, "indent")?.unwrap_or(indent);
-    Ok(writer::Layout {
-        indent: usize::try_from(indent).ok().filter(|i| (2..10).contains(i)).unwrap_or(2),
-        width: call.int(usize::MAX, "width")?.and_then(|w| usize::try_from(w).ok()).unwrap_or(80),
-        sorted: flag(call, "sort_keys", true)?,
-        block,
-        style: call.text(usize::MAX, "default_style")?.and_then(|s| s.chars().next()),
-        lines: false,
-        start: flag(call, "explicit_start", false)?,
-        end: flag(call, "explicit_end", false)?,
-    })
+fn version(call: &Call) -> Result<Option<VersionDirective>, Error> {
+    let Some(given) = call.data(usize::MAX, "version")?.filter(Value::truthy) else { return Ok(None) };
+    let minor = match given.as_list() {
+        Some([Value::Int(1), Value::Int(1)]) => 1,
+        Some([Value::Int(1), Value::Int(2)]) => 2,
+        _ => return Err(refuse(format!("the YAML version must be (1, 1) or (1, 2), not {given}"))),
+    };
+    // The type cannot be constructed outside its crate, so the parser creates it.
+    let source = format!("%YAML 1.{minor}\n---\n");
+    let mut input = source.as_bytes();
+    let mut parser = libyaml_safer::Parser::new();
+    parser.set_input_string(&mut input);
+    Ok(libyaml_safer::Document::load(&mut parser).map_err(|e| refuse(e.to_string()))?.version_directive)
 }
 
 /// Reads the documents of a YAML text, as data.

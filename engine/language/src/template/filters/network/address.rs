@@ -3,6 +3,9 @@
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+/// The addresses of carrier-grade NAT (RFC 6598).
+pub(crate) const SHARED_ADDRESS_SPACE: &str = "100.64.0.0/10";
+
 /// An address, and the network it was written with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Address {
@@ -15,32 +18,39 @@ pub(crate) struct Address {
 }
 
 impl Address {
-    /// Reads an address with or without a prefix or netmask, or a number.
+    /// Reads an address or a number, with an optional prefix length, netmask or hostmask. A number is IPv4 if it fits.
     pub(crate) fn parse(text: &str) -> Option<Address> {
+        Address::parse_as(text, false).or_else(|| Address::parse_as(text, true))
+    }
+
+    /// Reads an address of one IP version, as `parse` does.
+    pub(crate) fn parse_as(text: &str, is_v6: bool) -> Option<Address> {
         let (address, suffix) = text.split_once('/').map_or((text, None), |(a, s)| (a, Some(s)));
-        if suffix.is_none() && !address.is_empty() && address.bytes().all(|b| b.is_ascii_digit()) {
-            let value: u128 = address.parse().ok()?;
-            let is_v6 = value > u32::MAX.into();
-            return Some(Address { is_v6, value, prefix: if is_v6 { 128 } else { 32 }, is_bare: true });
-        }
-        let (is_v6, value) = match address.parse().ok()? {
-            IpAddr::V4(a) => (false, u128::from(u32::from(a))),
-            IpAddr::V6(a) => (true, u128::from(a)),
+        let value = match address.parse() {
+            Ok(IpAddr::V4(a)) if !is_v6 => u32::from(a).into(),
+            Ok(IpAddr::V6(a)) if is_v6 => a.into(),
+            _ => address.parse().ok().filter(|_| !address.starts_with('+'))?,
         };
         let mut parsed = Address { is_v6, value, prefix: if is_v6 { 128 } else { 32 }, is_bare: suffix.is_none() };
         if let Some(suffix) = suffix {
-            parsed.prefix = match suffix.parse::<u32>() {
-                Ok(prefix) if prefix <= parsed.bits() => prefix,
-                Ok(_) => return None,
-                Err(_) => parsed.prefix_of_mask(suffix)?,
-            };
+            parsed.prefix = suffix.trim().parse().ok().or_else(|| parsed.prefix_of_mask(suffix))?;
         }
-        Some(parsed)
+        (value <= parsed.highest() && parsed.prefix <= parsed.bits()).then_some(parsed)
+    }
+
+    /// Reads an address, or a network without host bits, as Python's `ip_network` does.
+    pub(crate) fn parse_strict(text: &str) -> Option<Address> {
+        Address::parse(text).filter(|address| text.contains(['.', ':']) && address.value == address.first())
     }
 
     fn prefix_of_mask(&self, mask: &str) -> Option<u32> {
-        let mask = Address::parse(mask).filter(|m| m.is_bare && m.is_v6 == self.is_v6)?.value;
-        (0..=self.bits()).find(|p| Address { prefix: *p, ..*self }.mask() == mask)
+        Address::parse_as(mask, self.is_v6).filter(|mask| mask.is_bare)?.as_mask()
+    }
+
+    /// Returns the prefix length for which this address is the netmask, or else the hostmask.
+    fn as_mask(&self) -> Option<u32> {
+        let find = |mask: fn(&Address) -> u128| (0..=self.bits()).find(|prefix| mask(&Address { prefix: *prefix, ..*self }) == self.value);
+        find(Address::mask).or_else(|| find(Address::host_mask))
     }
 
     /// Returns how many bits an address has: 32 or 128.
@@ -117,6 +127,8 @@ impl Address {
     pub(crate) fn written(&self, value: u128) -> String {
         match u32::try_from(value) {
             Ok(v4) if !self.is_v6 => Ipv4Addr::from(v4).to_string(),
+            // The C library writes IPv4-compatible addresses in this form.
+            Ok(v4) if v4 > 0xffff => format!("::{}", Ipv4Addr::from(v4)),
             _ => Ipv6Addr::from(value).to_string(),
         }
     }
@@ -137,7 +149,7 @@ impl Address {
     }
 
     /// Returns true if the address lies in one of these CIDR networks.
-    fn is_in(&self, networks: &[&str]) -> bool {
+    pub(crate) fn is_in(&self, networks: &[&str]) -> bool {
         networks.iter().filter_map(|n| Address::parse(n)).any(|n| n.holds(&Address { prefix: self.bits(), ..*self }))
     }
 
@@ -153,15 +165,29 @@ impl Address {
         self.is_in(&["169.254.0.0/16", "fe80::/10"])
     }
 
+    /// Returns true if IANA's special-purpose address registries list the address as not globally reachable.
     pub(crate) fn is_private(&self) -> bool {
-        let own = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "198.18.0.0/15", "fc00::/7", "fec0::/10"];
-        self.is_link_local() || self.is_in(&own)
+        let v4 = [
+            "0.0.0.0/8",
+            "10.0.0.0/8",
+            SHARED_ADDRESS_SPACE,
+            "172.16.0.0/12",
+            "192.0.0.0/24",
+            "192.0.2.0/24",
+            "192.168.0.0/16",
+            "198.18.0.0/15",
+            "198.51.100.0/24",
+            "203.0.113.0/24",
+            "240.0.0.0/4",
+        ];
+        let v6 = ["::/128", "::ffff:0:0/96", "64:ff9b:1::/48", "100::/64", "2001::/23", "2001:db8::/32", "2002::/16", "fc00::/7"];
+        let exceptions = ["192.0.0.9", "192.0.0.10", "2001:1::1", "2001:1::2", "2001:3::/32", "2001:4:112::/48", "2001:20::/27"];
+        self.is_loopback() || self.is_link_local() || (self.is_in(&v4) || self.is_in(&v6)) && !self.is_in(&exceptions)
     }
 
+    /// Returns true for a globally reachable unicast address that is neither a netmask nor a hostmask.
     pub(crate) fn is_public(&self) -> bool {
-        let reserved = ["0.0.0.0/8", "192.0.0.0/24", "192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24", "240.0.0.0/4", "2001:db8::/32"];
-        let everywhere = !self.is_v6 || self.is_in(&["2000::/3"]);
-        everywhere && !self.is_private() && !self.is_loopback() && !self.is_multicast() && !self.is_in(&reserved)
+        !self.is_private() && !self.is_multicast() && self.as_mask().is_none()
     }
 }
 

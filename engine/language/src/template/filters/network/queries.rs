@@ -4,23 +4,47 @@ use super::address::Address;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
 use modules::value::Value;
+use num_bigint::BigUint;
 
 /// Returns an address or a size as an integer.
 pub(crate) fn number(value: u128) -> Value {
     Value::integer(&value.to_string()).unwrap_or_default()
 }
 
-/// Answers an `ipaddr` query such as `netmask` or `private`; null where it does not apply to the address.
-pub(crate) fn answer(a: &Address, query: &str) -> Result<Value, Error> {
+fn or_false(answer: Option<String>) -> Value {
+    answer.map_or(Value::Bool(false), Value::from)
+}
+
+/// Formats an address with brackets around it if it is IPv6.
+pub(super) fn wrapped(a: &Address) -> String {
+    match (a.is_v6, a.is_bare) {
+        (false, _) => a.to_string(),
+        (true, true) => format!("[{}]", a.host()),
+        (true, false) => format!("[{}]/{}", a.host(), a.prefix),
+    }
+}
+
+/// Answers an `ipaddr` query such as `netmask` or `private`; null where it does not apply to the address. Queries that only test the
+/// address return `original`, its spelling in the input.
+pub(crate) fn answer(a: &Address, original: &str, query: &str) -> Result<Value, Error> {
     let text = |given: Option<String>| given.map_or(Value::Null, Value::from);
-    let host = (!a.is_network()).then_some(a);
-    let same = |holds: bool| text(holds.then(|| a.to_string()));
+    // Both addresses of a point-to-point link (/31, /127) belong to hosts.
+    let is_link = a.host_mask() == 1;
+    let host = (is_link || !a.is_network()).then_some(a);
+    let host_in_network = host.filter(|_| a.host_mask() > 0);
+    let same = |holds: bool| text(holds.then(|| original.into()));
     Ok(match query {
         "" => Value::from(a.to_string()),
-        "address" | "ip" => text(host.map(Address::host)),
-        "host" | "address/prefix" | "ip/prefix" | "gateway" | "gw" | "hostnet" | "router" => text(host.map(Address::with_prefix)),
-        "host/prefix" => host.map_or(Value::Bool(false), |h| Value::from(h.with_prefix())),
-        "ip_netmask" => text(host.map(|h| format!("{} {}", h.host(), h.written(h.mask())))),
+        "address" | "ip" => text(host.or(a.is_v6.then_some(a)).map(Address::host)),
+        "host" => text(host.map(Address::with_prefix)),
+        "address/prefix" | "host/prefix" | "gateway" | "gw" | "hostnet" | "router" => {
+            or_false(host.filter(|_| a.host_mask() <= 1 || a.value != a.last()).map(Address::with_prefix))
+        }
+        "ip/prefix" => text(host_in_network.map(Address::with_prefix)),
+        "ip_netmask" => text(host_in_network.map(|h| format!("{} {}", h.host(), h.written(h.mask())))),
+        "first_usable" | "last_usable" | "range_usable" | "next_usable" | "previous_usable" if a.is_bare => {
+            return Err(refuse(format!("Not a network address: {a}")));
+        }
         "cidr" => Value::from(a.with_prefix()),
         "net" => text(a.is_network().then(|| a.subnet())),
         "subnet" | "network/prefix" => Value::from(a.subnet()),
@@ -32,10 +56,7 @@ pub(crate) fn answer(a: &Address, query: &str) -> Result<Value, Error> {
         "prefix" => Value::from(i64::from(a.prefix)),
         "broadcast" => text((a.host_mask() > 1).then(|| a.written(a.last()))),
         "peer" => Value::from(peer(a)?),
-        "size" => match a.host_mask().checked_add(1) {
-            Some(size) => number(size),
-            None => Value::str("340282366920938463463374607431768211456"),
-        },
+        "size" => Value::integer(&(BigUint::from(a.host_mask()) + 1u8).to_string()).unwrap_or_default(),
         "size_usable" => number(a.usable().map_or(0, |(from, to)| to - from + 1)),
         "first_usable" => text(a.usable().map(|(from, _)| a.written(from))),
         "last_usable" => text(a.usable().map(|(_, to)| a.written(to))),
@@ -48,9 +69,15 @@ pub(crate) fn answer(a: &Address, query: &str) -> Result<Value, Error> {
         "int" if a.is_bare => number(a.value),
         "int" => Value::from(format!("{}/{}", a.value, a.prefix)),
         "revdns" => Value::from(reverse_name(a)),
-        "6to4" => text((!a.is_v6).then(|| format!("2002:{:04x}:{:04x}::1/48", a.value >> 16, a.value & 0xffff))),
-        "ipv4" => text(as_v4(a)),
-        "ipv6" if a.is_v6 => Value::from(a.with_prefix()),
+        "6to4" if a.is_v6 => or_false(a.is_in(&["2002::/16"]).then(|| original.into())),
+        "6to4" => {
+            let is_host = !a.is_network() && (a.is_public() || a.is_private());
+            or_false(is_host.then(|| format!("2002:{:04x}:{:04x}::1/48", a.value >> 16, a.value & 0xffff)))
+        }
+        "wrap" if a.is_v6 => Value::from(wrapped(a)),
+        "ipv4" if a.is_v6 => or_false(as_v4(a)),
+        "ipv4" | "wrap" => Value::str(original),
+        "ipv6" if a.is_v6 => Value::str(original),
         "ipv6" => Value::from(format!("::ffff:{}/{}", a.host(), a.prefix + 96)),
         "private" => same(a.is_private()),
         "public" => same(a.is_public()),
@@ -58,17 +85,17 @@ pub(crate) fn answer(a: &Address, query: &str) -> Result<Value, Error> {
         "multicast" => same(a.is_multicast()),
         "unicast" => same(!a.is_multicast()),
         "link-local" | "lla" => same(a.is_link_local()),
-        other => return index_or_network_query(a, other),
+        other => return index_or_network_query(a, original, other),
     })
 }
 
 /// Answers an `ipaddr` query that is a number (the address at that index) or a network (the address if it lies in it, else null).
-fn index_or_network_query(a: &Address, query: &str) -> Result<Value, Error> {
+fn index_or_network_query(a: &Address, original: &str, query: &str) -> Result<Value, Error> {
     if let Ok(index) = query.parse::<i64>() {
-        return Ok(a.nth(index).map_or(Value::Bool(false), |n| Value::from(n.with_prefix())));
+        return Ok(or_false(if a.host_mask() == 0 { Some(a.to_string()) } else { a.nth(index).map(|n| n.with_prefix()) }));
     }
     let network = Address::parse(query).ok_or_else(|| refuse(format!("ipaddr has no query `{query}`, and it is no network")))?;
-    Ok(if network.holds(&Address { prefix: a.prefix, ..*a }) { Value::from(a.to_string()) } else { Value::Null })
+    Ok(if network.holds(&Address { prefix: a.prefix, ..*a }) { Value::str(original) } else { Value::Null })
 }
 
 /// Returns the address plus `by`, if that is a usable host address of its network.
@@ -87,10 +114,8 @@ fn peer(a: &Address) -> Result<String, Error> {
     }
 }
 
+/// Converts an IPv4-mapped or IPv4-compatible IPv6 address.
 fn as_v4(a: &Address) -> Option<String> {
-    if !a.is_v6 {
-        return Some(a.with_prefix());
-    }
     let fits = matches!(a.value >> 32, 0 | 0xffff) && a.prefix >= 96;
     let v4 = Address { is_v6: false, value: a.value & 0xffff_ffff, prefix: a.prefix.saturating_sub(96), is_bare: false };
     fits.then(|| v4.with_prefix())

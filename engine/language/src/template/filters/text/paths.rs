@@ -1,7 +1,6 @@
 //! Filters on paths, and what files match a pattern.
 
 use super::{patterns, windows_paths};
-use crate::template::scope::cache;
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
 use crate::template::values::convert::{argument, list_of};
 use crate::template::values::errors::refuse;
@@ -144,7 +143,7 @@ fn home(user: &str) -> Option<String> {
         return std::env::var("HOME").ok();
     }
     // Tasks may make accounts.
-    cache::do_not_store();
+    before_file_access().ok()?;
     let accounts = std::fs::read_to_string("/etc/passwd").ok()?;
     accounts.lines().find_map(|line| {
         let fields: Vec<&str> = line.split(':').collect();

@@ -45,7 +45,9 @@ pub(super) fn files(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             }
             return Err(refuse(format!("could not locate file in lookup: {term}")));
         };
-        let question = format!("sops {} {input:?} {output:?} {extract:?}", path.display());
+        // A task may rewrite the file.
+        let version = path.metadata().ok().map(|metadata| (metadata.modified().ok(), metadata.len()));
+        let question = format!("sops {} {version:?} {input:?} {output:?} {extract:?}", path.display());
         let answer = once(request, &question, || {
             decrypted(&path, input, output, extract.as_deref(), &around).map(|text| (Value::from(text), None))
         })?;

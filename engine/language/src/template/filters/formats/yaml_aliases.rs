@@ -1,0 +1,62 @@
+//! Finds the lists and dictionaries that a template value contains more than once. Ansible writes these with anchors and aliases.
+
+use crate::template::values::containers::{Dict, List};
+use crate::template::values::convert::data;
+use crate::template::values::lazy_value::LazyValue;
+use crate::yaml::writer::address;
+use minijinja::Value as JinjaValue;
+use modules::value::Value;
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+#[derive(Default)]
+struct Search {
+    /// The data of each template object that has been visited, by the object's address.
+    visited: HashMap<usize, Value>,
+    shared: HashSet<usize>,
+}
+
+/// Makes the parts of `converted` that come from the same object in `original` share one allocation, and returns their addresses.
+pub(super) fn share_repeated(original: &JinjaValue, converted: &mut Value) -> HashSet<usize> {
+    let mut search = Search::default();
+    search.visit(original, converted);
+    search.shared
+}
+
+impl Search {
+    fn visit(&mut self, original: &JinjaValue, converted: &mut Value) {
+        let (list, dict) = (original.downcast_object_ref::<List>(), original.downcast_object_ref::<Dict>());
+        let Some(identity) = list.map(|list| (&raw const *list).addr()).or(dict.map(|dict| (&raw const *dict).addr())) else { return };
+        if let Some(first) = self.visited.get(&identity).filter(|first| *first == converted) {
+            *converted = first.clone();
+            self.shared.extend(address(first));
+            return;
+        }
+        // Ansible copies a literal each time it is read, so literals never repeat. Their entries are all ready from the start.
+        let slots = list.map(List::slots).or_else(|| Some(dict?.slots().into_iter().map(|(_, slot)| slot).collect())).unwrap_or_default();
+        let is_literal = !slots.is_empty() && slots.iter().all(|slot| matches!(slot, LazyValue::Ready(_)));
+        match (dict, &mut *converted) {
+            (None, Value::List(items)) if slots.len() == items.len() => {
+                slots.iter().zip(Arc::make_mut(items)).for_each(|(slot, item)| self.visit_slot(slot, item));
+            }
+            (Some(dict), Value::Map(map)) => {
+                for (key, slot) in dict.slots() {
+                    if let Some(item) = data(&key).ok().and_then(|key| Arc::make_mut(map).get_mut(&key)) {
+                        self.visit_slot(&slot, item);
+                    }
+                }
+            }
+            _ => {}
+        }
+        if !is_literal {
+            self.visited.insert(identity, converted.clone());
+        }
+    }
+
+    fn visit_slot(&mut self, slot: &LazyValue, converted: &mut Value) {
+        // An entry that the template has not read cannot occur elsewhere in the value.
+        if let LazyValue::Ready(original) = slot {
+            self.visit(original, converted);
+        }
+    }
+}
