@@ -54,7 +54,9 @@ def visit_task(task: Task, around: Surroundings) -> None:
 
 
 def avoid_fatal_failure(task: Task, around: Surroundings) -> None:
-    """Keeps a task in a block that has a `rescue` from failing other hosts, and from failing because an included file is missing."""
+    """Keeps a task in a block that has a `rescue` from failing or reviving other hosts, and from failing because an included file is missing."""
+    if task.get("meta") == "clear_host_errors":
+        task["meta"] = "noop"
     if "include_tasks" in task:
         del task["include_tasks"]
         task["fail"] = {"msg": "failed"}

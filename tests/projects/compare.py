@@ -12,7 +12,7 @@ from pathlib import Path
 
 from ansible_bugs import without_ansible_bugs
 from generate import Project, generate, without_shared_files, write
-from runners import HERE, PLAN_PREDICTS_FAILURE, Ansible, Outcome, differences, run_engine
+from runners import HERE, PLAN_PREDICTS_FAILURE, STOPPED_AFTER_SURPRISE, Ansible, Outcome, differences, run_engine
 from shrink import shrink
 
 MODES = ["apply", "saved-plan", "ansible-playbook", "lockstep"]
@@ -87,7 +87,7 @@ def main() -> int:
             project = without_shared_files(generated) if mode == "saved-plan" else generated
             expected = reference.expected(seed, project)
             actual = run_engine(options.engine, mode, project, delay)
-            counts[PLAN_PREDICTS_FAILURE] += PLAN_PREDICTS_FAILURE in actual
+            counts.update(actual.keys() & {PLAN_PREDICTS_FAILURE, STOPPED_AFTER_SURPRISE})
             if found := differences(expected, actual):
                 counts["different"] += 1
                 print(f"seed {seed}, {mode}:", *found, sep="\n  ", flush=True)

@@ -93,7 +93,8 @@ class Generator:
         if self.chance(0.2) and "hostvars.h1.r" not in str(task):
             task["register"] = "r"
         if self.chance(0.07):
-            task["changed_when"] = self.pick([False, self.on_some_hosts()])
+            # A plan believes that a command with `changed_when: false` writes nothing.
+            task["changed_when"] = self.on_some_hosts() if "shell" in task else self.pick([False, self.on_some_hosts()])
         if self.chance(0.08):
             task["run_once"] = True
         if self.chance(0.08):

@@ -10,7 +10,7 @@ import tempfile
 from pathlib import Path
 from typing import Any, Dict
 
-from generate import Project, write
+from generate import HOSTS, Project, write
 
 Outcome = Dict[str, Any]
 
@@ -18,6 +18,7 @@ HERE = Path(__file__).resolve().parent
 TIMEOUT_SECONDS = 120
 RECAP = re.compile(r"^(\w+) +: (ok=.*?) *$", re.MULTILINE)
 PLAN_PREDICTS_FAILURE = "the plan predicts a failure"
+STOPPED_AFTER_SURPRISE = "the saved plan stops after a failure that it could not predict"
 
 
 def observe(directory: Path, exit_code: int, output: str) -> Outcome:
@@ -66,7 +67,7 @@ def run_engine(program: Path, mode: str, project: Project, delay: float) -> Outc
             done = subprocess.run(
                 command, cwd=name, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=TIMEOUT_SECONDS
             )
-            return done.returncode, done.stdout
+            return done.returncode, done.stdout + done.stderr
 
         common = arguments(project, delay)
         if mode == "ansible-playbook":
@@ -78,11 +79,16 @@ def run_engine(program: Path, mode: str, project: Project, delay: float) -> Outc
             return {**planned, "error": "the plan changed files"}
         if not planned["succeeded"]:
             return {"succeeded": False, PLAN_PREDICTS_FAILURE: True}
-        return observe(directory, *run(program, "apply", "plan.json", "-e", f"delay={delay}"))
+        exit_code, output = run(program, "apply", "plan.json", "-e", f"delay={delay}")
+        is_stopped = "not in the plan" in output and any(word in output for word in ["non-zero", "attempts", "no route", "failed_when"])
+        return {**observe(directory, exit_code, output), **({STOPPED_AFTER_SURPRISE: True} if is_stopped else {})}
 
 
 def differences(expected: Outcome, actual: Outcome) -> list[str]:
     """Compares what both outcomes have: only `ansible-playbook` prints a recap, and a plan that fails is not applied."""
+    if STOPPED_AFTER_SURPRISE in actual:
+        own_files = {name: lines for name, lines in actual["files"].items() if name in HOSTS}
+        return [f"files {name}: got {lines}" for name, lines in own_files.items() if expected["files"].get(name, [])[: len(lines)] != lines]
     found = [actual["error"]] if "error" in actual else []
     for key in sorted(expected.keys() & actual.keys()):
         left, right = expected[key], actual[key]

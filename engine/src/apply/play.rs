@@ -67,7 +67,7 @@ pub(crate) fn graph(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(Strin
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
     hosts.iter().try_for_each(|host| run.fleet.require_variables(host))?;
     let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts)?;
-    let (batch, steps) = compile(run, used, instance, 0, &scope)?;
+    let (batch, steps) = compile(run, used, instance, Vec::new(), &scope)?;
     if !run.live {
         run.package_tasks.expect_play(&batch.instance, &steps);
     }
@@ -80,7 +80,7 @@ pub(crate) fn graph(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(Strin
 pub(crate) fn listing(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<Listing, Vec<Diagnostic>> {
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
     let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
-    let (_, steps) = compile(run, used, instance, 0, &scope)?;
+    let (_, steps) = compile(run, used, instance, Vec::new(), &scope)?;
     let around = used.imports.iter().chain([&used.play.keywords]).flat_map(|keywords| &keywords.tags);
     let tags = around.filter_map(Node::as_str).flat_map(|t| t.split(','));
     let tags = tags.map(|t| t.trim().to_string()).collect();
@@ -111,15 +111,15 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
     let batches = batches(run, used.play.serial.as_ref(), &hosts, &scope)?;
     let (of, most_failed) = (batches.len(), most_failed(run, used, &scope)?);
     let mut batches = batches.into_iter().enumerate();
-    while let Some((number, mut hosts_of_batch)) = batches.next() {
+    while let Some((number, hosts_of_batch)) = batches.next() {
         let size = hosts_of_batch.len();
-        hosts_of_batch.retain(is_active);
+        let (hosts_of_batch, failed_earlier): (Vec<String>, Vec<String>) = hosts_of_batch.into_iter().partition(is_active);
         if run.stopped() {
             hosts_of_batch.iter().for_each(|host| run.progress.leave_undone(host, || name.clone()));
             continue;
         }
         let instance = instance(run, used, dir, name.clone(), vars.clone(), hosts.clone(), hosts_of_batch)?;
-        let (batch, steps) = compile(run, used, instance, size, &scope)?;
+        let (batch, steps) = compile(run, used, instance, failed_earlier, &scope)?;
         run.observer.observe(&Event::PlayStarted {
             play: name.clone(),
             hosts: batch.instance.batch.clone(),
@@ -203,7 +203,7 @@ pub(crate) async fn run_handlers(run: &Arc<Run>, batch: &Arc<Batch>, flush: &Arc
     for host in &hosts {
         batch.settle_host(run, host, true).await;
     }
-    if count_failed(run, &hosts) == batch.size {
+    if count_failed(run, &hosts) == batch.size() {
         // As in a play, a rolling update ends when a whole batch has failed.
         run.stop();
     }
@@ -212,12 +212,12 @@ pub(crate) async fn run_handlers(run: &Arc<Run>, batch: &Arc<Batch>, flush: &Arc
 /// The steps of a batch, in order.
 type Steps = Vec<Arc<Step>>;
 
-/// Makes the batch of a play, and the steps that its hosts go through. `size` is `Batch::size`, which only matters if the batch runs.
+/// Makes the batch of a play, and the steps that its hosts go through.
 fn compile(
     run: &Arc<Run>,
     used: &PlayUse,
     instance: Arc<PlayInstance>,
-    size: usize,
+    failed_earlier: Vec<String>,
     scope: &Arc<dyn Scope>,
 ) -> Result<(Arc<Batch>, Steps), Vec<Diagnostic>> {
     let play = &used.play;
@@ -247,7 +247,7 @@ fn compile(
     let flag = |value: Option<Value>| value.is_some_and(|v| bool::from_value(&v).unwrap_or(false));
     let batch = Arc::new(Batch {
         handlers: Mutex::new(HandlerTable::new(run.compiler.handlers(&run.fleet, &instance, &unfolded.handlers, 0)?)),
-        size,
+        failed_earlier,
         requests: Mutex::default(),
         strategy,
         turns: (strategy == Strategy::Linear && instance.batch.len() > 1).then(Arc::default),

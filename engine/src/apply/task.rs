@@ -159,7 +159,7 @@ fn settle(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, elapsed:
     outcome.ignored &= !run.has_deviated(ctx.host);
     // All hosts get the result of a task with `run_once`, also those that left the play and may be in the next.
     let once = ctx.batch.is_linear() && ctx.flag_or("run_once", false).unwrap_or(false);
-    let others = ctx.batch.instance.batch.iter().map(String::as_str).filter(|host| *host != ctx.host);
+    let others = ctx.batch.instance.batch.iter().chain(&ctx.batch.failed_earlier).map(String::as_str).filter(|host| *host != ctx.host);
     let others = others.filter(|host| run.progress.gone(host) != Some(HostExit::Unreachable));
     for host in std::iter::once(ctx.host).chain(once.then_some(others).into_iter().flatten()) {
         for (name, value) in &registered {
@@ -177,7 +177,8 @@ fn settle(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, elapsed:
             run.fleet.add_uncertain(owner, names.clone(), whence.clone());
         }
     }
-    if let Some(role) = ctx.inherited.role.as_ref().filter(|_| !matches!(outcome.status, Status::Skipped | Status::Unreachable)) {
+    let has_run = !matches!(outcome.status, Status::Skipped | Status::Unreachable) && step.module() != "meta";
+    if let Some(role) = ctx.inherited.role.as_ref().filter(|_| has_run) {
         run.progress.ran_role(ctx.host, role);
     }
     if outcome.changed != Changed::No && matches!(outcome.status, Status::Ok | Status::Unknown) {

@@ -169,7 +169,8 @@ impl Compiler {
             let mut unfold = Unfold::new(self, fleet, play, 0);
             // It is the same handler of the play, whichever include has brought it.
             let trail = context.trail.split('/').next().unwrap_or_default().into();
-            let context = &Context { handler: true, trail, ..context.clone() };
+            // Nor does it belong to the blocks around that include.
+            let context = &Context { handler: true, trail, sections: Vec::new(), notify: Vec::new(), ..context.clone() };
             // A handler runs whatever its tags, because a selected task has notified it.
             unfold.each_item(std::slice::from_ref(item), context, false)?;
             for step in unfold.out.steps {

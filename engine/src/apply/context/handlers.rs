@@ -16,7 +16,8 @@ impl TaskContext<'_> {
     /// run is left out.
     pub(crate) fn notified(&self, scope: &HostScope) -> Result<Vec<(String, Node)>> {
         let mut names = Vec::new();
-        for node in self.task.notify.iter().chain(&self.inherited.notify) {
+        // Like most keywords, `notify` overrides that of the blocks around it.
+        if let Some(node) = self.task.notify.as_ref().or(self.inherited.notify.last()) {
             let value = self.run.templates.value(node, &scope.shared())?;
             match value.as_list() {
                 _ if value.first_unknown().is_some() || value.as_str() == Some(crate::template::OMIT) => {}

@@ -24,8 +24,8 @@ use std::sync::{Arc, Mutex};
 /// A batch of hosts that go through a play together.
 pub(crate) struct Batch {
     pub(crate) instance: Arc<PlayInstance>,
-    /// How many hosts `serial` has put into the batch, including those that failed in an earlier play.
-    pub(crate) size: usize,
+    /// The hosts that `serial` has put into the batch, but that take no part because they failed in an earlier play.
+    pub(crate) failed_earlier: Vec<String>,
     pub(crate) handlers: Mutex<HandlerTable>,
     /// The files and roles that hosts want to include, by step, until all hosts have reached the include.
     pub(crate) requests: Mutex<HashMap<u32, IncludeRequests>>,
@@ -43,6 +43,10 @@ pub(crate) struct Batch {
 }
 
 impl Batch {
+    pub(crate) fn size(&self) -> usize {
+        self.instance.batch.len() + self.failed_earlier.len()
+    }
+
     pub(crate) fn hosts(&self) -> Hosts {
         self.instance.batch.iter().map(|h| Arc::from(h.as_str())).collect()
     }
@@ -74,7 +78,7 @@ impl Batch {
             }
         }
         let failed = self.instance.batch.iter().filter(|h| run.progress.gone(h).is_some_and(|g| g != HostExit::Ended)).count();
-        let percentage = failed as f64 * 100.0 / self.size.max(1) as f64;
+        let percentage = failed as f64 * 100.0 / self.size().max(1) as f64;
         if self.max_fail_percentage.is_some_and(|max| percentage > max) {
             if !run.exceeded_max_failures.swap(true, Ordering::Relaxed) {
                 run.observer.notice(&Notice::TooManyFailed);

@@ -327,9 +327,11 @@ impl Progress {
     pub fn clear_errors(&self) {
         for h in lock(&self.hosts).values_mut() {
             h.gone = h.gone.map(|why| if why == HostExit::Stale { why } else { HostExit::Ended });
-            // Failures that a block has not rescued yet are forgotten too.
-            h.blocks.clear();
-            h.failure.clear();
+            // A host that is about to be rescued still runs the `rescue`. Other failures that a block holds are forgotten.
+            h.blocks.retain(|_, block| block.failed && !block.rescue_failed && !block.always_failed);
+            if h.blocks.is_empty() {
+                h.failure.clear();
+            }
         }
     }
 

@@ -187,8 +187,9 @@ impl Unfold<'_> {
             if self.compiler.private_roles != Some(true) {
                 write(&self.play.roles).push(instance.clone());
             }
-            self.role_handlers(&instance, "main", &context)?;
         }
+        // Also for a repeated role: as in Ansible, the last copy of a handler is the one that runs.
+        self.role_handlers(&instance, "main", &context)?;
         into.push((instance, context));
         self.depth -= 1;
         Ok(())

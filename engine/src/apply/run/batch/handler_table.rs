@@ -13,8 +13,10 @@ pub(crate) type RenderName<'a> = &'a dyn Fn(&Step) -> Option<String>;
 
 #[derive(Default)]
 pub(crate) struct HandlerTable {
-    /// In the order in which they run. A handler's number is its index.
+    /// A handler's number is its index.
     entries: Vec<Entry>,
+    /// The handler that runs last.
+    last: Option<usize>,
     /// Numbers of handlers that are not in the indexes yet. Names are rendered when they are first needed.
     unindexed: Vec<usize>,
     /// Numbers of handlers whose names could not be rendered so far.
@@ -29,6 +31,8 @@ struct Entry {
     name: Option<String>,
     /// Consecutive handlers of one role or block form a group. A later group overrides an earlier one; within a group, the first wins.
     group: usize,
+    /// Handlers run in ascending order of this.
+    position: usize,
 }
 
 /// Identifies a handler across several includes of its role.
@@ -56,16 +60,23 @@ impl HandlerTable {
         table
     }
 
+    /// Returns the handlers in the order in which they run.
     pub(crate) fn steps(&self) -> impl Iterator<Item = &Arc<Step>> {
-        self.entries.iter().map(|entry| &entry.step)
+        let mut entries: Vec<&Entry> = self.entries.iter().collect();
+        entries.sort_by_key(|entry| entry.position);
+        entries.into_iter().map(|entry| &entry.step)
     }
 
-    /// Adds the handlers of an included role. If the role was included before, they replace the older ones, and run once.
+    /// Adds the handlers of an included role. If the role was included before, they replace the older ones, and move to the end.
     pub(crate) fn include(&mut self, handlers: Vec<Handler>, render_name: RenderName<'_>) {
         for Handler { step } in handlers {
             self.index(render_name);
             match Definition::of(&step, render_name(&step)).and_then(|definition| self.by_definition.get(&definition)) {
-                Some(&number) => self.entries[number].step = numbered(&step, number),
+                Some(&number) => {
+                    let (group, position) = self.place_at_end(&step, number);
+                    let entry = &mut self.entries[number];
+                    (entry.step, entry.group, entry.position) = (numbered(&step, number), group, position);
+                }
                 None => self.push(&step),
             }
         }
@@ -78,8 +89,9 @@ impl HandlerTable {
             self.index_name(number, render_name);
         }
         self.index(render_name);
-        let first_of_last_group =
-            |numbers: &[usize]| numbers.iter().copied().max_by_key(|number| (self.entries[*number].group, std::cmp::Reverse(*number)));
+        let first_of_last_group = |numbers: &[usize]| {
+            numbers.iter().copied().max_by_key(|number| (self.entries[*number].group, std::cmp::Reverse(self.entries[*number].position)))
+        };
         let mut found: Vec<usize> = self.by_name.get(name).and_then(|numbers| first_of_last_group(numbers)).into_iter().collect();
         let mut listeners: indexmap::IndexMap<Result<&str, usize>, Vec<usize>> = indexmap::IndexMap::new();
         for &number in self.by_topic.get(name).into_iter().flatten() {
@@ -91,11 +103,17 @@ impl HandlerTable {
     }
 
     fn push(&mut self, step: &Step) {
-        let parent = |step: &Step| (step.context.role.as_ref().map(Arc::as_ptr), step.context.sections.last().map(|section| section.block));
-        let group = self.entries.last().map_or(0, |last| last.group + usize::from(parent(&last.step) != parent(step)));
         let number = self.entries.len();
+        let (group, position) = self.place_at_end(step, number);
         self.unindexed.push(number);
-        self.entries.push(Entry { step: numbered(step, number), name: None, group });
+        self.entries.push(Entry { step: numbered(step, number), name: None, group, position });
+    }
+
+    /// Makes the handler `number` the last one, and returns its group and position.
+    fn place_at_end(&mut self, step: &Step, number: usize) -> (usize, usize) {
+        let parent = |step: &Step| (step.context.role.as_ref().map(Arc::as_ptr), step.context.sections.last().map(|section| section.block));
+        let previous = self.last.replace(number).map(|last| &self.entries[last]);
+        previous.map_or((0, 0), |previous| (previous.group + usize::from(parent(&previous.step) != parent(step)), previous.position + 1))
     }
 
     fn index(&mut self, render_name: RenderName<'_>) {

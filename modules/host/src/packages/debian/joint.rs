@@ -242,11 +242,6 @@ impl Joint {
         Some(share)
     }
 
-    /// Returns the steps of a share.
-    pub(super) fn steps(&self, share: &Share) -> Vec<Step> {
-        parse_simulation(&self.printed(share, &[], 0))
-    }
-
     /// Builds the output that `apt-get --simulate` would print for a share, of which `own` were asked for. `not_upgraded` is apt's count for
     /// the whole transaction.
     pub(super) fn printed(&self, share: &Share, own: &[&str], not_upgraded: usize) -> String {
