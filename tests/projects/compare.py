@@ -12,7 +12,15 @@ from pathlib import Path
 
 from ansible_bugs import without_ansible_bugs
 from generate import Project, generate, without_shared_files, write
-from runners import HERE, PLAN_PREDICTS_FAILURE, STOPPED_AFTER_SURPRISE, Ansible, Outcome, differences, run_engine
+from runners import (
+    HERE,
+    PLAN_PREDICTS_FAILURE,
+    STOPPED_AFTER_SURPRISE,
+    Ansible,
+    Outcome,
+    differences,
+    run_engine,
+)
 from shrink import shrink
 
 MODES = ["apply", "saved-plan", "ansible-playbook", "lockstep"]

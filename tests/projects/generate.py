@@ -133,7 +133,7 @@ class Generator:
     def failure(self) -> Task:
         hosts = self.on_some_hosts()
         exit_code = f"exit {{{{ 1 if {hosts} else 0 }}}}"
-        task = self.weighted([
+        task: Task = self.weighted([
             (3, lambda: {"fail": {"msg": "failed"}, "when": hosts}),
             (1, lambda: {"assert": {"that": f"not ({hosts})"}}),
             (2, lambda: {"shell": exit_code}),

@@ -65,7 +65,7 @@ def run_engine(program: Path, mode: str, project: Project, delay: float) -> Outc
         def run(*command: str | Path) -> tuple[int, str]:
             environment = {"PATH": os.environ["PATH"], "HOME": name, "XDG_STATE_HOME": f"{name}/state"}
             done = subprocess.run(
-                command, cwd=name, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=TIMEOUT_SECONDS
+                command, cwd=name, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=TIMEOUT_SECONDS, check=False
             )
             return done.returncode, done.stdout + done.stderr
 

@@ -26,7 +26,7 @@ pub(in crate::packages) fn of_new_packages() -> Joint {
 
 /// The names in the share of a task that asks for `own`, after earlier ones have dealt with `done`.
 fn share(joint: &Joint, own: &str, done: &[&str]) -> Option<String> {
-    let steps = joint.steps(&joint.share_of(&[own], |name| done.contains(&name))?);
+    let steps = parse_simulation(&joint.printed(&joint.share_of(&[own], |name| done.contains(&name))?, &[], 0));
     Some(steps.into_iter().map(|step| step.name).collect::<Vec<_>>().join(" "))
 }
 
