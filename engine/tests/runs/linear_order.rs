@@ -84,11 +84,9 @@ fn hosts_that_wait_for_their_turn_do_not_hold_forks() {
 #[test]
 fn lockstep_puts_a_barrier_before_every_task() {
     let project = project(&[UNCHANGED; 4], &[]);
-    let graph =
-        |options: &str, environment: &[(&str, &str)]| project.run_with(0, &format!("graph -i hosts site.yaml{options}"), environment);
-    let (usual, by_option) = (graph("", &[]), graph(" --lockstep", &[]));
-    assert!(by_option.lines().count() > usual.lines().count(), "{usual}\n{by_option}");
-    assert_eq!(graph("", &[("ENGINE_LOCKSTEP", "true")]), by_option);
+    let graph = |environment: &[(&str, &str)]| project.run_with(0, "graph -i hosts site.yaml", environment);
+    let (usual, in_lockstep) = (graph(&[]), graph(&[("ENGINE_LOCKSTEP", "true")]));
+    assert_eq!([&usual, &in_lockstep].map(|graph| graph.matches("shape=point").count() >= 3), [false, true], "{usual}\n{in_lockstep}");
     project.write("ansible.cfg", "[engine]\nlockstep = true\n");
-    assert_eq!(graph("", &[]), by_option);
+    assert_eq!(graph(&[]), in_lockstep);
 }

@@ -20,8 +20,7 @@ impl Host {
         self.run(command)
     }
 
-    /// Runs a slow read-only command as `query` does, but caches its output for `TRUE_FOR`: in a plan, and across consecutive package tasks
-    /// until one of them installs something.
+    /// Runs a slow read-only command as `query` does, but in a plan caches its output for `TRUE_FOR`.
     ///
     /// # Errors
     /// Those of [`Host::query`].
@@ -193,25 +192,15 @@ mod tests {
     }
 
     #[test]
-    fn tasks_that_want_packages_ask_again_when_one_has_changed_something() {
+    fn only_a_plan_reuses_the_answer_to_a_query() {
         let mut bench = crate::test_support::TestHost::new();
         let counter = bench.path("counter").display().to_string();
         let command = Command::new(["sh", "-c", "echo x >>\"$0\"; grep -c x \"$0\"", &counter]);
-        let mut asked = |wants_packages: bool, installs: bool| {
-            bench.host.expect_packages(wants_packages.then(Vec::new));
-            bench.host.begin(true, Vec::new());
-            let said = bench.host.query_once(&command).unwrap().text().trim().to_owned();
-            if installs {
-                bench.host.perform(&Command::new(["true"])).unwrap();
-            }
-            said
+        let ask = |is_live: bool| {
+            bench.host.begin(is_live, Vec::new());
+            bench.host.query_once(&command).unwrap().text().trim().to_owned()
         };
-        assert_eq!([asked(true, false), asked(true, true), asked(true, false), asked(true, false)], ["1", "1", "2", "2"]);
-        assert_eq!(
-            [asked(false, false), asked(true, false), asked(true, false)],
-            ["3", "4", "4"],
-            "another task may have changed anything"
-        );
+        assert_eq!([true, true, false, false, true].map(ask), ["1", "2", "3", "3", "4"]);
     }
 
     #[test]

@@ -81,10 +81,9 @@ pub(crate) fn data(value: &JinjaValue) -> Result<Value, Error> {
 
 /// Returns the error that an invalid value carries.
 pub(crate) fn invalid(value: &JinjaValue) -> Error {
-    match value.try_iter() {
-        Err(e) => e,
-        Ok(_) => refuse("invalid value"),
-    }
+    // MiniJinja only returns it while iterating over a list.
+    let checked = JinjaValue::from(vec![value.clone()]).try_iter().and_then(|items| items.checked().collect::<Result<Vec<_>, _>>());
+    checked.err().unwrap_or_else(|| refuse("invalid value"))
 }
 
 thread_local! {
