@@ -37,19 +37,19 @@ fn an_account_is_pruned_with_what_was_created_for_it() {
     let Some(site) = Site::new() else { return };
     let team = "
     - user: {name: '{{ item }}', password: '$6$salt$hash'}
-      loop: [ann, bob, carol]
+      loop: [ann, bob, dora]
     - authorized_key: {user: '{{ item }}', key: 'ssh-ed25519 AAAA{{ item }}'}
       loop: [ann, bob]
     - cron: {name: backup, user: ann, job: /bin/true}";
     site.engine(0, "apply --yes", team);
     assert!(site.engine(0, "drift", team).contains("Drift: none"));
-    site.sh("echo notes >/home/bob/notes; usermod -s /bin/dash carol");
+    site.sh("echo notes >/home/bob/notes; usermod -s /bin/dash dora");
     site.engine(0, "plan --prune --prune-max 99 --out plan.json", " []");
     let run = Program::engine(["apply", "--yes", "plan.json"], site.folder.path(), site.folder.path()).run().expect(0);
-    let left = site.sh("grep -oE '^(ann|bob|carol)' /etc/passwd; ls -A /home/bob /var/spool/cron/crontabs; ls /home | grep -x ann; true");
-    assert_eq!(left, "carol\n/home/bob:\nnotes\n\n/var/spool/cron/crontabs:\n", "{}", run.err);
+    let left = site.sh("grep -oE '^(ann|bob|dora)' /etc/passwd; ls -A /home/bob /var/spool/cron/crontabs; ls /home | grep -x ann; true");
+    assert_eq!(left, "dora\n/home/bob:\nnotes\n\n/var/spool/cron/crontabs:\n", "{}", run.err);
     let output = site.engine(0, PRUNE, " []");
-    assert!(output.contains("user carol is no longer declared and stays: it was changed since"), "{output}");
+    assert!(output.contains("user dora is no longer declared and stays: it was changed since"), "{output}");
     assert!(output.contains("directory /home/bob is no longer declared and stays: it holds notes"), "{output}");
 }
 

@@ -137,7 +137,8 @@ fn a_plan_resolves_upgrades_removals_and_unknown_packages_together() {
     });
     assert_eq!(together.0, alone.0);
     assert_eq!(together.0.0[2..5], ["x-lib x-lib-dev x-lib-doc x-new x-plugin", "x-a", "x-clock x-clock-face x-watch"]);
-    assert_eq!((together.1, alone.1), ([2, 1, 8], [8, 1, 8]), "simulations of the plan, those of the apply, and transactions");
+    // The apply simulates only `x-none`: to explain its failure, and to record for `drift` that it was left missing.
+    assert_eq!((together.1, alone.1), ([2, 2, 8], [8, 2, 8]), "simulations of the plan, those of the apply, and transactions");
 }
 
 #[test]

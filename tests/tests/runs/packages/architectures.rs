@@ -74,10 +74,18 @@ fn a_ledger_without_architectures_does_not_cost_the_host_its_own_packages() {
     carry_out(&site, &["x-one:i386", "x-game"].map(install));
     // This is how 0.1.0 wrote them down.
     let file = site.hosts.root(0).join("var/lib/engine/ledger.json");
-    let mut ledger: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
+    let current: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
+    let deployment = &current["deployments"][0];
     let package = |name: &str, made: bool| json!({"kind": "package", "name": name, "made": made});
-    ledger["tasks"][0]["resources"] = json!([package("x-one:i386", false), package("x-one", true)]);
-    ledger["tasks"][1]["resources"] = json!([package("x-game", true), package("x-three", true)]);
+    let task = |index: usize, resources: [Value; 2]| {
+        let own = |key: &'static str| (key.to_owned(), deployment["tasks"][index][key].clone());
+        let mut task = Value::Object(["name", "place", "module", "identity", "args", "since", "set"].into_iter().map(own).collect());
+        (task["project"], task["host"], task["resources"]) = (deployment["project"].clone(), deployment["host"].clone(), json!(resources));
+        task
+    };
+    let tasks =
+        [task(0, [package("x-one:i386", false), package("x-one", true)]), task(1, [package("x-game", true), package("x-three", true)])];
+    let ledger = json!({"version": 1, "runs": [], "tasks": tasks});
     site.hosts.sh(0, &format!("cat >/var/lib/engine/ledger.json <<'END'\n{ledger}\nEND"));
     prune(&site);
     assert_eq!(debs(&site), "x-one x-one:i386 x-three x-three:i386 x-two:i386");
