@@ -139,8 +139,14 @@ fn prepare_packages(host: &mut Host, modules: RunModule<'_>, orphans: &[Orphan],
         let Some(&first) = selection.first() else { continue };
         let names: Vec<&str> = selection.iter().map(|at| orphans[*at].change_name.as_str()).collect();
         let (record, args) = (&orphans[first].record, absent(Value::list(names.iter().copied().map(Value::str))));
-        let is_selected = |change: &Change| change.action != Action::Delete || names.contains(&change.name.as_str());
-        if replay::simulate(host, modules, record, &record.module, &args).map_or(true, |changes| changes.iter().all(is_selected)) {
+        let is_selected = |change: &Change, all: &[Change]| {
+            // Format 1 recorded `name` for `name:i386`. apt resolves it to that if the host has no package of its own by that name.
+            let bare = change.name.split(':').next().filter(|bare| all.iter().all(|other| other.name != *bare));
+            change.action != Action::Delete || names.iter().any(|name| *name == change.name || Some(*name) == bare)
+        };
+        if replay::simulate(host, modules, record, &record.module, &args)
+            .map_or(true, |changes| changes.iter().all(|change| is_selected(change, &changes)))
+        {
             selection.iter().for_each(|at| steps[*at] = Step::Included);
             steps[first] = Step::Run(record.module.clone(), args);
             return;

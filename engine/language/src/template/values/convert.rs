@@ -155,6 +155,9 @@ pub(crate) fn defined(value: &JinjaValue) -> Result<Value, Error> {
     if let Some(list) = value.downcast_object_ref::<List>() {
         return list.slots().into_iter().filter_map(kept).collect::<Result<Vec<_>, _>>().map(Value::list);
     }
+    if value.is_tuple() {
+        return value.try_iter()?.filter_map(|item| kept(LazyValue::Ready(item))).collect::<Result<Vec<_>, _>>().map(Value::list);
+    }
     if let Some(dict) = value.downcast_object_ref::<Dict>() {
         let pairs = dict.slots().into_iter().filter_map(|(k, slot)| kept(slot).map(|v| Ok((data(&k)?, v?))));
         return pairs.collect::<Result<Map, Error>>().map(Value::from);

@@ -26,9 +26,9 @@ pub(crate) fn tuple(items: impl IntoIterator<Item = JinjaValue>) -> JinjaValue {
 /// Returns the items of a list, the keys of a dictionary, the characters of a string, or the numbers in bytes. An undefined item is
 /// returned as such: it is an error only if it is used.
 pub(crate) fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
-    if value.kind() == ValueKind::Invalid {
-        // Returns the error that the value carries, which `try_iter` would replace with its own.
-        argument(value)?;
+    if matches!(value.kind(), ValueKind::Invalid | ValueKind::Bool | ValueKind::Number) {
+        // Fails with Python's message, or with the error that the value carries. `try_iter` would give its own.
+        super::convert::list_of(&argument(value)?)?;
     }
     if let Some(bytes) = as_bytes(value) {
         return Ok(bytes.iter().map(|byte| JinjaValue::from(*byte)).collect());
