@@ -6,6 +6,7 @@
 use crate::formats::shell::words_of;
 use rustix::fs::FlockOperation;
 use serde::{Serialize, de::DeserializeOwned};
+use std::cell::RefCell;
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
@@ -124,13 +125,32 @@ where
     locked(file, |directory| rewrite_locked(file, directory, with, is_empty, lasts))
 }
 
+thread_local! {
+    /// The directories whose locks this thread holds. While the ledger is updated, a module may run a program, which is recorded in
+    /// another file of the same directory; a second `flock` would wait forever.
+    static LOCKED: RefCell<Vec<PathBuf>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Removes the newest entry of `LOCKED`, also after a panic.
+struct LockedGuard;
+
+impl Drop for LockedGuard {
+    fn drop(&mut self) {
+        LOCKED.with_borrow_mut(Vec::pop);
+    }
+}
+
 /// Runs `work` while holding the lock of the directory that contains `file`. `work` receives the open directory.
 pub(super) fn locked(file: &Path, work: impl FnOnce(&File) -> io::Result<()>) -> Result<(), String> {
     let lock_and_work = || -> io::Result<()> {
         let path = file.parent().unwrap_or(Path::new("/"));
         DirBuilder::new().recursive(true).mode(0o755).create(path)?;
         let directory = File::open(path)?;
-        rustix::fs::flock(&directory, FlockOperation::LockExclusive)?;
+        if !LOCKED.with_borrow(|locked| locked.iter().any(|other| other == path)) {
+            rustix::fs::flock(&directory, FlockOperation::LockExclusive)?;
+        }
+        LOCKED.with_borrow_mut(|locked| locked.push(path.to_owned()));
+        let _guard = LockedGuard;
         work(&directory)
     };
     lock_and_work().map_err(|e| format!("cannot write {}: {}", file.display(), words_of(&e)))
@@ -200,5 +220,17 @@ mod tests {
         fs::remove_file(&file).expect("there");
         fs::create_dir(&file).expect("made");
         assert!(read::<Vec<String>>(&file).is_err(), "a folder");
+    }
+
+    #[test]
+    fn a_file_can_be_changed_while_its_neighbour_is() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let (outer, inner) = (dir.path().join("outer.json"), dir.path().join("inner.json"));
+        let change_both = |numbers: &mut Vec<u8>| {
+            change(&inner, |numbers: &mut Vec<u8>| numbers.push(2), Vec::is_empty).expect("written");
+            numbers.push(1);
+        };
+        change(&outer, change_both, Vec::is_empty).expect("written");
+        assert_eq!([read::<Vec<u8>>(&outer), read(&inner)], [Ok(vec![1]), Ok(vec![2])]);
     }
 }
