@@ -33,11 +33,11 @@ pub(super) struct Walk<'a> {
     /// True if a task may add hosts or groups to the inventory.
     pub(super) adds_hosts: bool,
     pub(super) changed_meanings: ChangedMeanings,
-    /// Variables that `-e`, prompts or the tasks so far set, so that no definition decides their value.
+    /// Variables that `-e`, prompts or earlier tasks set, so that no definition decides their value.
     pub(super) set_at_run_time: HashSet<String>,
-    /// The paths and commands of the tasks so far that run on the controller.
+    /// The paths and commands of earlier tasks that run on the controller.
     pub(super) controller_outputs: Vec<String>,
-    /// True if a task so far may create any controller file, or set any variable.
+    /// True if an earlier task may create any controller file, or set any variable.
     pub(super) has_unknown_effects: bool,
     playbooks: HashSet<PathBuf>,
 }

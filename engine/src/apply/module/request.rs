@@ -156,7 +156,7 @@ pub(crate) async fn send_as(
         // It was sent too early, and will be sent again.
         _ => {}
     }
-    // The host records nothing for a task that fails, runs in check mode or in the background, even if the run goes on.
+    // The host records nothing for a task that fails, runs in check mode or in the background, even if the run continues.
     let has_failed = match &sent {
         Ok(response) => matches!(response.status, Status::Failed(_) | Status::Unknown(_)),
         Err(error) => error.kind != Kind::Unknown,

@@ -137,7 +137,7 @@ impl Ticket {
         self.turn.changes_when_opened.get().copied().unwrap_or(current)
     }
 
-    /// Invalidates what later steps have read so far. Call it after the change has been made.
+    /// Invalidates what later steps have already read. Call it after the change has been made.
     pub(crate) fn note_change(&self) {
         self.turns.changes.fetch_add(1, Ordering::SeqCst);
     }

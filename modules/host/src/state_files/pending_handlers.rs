@@ -43,7 +43,7 @@ pub fn known(changes: bool) -> Vec<PendingHandler> {
     })
 }
 
-/// Appends the handlers that are not in the file yet, and syncs it. A damaged file is set aside and started anew.
+/// Appends the handlers that are not in the file yet, and syncs it. A damaged file is set aside and replaced.
 ///
 /// # Errors
 /// The system's words, with the file.

@@ -19,7 +19,7 @@ pub(crate) struct HandlerTable {
     last: Option<usize>,
     /// Numbers of handlers that are not in the indexes yet. Names are rendered when they are first needed.
     unindexed: Vec<usize>,
-    /// Numbers of handlers whose names could not be rendered so far.
+    /// Numbers of handlers whose names could not be rendered yet.
     unnamed: Vec<usize>,
     by_name: HashMap<String, Vec<usize>>,
     by_topic: HashMap<String, Vec<usize>>,
