@@ -95,8 +95,8 @@ pub(crate) fn hashed(scheme: Scheme, password: &str, salt: &str, rounds: Option<
     };
     Ok(match scheme {
         Scheme::Md5 => crypt::md5(password, salt),
-        Scheme::Sha256 => crypt::sha::<sha2::Sha256>("5", password, salt, within(1000..=999_999_999, 535_000)?),
-        Scheme::Sha512 => crypt::sha::<sha2::Sha512>("6", password, salt, within(1000..=999_999_999, 656_000)?),
+        Scheme::Sha256 => crypt::sha(&ring::digest::SHA256, "5", password, salt, within(1000..=999_999_999, 535_000)?),
+        Scheme::Sha512 => crypt::sha(&ring::digest::SHA512, "6", password, salt, within(1000..=999_999_999, 656_000)?),
         Scheme::Bcrypt => bcrypt(password, salt, within(4..=31, 12)?, ident.unwrap_or("2b"))?,
     })
 }

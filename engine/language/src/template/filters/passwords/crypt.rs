@@ -1,13 +1,13 @@
 //! The hashes of crypt(3): MD5 (Kamp 1994) and SHA-2 (Drepper, "Unix crypt using SHA-256 and SHA-512", 2008).
 
-use md5::Md5;
+use md5::{Digest, Md5};
 use protocol::byte_text;
-use sha2::Digest;
+use ring::digest::{Algorithm, Context};
 
 const ALPHABET: &[u8; 64] = b"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
-/// Rounds that a SHA-2 hash has when it does not say.
-const UNSAID: u32 = 5000;
+/// The number of rounds of a SHA-2 hash without a `rounds=` field.
+const IMPLICIT_ROUNDS: u32 = 5000;
 
 /// Appends `count` characters of crypt's base64 for three bytes, lowest bits first.
 fn push_base64(out: &mut String, bytes: [u8; 3], count: usize) {
@@ -18,10 +18,8 @@ fn push_base64(out: &mut String, bytes: [u8; 3], count: usize) {
     }
 }
 
-fn digest<D: Digest>(parts: &[&[u8]]) -> Vec<u8> {
-    let mut hash = D::new();
-    parts.iter().for_each(|p| hash.update(p));
-    hash.finalize().to_vec()
+fn md5_digest(parts: &[&[u8]]) -> Vec<u8> {
+    Md5::digest(parts.concat()).to_vec()
 }
 
 /// Repeats the bytes up to exactly `length`.
@@ -30,32 +28,37 @@ fn stretched(bytes: &[u8], length: usize) -> Vec<u8> {
 }
 
 /// Makes a hash that starts with `$5$` (SHA-256) or `$6$` (SHA-512).
-pub(crate) fn sha<D: Digest>(ident: &str, password: &str, salt: &str, rounds: u32) -> String {
+///
+/// The default is 656,000 rounds. `ring` has no generic code, so this is fast even if this crate is built without optimisation.
+pub(crate) fn sha(algorithm: &'static Algorithm, ident: &str, password: &str, salt: &str, rounds: u32) -> String {
+    let digest = |bytes: &[u8]| ring::digest::digest(algorithm, bytes);
     let (key, salt_bytes) = (&byte_text::restored(password)[..], salt.as_bytes());
-    let b = digest::<D>(&[key, salt_bytes, key]);
-    let mut start = [key, salt_bytes, &stretched(&b, key.len())].concat();
+    let b = digest(&[key, salt_bytes, key].concat());
+    let mut start = [key, salt_bytes, &stretched(b.as_ref(), key.len())].concat();
     let mut length = key.len();
     while length > 0 {
-        start.extend_from_slice(if length & 1 == 1 { &b } else { key });
+        start.extend_from_slice(if length & 1 == 1 { b.as_ref() } else { key });
         length >>= 1;
     }
-    let mut a = digest::<D>(&[&start]);
-    let p = stretched(&digest::<D>(&[&key.repeat(key.len())]), key.len());
-    let s = stretched(&digest::<D>(&[&salt_bytes.repeat(16 + usize::from(a[0]))]), salt.len());
+    let mut a = digest(&start);
+    let p = stretched(digest(&key.repeat(key.len())).as_ref(), key.len());
+    let s = stretched(digest(&salt_bytes.repeat(16 + usize::from(a.as_ref()[0]))).as_ref(), salt.len());
     for round in 0..rounds {
-        let mut hash = D::new();
-        hash.update(if round & 1 == 1 { &p } else { &a });
+        let (first, last) = if round & 1 == 1 { (&p[..], a.as_ref()) } else { (a.as_ref(), &p[..]) };
+        let mut hash = Context::new(algorithm);
+        hash.update(first);
         if round % 3 != 0 {
             hash.update(&s);
         }
         if round % 7 != 0 {
             hash.update(&p);
         }
-        hash.update(if round & 1 == 1 { &a } else { &p });
-        a = hash.finalize().to_vec();
+        hash.update(last);
+        a = hash.finish();
     }
+    let a = a.as_ref();
     let mut out = match rounds {
-        UNSAID => format!("${ident}${salt}$"),
+        IMPLICIT_ROUNDS => format!("${ident}${salt}$"),
         _ => format!("${ident}$rounds={rounds}${salt}$"),
     };
     // Each group takes one byte of every third; the first of the three moves on from group to group.
@@ -76,19 +79,19 @@ pub(crate) fn sha<D: Digest>(ident: &str, password: &str, salt: &str, rounds: u3
 /// Makes a hash that starts with `$1$`.
 pub(crate) fn md5(password: &str, salt: &str) -> String {
     let (key, salt_bytes) = (&byte_text::restored(password)[..], salt.as_bytes());
-    let b = digest::<Md5>(&[key, salt_bytes, key]);
+    let b = md5_digest(&[key, salt_bytes, key]);
     let mut start = [key, b"$1$", salt_bytes, &stretched(&b, key.len())].concat();
     let mut length = key.len();
     while length > 0 {
         start.push(if length & 1 == 1 { 0 } else { key[0] });
         length >>= 1;
     }
-    let mut a = digest::<Md5>(&[&start]);
+    let mut a = md5_digest(&[&start]);
     for round in 0..1000 {
         let (first, last): (&[u8], &[u8]) = if round & 1 == 1 { (key, &a) } else { (&a, key) };
         let salted: &[u8] = if round % 3 == 0 { &[] } else { salt_bytes };
         let keyed: &[u8] = if round % 7 == 0 { &[] } else { key };
-        a = digest::<Md5>(&[first, salted, keyed, last]);
+        a = md5_digest(&[first, salted, keyed, last]);
     }
     let mut out = format!("$1${salt}$");
     for (i, j, k) in [(0, 6, 12), (1, 7, 13), (2, 8, 14), (3, 9, 15), (4, 10, 5)] {
