@@ -186,6 +186,28 @@ fn an_interrupted_run_ends_what_runs_and_is_resumed() {
 }
 
 #[test]
+fn what_a_host_has_read_ahead_of_an_interrupted_task_is_read_again() {
+    let site = Site::new(
+        r#"
+- hosts: all
+  gather_facts: false
+  tasks:
+    - copy: {dest: out/shared, content: x, validate: "sh -c 'test -e open || { sleep 1; touch out/waits; sleep 60; }' %s"}
+      when: inventory_hostname == 'a'
+    - stat: {path: out/shared}
+      register: shared
+    - copy: {dest: "out/{{ inventory_hostname }}", content: "exists: {{ shared.stat.exists }}"}
+"#,
+    );
+    let mut run = site.begin("out/waits");
+    run.kill().unwrap();
+    run.wait().unwrap();
+    site.write("open", "");
+    site.engine(0, &["apply", "--yes", "--resume", "--lock-timeout", "30"]);
+    assert_eq!([site.read("out/a"), site.read("out/b")], ["exists: True", "exists: True"]);
+}
+
+#[test]
 fn a_second_interruption_ends_at_once_and_a_killed_run_is_resumed() {
     let site = Site::new(&SLOW.replace("sleep 2", "sleep 60"));
     site.write("hosts", "a ansible_connection=local pin=1\n");

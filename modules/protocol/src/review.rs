@@ -14,6 +14,10 @@ pub const APPROVED: &[u8] = b"approved";
 /// The reserved argument that carries a [`Review`]. `Request` is a released struct and cannot get another field.
 pub const REVIEW_ARGUMENT: &str = "_review";
 
+/// The reserved argument with which a resumed run reports that an earlier step has changed something. The results of probes that the
+/// interrupted run had sent ahead are outdated then.
+pub const OUTDATED_PROBES_ARGUMENT: &str = "_outdated_probes";
+
 /// The changes that a request may make without consulting the controller.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[non_exhaustive]

@@ -16,7 +16,7 @@ use host::state::{ledger_file, leftovers, store};
 use protocol::change::{Action, Change, Named};
 use protocol::messages::{Earlier, Request, Response, Status};
 use protocol::outcome::{Failure, ModuleError, Outcome};
-use protocol::review::Review;
+use protocol::review::{OUTDATED_PROBES_ARGUMENT, Review};
 use protocol::value::{GAP, Map, Value};
 use serde::{Deserialize, Serialize};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -63,12 +63,13 @@ pub(super) fn answer(find: Find, host: &mut Host, mut request: Request, limit: O
     if request.live {
         leftovers::watch();
     }
+    let is_probe = Review::is_probe(&request);
     host.restrict(request.id, Review::take_from(&mut request));
     log.secrets = TaskSecrets::take_from(&mut request);
     let mut response = if ledger::is_query(&request) {
         log.ledger.answer(host, &|host, name, args| run(find, host, name, args), &mut log.steps, &request)
     } else {
-        run_or_resume(find, host, request, limit, log)
+        run_or_resume(find, host, request, is_probe, limit, log)
     };
     host.restrict(response.id, None);
     response.warnings.extend(store::take_notices());
@@ -76,8 +77,9 @@ pub(super) fn answer(find: Find, host: &mut Host, mut request: Request, limit: O
 }
 
 /// Runs a request and journals its result. On resume, returns the journalled result instead if the step had finished and still holds.
-fn run_or_resume(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> Response {
+fn run_or_resume(find: Find, host: &mut Host, mut request: Request, is_probe: bool, limit: Option<Duration>, log: &mut Log) -> Response {
     let (id, live) = (request.id, request.live);
+    let are_probes_outdated = request.args.shift_remove(OUTDATED_PROBES_ARGUMENT).is_some();
     if request.only.is_some() {
         return run_if_targeted(find, host, request, limit, log);
     }
@@ -90,8 +92,9 @@ fn run_or_resume(find: Find, host: &mut Host, request: Request, limit: Option<Du
     }
     let finished = if step.resumes { log.steps.finished(&step) } else { None };
     let earlier = finished.as_ref().and_then(|finished| finished.response.earlier);
+    let is_outdated = are_probes_outdated && log.steps.is_unconfirmed(&step);
     match finished {
-        Some(finished) if still_holds(find, host, &request, &finished) => {
+        Some(finished) if !is_outdated && still_holds(find, host, &request, &finished) => {
             log.steps.declaration(&step).into_iter().for_each(|declaration| log.ledger.push(declaration.repeated()));
             return Response { id, ..finished.response };
         }
@@ -108,6 +111,7 @@ fn run_or_resume(find: Find, host: &mut Host, request: Request, limit: Option<Du
     // What fails since nothing may run any more has not been done.
     let broke_off = matches!(response.status, Status::Failed(_)) && host.children().are_ended();
     let is_refused = matches!(response.status, Status::Refused);
+    log.steps.mark_next_as_probe(is_probe);
     let written = if live && !broke_off && !is_refused { log.steps.write(&step, &response, left, begun, anew) } else { Ok(()) };
     if let Err(why) = written {
         response.warnings.push(format!("should this run break off, it cannot be resumed: {why}"));

@@ -22,7 +22,7 @@ use modules::change::{Action, Change};
 use modules::host::ledger::{self, TaskSecrets};
 use modules::host::processes::background::STARTER;
 use modules::module::{Effects, Module};
-use modules::protocol::review::Review;
+use modules::protocol::review::{OUTDATED_PROBES_ARGUMENT, Review};
 use modules::value::{Map, Value};
 use modules::wire::{Request, Response, Status, Step};
 use std::path::{Path, PathBuf};
@@ -242,6 +242,9 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
         Review::read_only().attach_to(&mut request);
     }
     let is_live = request.live;
+    if is_live && request.step.as_ref().is_some_and(|step| step.resumes) && ctx.slot.earlier_changes() > 0 {
+        request.args.insert(OUTDATED_PROBES_ARGUMENT.into(), Value::Bool(true));
+    }
     // Without a position, the agent neither resolves packages ahead nor reuses the answers to earlier questions.
     request.turn = (target.delegate.is_none() && !ctx.run.more.lockstep).then(|| ctx.queue_position());
     let asked = ctx.run.remotes.ask(&target.connection, target.user.as_ref(), request).await;

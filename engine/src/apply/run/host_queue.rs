@@ -154,7 +154,8 @@ impl QueueSlot {
         self.ticket.iter().for_each(Ticket::note_change);
     }
 
-    fn earlier_changes(&self) -> u64 {
+    /// Returns how often an earlier step of any host may have changed something.
+    pub(crate) fn earlier_changes(&self) -> u64 {
         self.ticket.as_ref().map_or(0, Ticket::earlier_changes)
     }
 

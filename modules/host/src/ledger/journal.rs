@@ -71,6 +71,9 @@ struct Done {
     /// The inventory host. Journals of earlier releases have it in `seen`.
     #[serde(default)]
     host: Option<String>,
+    /// True for the result of a probe, which the run may never have used. Reading a later entry that is not a probe resets it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_unconfirmed: bool,
     // What follows is found out when a file is read, and never stands in one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     stands: bool,
@@ -108,6 +111,8 @@ pub struct Steps {
     pub claim: Option<RunIdentity>,
     #[serde(skip)]
     next_declaration: Option<Declaration>,
+    #[serde(skip)]
+    is_next_probe: bool,
 }
 
 /// One file.
@@ -251,6 +256,16 @@ impl Steps {
         self.next_declaration = declaration;
     }
 
+    /// Sets whether the next call of `write` stores the result of a probe.
+    pub fn mark_next_as_probe(&mut self, is_probe: bool) {
+        self.is_next_probe = is_probe;
+    }
+
+    /// Returns true if a step was only probed ahead of its turn, and the journal does not show that the run reached it.
+    pub fn is_unconfirmed(&mut self, step: &Step) -> bool {
+        self.log(step).is_some_and(|(_, log)| log.done[log.first_unconfirmed()..].iter().any(|done| done.id == step.id))
+    }
+
     /// Whether a step had begun to change something when its run broke off.
     pub fn had_begun(&mut self, step: &Step) -> bool {
         self.log(step).is_some_and(|(_, log)| log.open.contains(&step.id))
@@ -276,6 +291,7 @@ impl Steps {
         let Some(mut done) = Done::of(step, response, left) else { return Ok(()) };
         done.changed |= changed;
         done.declaration = declaration;
+        done.is_unconfirmed = self.is_next_probe;
         // Nothing is kept for users without a home of their own.
         let Some((file, log)) = self.log(step) else { return Ok(()) };
         let written = log.open(&file, claim).and_then(|()| log.add(done, anew));
@@ -327,6 +343,7 @@ impl Done {
             seen: seen.map(Seen::trimmed),
             declaration: None,
             host: Some(step.host.clone()),
+            is_unconfirmed: false,
             stands: false,
             closed: false,
             resumed: false,
@@ -382,8 +399,28 @@ impl Log {
         self
     }
 
+    /// Returns the index from which all entries are unconfirmed probes.
+    fn first_unconfirmed(&self) -> usize {
+        self.done.iter().rposition(|done| !done.is_unconfirmed).map_or(0, |last| last + 1)
+    }
+
+    /// Confirms the probes before the step `id`, which has run in its turn. If that step was probed too, the run has discarded that probe
+    /// and all later ones.
+    fn confirm_probes(&mut self, id: &str) {
+        let first = self.first_unconfirmed();
+        if let Some(offset) = self.done[first..].iter().position(|done| done.id == id && !done.resumed) {
+            self.done.truncate(first + offset);
+        }
+        self.done[first..].iter_mut().for_each(|done| done.is_unconfirmed = false);
+    }
+
     /// Applies one journal entry to the state in memory.
     fn take(&mut self, line: Line) {
+        match &line {
+            Line::Began(id) => self.confirm_probes(id),
+            Line::Done(done) if !done.is_unconfirmed => self.confirm_probes(&done.id),
+            _ => {}
+        }
         let all = self.done.iter_mut();
         match line {
             Line::Begun(claim, boot) => {
