@@ -3,8 +3,8 @@
 use super::{Inventory, LOCAL_NAMES, host_names};
 use crate::error::{Diagnostic, Result};
 use crate::source::Source;
-use fancy_regex::Regex;
 use indexmap::IndexSet;
+use modules::host::formats::python_regex::{Flags, Pattern};
 use std::collections::HashSet;
 
 /// One part of a pattern.
@@ -84,7 +84,7 @@ impl Inventory {
         let mut hosts: IndexSet<String> = IndexSet::new();
         let many = expression.starts_with('~') || expression.contains(['.', '?', '*', '[']);
         if let Some(matcher) = matcher(expression)? {
-            let fits = |name: &&String| matcher.is_match(name).unwrap_or(false);
+            let fits = |name: &&String| matcher.found(name);
             for group in self.groups.keys().filter(fits) {
                 hosts.extend(self.hosts_of(group));
             }
@@ -122,26 +122,26 @@ impl Slice {
 }
 
 /// The regular expression for `~regex` or a glob, or `None` for a plain name.
-fn matcher(expression: &str) -> Result<Option<Regex>> {
+fn matcher(expression: &str) -> Result<Option<Pattern>> {
     let source = match expression.strip_prefix('~') {
-        Some(regex) => format!("^(?:{regex})"),
+        Some(regex) => regex.to_owned(),
         None if expression.contains(['?', '*', '[']) => glob(expression),
         None => return Ok(None),
     };
-    match Regex::new(&source) {
+    match Pattern::at_start(&source, Flags::default()) {
         Ok(regex) => Ok(Some(regex)),
-        Err(e) => Err(Box::new(Diagnostic::input(format!("the host pattern `{expression}` is no valid expression")).note(e.to_string()))),
+        Err(e) => Err(Box::new(Diagnostic::input(format!("the host pattern `{expression}` is no valid expression")).note(e))),
     }
 }
 
 /// Returns true if a text matches a glob.
 pub(crate) fn is_like(text: &str, pattern: &str) -> bool {
-    fancy_regex::Regex::new(&glob(pattern)).is_ok_and(|pattern| pattern.is_match(text).unwrap_or(false))
+    Pattern::at_start(&glob(pattern), Flags::default()).is_ok_and(|pattern| pattern.found(text))
 }
 
 /// Translates a glob into the source of a regular expression for the whole name.
 fn glob(expression: &str) -> String {
-    let mut out = String::from("^(?s:");
+    let mut out = String::from("(?s:");
     let mut rest = expression;
     while let Some(c) = rest.chars().next() {
         rest = &rest[c.len_utf8()..];
@@ -159,7 +159,7 @@ fn glob(expression: &str) -> String {
             c => out.push_str(&fancy_regex::escape(c.encode_utf8(&mut [0; 4]))),
         }
     }
-    out.push_str(r")\z");
+    out.push_str(r")\Z");
     out
 }
 

@@ -5,6 +5,7 @@ use super::formats::{ini, script, toml, vagrant, yaml};
 use super::{Inventory, Reading, files};
 use crate::error::{Diagnostic, Result};
 use crate::source::{Place, Source};
+use modules::host::formats::python_regex::{Flags, Pattern};
 use std::fs;
 use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
@@ -139,7 +140,7 @@ fn is_ignored(name: &str, reading: &Reading) -> bool {
         Some(endings) => endings.iter().any(|ending| name.ends_with(ending)),
         None => IGNORED.iter().any(|ending| name.ends_with(ending)),
     };
-    let fits = |pattern: &String| fancy_regex::Regex::new(pattern).is_ok_and(|pattern| pattern.is_match(name).unwrap_or(false));
+    let fits = |pattern: &String| Pattern::new(pattern, Flags::default()).is_ok_and(|pattern| pattern.found(name));
     by_ending || reading.ignored_names.iter().any(fits)
 }
 

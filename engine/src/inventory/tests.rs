@@ -372,6 +372,7 @@ fn patterns_select_as_in_ansible() {
         ("g*", "h1 h2 h5 h4 h6 h9 h8 a h3"),
         ("~h[12]", "h1 h2 h10"),
         ("~(h1|z)", "z h1 h10"),
+        (r"~(?i)H1\Z", "h1"),
         ("g0:g1", "h3 h4 h9 h1 h2 h5 h6 h8 a"),
         ("g1, g0", "h1 h2 h5 h4 h6 h9 h8 a h3"),
         ("g1:&g0", "h4 h9"),

@@ -5,6 +5,7 @@ use crate::error::{Diagnostic, Result};
 use crate::source::Source;
 use crate::template::{Binding, Scope, Templates};
 use crate::vault::Vault;
+use modules::host::formats::python_regex::{Flags, Pattern};
 use modules::value::{Map, Value};
 use std::collections::HashMap;
 use std::fs;
@@ -46,7 +47,7 @@ impl Scope for Variables {
 /// A folder that new roles or collections are copies of.
 pub(super) struct Skeleton {
     folder: PathBuf,
-    ignored: Vec<fancy_regex::Regex>,
+    ignored: Vec<Pattern>,
 }
 
 impl Skeleton {
@@ -65,9 +66,9 @@ impl Skeleton {
             patterns = IGNORED.map(str::to_owned).to_vec();
         }
         let compiled = patterns.iter().map(|pattern| {
-            fancy_regex::Regex::new(&format!("^(?:{pattern})")).map_err(|error| {
+            Pattern::at_start(pattern, Flags::default()).map_err(|error| {
                 let wrong = Diagnostic::input(format!("`{key}_ignore` has `{pattern}`, which is no regular expression"));
-                Box::new(wrong.note(error.to_string()))
+                Box::new(wrong.note(error))
             })
         });
         Ok(Some(Skeleton { ignored: compiled.collect::<Result<_>>()?, folder }))
@@ -94,7 +95,7 @@ impl Skeleton {
         for name in names {
             let path = inner.join(&name);
             let text = path.to_string_lossy();
-            if self.ignored.iter().any(|pattern| pattern.is_match(&*text).unwrap_or(false)) {
+            if self.ignored.iter().any(|pattern| pattern.found(&text)) {
                 continue;
             }
             let (source, target) = (self.folder.join(&path), to.join(&path));

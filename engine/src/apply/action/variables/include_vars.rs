@@ -13,6 +13,7 @@ use crate::vars::{HostScope, UncertainNames};
 use crate::yaml::{Data, Node};
 use modules::args::FromValue;
 use modules::fast::IndexMap;
+use modules::host::formats::python_regex::{Flags, Pattern};
 use modules::value::{Map, Value};
 use std::path::{Path, PathBuf};
 
@@ -204,15 +205,15 @@ fn folder(ctx: &TaskContext<'_>, scope: &HostScope, dir: &str, args: &Map) -> Re
     let wrong = |why: String| Box::new(Diagnostic::input(format!("an argument of `include_vars` {why}")).at(&ctx.task.action.place));
     let endings = texts("extensions").map_err(wrong)?.unwrap_or_else(|| ["yaml", "yml", "json"].map(String::from).to_vec());
     let ignored = texts("ignore_files").map_err(wrong)?.unwrap_or_default();
-    let matching = args.get("files_matching").map(|v| fancy_regex::Regex::new(&v.reveal().to_string()));
-    let matching = matching.transpose().map_err(|e| wrong(format!("`files_matching` is not a regular expression: {e}")))?;
+    let matching = args.get("files_matching").map(|v| Pattern::new(&v.reveal().to_string(), Flags::default()));
+    let matching = matching.transpose().map_err(|e| wrong(format!("is invalid: `files_matching` {e}")))?;
     let depth = args.get("depth").and_then(|v| i64::from_value(v).ok()).unwrap_or(0);
     let skips_unknown = args.get("ignore_unknown_extensions").is_some_and(|v| bool::from_value(v).unwrap_or(false));
     let mut files = Vec::new();
     collect_files(&root, 1, depth, &mut files)?;
     let name = |file: &PathBuf| file.file_name().unwrap_or_default().to_string_lossy().into_owned();
     files.retain(|file| {
-        let matches = matching.as_ref().is_none_or(|m| m.is_match(&*name(file)).unwrap_or(false));
+        let matches = matching.as_ref().is_none_or(|m| m.found(&name(file)));
         matches && !ignored.contains(&name(file))
     });
     let allowed = |file: &PathBuf| endings.iter().any(|e| **e == *file.extension().unwrap_or_default().to_string_lossy());
