@@ -234,7 +234,7 @@ FAMILIES = {
             <version> is version(<version>, <<'<'¦'ge'¦'=='¦'ne'>><<¦¦, strict=true¦, version_type='semver'¦, version_type='pep440'>>)
             <version> is version(<version>, 'lt') ; <url> is <<uri¦url¦urn¦url(['https', 'file'])¦uri(schemes=['http'])>>
             <dict> is <<changed¦failed¦succeeded¦skipped¦reachable¦finished¦started>> ; <bytes> is <<string¦sequence¦iterable>>
-            <sub> is <<filter¦test>> ; <<'upper'¦'combine'¦'odd'¦'version'¦'ansible.builtin.bool'>> is <<filter¦test>>
+            <word> is <<filter¦test>> ; <<'upper'¦'combine'¦'odd'¦'version'¦'ansible.builtin.bool'>> is <<filter¦test>>
         """,
     },
     "statements": {

@@ -28,21 +28,35 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("sum", sum),
     ("log", |v, c| {
         let x = only_number("log", v)?;
-        Ok(Value::Float(match c.data(0, "base")?.as_ref().and_then(float) {
-            Some(10.0) => x.log10(),
-            Some(base) => x.log(base),
-            None => x.ln(),
-        }))
+        match c.data(0, "base")?.as_ref().and_then(float) {
+            Some(10.0) => real_result(x.log10(), [x, 10.0]),
+            Some(base) if base <= 0.0 => Err(refuse(DOMAIN_ERROR)),
+            Some(base) => real_result(x.log(base), [x, base]),
+            None => real_result(x.ln(), [x, 1.0]),
+        }
     }),
-    ("pow", |v, c| Ok(Value::Float(only_number("pow", v)?.powf(only_number("pow", &c.needs(0, "y")?)?)))),
+    ("pow", |v, c| {
+        let (x, y) = (only_number("pow", v)?, only_number("pow", &c.needs(0, "y")?)?);
+        real_result(x.powf(y), [x, y])
+    }),
     ("root", |v, c| {
         let base = c.data(0, "base")?.as_ref().and_then(float).unwrap_or(2.0);
         let x = only_number("root", v)?;
-        Ok(Value::Float(if base == 2.0 { x.sqrt() } else { x.powf(1.0 / base) }))
+        if base == 0.0 {
+            return Err(refuse("float division by zero"));
+        }
+        real_result(if base == 2.0 { x.sqrt() } else { x.powf(1.0 / base) }, [x, base])
     }),
     ("human_readable", human_readable),
     ("human_to_bytes", human_to_bytes),
 ];
+
+const DOMAIN_ERROR: &str = "math domain error";
+
+/// Fails, as Python's `math` does, if finite operands have given an infinite result or NaN.
+fn real_result(result: f64, operands: [f64; 2]) -> Result<Value, Error> {
+    if result.is_finite() || !operands.iter().all(|x| x.is_finite()) { Ok(Value::Float(result)) } else { Err(refuse(DOMAIN_ERROR)) }
+}
 
 /// Converts a value to `f64`; fails for strings, even numeric ones, and for what is no number.
 fn number(value: &Value) -> Result<f64, Error> {

@@ -213,7 +213,12 @@ pub(crate) fn power(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, E
         }
         Some(Numbers::Whole(x, _)) if x.is_zero() => Err(refuse("0.0 cannot be raised to a negative power")),
         Some(Numbers::Whole(x, y)) => Ok(JinjaValue::from(integers::to_float(&x)?.powf(integers::to_float(&y)?))),
-        Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x.powf(y))),
+        Some(Numbers::Float(x, y)) => match x.powf(y) {
+            result if result.is_finite() || !x.is_finite() || !y.is_finite() => Ok(JinjaValue::from(result)),
+            result if result.is_nan() => Err(refuse("a negative number raised to a fractional power is complex, which is not supported")),
+            _ if x == 0.0 => Err(refuse("0.0 cannot be raised to a negative power")),
+            _ => Err(refuse("the result of `**` is too large for a float")),
+        },
         None => {
             needed(&left, &right)?;
             Err(unsupported("** or pow()", &left, &right))

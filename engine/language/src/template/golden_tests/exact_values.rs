@@ -112,3 +112,23 @@ fn strings_carry_binary_data() {
         ("private | b64encode", "9I+/qQ=="),
     ]);
 }
+
+#[test]
+fn a_result_that_is_not_a_real_number_is_an_error() {
+    let scope = scope(VARIABLES);
+    for expression in [
+        "0 | log",
+        "-10 | log(10)",
+        "2 | log(1)",
+        "2 | log(0)",
+        "0 | pow(-2)",
+        "-4 | root",
+        "1 | root(0)",
+        "(-1) ** 0.5",
+        "0.0 ** -1",
+        "9.0 ** 999",
+    ] {
+        assert!(value(&format!("{{{{ {expression} }}}}"), &scope).is_err(), "{expression}");
+    }
+    check(&[("'inf' | float | log", "inf"), ("(-8.0) ** 2.0", "64.0")]);
+}
