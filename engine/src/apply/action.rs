@@ -100,6 +100,7 @@ pub(crate) async fn act(ctx: &TaskContext<'_>, scope: &HostScope, called: &str, 
             match content::prepare(ctx, scope, name, args.clone()) {
                 Ok(content::ModuleCall::Unknown(what)) => Ok(depends_on_unknown(ctx, scope, name, &args, &what).await),
                 Ok(content::ModuleCall::Ready { module, args }) => on_host(ctx, scope, &module, args).await,
+                Ok(content::ModuleCall::MissingTemplate(error)) => Ok(ActionResult { broken: false, ..ActionResult::broken(&error) }),
                 Err(error) if error.kind == Kind::Unknown => Ok(depends_on_unknown(ctx, scope, name, &args, &error.summary).await),
                 Err(error) => Err(error),
             }

@@ -70,3 +70,10 @@ fn modules_and_plugins_register_secrets() {
     assert_hidden(&project.run(0, "apply --yes -v site.yaml"), &["tulip", "orchid", "_ansible_new_secrets"]);
     assert_eq!(project.lines("out"), ["is tulip is $REDACTED$ orchid"]);
 }
+
+#[test]
+fn an_empty_secret_can_be_a_warning() {
+    let project = Project::with_tasks("\n    - debug: {msg: \"{{ ' ' | register_secret(validation_action='warn') }}\"}");
+    let output = project.run(0, "apply --yes site.yaml");
+    assert!(output.contains("warning: Secret must not be empty"), "{output}");
+}

@@ -159,3 +159,14 @@ fn too_many_lines_of_output_fail_only_a_task_that_registers_them() {
     let output = project(&task(", register: result"), &[]).run(3, APPLY);
     assert!(output.contains("Install") && output.contains("at most 2000000 can be registered"), "{output}");
 }
+
+/// As in ansible-core 2.18 and 2.22.
+#[test]
+fn failed_when_overrides_a_missing_template_but_not_an_invalid_one() {
+    let tasks = "
+  - {template: {src: '{{ inventory_hostname }}.j2', dest: ./unused}, failed_when: false}
+  - MARK(after)";
+    let project = project(&play(tasks), &[("b.j2", "{{ nothing }}")]);
+    project.run(3, APPLY);
+    assert_eq!(marks(&project), ["after", "", "after"]);
+}

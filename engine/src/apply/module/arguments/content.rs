@@ -28,6 +28,8 @@ pub(crate) enum ModuleCall {
     },
     /// Only apply will know it.
     Unknown(String),
+    /// The `src` of `template` does not exist. Unlike other errors in a task, `failed_when` may override this one.
+    MissingTemplate(Box<Diagnostic>),
 }
 
 /// Replaces content of the controller by hashes, for which the host asks if it lacks the content.
@@ -253,7 +255,12 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
     if let Some(what) = source.first_unknown() {
         return Ok(ModuleCall::Unknown(what.to_string()));
     }
-    let (path, mut rendered, sketch) = rendered(ctx, scope, &source.reveal().to_string(), &mut args)?;
+    let source = source.reveal().to_string();
+    let path = match find(ctx, scope, "templates", &source) {
+        Err(error) if error.kind == Kind::Input => return Ok(ModuleCall::MissingTemplate(error)),
+        found => found?,
+    };
+    let (mut rendered, sketch) = render(ctx, scope, &source, &path, &mut args)?;
     if let Some(what) = rendered.first_unknown() {
         let Some(text) = sketch else { return Ok(ModuleCall::Unknown(what.to_string())) };
         if text.contains(REDACTED) {
@@ -281,20 +288,19 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
     Ok(ModuleCall::Ready { module: "copy".into(), args })
 }
 
-/// Finds and renders a template of the controller, and removes Jinja's options from `args`. Returns its path, the result and, if that is
+/// Renders the template `source`, which was found at `path`, and removes Jinja's options from `args`. Returns the result and, if that is
 /// unknown or secret and may be shown in part, a text with gaps and redactions.
-fn rendered(ctx: &TaskContext<'_>, scope: &HostScope, source: &str, args: &mut Map) -> Result<(PathBuf, Value, Option<String>)> {
-    let path = find(ctx, scope, "templates", source)?;
-    let text = ctx.run.templates.vault().source(&path)?;
+fn render(ctx: &TaskContext<'_>, scope: &HostScope, source: &str, path: &Path, args: &mut Map) -> Result<(Value, Option<String>)> {
+    let text = ctx.run.templates.vault().source(path)?;
     let mut locals = Map::default();
-    let shown = std::path::absolute(&path).unwrap_or_else(|_| path.clone()).display().to_string();
+    let shown = std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string();
     for (name, value) in [("template_path", shown.clone()), ("template_fullpath", shown), ("template_destpath", text_of(args, "dest"))] {
         locals.insert(name.into(), value.into());
     }
     if crate::template::Scope::lookup(&**scope, "ansible_managed").is_none() {
-        locals.insert("ansible_managed".into(), crate::template::managed(source, &path).into());
+        locals.insert("ansible_managed".into(), crate::template::managed(source, path).into());
     }
-    let about = FileMetadata::of(&path)?;
+    let about = FileMetadata::of(path)?;
     locals.insert("template_uid".into(), about.uid.into());
     locals.insert("template_mtime".into(), about.mtime.into());
     locals.insert("template_host".into(), rustix::system::uname().nodename().to_string_lossy().into_owned().into());
@@ -310,7 +316,7 @@ fn rendered(ctx: &TaskContext<'_>, scope: &HostScope, source: &str, args: &mut M
     let is_unknown = rendered.first_unknown().is_some();
     let may_sketch = (is_unknown && !ctx.run.live || rendered.has_secret()) && !scope.hidden && !text.is_secret();
     let sketch = if may_sketch { ctx.run.templates.sketch_file(&text, &options, &scope.shared()) } else { None };
-    Ok((path, if text.is_secret() && !is_unknown { rendered.into_secret() } else { rendered }, sketch))
+    Ok((if text.is_secret() && !is_unknown { rendered.into_secret() } else { rendered }, sketch))
 }
 
 /// `k8s`: a file in a folder `files` of the role or beside the playbook becomes a definition. Any other `src` is the host's.
@@ -354,7 +360,7 @@ fn definitions(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Resu
         if source.is_empty() {
             return Err(wrong("`template` of `k8s` needs a `path`"));
         }
-        all.push(rendered(ctx, scope, &source, &mut options)?.1);
+        all.push(render(ctx, scope, &source, &find(ctx, scope, "templates", &source)?, &mut options)?.0);
     }
     args.insert("definition".into(), Value::list(all));
     Ok(())
