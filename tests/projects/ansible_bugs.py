@@ -14,6 +14,8 @@ class Surroundings:
     play: Task
     has_rescue: bool = False
     is_fatal: bool = False
+    # How many blocks and includes lie between a task and the outermost `rescue` section around it, or None outside of one.
+    depth_in_rescue: int | None = None
 
 
 def may_fail(task: Task) -> bool:
@@ -41,8 +43,13 @@ def visit_task(task: Task, around: Surroundings) -> None:
     around = replace(around, is_fatal=task.get("any_errors_fatal", around.is_fatal))
     included = task.get("include_tasks") or task.get("import_tasks")
     role = task.get("include_role") or task.get("import_role")
+    if task.get("meta") == "end_host" and around.depth_in_rescue:
+        task["meta"] = "noop"
+    if around.depth_in_rescue is not None:
+        around = replace(around, depth_in_rescue=around.depth_in_rescue + 1)
     if "block" in task:
-        visit_tasks(task["block"] + task.get("rescue", []) + task.get("always", []), around)
+        visit_tasks(task["block"] + task.get("always", []), around)
+        visit_tasks(task.get("rescue", []), replace(around, depth_in_rescue=around.depth_in_rescue or 0))
     elif isinstance(included, dict):
         visit_tasks(included["_tasks"], around)
     elif role:

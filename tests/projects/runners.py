@@ -17,6 +17,8 @@ Outcome = Dict[str, Any]
 HERE = Path(__file__).resolve().parent
 TIMEOUT_SECONDS = 120
 RECAP = re.compile(r"^(\w+) +: (ok=.*?) *$", re.MULTILINE)
+FAILED_TASK = re.compile(r"^ *(?:failed|ignored|rescued|unreachable)  [\w, ]+?  (?:\w+ : )?(\w+)", re.MULTILINE)
+PLAN_DEVIATION_EXIT_CODE = 5
 PLAN_PREDICTS_FAILURE = "the plan predicts a failure"
 STOPPED_AFTER_SURPRISE = "the saved plan stops after a failure that it could not predict"
 
@@ -29,6 +31,20 @@ def observe(directory: Path, exit_code: int, output: str) -> Outcome:
 
 def arguments(project: Project, delay: float) -> list[str]:
     return ["-i", "inventory.yaml", "site.yaml", "-e", f"delay={delay}", *project["options"]]
+
+
+def failed_tasks(output: str) -> set[str]:
+    """Returns the names of the tasks that failed in an apply, except those that were refused because the plan lacks their change."""
+    return {found[1] for found in FAILED_TASK.finditer(output) if "refused:" not in output[found.end() :].split("\n", 2)[1]}
+
+
+def commands(data: Any) -> set[str]:
+    """Returns the names of the tasks that run a command. A plan assumes that they succeed."""
+    if isinstance(data, list):
+        return {name for item in data for name in commands(item)}
+    if not isinstance(data, dict):
+        return set()
+    return {data["name"]} if data.keys() & {"shell", "raw"} else commands(list(data.values()))
 
 
 class Ansible:
@@ -80,7 +96,7 @@ def run_engine(program: Path, mode: str, project: Project, delay: float) -> Outc
         if not planned["succeeded"]:
             return {"succeeded": False, PLAN_PREDICTS_FAILURE: True}
         exit_code, output = run(program, "apply", "plan.json", "-e", f"delay={delay}")
-        is_stopped = "not in the plan" in output and any(word in output for word in ["non-zero", "attempts", "no route", "failed_when"])
+        is_stopped = exit_code == PLAN_DEVIATION_EXIT_CODE and bool(failed_tasks(output) & commands(project))
         return {**observe(directory, exit_code, output), **({STOPPED_AFTER_SURPRISE: True} if is_stopped else {})}
 
 
