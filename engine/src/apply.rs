@@ -143,7 +143,7 @@ impl Run {
                     let name = self.templates.value(&import.file, &scope.shared())?.to_string();
                     let file = tidy(&playbook_file(&name, path.parent().unwrap_or(Path::new(""))));
                     if !file.is_file() {
-                        let missing = Diagnostic::input(format!("playbook `{name}` does not exist"));
+                        let missing = Diagnostic::input(format!("playbook `{name}` does not exist")).said(format!("Could not find or access '{}' on the Ansible Controller.", file.display()));
                         return Err(vec![missing.at(import.file.place()).note(format!("looked for {}", file.display()))]);
                     }
                     let mut around = imports.to_vec();

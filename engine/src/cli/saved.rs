@@ -192,7 +192,7 @@ pub(super) fn review(
     stand_where_it_was_made(path, &saved.command);
     let wrong = saved.stale_inputs();
     if !wrong.is_empty() {
-        let are_missing = wrong.iter().all(|why| why.contains("cannot be read any more"));
+        let are_missing = saved.inputs.keys().filter(|path| std::fs::read(path).is_err()).count() == wrong.len();
         let error = wrong.into_iter().fold(stale("no longer fits: its inputs have changed"), Diagnostic::note);
         let hint = match are_missing {
             true => "apply it in a clone of the repository that it was made in, at the same commit",

@@ -188,17 +188,26 @@ pub(crate) fn may_have_defaults<'a>(task: &Task, mut defaults: impl Iterator<Ite
     })
 }
 
+/// Returns true if the task's module or controller action has an argument with this name.
+fn accepts_argument(task: &Task, argument: &str) -> bool {
+    let name = short_name(&task.action.module);
+    match controller_actions::find(name) {
+        Some(action) => action.arguments.is_empty() || action.arguments.contains(&argument),
+        None => modules::registry::find(name).is_some_and(|module| declares(module, argument)),
+    }
+}
+
 /// Turns an argument error into a diagnostic that points at the argument concerned, or else at the task.
 fn located_error(task: &Task, error: ArgumentError) -> Diagnostic {
+    let is_unknown = error.argument.as_deref().is_some_and(|name| !accepts_argument(task, name));
     let argument = error.argument.as_ref().and_then(|name| task.action.args.iter().find(|(k, _)| k == name));
     let place = match argument {
-        Some((name, node)) if error.message.contains("has no argument") => argument_name_place(node.place(), name),
+        Some((name, node)) if is_unknown => argument_name_place(node.place(), name),
         Some((_, node)) => node.place().clone(),
         // What is missing stands nowhere: the whole task is meant.
         None if short_name(&task.action.module) == "include_tasks" => task.place.clone(),
         None => task.action.place.clone(),
     };
-    let is_unknown = error.message.contains("has no argument");
     let mut diagnostic = Diagnostic::input(error.message).at(&place);
     diagnostic.hints = match error.argument.filter(|name| is_unknown && is_task_keyword(name)) {
         Some(name) => vec![format!("`{name}` is a keyword of the task: indent it as `{}`", task.action.module)],

@@ -4,6 +4,7 @@ pub mod roles;
 
 use super::servers::{Server, escaped};
 use super::version;
+use super::servers::JsonResponse;
 use crate::error::{Diagnostic, Kind, Result};
 use data_encoding::HEXLOWER;
 use modules::host::web::{Request, joined};
@@ -77,17 +78,16 @@ impl Api {
         let order = if has_path { [own, below] } else { [below, own] };
         let mut trouble = None;
         for root in order {
-            match self.server.json(&root) {
-                Ok(Some(json)) => {
+            match self.server.get_json(&root)? {
+                JsonResponse::Json(json) => {
                     let at = |version: &str| json["available_versions"][version].as_str().map(|to| with_trailing_slash(joined(&root, to)));
                     if json["available_versions"].is_object() {
                         return Ok(Roots { roles: at("v1"), collections: at("v3") });
                     }
                 }
-                Ok(None) => {}
+                JsonResponse::NotFound => {}
                 // A page for people is no JSON; the API may be elsewhere.
-                Err(error) if error.summary.contains("no JSON") => trouble = trouble.or(Some(error)),
-                Err(error) => return Err(error),
+                JsonResponse::NotJson(error) => trouble = trouble.or(Some(error)),
             }
         }
         let error = Diagnostic::new(Kind::Input, format!("there is no Galaxy API at {url}"));

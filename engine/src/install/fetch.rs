@@ -23,8 +23,7 @@ pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
     // Large archives take longer than answers of an API.
     let request =
         Request { timeout: request.timeout * 10, patience: request.timeout, limit: PACKED, decompress: false, use_netrc: true, ..request };
-    let answer = server.ask(request).map_err(|error| {
-        let why = error.summary.split_once("cannot be used: ").map_or(error.summary.as_str(), |(_, why)| why);
+    let answer = server.send_with_retries(&request).map_err(|why| {
         Box::new(Diagnostic::new(Kind::System, format!("{shown} cannot be downloaded: {why}")))
     })?;
     match answer.status {

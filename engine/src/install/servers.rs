@@ -154,13 +154,22 @@ impl Server {
     /// # Errors
     /// No answer, a refusal, or an answer that is no JSON.
     pub fn json(&self, url: &str) -> Result<Option<Json>> {
+        match self.get_json(url)? {
+            JsonResponse::Json(json) => Ok(Some(json)),
+            JsonResponse::NotFound => Ok(None),
+            JsonResponse::NotJson(error) => Err(error),
+        }
+    }
+
+    /// Like [`Server::json`], for callers that can recover from a response that is not JSON.
+    pub(super) fn get_json(&self, url: &str) -> Result<JsonResponse> {
         let answer = self.ask(Request { limit: ANSWER, ..self.request(url)? })?;
         match answer.status {
             Some(200..300) => match serde_json::from_slice(&answer.body) {
-                Ok(json) => Ok(Some(json)),
-                Err(error) => Err(Box::new(self.trouble(url, &format!("the answer is no JSON: {error}")))),
+                Ok(json) => Ok(JsonResponse::Json(json)),
+                Err(error) => Ok(JsonResponse::NotJson(Box::new(self.trouble(url, &format!("the answer is no JSON: {error}"))))),
             },
-            Some(404) => Ok(None),
+            Some(404) => Ok(JsonResponse::NotFound),
             _ => Err(Box::new(self.refusal(url, &answer))),
         }
     }
@@ -209,20 +218,23 @@ impl Server {
     /// # Errors
     /// The connection still fails on the last try.
     pub fn ask(&self, request: Request) -> Result<Response> {
+        self.send_with_retries(&request).map_err(|why| Box::new(self.trouble(&request.url, &why)))
+    }
+
+    /// Like [`Server::ask`], but an error is only the reason, so that the caller can word the message.
+    pub(super) fn send_with_retries(&self, request: &Request) -> Result<Response, String> {
         for tries in 0.. {
             let is_last = tries + 1 >= TRIES || request.method != "GET";
-            match web::ask(&request) {
+            match web::ask(request) {
                 Ok(answer) => match web::pause_before_retry(&request.method, &answer, tries) {
                     Some(pause) => std::thread::sleep(pause),
                     None => return Ok(answer),
                 },
-                Err(Trouble::Request(why) | Trouble::Broken { why, .. }) if is_last => {
-                    return Err(Box::new(self.trouble(&request.url, &why)));
-                }
+                Err(Trouble::Request(why) | Trouble::Broken { why, .. }) if is_last => return Err(why),
                 Err(_) => std::thread::sleep(Duration::from_millis(200) * 2_u32.pow(tries)),
             }
         }
-        Err(Box::new(self.trouble(&request.url, "it has too much to do")))
+        Err("it has too much to do".into())
     }
 
     /// Returns the error for an HTTP error response, with the server's own explanation and, for 401 and 403, a hint about tokens.
@@ -249,6 +261,13 @@ impl Server {
         let error = Diagnostic::new(Kind::System, format!("the galaxy server {} cannot be used: {why}", without_password(&self.name)));
         error.note(format!("asked for {}", without_password(url)))
     }
+}
+
+/// A server's response to a request for JSON.
+pub(super) enum JsonResponse {
+    Json(Json),
+    NotFound,
+    NotJson(Box<Diagnostic>),
 }
 
 /// Percent-encodes a value for a form or a query string.

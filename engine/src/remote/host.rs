@@ -9,7 +9,7 @@ use super::shared_once::SharedOnce;
 use super::timings::Step;
 use super::{Shared, raw};
 use crate::error::{Diagnostic, Kind, Result};
-use crate::transport::{Become, Connection, ConnectionKind, NO_CHANNEL, REFUSED, Transport, lost};
+use crate::transport::{Become, Connection, ConnectionKind, REFUSED, StartError, Transport, lost};
 use modules::fast::HashMap;
 use modules::host::{Output, RollbackState};
 use modules::ledger;
@@ -336,9 +336,9 @@ impl Host {
         let _turn = shared.connecting.acquire().await.map_err(closed)?;
         let transport = self.transport(shared).await?;
         let started = match self.start_via(&transport, shared, user).await {
-            Err(error) if error.summary.ends_with(NO_CHANNEL) => self.start_apart(shared, user, *error).await?,
+            Err(StartError::NoChannel(error)) => self.start_apart(shared, user, *error).await?,
             // Hardened hosts run no programs from where users without a home of their own can write.
-            Err(error) if error.summary.ends_with(bootstrap::NO_FOLDER) => {
+            Err(StartError::NoDirectory(error)) => {
                 let root = user.filter(|user| user.user != "root").map(|user| Become { user: "root".into(), ..user.clone() });
                 let Some(root) = root else { return Err(error) };
                 if bootstrap::share(&self.connection.host, &transport, &shared.program, self.other(Some(&root))).await.is_err() {
@@ -388,23 +388,23 @@ impl Host {
         for number in (taken + 1)..(taken + 4) {
             let transport = shared.open(&self.connection.further(number + 1)).await?;
             match self.start_via(&transport, shared, user).await {
-                Err(error) if error.summary.ends_with(NO_CHANNEL) => refused = error,
-                other => return other,
+                Err(StartError::NoChannel(error)) => refused = error,
+                other => return Ok(other?),
             }
         }
         Err(refused)
     }
 
     /// Starts an agent over this transport and waits for its greeting.
-    async fn start_via(&self, transport: &Transport, shared: &Shared, user: Option<&Become>) -> Result<Agent> {
+    async fn start_via(&self, transport: &Transport, shared: &Shared, user: Option<&Become>) -> Result<Agent, StartError> {
         let host = &self.connection.host;
         let starting = async {
             let claimant = shared.claimant();
             let claim = claimant.as_deref().map(|claimant| &claimant.claim);
             let started = bootstrap::start(host, transport, &shared.program, user, claim).await?;
             tokio::select! {
-                greeted = Agent::greet(host, started, shared.contents.clone(), shared.packages.clone(), shared.callbacks.clone()) => greeted,
-                () = transport.silence() => Err(Box::new(lost(host).note("it answers no more"))),
+                greeted = Agent::greet(host, started, shared.contents.clone(), shared.packages.clone(), shared.callbacks.clone()) => Ok(greeted?),
+                () = transport.silence() => Err(StartError::Other(Box::new(lost(host).note("it answers no more")))),
             }
         };
         shared.timings.note(host, Step::Agent, starting).await

@@ -9,6 +9,7 @@ mod jump;
 mod shell_words;
 mod ssh;
 mod ssh_errors;
+mod start_error;
 
 // The earlier name of this module, for programs that use it.
 pub use self::container as inside;
@@ -18,8 +19,9 @@ pub(crate) use channel::{last_lines, make_room};
 pub use container::{ContainerConnection, Inside};
 pub use shell_words::{quote, split_args};
 use ssh::Master;
-pub(crate) use ssh::{NO_CHANNEL, lost, remote_shell};
+pub(crate) use ssh::{lost, remote_shell};
 pub(crate) use ssh_errors::REFUSED;
+pub(crate) use start_error::StartError;
 
 use crate::error::{Diagnostic, Kind, Result};
 use serde::{Deserialize, Serialize};
@@ -219,20 +221,20 @@ impl Transport {
     }
 
     /// Starts `sh -c SCRIPT` on the host.
-    pub(crate) async fn start(&self, host: &str, script: &str) -> Result<Channel> {
+    pub(crate) async fn start(&self, host: &str, script: &str) -> Result<Channel, StartError> {
         match self {
-            Transport::Local => Channel::local("/bin/sh".as_ref(), "sh".as_ref(), &["-c", script]).map_err(|e| cannot_start("/bin/sh", &e)),
+            Transport::Local => Ok(Channel::local("/bin/sh".as_ref(), "sh".as_ref(), &["-c", script]).map_err(|e| cannot_start("/bin/sh", &e))?),
             Transport::Ssh(master) => master.start(host, &format!("sh -c {}", quote(script))).await,
             Transport::Bus(route) => route.start(host, script).await,
             Transport::Inside(words) => {
                 let (program, args) = words.split_first().map_or(("", words.as_slice()), |(program, args)| (program.as_str(), args));
                 let args: Vec<&str> = args.iter().map(String::as_str).chain(["sh", "-c", script]).collect();
-                Channel::local(program.as_ref(), program.as_ref(), &args).map_err(|e| cannot_start(program, &e))
+                Ok(Channel::local(program.as_ref(), program.as_ref(), &args).map_err(|e| cannot_start(program, &e))?)
             }
             Transport::Socket(path) => {
                 let error = Diagnostic::new(Kind::Failed, format!("no command line can be started on {host} by itself"));
                 let error = error.note(format!("an agent answers at {}, no shell", path.display()));
-                Err(Box::new(error.hint("use modules such as `command` and `shell`, as the user whom the agent runs as")))
+                Err(Box::new(error.hint("use modules such as `command` and `shell`, as the user whom the agent runs as")).into())
             }
         }
     }

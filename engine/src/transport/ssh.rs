@@ -3,6 +3,7 @@
 use super::askpass::Desk;
 use super::channel::{Channel, Ending};
 use super::{Ssh, cannot_start, ciphers, jump, refuse_option_like, refuse_user, ssh_errors};
+use super::StartError;
 use crate::error::{Diagnostic, Kind, Result};
 use sha2::{Digest, Sha256};
 use std::ffi::OsString;
@@ -155,9 +156,9 @@ impl Master {
     }
 
     /// Starts a line under the login shell of the host.
-    pub(crate) async fn start(&self, host: &str, line: &str) -> Result<Channel> {
+    pub(crate) async fn start(&self, host: &str, line: &str) -> Result<Channel, StartError> {
         if self.forwards_agent() {
-            return self.start_with_agent(line);
+            return Ok(self.start_with_agent(line)?);
         }
         let mut command = self.session.clone().arc_raw_command(line);
         command.stdin(openssh::Stdio::piped()).stdout(openssh::Stdio::piped()).stderr(openssh::Stdio::piped());
@@ -166,12 +167,12 @@ impl Master {
         let patience = if doubtful { self.ssh.timeout } else { self.ssh.timeout + LOGIN };
         let mut child = match tokio::time::timeout(patience, command.spawn()).await {
             Ok(Ok(child)) => child,
-            Ok(Err(e)) => return Err(Box::new(self.no_channel(host, &e).await)),
+            Ok(Err(e)) => return Err(self.no_channel(host, &e).await),
             Err(_) => {
                 if doubtful {
                     self.retire().await;
                 }
-                return Err(Box::new(lost(host).note(format!("no channel was opened within {} seconds", patience.as_secs()))));
+                return Err(Box::new(lost(host).note(format!("no channel was opened within {} seconds", patience.as_secs()))).into());
             }
         };
         self.proven.store(true, Ordering::Relaxed);
@@ -203,8 +204,9 @@ impl Master {
     }
 
     /// Why the master opened no channel.
-    async fn no_channel(&self, host: &str, error: &openssh::Error) -> Diagnostic {
-        let mut told = if self.alive().await {
+    async fn no_channel(&self, host: &str, error: &openssh::Error) -> StartError {
+        let is_alive = self.alive().await;
+        let mut diagnostic = if is_alive {
             Diagnostic::new(Kind::Unreachable, format!("{host} {NO_CHANNEL}"))
                 .hint("each user of `become` takes one of its connection's channels; raise `MaxSessions` in its sshd_config")
         } else {
@@ -212,10 +214,10 @@ impl Master {
         };
         let mut cause: Option<&dyn std::error::Error> = Some(error);
         while let Some(error) = cause {
-            told = told.note(error.to_string());
+            diagnostic = diagnostic.note(error.to_string());
             cause = error.source();
         }
-        told
+        if is_alive { StartError::NoChannel(Box::new(diagnostic)) } else { StartError::Other(Box::new(diagnostic)) }
     }
 
     /// Waits until the host says nothing for as long as connecting to it may take. One that only is slow opens another channel, or refuses
@@ -265,8 +267,8 @@ fn configurations() -> impl Iterator<Item = String> {
         .map(|text| text.lines().filter(|line| !line.trim_start().starts_with('#')).collect::<Vec<_>>().join("\n"))
 }
 
-/// What a host says that opens no further channel over a connection (`MaxSessions`).
-pub(crate) const NO_CHANNEL: &str = "opens no further channel";
+/// Ends the summary of [`StartError::NoChannel`]. Do not reword it: released workers report that error over the bus by its summary alone.
+pub(super) const NO_CHANNEL: &str = "opens no further channel";
 
 /// Returns the error that the connection to `host` was lost.
 pub(crate) fn lost(host: &str) -> Diagnostic {

@@ -256,10 +256,13 @@ impl Options {
     }
 }
 
-/// Whether an error is about a playbook, role, file or handler that is not there: for Ansible that is no fault of what was read.
+/// Returns true for a missing playbook, role, file or handler, which Ansible does not treat as a parser error.
+///
+/// The released `Kind` enum cannot get another variant. This therefore uses Ansible's wording of the error, which never changes because
+/// playbooks match on it.
 fn is_missing(error: &Diagnostic) -> bool {
-    let words = ["was not found in", "Could not find or access"];
-    error.summary.starts_with("playbook `") || words.iter().any(|words| error.words().contains(words))
+    let phrases = ["was not found in", "Could not find or access", "could not be found", "does not appear to be a file"];
+    error.said.as_ref().is_some_and(|message| phrases.iter().any(|phrase| message.contains(phrase)))
 }
 
 /// Returns a play's `hosts` as one unrendered pattern; a list is joined with commas.

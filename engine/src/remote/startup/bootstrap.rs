@@ -7,7 +7,7 @@ use crate::remote::escalation;
 use crate::remote::escalation::Escalation;
 use crate::remote::program::Program;
 use crate::remote::startup::executable::{Executable, Form};
-use crate::transport::{Become, Channel, Ending, TAIL, Tail, Transport, lost};
+use crate::transport::{Become, Channel, Ending, StartError, TAIL, Tail, Transport, lost};
 use modules::wire::RunIdentity;
 use script::{Place, arguments, script};
 use std::path::Path;
@@ -38,9 +38,6 @@ pub(crate) struct Started {
     pub(crate) full: Option<Arc<Executable>>,
 }
 
-/// Ends the summary of the error that the user has no folder from which programs run.
-pub(crate) const NO_FOLDER: &str = " has no folder for the agent";
-
 /// Starts the agent over a transport, as the login user or another. `claim` is the lock for a run that changes hosts.
 pub(crate) async fn start(
     host: &str,
@@ -48,7 +45,7 @@ pub(crate) async fn start(
     program: &Program,
     user: Option<&Become>,
     claim: Option<&RunIdentity>,
-) -> Result<Started> {
+) -> Result<Started, StartError> {
     let claim = claim.map(RunIdentity::to_word);
     if let (Transport::Local, None) = (transport, user) {
         let channel = Channel::local(&program.file, &program.path, &arguments(claim.as_deref()))
@@ -57,13 +54,13 @@ pub(crate) async fn start(
         return Ok(Started { stdin, stdout, said: Tail::follow(stderr, TAIL), ending, full: None });
     }
     if let (Transport::Socket(path), None) = (transport, user) {
-        return answering(host, path).await;
+        return Ok(answering(host, path).await?);
     }
     start_from(Place::Home, host, transport, program, user, claim).await
 }
 
 /// Puts the agent where every user of the host may start it. `root` is how to become root, unless the login user is.
-pub(crate) async fn share(host: &str, transport: &Transport, program: &Program, root: Option<&Become>) -> Result<()> {
+pub(crate) async fn share(host: &str, transport: &Transport, program: &Program, root: Option<&Become>) -> Result<(), StartError> {
     // It has nothing to do, and ends as soon as nobody speaks to it.
     start_from(Place::Shared, host, transport, program, root, None).await.map(drop)
 }
@@ -77,7 +74,7 @@ async fn start_from(
     program: &Program,
     user: Option<&Become>,
     claim: Option<String>,
-) -> Result<Started> {
+) -> Result<Started, StartError> {
     let all = if matches!(transport, Transport::Ssh(_) | Transport::Bus(_)) { Form::ALL.to_vec() } else { Vec::new() };
     let (mut forms, mut terminal, mut foreign) = (all.clone(), false, false);
     loop {
@@ -94,12 +91,13 @@ async fn start_from(
                 program.find(host, &uname)?;
                 foreign = true;
             }
+            Ok(Received::NoDirectory(error)) => return Err(StartError::NoDirectory(error)),
             received => match received?.or_without(&mut forms) {
                 Ok(Some(started)) => return Ok(started),
                 Ok(None) => {}
                 // There may be no room for this user at home, whatever the disk has.
                 Err(_) if place == Place::Home => (forms, place) = (all.clone(), Place::Elsewhere),
-                Err(error) => return Err(error),
+                Err(error) => return Err(error.into()),
             },
         }
     }
@@ -112,6 +110,8 @@ enum Received {
     Broken(Form, Box<Diagnostic>),
     /// No agent at hand fits the host, which `uname -sm` calls so.
     Foreign(String),
+    /// The user has no directory from which programs can run.
+    NoDirectory(Box<Diagnostic>),
 }
 
 impl Received {
@@ -124,7 +124,7 @@ impl Received {
                 forms.retain(|other| *other != form);
                 Ok(None)
             }
-            Received::Broken(_, error) => Err(error),
+            Received::Broken(_, error) | Received::NoDirectory(error) => Err(error),
             Received::Foreign(uname) => Err(Box::new(Diagnostic::new(Kind::Unreachable, format!("no agent fits the machine `{uname}`")))),
         }
     }
@@ -180,6 +180,7 @@ async fn receive(
         let error = Box::new(refusal(host, &answer, &start.said));
         return match sent {
             Some(form) if answer == "broken" => Ok(Received::Broken(form, error)),
+            _ if answer == "nowhere" => Ok(Received::NoDirectory(error)),
             _ => Err(error),
         };
     };
@@ -316,7 +317,7 @@ async fn marked(from: &mut BufReader<impl AsyncRead + Unpin>, noise: &mut Vec<St
 /// The error with which the script gives up.
 fn refusal(host: &str, answer: &str, said: &Tail) -> Diagnostic {
     let error = match answer {
-        "nowhere" => Diagnostic::new(Kind::Unreachable, format!("{host}{NO_FOLDER}"))
+        "nowhere" => Diagnostic::new(Kind::Unreachable, format!("{host} has no folder for the agent"))
             .note("tried the user's cache folder, `ansible_remote_tmp`, /var/tmp, /tmp and /dev/shm: each is missing, full, mounted `noexec` or another's")
             .hint("make ~/.cache/engine a folder of the user, on a file system that runs programs"),
         _ => Diagnostic::new(Kind::Unreachable, format!("the agent did not arrive whole on {host}"))

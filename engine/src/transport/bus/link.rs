@@ -5,6 +5,8 @@ use super::messages::{FromWorker, Hello, PROTOCOL, Stream, ToWorker, Trouble, We
 use super::pieces::Sent;
 use super::streams::{Input, ROOM};
 use super::tunnel::Tunnel;
+use crate::transport::StartError;
+use crate::transport::ssh::NO_CHANNEL;
 use crate::error::{Diagnostic, Kind, Result};
 use crate::transport::{Channel, Connection, lost};
 use async_nats::Client;
@@ -245,7 +247,7 @@ impl Running {
 
 impl Route {
     /// Starts `sh -c SCRIPT` on the host.
-    pub(crate) async fn start(&self, host: &str, script: &str) -> Result<Channel> {
+    pub(crate) async fn start(&self, host: &str, script: &str) -> Result<Channel, StartError> {
         let (link, channel) = (&self.link, self.link.number());
         let (output, output_pieces) = mpsc::unbounded_channel();
         let (errors, errors_pieces) = mpsc::unbounded_channel();
@@ -255,7 +257,7 @@ impl Route {
         let started = link.ask(host, channel, ToWorker::Start { route: self.number, channel, script: script.to_owned() }).await;
         if let Err(error) = started {
             lock(&link.channels).remove(&channel);
-            return Err(error);
+            return Err(if error.summary.ends_with(NO_CHANNEL) { StartError::NoChannel(error) } else { StartError::Other(error) });
         }
         let (stdin, input) = Input::new();
         let [(stdout, to_output), (stderr, to_errors)] = [(); 2].map(|()| tokio::io::duplex(64 << 10));

@@ -104,10 +104,11 @@ fn read(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<Read> {
         }
     };
     let mut included = Vars::new();
+    let loader = &ctx.run.compiler.loader;
     for file in &files {
-        match ctx.run.compiler.loader.variables(file) {
+        match loader.variables(file) {
             Ok(vars) => included.extend(vars),
-            Err(error) if error.summary.contains("must be a dictionary") => {
+            Err(error) if matches!(loader.document(file), Ok(Some(document)) if document.as_map().is_none()) => {
                 return Ok(Err(Box::new(failed(&format!("{} must be stored as a dictionary/hash", file.display()), *error))));
             }
             Err(error) => return Err(error),
