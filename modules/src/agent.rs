@@ -10,6 +10,7 @@ mod core_modules;
 pub(crate) mod disturb;
 mod ending;
 mod handover;
+pub mod log;
 mod output;
 mod panics;
 pub mod program;
@@ -186,6 +187,7 @@ fn greet(output: &mut impl Write, user: &str, claim: Option<RunIdentity>) -> io:
     if claim.is_none() {
         rollback::access::report_rollbacks(false);
     }
+    tracing::debug!(user, pid = std::process::id(), takes_lock = claim.is_some(), "started");
     let notices = store::take_notices();
     let hello = FromAgent::Hello { version: messages::VERSION.to_string(), user: user.to_owned(), owed, tree, claimed, notices };
     messages::write_frame(output, &hello)?;
@@ -199,6 +201,7 @@ fn greet(output: &mut impl Write, user: &str, claim: Option<RunIdentity>) -> io:
 fn claimed(claim: &RunIdentity) -> LockAnswer {
     let claimed = run_lock::take(claim);
     if claimed.holder.is_some() {
+        tracing::debug!("another run holds the lock");
         return claimed;
     }
     rollback::access::come_in();

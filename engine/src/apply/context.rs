@@ -134,6 +134,9 @@ impl TaskContext<'_> {
         let start = async || {
             self.slot.wait_for_earlier().await;
             let is_valid = self.probes.all_passed().await && self.slot.is_valid(self.snapshot);
+            if !is_valid {
+                tracing::debug!(host = &**self.host, task = %self.task.place, "speculation failed; preparing the task again");
+            }
             if !is_valid && (self.probes.any_sent() || self.slot.has_released_next()) {
                 self.slot.roll_back_later();
             }

@@ -7,6 +7,7 @@ mod confirm;
 mod exit;
 mod galaxy;
 mod inspection;
+mod logging;
 mod modules;
 mod plan;
 mod records;
@@ -95,10 +96,13 @@ enum Command {
         /// Lock the host against other runs, on behalf of the run with this encoded identity
         #[arg(long)]
         claim: Option<String>,
+        /// Write a debug log to standard error
+        #[arg(long)]
+        log: bool,
         /// Connect to this NATS server and receive tasks over the message bus instead of stdin
         ///
         /// This option has no environment variable, because agents started by other processes would inherit it.
-        #[arg(long, value_name = "URL", conflicts_with_all = ["job", "claim"])]
+        #[arg(long, value_name = "URL", conflicts_with_all = ["job", "claim", "log"])]
         bus: Option<String>,
         /// Directory containing this machine's bus key and its list of trusted controllers [default: ~/.config/engine/bus]
         #[arg(long, value_name = "DIR", requires = "bus")]
@@ -109,8 +113,20 @@ enum Command {
     },
 }
 
+/// Returns true for an agent that a controller or another agent has started. It inherits `ENGINE_LOG`, but logs only if it receives `--log`.
+fn is_agent_for_controller() -> bool {
+    let mut arguments = std::env::args_os().skip(1);
+    arguments.next().is_some_and(|first| first == "agent") && !arguments.any(|argument| argument.as_encoded_bytes().starts_with(b"--bus"))
+}
+
 /// Runs the program; the exit codes are those of [`crate::error`].
 pub fn main() -> ExitCode {
+    if !is_agent_for_controller()
+        && let Err(error) = logging::start()
+    {
+        complain(&[*error]);
+        return ExitCode::from(EXIT_INPUT);
+    }
     if let Some(code) = program_name::main() {
         return code;
     }
@@ -161,7 +177,12 @@ pub fn main() -> ExitCode {
             Err(e) => Err(vec![Diagnostic::new(Kind::System, format!("cannot write into `{}`", folder.display())).note(e.to_string())]),
         },
         Command::Agent { job: true, .. } => return ::modules::agent::job(),
-        Command::Agent { claim, .. } => return ::modules::agent::main(claim.as_deref()),
+        Command::Agent { claim, log, .. } => {
+            if log {
+                ::modules::agent::log::start();
+            }
+            return ::modules::agent::main(claim.as_deref());
+        }
     };
     let code = match done {
         Ok(code) => code,

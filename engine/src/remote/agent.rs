@@ -58,6 +58,7 @@ pub(crate) struct Callbacks {
 
 /// A running agent. Dropping it ends it.
 pub(crate) struct Agent {
+    host: String,
     /// What tells the files that it sees from those of other machines.
     pub(crate) tree: String,
     /// The user that it runs as.
@@ -139,18 +140,19 @@ impl Agent {
                 return Err(Box::new(said.last_lines().into_iter().fold(error, Diagnostic::note)));
             }
         };
+        tracing::debug!(host, user, "the agent is ready");
         let (frames, outgoing) = mpsc::channel(8);
         let waiting = Arc::new(Mutex::new(Waiting::default()));
         let (end, ended) = watch::channel(false);
         let link = Arc::new(Link::new(is_here(&tree)));
         tokio::spawn(write(stdin, outgoing, link.clone()));
         let (weak, host) = (frames.downgrade(), host.to_owned());
-        let reader = Reader { host, link: link.clone(), frames: weak, waiting: waiting.clone(), contents, packages, callbacks, full };
+        let reader = Reader { host: host.clone(), link: link.clone(), frames: weak, waiting: waiting.clone(), contents, packages, callbacks, full };
         tokio::spawn(async move {
             reader.read(stdout, said, ending).await;
             let _ = end.send(true);
         });
-        Ok(Agent { user, tree, owed, claimed, notices, link, frames, waiting, ended, names: Mutex::default() })
+        Ok(Agent { host, user, tree, owed, claimed, notices, link, frames, waiting, ended, names: Mutex::default() })
     }
 
     /// Returns true if the agent sees the same file system as this process, that is, runs on the controller.
@@ -176,6 +178,8 @@ impl Agent {
             waiting.runs.insert(number, Running { id: std::mem::replace(&mut request.id, number), reply, early: Vec::new() });
         }
         let (number, module) = (request.id, request.module.clone());
+        let speculative = request.turn.is_some_and(|turn| turn.ahead);
+        tracing::debug!(host = self.host, user = self.user, request = number, module, live = request.live, speculative, "sending a request");
         match wire::encode(&ToAgent::Run(request)) {
             // If this fails, the reader is about to report the reason to everyone.
             Ok(frame) => drop(self.frames.send(Compression::new(self.link.clone()).frame(frame)).await),

@@ -85,6 +85,7 @@ pub(super) fn send_content(contents: &Contents, hash: String, most: u64, frames:
 
 /// Sends the full agent to a core agent that has asked for it.
 pub(super) async fn send_full_agent(agent: &Executable, frames: &mpsc::Sender<Vec<u8>>) {
+    tracing::debug!(machine = agent.machine.name, "uploading the full agent");
     let send = async |message: ToAgent| {
         if let Ok(frame) = wire::encode(&message) {
             // An agent that is gone waits for nothing.

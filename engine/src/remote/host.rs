@@ -315,6 +315,7 @@ impl Host {
         if transport.alive().await {
             return Ok(transport);
         }
+        tracing::debug!(host = self.name(), "the connection is dead; reconnecting");
         self.transport.clear();
         self.transport.obtain(|_| true, open).await
     }
@@ -386,6 +387,7 @@ impl Host {
         let taken = self.agents().values().filter(|slot| slot.present().is_some()).count();
         let mut refused = Box::new(refused);
         for number in (taken + 1)..(taken + 4) {
+            tracing::debug!(host = self.name(), "no session is left on the connection; opening another");
             let transport = shared.open(&self.connection.further(number + 1)).await?;
             match self.start_via(&transport, shared, user).await {
                 Err(StartError::NoChannel(error)) => refused = error,

@@ -89,7 +89,16 @@ pub(crate) struct Tail {
 
 impl Tail {
     /// Reads a stream to its end and keeps its last `limit` bytes.
-    pub(crate) fn follow(mut stream: impl AsyncRead + Send + Unpin + 'static, limit: usize) -> Tail {
+    pub(crate) fn follow(stream: impl AsyncRead + Send + Unpin + 'static, limit: usize) -> Tail {
+        Tail::follow_filtered(stream, limit, |_| {})
+    }
+
+    /// Like [`Tail::follow`], but calls `filter` after each read, which may remove text from what is kept.
+    pub(crate) fn follow_filtered(
+        mut stream: impl AsyncRead + Send + Unpin + 'static,
+        limit: usize,
+        filter: impl Fn(&mut Vec<u8>) + Send + 'static,
+    ) -> Tail {
         let text = Arc::new(Mutex::new(Vec::new()));
         let (growth, grown) = watch::channel(0);
         let kept = text.clone();
@@ -98,6 +107,7 @@ impl Tail {
             while let Ok(length @ 1..) = stream.read(&mut piece).await {
                 let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
                 kept.extend_from_slice(&piece[..length]);
+                filter(&mut kept);
                 let excess = kept.len().saturating_sub(limit);
                 kept.drain(..excess);
                 drop(kept);

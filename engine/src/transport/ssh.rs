@@ -67,6 +67,7 @@ impl Master {
             master.dial_patiently(host, program).await?;
             master.reused = false;
         }
+        tracing::debug!(host, reused = master.reused, "SSH connection is open");
         drop(lock);
         Ok(master)
     }
@@ -84,6 +85,7 @@ impl Master {
             match self.dial(host, program).await {
                 Err(error) if error.notes.iter().any(|line| UNHEARD.iter().any(|words| line.contains(words))) => {
                     drop(turn.take());
+                    tracing::debug!(host, pause_ms = pause, "sshd dropped the connection before the login; retrying");
                     tokio::time::sleep(Duration::from_millis(pause)).await;
                     turn = PATIENT.acquire().await.ok();
                 }
@@ -110,6 +112,7 @@ impl Master {
             None => None,
         };
         command.envs(desk.iter().flat_map(|desk| desk.environment(program)));
+        tracing::debug!(host, address = self.ssh.address, port = self.ssh.port, user = self.ssh.user, "connecting over SSH");
         let mut child = command.spawn().map_err(|e| {
             let error = cannot_start(&self.client, &e);
             if e.kind() == std::io::ErrorKind::NotFound && &*self.client == "ssh" {

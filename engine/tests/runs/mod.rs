@@ -11,6 +11,7 @@ mod kept;
 mod linear_order;
 mod local;
 mod lock;
+mod logging;
 mod orphans;
 mod prune;
 mod schedule;

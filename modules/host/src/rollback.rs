@@ -62,6 +62,7 @@ impl Host {
     /// # Errors
     /// The backup or the timer fails; the caller must then change nothing.
     pub fn arm(&mut self, guard: &RollbackTimer, changes: &[Change]) -> Result<(), ModuleError> {
+        tracing::debug!(changes = changes.len(), "arming the rollback timer");
         let folder = folder(&guard.id).ok_or_else(|| ModuleError::failed("`revert_after` has no home folder to keep anything in"))?;
         let refuse = |e: io::Error| {
             ModuleError::failed(format!("`revert_after` cannot keep what is there in {}: {}", folder.display(), words_of(&e)))
@@ -149,6 +150,7 @@ fn run_detached(line: &str) -> io::Result<()> {
 /// Returns the state of the rollback timer `id`. `disarm` cancels the timer and keeps the changes, unless it has fired. Waits up to
 /// `PATIENCE` for a rollback in progress.
 pub fn look(id: &str, disarm: bool) -> RollbackState {
+    tracing::debug!(id, disarm, "checking the rollback timer");
     // Partial rollbacks come first, because they restore from the full one's copies, which cancelling removes.
     let partial = evidence::Lockout::ALL.map(|lockout| look_at_one(&lockout.rollback_id(id), disarm));
     let restored = partial.into_iter().flat_map(|state| if let RollbackState::PutBack(names) = state { names } else { Vec::new() });

@@ -4,7 +4,7 @@
 //! and with it the connection, the user, and the lock of the run. What it has in memory goes along as a [`Handover`]. `engine` notices nothing
 //! but the question, and may go on sending requests all the while.
 
-use super::Event;
+use super::{Event, log};
 use super::runner::Progress;
 use host::Host;
 use host::files::sync_directories;
@@ -126,6 +126,8 @@ impl Successor {
     pub(super) fn start(self, handover: &Handover) -> io::Error {
         // The full agent does not know which of them have changed.
         sync_directories();
-        replacement::replace_with(&self.name, &self.program, &["agent", "--take-over"], handover)
+        tracing::debug!("handing over to the full agent");
+        let arguments: &[&str] = if log::is_started() { &["agent", log::FLAG, "--take-over"] } else { &["agent", "--take-over"] };
+        replacement::replace_with(&self.name, &self.program, arguments, handover)
     }
 }

@@ -25,7 +25,11 @@ pub fn core() -> ExitCode {
 fn run(name: &str, command: impl FnOnce(&[&str]) -> Option<ExitCode>) -> ExitCode {
     // This must precede any thread or lookup, which could load a name service that a static program cannot use.
     super::pin_name_service();
-    let args: Vec<String> = std::env::args().skip(1).collect();
+    let mut args: Vec<String> = std::env::args().skip(1).collect();
+    if let Some(position) = args.iter().position(|argument| argument == super::log::FLAG) {
+        args.remove(position);
+        super::log::start();
+    }
     command(&args.iter().map(String::as_str).collect::<Vec<_>>()).unwrap_or_else(|| {
         eprintln!("This is the {name} of engine {}. `engine` starts it on hosts; it is not run by hand.", protocol::messages::VERSION);
         ExitCode::FAILURE

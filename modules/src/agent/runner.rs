@@ -92,6 +92,7 @@ pub(super) fn run_all(
         }
         let event = match job {
             ToAgent::Run(request) if is_refused(&request, failed, held) => {
+                tracing::debug!(request = request.id, "refused a speculative request: an earlier one failed or the run is stopping");
                 Event::say(FromAgent::Done(Response { id: request.id, status: Status::Refused, ..Response::default() }))
             }
             ToAgent::Run(request) if let Some(failure) = lacking => {
@@ -115,7 +116,12 @@ pub(super) fn run_all(
                 }
                 host.packages_later = wanted_later(&request, &waiting);
                 ending::is_at_work(true);
+                tracing::debug!(request = request.id, module = request.module, live, has_secrets = request.secret, "running a module");
+                let started = Instant::now();
+                super::log::set_muted(request.secret);
                 let response = answer(find, &mut host, *request, limit, &mut log);
+                super::log::set_muted(false);
+                tracing::debug!(request = response.id, elapsed = ?started.elapsed(), "the module returned");
                 ending::is_at_work(false);
                 if matches!(response.status, Status::Failed(_) | Status::Refused) {
                     // It failed since the agent ends: to `engine`, that is a lost connection and no fault of the task.

@@ -247,6 +247,7 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
     }
     // Without a position, the agent neither resolves packages ahead nor reuses the answers to earlier questions.
     request.turn = (target.delegate.is_none() && !ctx.run.more.lockstep).then(|| ctx.queue_position());
+    tracing::debug!(host = &**ctx.host, task = %ctx.task.place, read_only_probe = is_probe, "releasing a task to its host");
     let asked = ctx.run.remotes.ask(&target.connection, target.user.as_ref(), request).await;
     if let Ok(asked) = &asked {
         scope.pending.iter().for_each(|pending| pending.set_sent());
@@ -270,7 +271,10 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
     }
     match &response {
         Ok(Response { status: Status::Refused, .. }) => ctx.set_refused(),
-        Ok(Response { status: Status::Failed(_), .. }) | Err(_) => ctx.slot.roll_back_later(),
+        Ok(Response { status: Status::Failed(_), .. }) | Err(_) => {
+            tracing::debug!(host = &**ctx.host, task = %ctx.task.place, "the request failed; rolling back later speculative tasks");
+            ctx.slot.roll_back_later();
+        }
         Ok(_) => {}
     }
     let is_unchanged = matches!(&response, Ok(response) if response.changes.is_empty() && !matches!(response.status, Status::Failed(_)));

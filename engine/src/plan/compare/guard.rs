@@ -138,7 +138,7 @@ impl Guard {
         if differences.is_empty() {
             return true;
         }
-        tracing::debug!(host, task = task.name, changes = found.changes.len(), "changes are not in the reviewed plan");
+        tracing::debug!(host, changes = found.changes.len(), "changes are not in the reviewed plan");
         if let Some(confirm) = self.confirm.clone() {
             let question = PlannedTask { hosts: [(host.to_owned(), found)].into(), ..PlannedTask::of(task) };
             if tokio::task::spawn_blocking(move || confirm(&question)).await.is_ok_and(|is_confirmed| is_confirmed) {

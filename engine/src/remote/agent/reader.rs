@@ -58,6 +58,7 @@ impl Reader {
     fn take(&self, message: FromAgent) {
         match message {
             FromAgent::Done(mut response) => {
+                tracing::debug!(host = self.host, request = response.id, status = status_name(&response.status), "received a response");
                 let run = lock(&self.waiting).runs.remove(&response.id);
                 if let Some(Running { id, reply, mut early }) = run {
                     response.id = id;
@@ -164,10 +165,22 @@ impl Reader {
     }
 }
 
+/// Names a status for the log. Its message is left out, because it may quote arguments.
+fn status_name(status: &Status) -> &'static str {
+    match status {
+        Status::Done => "done",
+        Status::Skipped => "skipped",
+        Status::Failed(_) => "failed",
+        Status::Unknown(_) => "unknown",
+        Status::Refused => "refused",
+    }
+}
+
 /// Waits for an agent's exit, and returns the error that explains it from its exit code and last lines of stderr.
 pub(super) async fn ended(host: &str, said: &Tail, ending: Ending, error: Option<&io::Error>) -> Diagnostic {
     said.end().await;
     let code = tokio::time::timeout(Duration::from_secs(2), ending).await.unwrap_or(255);
+    tracing::debug!(host, code, "the agent exited");
     let told = match code {
         255 | 0 => lost(host),
         137 => Diagnostic::new(Kind::Unreachable, format!("the agent on {host} was killed"))

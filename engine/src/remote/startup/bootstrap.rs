@@ -2,6 +2,7 @@
 
 mod script;
 
+use super::agent_log;
 use crate::error::{Diagnostic, Kind, Result};
 use crate::remote::escalation;
 use crate::remote::escalation::Escalation;
@@ -51,7 +52,7 @@ pub(crate) async fn start(
         let channel = Channel::local(&program.file, &program.path, &arguments(claim.as_deref()))
             .map_err(|e| crate::transport::cannot_start(&program.path.to_string_lossy(), &e))?;
         let Channel { stdin, stdout, stderr, ending } = channel;
-        return Ok(Started { stdin, stdout, said: Tail::follow(stderr, TAIL), ending, full: None });
+        return Ok(Started { stdin, stdout, said: agent_log::follow(host, stderr), ending, full: None });
     }
     if let (Transport::Socket(path), None) = (transport, user) {
         return Ok(answering(host, path).await?);
@@ -84,6 +85,7 @@ async fn start_from(
         let line = escalation.as_ref().map_or_else(|| boot.clone(), |escalation| escalation.wrap_known(&boot, MARK));
         let line = format!("echo; echo \"{MARK}{BEGUN}\"; {line}");
         let wants_terminal = |error: &Diagnostic| escalation.as_ref().is_some_and(|escalation| escalation.wants_terminal(error));
+        tracing::debug!(host, become_user = user.map(|user| user.user.as_str()), ?place, terminal, "starting the agent");
         match receive(host, transport.start(host, &line).await?, program, escalation.clone(), transport.silence()).await {
             Err(error) if wants_terminal(&error) => terminal = true,
             // What was looked for and found is offered with the next line, once.
@@ -150,7 +152,7 @@ async fn receive(
     silence: impl Future<Output = ()>,
 ) -> Result<Received> {
     let Channel { mut stdin, stdout, stderr, ending } = channel;
-    let (stdout, said) = (BufReader::new(stdout), Tail::follow(stderr, TAIL));
+    let (stdout, said) = (BufReader::new(stdout), agent_log::follow(host, stderr));
     let mut start = Start { host, stdout, said, noise: Vec::new(), escalation, ending: Some(ending), begun: false };
     let first = tokio::select! {
         first = start.answer(&mut stdin) => first?,
@@ -164,6 +166,7 @@ async fn receive(
     {
         let form = Form::ALL.into_iter().find(|known| known.word() == form).unwrap_or(Form::Raw);
         let agent = agent.core.as_deref().filter(|_| part == "core").unwrap_or(agent);
+        tracing::debug!(host, machine, part, compression = form.word(), "uploading the agent");
         answer = start.send(&mut stdin, agent.packed(form).await?).await?;
         sent = Some(form);
     }

@@ -20,6 +20,7 @@ impl BusAddress {
     pub(super) async fn connect(&self, name: &str) -> Result<Client> {
         let refuse = |summary: String, why: String| Box::new(Diagnostic::new(Kind::System, summary).note(why));
         let shown = self.shown();
+        tracing::debug!(servers = shown, "connecting to the bus");
         let mut options = ConnectOptions::new().name(name).connection_timeout(Duration::from_secs(10));
         let credentials = self.folder.file("credentials");
         if credentials.exists() {

@@ -100,6 +100,7 @@ impl Link {
             channels: Mutex::default(),
             sent: tokio::sync::Mutex::default(),
         });
+        tracing::debug!(worker = name, "the tunnel is open");
         tokio::spawn(Link::listen(Arc::downgrade(&link), messages));
         Ok(link)
     }
@@ -111,6 +112,7 @@ impl Link {
     /// Has the worker connect to a host.
     pub(super) async fn connect(self: &Arc<Self>, connection: &Connection) -> Result<Route> {
         let route = self.number();
+        tracing::debug!(worker = self.worker, host = connection.host, "connecting through a worker");
         let message = ToWorker::Connect { route, connection: Box::new(connection.clone()) };
         self.ask(&connection.host, route, message).await?;
         Ok(Route { link: self.clone(), number: route })

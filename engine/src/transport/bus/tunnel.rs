@@ -248,10 +248,12 @@ async fn tend(tunnel: Arc<Tunnel>) {
             (state.heard.elapsed(), state.sent.elapsed(), late, state.absent.is_some_and(|since| since.elapsed() > ABSENCE))
         };
         if silent > SILENCE || absent {
+            tracing::debug!(?silent, absent, "the peer is gone; closing the tunnel");
             tunnel.close();
         } else if late {
             let _turn = tunnel.turn.lock().await;
             let waiting: Vec<Bytes> = tunnel.state().waiting.iter().map(|(packet, _)| packet.clone()).collect();
+            tracing::debug!(packets = waiting.len(), "retransmitting unacknowledged packets");
             for packet in waiting {
                 // Where a reply is asked for, NATS itself says if nobody listens.
                 if tunnel.client.publish_with_reply(tunnel.to.clone(), tunnel.own.clone(), packet).await.is_err() {

@@ -103,6 +103,7 @@ impl Worker {
     async fn greet(self: Arc<Self>, greeting: Message) {
         let Some(reply) = greeting.reply else { return };
         let accepted = self.accept(&greeting.payload);
+        tracing::debug!(refusal = accepted.as_ref().err(), "a controller requested a tunnel");
         let (welcome, begun) = match accepted {
             Ok((id, noise, handshake)) => (Welcome::Accepted(noise), Some((id, handshake))),
             Err(why) => (Welcome::Refused(why), None),

@@ -365,7 +365,12 @@ fn send(request: &Request, authorization: Option<String>) -> Result<Response, Tr
     request.headers.splice(0..0, authorization.map(|value| ("Authorization".to_owned(), value)));
     let until = Instant::now() + request.timeout;
     for _ in 0..=redirects::LIMIT {
-        let answer = exchange(&request)?;
+        let started = Instant::now();
+        let answer = exchange(&request);
+        // The path and the query are left out because webhooks and signed URLs keep their secrets there.
+        let status = answer.as_ref().ok().and_then(|answer| answer.status);
+        tracing::debug!(method = request.method, server = server_of(&request.url), ?status, elapsed = ?started.elapsed(), "HTTP request");
+        let answer = answer?;
         match redirects::next(&request, answer.status.unwrap_or_default(), answer.header("location").as_deref()) {
             None => return Ok(answer),
             Some(next) => request = Request { timeout: until.saturating_duration_since(Instant::now()), ..next },

@@ -360,6 +360,7 @@ pub fn put_back(id: &str) -> RollbackState {
 /// Runs a rollback unless another process has started it.
 fn run_once(folder: &Path) {
     if File::create_new(folder.join("begun")).is_ok() {
+        tracing::debug!("rolling back changes to login access");
         run_rollback_script(folder);
     }
 }

@@ -1,6 +1,7 @@
 //! The shell line that finds the agent on a host, or receives it, and becomes it.
 
 use super::MARK;
+use crate::remote::startup::agent_log;
 use crate::remote::startup::executable::{Executable, Form, Identity};
 use std::sync::Arc;
 
@@ -132,5 +133,6 @@ pub(super) fn script(
 
 /// The command line of the agent, with the lock for a run that changes its host.
 pub(super) fn arguments(claim: Option<&str>) -> Vec<&str> {
-    ["agent"].into_iter().chain(claim.into_iter().flat_map(|claim| ["--claim", claim])).collect()
+    let log = agent_log::is_enabled().then_some(modules::agent::log::FLAG);
+    ["agent"].into_iter().chain(log).chain(claim.into_iter().flat_map(|claim| ["--claim", claim])).collect()
 }

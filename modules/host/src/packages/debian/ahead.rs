@@ -61,6 +61,7 @@ impl Packages<'_> {
         let Simulated { joint, not_upgraded, served, .. } = self.host.kept.of::<Simulated>();
         let is_done = |name: &str| there.get(name) != joint.version_before(name);
         let share = joint.share_of(&own, is_done).filter(|share| is_live || joint.is_certain(&own, share, is_done));
+        tracing::debug!(packages = own.len(), is_usable = share.is_some(), "looked up the task in the batched apt simulation");
         served.iter_mut().for_each(|served| *served += usize::from(share.is_some()));
         Ok(share.map(|share| Output { stdout: joint.printed(&share, &own, *not_upgraded).into_bytes(), ..Output::default() }))
     }
@@ -129,6 +130,7 @@ impl Packages<'_> {
 
     /// Simulates one transaction for the packages `asked`, but for those that apt refuses. `words` is `command` without packages.
     fn simulate_all(&mut self, command: &Command, words: &[String], asked: &[&str]) -> Result<Simulated, ModuleError> {
+        tracing::debug!(packages = asked.len(), "simulating one apt transaction for several tasks");
         let (mut left, mut said) = (asked.to_vec(), String::new());
         for _ in 0..TRIES {
             let argv = words.iter().cloned().chain(left.iter().map(ToString::to_string));

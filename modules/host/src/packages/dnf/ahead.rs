@@ -200,6 +200,7 @@ impl Packages<'_> {
     /// Dry-runs the installation of `asked` and queries the dependencies of every package in it. Returns `None` if it does anything but
     /// install new packages, or cannot be split up by task.
     fn resolve(&mut self, asked: &[String], options: &DnfOptions) -> Result<Option<Resolved>, ModuleError> {
+        tracing::debug!(packages = asked.len(), "resolving one dnf transaction for several tasks");
         let mut install = |names: &[String]| self.ask_dnf("install", "--assumeno", names, options);
         let mut said = install(asked)?;
         // Such a package may come from a repository that an earlier task adds.
