@@ -174,15 +174,20 @@ impl Vault {
         locked(&self.texts).insert(text);
     }
 
-    /// Remembers the strings of a secret value that a template has used.
+    /// Remembers the strings of a secret value that a template has used. If only some members of a container are marked as secret, the
+    /// others are not remembered: a directory listed next to a password must stay visible in other tasks.
     pub(crate) fn remember_used(&self, value: &Value) {
         // Every task with a secret searches these, and results under `no_log` can add any number of them.
         const MAX_TEXTS: usize = 4096;
         const MAX_MEMBERS: usize = 64;
         const MIN_MEMBER_BYTES: usize = 8;
-        let is_worth = |member: &&Value| member.as_str().is_none_or(|text| text.len() >= MIN_MEMBER_BYTES);
+        let is_partly_secret = !matches!(value, Value::Secret(_)) && value.has_secret();
+        let is_worth = |member: &&Value| {
+            (!is_partly_secret || member.has_secret()) && member.reveal().as_str().is_none_or(|text| text.len() >= MIN_MEMBER_BYTES)
+        };
         match value.reveal() {
             _ if locked(&self.texts).len() >= MAX_TEXTS => {}
+            whole if !is_partly_secret && whole.has_secret() => self.remember_used(&whole.revealed()),
             Value::Str(text) => _ = locked(&self.texts).insert(text.clone()),
             Value::List(items) => items.iter().take(MAX_MEMBERS).filter(is_worth).for_each(|item| self.remember_used(item)),
             Value::Map(map) => map.values().take(MAX_MEMBERS).filter(is_worth).for_each(|member| self.remember_used(member)),

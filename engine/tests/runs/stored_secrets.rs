@@ -24,6 +24,20 @@ fn assert_hidden(project: &Project, more_options: &str) {
 }
 
 #[test]
+fn values_next_to_a_secret_stay_visible() {
+    for expression in ["settings | combine({})", "settings | to_json", "settings | dict2items", "[settings, 'unrelated'] | to_nice_yaml"] {
+        let project = with_token(&format!(
+            "\n  - copy: {{dest: @/settings, content: \"{{{{ {expression} }}}}\"}}\
+             \n    vars: {{settings: {{directory: releases, url: 'db://{{{{ token }}}}'}}}}\
+             \n  - file: {{path: @/releases, state: directory}}"
+        ));
+        let plan = project.run(0, &format!("plan {OPTIONS}"));
+        assert!(plan.contains("/out/releases"), "{expression}\n{plan}");
+        assert_hidden(&project, "");
+    }
+}
+
+#[test]
 fn a_secret_stays_hidden_when_it_is_read_back() {
     let write = "\n  - copy: {dest: @/login, content: \"password = {{ token }}\\n\"}";
     let copy =

@@ -173,9 +173,8 @@ pub(crate) fn argument(value: &JinjaValue) -> Result<Value, Error> {
         return Err(taint::unknown(what));
     }
     if value.has_secret() {
-        let value = value.revealed();
         taint::used_secret(&LazyValue::Data(value.clone()));
-        return Ok(value);
+        return Ok(value.revealed());
     }
     Ok(value)
 }
