@@ -11,6 +11,7 @@ use crate::apply::run::batch::handler_table::HandlerTable;
 use crate::apply::run::batch::instance::instance;
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::{Listing, PlayUse, Run, variables_of};
+use crate::apply::run::batch::forced_handlers::ForcedHandlers;
 use crate::error::{Diagnostic, Result};
 use crate::event::Event;
 use crate::graph::dag::{Dag, Strategy};
@@ -245,16 +246,17 @@ fn compile(
     let mut outlook = Dependencies::over(run.dependencies(), &instance);
     outlook.take_in(&unfolded.steps);
     let flag = |value: Option<Value>| value.is_some_and(|v| bool::from_value(&v).unwrap_or(false));
+    let forces_handlers = match keyword(run, play.force_handlers.as_ref(), scope)? {
+        None => run.settings.force_handlers,
+        value => flag(value),
+    };
     let batch = Arc::new(Batch {
         handlers: Mutex::new(HandlerTable::new(run.compiler.handlers(&run.fleet, &instance, &unfolded.handlers, 0)?)),
         failed_earlier,
         requests: Mutex::default(),
         strategy,
         turns: (strategy == Strategy::Linear && instance.batch.len() > 1).then(Arc::default),
-        force_handlers: match keyword(run, play.force_handlers.as_ref(), scope)? {
-            None => run.settings.force_handlers,
-            said => flag(said),
-        },
+        forced_handlers: forces_handlers.then(ForcedHandlers::default),
         outlook: Mutex::new(outlook),
         fatal: Mutex::default(),
         max_fail_percentage: most_failed(run, used, scope)?,

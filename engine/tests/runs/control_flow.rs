@@ -160,6 +160,23 @@ fn too_many_lines_of_output_fail_only_a_task_that_registers_them() {
     assert!(output.contains("Install") && output.contains("at most 2000000 can be registered"), "{output}");
 }
 
+#[test]
+fn forced_handlers_run_once_at_the_end_of_the_section() {
+    let notify = "{command: 'true', notify: [first, second]}";
+    let (fail, flush) = ("{fail: {}, when: inventory_hostname == 'a'}", "{meta: flush_handlers}");
+    for (sections, expected) in [
+        (format!("tasks: [{notify}]"), "first"),
+        (format!("pre_tasks: [{notify}], tasks: [{notify}]"), "first"),
+        (format!("tasks: [{notify}, {fail}], post_tasks: [{notify}]"), "first"),
+        (format!("tasks: [{notify}, {flush}, {{MARK(task)}}]"), "first second"),
+    ] {
+        let handlers = "[{name: first, MARK(first), failed_when: inventory_hostname == 'a'}, {name: second, MARK(second)}]";
+        let project = project(&format!("- {{hosts: all, gather_facts: false, force_handlers: true, {sections}, handlers: {handlers}}}\n"), &[]);
+        project.run(3, APPLY);
+        assert_eq!(marks(&project)[0], expected, "{sections}");
+    }
+}
+
 /// As in ansible-core 2.18 and 2.22.
 #[test]
 fn failed_when_overrides_a_missing_template_but_not_an_invalid_one() {

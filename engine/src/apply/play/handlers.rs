@@ -4,6 +4,7 @@ use super::order::grow;
 use super::steps::takes_part;
 use crate::apply::run::Run;
 use crate::apply::run::batch::Batch;
+use crate::apply::run::progress::HostExit;
 use crate::apply::task;
 use crate::graph::dag::{Edge, Hosts, Vertex};
 use crate::graph::scheduler::Growth;
@@ -14,6 +15,10 @@ use std::sync::Arc;
 impl Batch {
     /// Returns the extension of the graph that runs the handlers on the hosts with notifications, or `None` if no host has any.
     pub(crate) async fn flush(self: &Arc<Batch>, run: &Arc<Run>, step: &Arc<Step>, all: &Hosts) -> Growth<Vertex, Edge> {
+        if let Some(forced) = &self.forced_handlers {
+            let is_implicit = matches!(step.kind, StepKind::Flush(None));
+            all.iter().for_each(|host| forced.begin_flush(host, is_implicit, run.progress.gone(host) == Some(HostExit::Failed)));
+        }
         let mut here = Vec::new();
         for host in all.iter().filter(|h| self.is_forced(run, h) || takes_part(run, step, h)) {
             if !matches!(step.kind, StepKind::Flush(Some(_))) || task::flushes(run, self, step, host).await {

@@ -1,5 +1,6 @@
 //! A batch of a play while it runs: its hosts, its handlers and its rules for failures.
 
+pub(crate) mod forced_handlers;
 pub(crate) mod handler_table;
 pub(crate) mod handlers;
 pub(crate) mod includes;
@@ -14,6 +15,7 @@ use crate::graph::dag::{Hosts, Strategy};
 use crate::graph::dependencies::Dependencies;
 use crate::graph::{Section, Step};
 use crate::vars::{PlayInstance, lock, write};
+use forced_handlers::ForcedHandlers;
 use handler_table::HandlerTable;
 use includes::IncludeRequests;
 use modules::value::Map;
@@ -36,7 +38,8 @@ pub(crate) struct Batch {
     pub(crate) strategy: Strategy,
     /// `None` if hosts never wait for each other: under the `free` strategy, or if there is only one.
     pub(crate) turns: Option<Arc<Turns>>,
-    pub(crate) force_handlers: bool,
+    /// `None` unless `force_handlers` is set.
+    pub(crate) forced_handlers: Option<ForcedHandlers>,
     pub(crate) max_fail_percentage: Option<f64>,
     /// True if `meta: end_play` ends the later batches too.
     pub(crate) play_ended: AtomicBool,
@@ -60,7 +63,10 @@ impl Batch {
     }
 
     /// Passes a failure to the blocks around `sections`, or takes the host out of the play. Returns true if a `rescue` follows.
-    pub(crate) fn fail_host(&self, run: &Run, host: &str, sections: &[Section], failure: Map) -> bool {
+    pub(crate) fn fail_host(&self, run: &Run, host: &str, sections: &[Section], is_handler: bool, failure: Map) -> bool {
+        if let Some(forced) = self.forced_handlers.as_ref().filter(|_| is_handler) {
+            forced.record_handler_failure(host);
+        }
         let is_rescued = run.progress.fail(host, sections, failure);
         if !is_rescued {
             // The host leaves `ansible_play_hosts` at once, even if it has yet to run an `always`.
@@ -74,7 +80,7 @@ impl Batch {
         if lock(&self.fatal).remove(&step.id) {
             // This includes hosts that wait behind the step's `rescue`, since they did not need it.
             for host in self.instance.batch.iter().filter(|host| !run.progress.has_failed_in(host, &step.context.sections)) {
-                self.fail_host(run, host, &step.context.sections, Map::default());
+                self.fail_host(run, host, &step.context.sections, step.context.handler, Map::default());
             }
         }
         let failed = self.instance.batch.iter().filter(|h| run.progress.gone(h).is_some_and(|g| g != HostExit::Ended)).count();

@@ -11,7 +11,7 @@ use modules::wire::PendingHandler;
 impl Batch {
     /// Returns true if a failed host still runs its handlers (`force_handlers`).
     pub(crate) fn is_forced(&self, run: &Run, host: &str) -> bool {
-        self.force_handlers && run.progress.gone(host) == Some(HostExit::Failed)
+        self.forced_handlers.as_ref().is_some_and(|forced| forced.is_forced(host)) && run.progress.gone(host) == Some(HostExit::Failed)
     }
 
     /// Notifies the handlers that an earlier run had notified but not run.
