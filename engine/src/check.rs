@@ -1,4 +1,5 @@
-//! Checks playbooks and roles without any host, and reports all mistakes at once, each with its place.
+//! Statically checks playbooks and roles without contacting any host, and reports all problems at
+//! once with their locations.
 
 mod before_2_19;
 mod conditions;
@@ -19,7 +20,7 @@ use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use variables::VariableUse;
 
-// The earlier name of this type, for programs that use it.
+// Alias kept for backward compatibility.
 pub use self::Severity as Weight;
 
 /// How serious a finding is.
@@ -27,40 +28,43 @@ pub use self::Severity as Weight;
 pub enum Severity {
     /// The task or file will fail when it is reached.
     Error,
-    /// It may be intended.
+    /// Suspicious, but possibly intentional.
     Warning,
 }
 
-/// A mistake, or what looks like one.
+/// An error or a likely mistake.
 #[derive(Debug, Clone)]
 pub struct Finding {
-    /// How serious it is.
+    /// The severity of the finding.
     pub weight: Severity,
-    /// What and where it is.
+    /// The message and its location.
     pub diagnostic: Diagnostic,
 }
 
-/// What a check has found.
+/// The result of a check.
 #[derive(Debug, Default)]
 pub struct Report {
-    /// Findings in the order of files and lines, each once.
+    /// Deduplicated findings, sorted by file and line.
     pub findings: Vec<Finding>,
-    /// How many files were read.
+    /// The number of files read.
     pub files: usize,
-    /// How many tasks were looked at.
+    /// The number of tasks checked.
     pub tasks: usize,
-    /// Variables that are used but not defined: whoever uses the role or playbook has to give them. Only without an inventory.
+    /// Variables that are used but not defined, which the caller of the role or playbook must
+    /// supply. Only filled if undefined variables cannot be reported as errors, such as without an
+    /// inventory.
     pub wanted: Vec<String>,
 }
 
 impl Report {
-    /// How many findings are this serious.
+    /// Returns the number of findings with this severity.
     pub fn count(&self, weight: Severity) -> usize {
         self.findings.iter().filter(|finding| finding.weight == weight).count()
     }
 }
 
-/// Checks playbooks, files of tasks, and folders of roles. With an inventory, variables that nothing defines are errors.
+/// Checks playbooks, task files and role directories. With an inventory, undefined variables are
+/// errors.
 pub fn check(paths: &[PathBuf], inventory: Option<&Inventory>, extra: &[String], loader: &Loader, templates: &Templates) -> Report {
     let mut survey = walk::Walk::new(loader, templates);
     if let Some(inventory) = inventory {
@@ -93,12 +97,12 @@ pub fn check(paths: &[PathBuf], inventory: Option<&Inventory>, extra: &[String],
     for (name, role, place) in missing {
         survey.error(Diagnostic::input(format!("role `{role}` needs the variable `{name}`, which nothing defines")).at(&place));
     }
-    // What belongs to a collection may be installed where the playbook runs.
+    // The collection may be installed on the machine that runs the playbook.
     for problem in survey.names.not_there() {
         let elsewhere = problem.summary.split('`').nth(1).is_some_and(|name| name.contains('.'));
         if elsewhere { survey.warning(problem) } else { survey.error(problem) }
     }
-    // What a task adds, nobody knows before.
+    // Hosts and groups added by tasks are only known at run time.
     if let Some(inventory) = inventory.filter(|inventory| !inventory.hosts.is_empty() && !survey.adds_hosts) {
         for pattern in std::mem::take(&mut survey.patterns) {
             let parts = pattern.as_list().unwrap_or(std::slice::from_ref(&pattern));
@@ -114,11 +118,11 @@ pub fn check(paths: &[PathBuf], inventory: Option<&Inventory>, extra: &[String],
     let mut findings = survey.findings;
     findings.extend(refused);
     findings.extend(loader.warnings().into_iter().map(|diagnostic| Finding { weight: Severity::Warning, diagnostic }));
-    Report { findings: in_order(findings), files: loader.files().len(), tasks: survey.tasks.len(), wanted }
+    Report { findings: sort_and_dedup(findings), files: loader.files().len(), tasks: survey.tasks.len(), wanted }
 }
 
-/// Each finding once, by file, line and column.
-fn in_order(mut findings: Vec<Finding>) -> Vec<Finding> {
+/// Sorts findings by file, line and column, and removes duplicates.
+fn sort_and_dedup(mut findings: Vec<Finding>) -> Vec<Finding> {
     let spot = |finding: &Finding| finding.diagnostic.place.as_ref().map(|p| (p.source.path().to_path_buf(), p.line, p.column));
     findings.sort_by_key(|finding| (spot(finding), finding.weight));
     let mut seen = HashSet::new();
@@ -126,7 +130,7 @@ fn in_order(mut findings: Vec<Finding>) -> Vec<Finding> {
     findings
 }
 
-/// Returns true if a folder is that of a role.
+/// Returns true if `path` is a role directory.
 fn is_role(path: &Path) -> bool {
     path.is_dir() && ["tasks", "meta", "defaults", "handlers"].iter().any(|folder| path.join(folder).is_dir())
 }

@@ -1,4 +1,5 @@
-//! Finds uses of variables whose meaning ansible-core 2.19 has changed. Conditions are checked in `conditions`.
+//! Finds variable uses whose meaning changed in ansible-core 2.19. Conditions are checked in
+//! `conditions`.
 
 use crate::error::Diagnostic;
 use crate::playbook::composed_templates::{
@@ -15,9 +16,10 @@ const COLLECTION_FILTERS: &str = "combine dict2items difference first flatten in
 
 #[derive(Default)]
 pub(super) struct ChangedMeanings {
-    /// Variables whose template spells a list or dictionary, with the place of that template.
+    /// Variables whose template renders a string that looks like a list or dictionary, with the
+    /// template's location.
     spelled: BTreeMap<String, Place>,
-    /// Variables whose template may print nothing.
+    /// Variables whose template may produce no output.
     may_be_null: BTreeSet<String>,
     /// Results of `file` tasks that do not ask for a diff.
     results_without_diff: BTreeSet<String>,
@@ -29,7 +31,7 @@ impl ChangedMeanings {
     pub(super) fn add_variables(&mut self, vars: &Vars) {
         for (name, node) in vars {
             let Some(template) = node.as_str().filter(|text| is_composed(text)) else { continue };
-            if spells_collection(template) {
+            if looks_like_collection(template) {
                 self.spelled.insert(name.clone(), node.place().clone());
             } else if may_print_nothing(template) {
                 self.may_be_null.insert(name.clone());
@@ -59,7 +61,7 @@ impl ChangedMeanings {
             let template = node.as_str().unwrap_or_default();
             match lone_variable(template).filter(|name| self.spelled.contains_key(*name)) {
                 Some(name) => warnings.push(stays_string(&format!("`{name}`"), node.place())),
-                None if is_composed(template) && spells_collection(template) => warnings.push(stays_string("this", node.place())),
+                None if is_composed(template) && looks_like_collection(template) => warnings.push(stays_string("this", node.place())),
                 None => {}
             }
         }
@@ -86,12 +88,12 @@ impl ChangedMeanings {
     }
 }
 
-/// Returns what a template has outside its `{% … %}` statements.
+/// Returns the parts of a template outside its `{% … %}` statements.
 pub(super) fn between_statements(template: &str) -> impl Iterator<Item = &str> {
     template.split("{%").map(|piece| piece.split_once("%}").map_or(piece, |(_, after)| after).trim()).filter(|piece| !piece.is_empty())
 }
 
-fn spells_collection(template: &str) -> bool {
+fn looks_like_collection(template: &str) -> bool {
     let printed: Vec<&str> = between_statements(template).collect();
     let (Some(first), Some(last)) = (printed.first(), printed.last()) else { return false };
     let opens_dictionary = first.starts_with('{') && !first.starts_with("{{") && !first.starts_with("{#");
@@ -121,7 +123,7 @@ fn needs_collection(before: &str, after: &str) -> bool {
     let is_iterated = before.trim_end().ends_with(" in") && after.trim_start().trim_start_matches('-').starts_with("%}");
     let member =
         after.strip_prefix('.').map(|rest| rest.split_at(rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len())));
-    // Other methods are those of strings.
+    // Any other method is a string method.
     let is_member = member
         .is_some_and(|(name, rest)| !name.is_empty() && (!rest.starts_with('(') || matches!(name, "items" | "keys" | "values" | "get")));
     let is_filtered = next_filter(after).is_some_and(|filter| COLLECTION_FILTERS.split_whitespace().any(|known| known == filter));

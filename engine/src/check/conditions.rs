@@ -1,4 +1,4 @@
-//! Finds conditions that are neither true nor false, which ansible-core refuses since 2.19 when it comes to them.
+//! Finds non-boolean conditions, which ansible-core 2.19 and later reject when they are evaluated.
 
 use super::{Finding, Severity};
 use crate::error::Diagnostic;
@@ -8,22 +8,22 @@ use crate::template::{Kind, Templates};
 use crate::yaml::{Data, Node};
 use std::collections::BTreeMap;
 
-/// Words that people write for true and false.
-const WORDS: [&str; 8] = ["yes", "no", "true", "false", "on", "off", "y", "n"];
+/// Strings commonly used for true and false.
+const BOOLEAN_WORDS: [&str; 8] = ["yes", "no", "true", "false", "on", "off", "y", "n"];
 
-/// The conditions of all tasks, and the types of variables as they are written.
+/// The conditions of all tasks, and the types of variables' literal values.
 #[derive(Default)]
 pub(super) struct Conditions {
     conditions: Vec<Node>,
-    /// `None` for a variable that is a truth value somewhere, or has several types.
+    /// `None` for a variable that is defined as a boolean anywhere, or has several types.
     kinds: BTreeMap<String, Option<Kind>>,
 }
 
 fn is_word(text: &str) -> bool {
-    WORDS.contains(&text.to_lowercase().as_str())
+    BOOLEAN_WORDS.contains(&text.to_lowercase().as_str())
 }
 
-/// The type of a value, unless it is a truth value or only a run tells.
+/// Returns the type of a value, or `None` if it is a boolean or only known at run time.
 fn kind_of(value: &Node) -> Option<Kind> {
     match value.data() {
         Data::Int(_) | Data::Float(_) => Some(Kind::Number),
@@ -46,11 +46,11 @@ impl Conditions {
 
     /// Records the types of these variables' literal values, except for nulls.
     pub(super) fn learn(&mut self, vars: &Vars) {
-        // What is null by default says nothing of what will be there.
+        // A null default does not indicate the type of the eventual value.
         vars.iter().filter(|(_, value)| !value.is_null()).for_each(|(name, value)| self.learn_one(name, kind_of(value)));
     }
 
-    /// Adds a variable whose value only a run tells.
+    /// Marks a variable's type as unknown because its value is set at run time.
     pub(super) fn forget(&mut self, name: &str) {
         self.learn_one(name, None);
     }
@@ -61,7 +61,7 @@ impl Conditions {
         *known = known.filter(|known| Some(*known) == kind);
     }
 
-    /// Adds the variables of hosts and groups.
+    /// Records the types of host and group variables.
     pub(super) fn learn_inventory(&mut self, inventory: &Inventory) {
         let hosts = inventory.hosts.values().flat_map(|host| host.vars.iter().chain(host.files.iter()));
         let groups = inventory.groups.values().flat_map(|group| group.vars.iter().chain(group.files.iter()));
@@ -70,7 +70,8 @@ impl Conditions {
         }
     }
 
-    /// Returns a finding for each condition that is not boolean, which ansible-core refuses, with what to write in its place.
+    /// Returns a finding, with a suggested fix, for each non-boolean condition that ansible-core
+    /// rejects.
     pub(super) fn refused(&self, templates: &Templates) -> Vec<Finding> {
         let kind = |name: &str| self.kinds.get(name).copied().flatten();
         let found = self.conditions.iter().filter_map(|node| {

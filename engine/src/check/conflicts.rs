@@ -1,5 +1,5 @@
-//! Finds tasks that undo each other: one writes a whole file, and a later one adds a line that the first one does not have. Both then
-//! change the file at every apply.
+//! Finds tasks that undo each other: one writes a whole file, and a later one adds a line that the
+//! first does not write. Both then change the file on every apply.
 
 use super::tasks::argument;
 use super::walk::{PlayScope, SearchPath, Walk, folders};
@@ -9,7 +9,7 @@ use crate::source::Source;
 use crate::yaml::Node;
 use modules::args::FromValue;
 
-/// A file that a task writes whole.
+/// A file whose entire content a task writes.
 pub(super) struct WrittenFile {
     path: String,
     text: String,
@@ -17,7 +17,8 @@ pub(super) struct WrittenFile {
 }
 
 impl Walk<'_> {
-    /// Remembers what a task writes, and warns of a later task that adds to it. Under conditions, the two may be meant for different hosts.
+    /// Records the file that a task writes, and warns if a later task adds to it. Conditional tasks
+    /// are skipped because they may target different hosts.
     pub(super) fn contest(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
         let word = |name: &str| argument(task, name).and_then(Node::as_str);
         let says = |name: &str, usual: bool| argument(task, name).map_or(usual, |node| bool::from_value(&node.raw()).unwrap_or(usual));
@@ -47,7 +48,7 @@ impl Walk<'_> {
     }
 }
 
-/// The text that a task writes, if it can be read now.
+/// Returns the content that a task writes, if it is available before the run.
 fn written(task: &Task, module: &str, ground: &SearchPath, stage: &PlayScope) -> Option<String> {
     if let Some(text) = argument(task, "content") {
         return text.as_str().map(str::to_owned);

@@ -1,4 +1,5 @@
-//! Finds missing controller files behind lookups, loops and variables. A finding is an error only if the task is sure to fail.
+//! Finds missing controller files that are referenced through lookups, loops and variables. A
+//! finding is an error only if the task is certain to fail.
 
 use super::known_values::{absolute, loop_variable, strings};
 use super::tasks::argument;
@@ -8,7 +9,7 @@ use crate::playbook::{Keywords, Task, short_name};
 use crate::yaml::{Data, Node};
 use std::path::{Path, PathBuf};
 
-/// Lookups that fail without their file, with the directory in which they search.
+/// Lookups that fail if their file is missing, and the directory that each searches.
 const FILE_LOOKUPS: [(&str, &str); 3] = [("file", "files"), ("unvault", "files"), ("template", "templates")];
 
 /// Arguments that name what a task writes, or a command that may write it.
@@ -16,17 +17,18 @@ const OUTPUT_ARGUMENTS: [&str; 5] = ["dest", "path", "cmd", "creates", "chdir"];
 
 /// A file that a task needs.
 pub(super) struct FileUse<'a> {
-    /// How messages call it.
+    /// The noun used for the file in messages.
     pub(super) what: &'a str,
     /// The directory in which such files are searched: `files`, `templates`, `vars` or `tasks`.
     pub(super) kind: &'a str,
-    /// The name as it is written, possibly a template.
+    /// The file name as written, possibly a template.
     pub(super) written: &'a Node,
     pub(super) task: Option<&'a Task>,
 }
 
 impl Walk<'_> {
-    /// Reports the missing files among those that a name is known to stand for. Returns the existing ones, if all its values are known.
+    /// Resolves a file name and reports the files that are missing. Returns the existing files if
+    /// every possible value of the name is known.
     pub(super) fn find_files(&mut self, used: &FileUse<'_>, ground: &SearchPath, stage: &PlayScope) -> Option<Vec<PathBuf>> {
         let resolved = self.resolve(used.written, used.task, ground, stage);
         let found = resolved.names.iter().filter_map(|name| self.find_file(name.trim(), used, ground, stage)).collect();
@@ -80,7 +82,8 @@ impl Walk<'_> {
         }
     }
 
-    /// Checks the files that a task reads through lookups, also in the known variables that it uses.
+    /// Checks the files that a task reads through lookups, including lookups in the known variables
+    /// that it uses.
     pub(super) fn lookups(&mut self, task: &Task, ground: &SearchPath, stage: &PlayScope) {
         if let Some(looped) = &task.looped
             && let Some(kind) = looped.lookup.as_deref().and_then(lookup_directory)
@@ -91,7 +94,8 @@ impl Walk<'_> {
         }
         let arguments = task.action.args.iter().map(|(_, node)| node).chain(&task.action.free_form);
         let mut nodes: Vec<Node> = arguments.chain(task.looped.iter().map(|looped| &looped.items)).cloned().collect();
-        // Variables are rendered on demand, so only a plain use of a plain string is sure to run its lookup.
+        // Variables are rendered lazily, so a lookup is only certain to run if a string variable is
+        // used unconditionally.
         let mut next = 0;
         while let Some(node) = nodes.get(next).cloned() {
             next += 1;
@@ -116,7 +120,7 @@ impl Walk<'_> {
         if !(ground.is_on_controller || task.action.local || matches!(module, "fetch" | "synchronize")) {
             return;
         }
-        // These create files that none of their arguments names.
+        // These modules can create files that are not named in their arguments.
         self.has_unknown_effects |=
             matches!(module, "command" | "shell" | "script" | "raw" | "make" | "git" | "unarchive" | "fetch" | "synchronize");
         for node in OUTPUT_ARGUMENTS.iter().filter_map(|name| argument(task, name)) {
@@ -149,7 +153,7 @@ fn lookup_directory(lookup: &str) -> Option<&'static str> {
     FILE_LOOKUPS.iter().find(|(name, _)| *name == lookup.trim_start_matches("ansible.builtin.")).map(|(_, kind)| *kind)
 }
 
-/// Returns true if a template surely evaluates all of its parts and passes on their errors.
+/// Returns true if a template always evaluates all of its parts and propagates their errors.
 fn is_unconditional(template: &str) -> bool {
     let mut words = template.split(|c: char| !c.is_alphanumeric() && !"_./-".contains(c));
     !template.contains("{%")
@@ -174,7 +178,8 @@ fn file_lookups(template: &str) -> Vec<(&'static str, &str)> {
     found
 }
 
-/// Splits the text after a call's `(` into its arguments; none if the call is not closed.
+/// Splits the text after a call's `(` into arguments. Returns an empty list if the call is not
+/// closed.
 fn call_arguments(text: &str) -> Vec<&str> {
     let (mut arguments, mut start, mut depth, mut quote) = (Vec::new(), 0, 0usize, None);
     for (at, c) in text.char_indices() {

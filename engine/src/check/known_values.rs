@@ -1,4 +1,5 @@
-//! The values of variables that the playbook alone decides. Whatever the inventory, facts or earlier tasks can change is unknown.
+//! Resolves variables whose values are determined by the playbook alone. Anything that the
+//! inventory, facts or earlier tasks can change is unknown.
 
 use super::walk::{PlayScope, SearchPath, Walk};
 use crate::graph::check::has_template;
@@ -10,15 +11,16 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Filters and tests that a check may run: they have no side effects and give the same result everywhere.
+/// Filters and tests that are safe to run during a check: they are deterministic and have no side
+/// effects.
 const PURE_FILTERS: &str = "basename bool d default defined dict2items dirname first flatten int join last list lower regex_replace replace \
     splitext string ternary trim undefined unique upper";
 const LOOKUP_FUNCTIONS: [&str; 3] = ["lookup", "query", "q"];
 
-/// Each item costs a rendering and a search for each file name of its task.
+/// Each loop item costs one render and one search per file name in its task.
 const MAX_ITEMS: usize = 1000;
 
-/// What a template needs to be rendered without a host.
+/// The variables needed to render a template without a host.
 #[derive(Clone, Default)]
 pub(super) struct KnownValues(HashMap<String, Binding>);
 
@@ -44,11 +46,11 @@ impl Scope for KnownValues {
     }
 }
 
-/// The strings that a template gives.
+/// The strings that a template renders to.
 #[derive(Default)]
 pub(super) struct Resolved {
     pub(super) names: Vec<String>,
-    /// True if it gives no others.
+    /// True if `names` contains every possible value.
     pub(super) is_complete: bool,
 }
 
@@ -89,7 +91,8 @@ impl Walk<'_> {
         (items.len() <= MAX_ITEMS).then_some(items)
     }
 
-    /// Returns `None` for a secret, which no finding may quote, and on errors, which other checks or the run report.
+    /// Returns `None` for secrets, which findings must not quote, and for errors, which other
+    /// checks or the run report.
     fn render(&self, node: &Node, known: KnownValues) -> Option<Value> {
         let scope: Arc<dyn Scope> = Arc::new(known);
         self.templates.value(node, &scope).ok().filter(|value| !value.has_secret())
@@ -97,7 +100,8 @@ impl Walk<'_> {
 
     fn known_values(&self, node: &Node, ground: &SearchPath, stage: &PlayScope) -> KnownValues {
         let definitions = self.definitions_used_by(node, ground, stage);
-        // Other variables are unknown and not undefined, so that `default` does not replace them.
+        // Other variables are unknown rather than undefined, so that `default` does not replace
+        // them.
         let read = definitions.values().chain([node]).flat_map(|node| self.variables_read(node, false));
         let mut known = KnownValues(read.map(|name| (name.clone(), Binding::Value(Value::unknown(name)))).collect());
         known.0.extend(definitions.into_iter().filter(|(_, node)| self.is_pure(node)).map(|(name, node)| (name, Binding::Source(node))));
@@ -110,7 +114,7 @@ impl Walk<'_> {
         }
     }
 
-    /// Returns the known definitions of the variables that `node` reads, directly or through others.
+    /// Returns the known definitions of the variables that `node` reads, directly or transitively.
     pub(super) fn definitions_used_by(&self, node: &Node, ground: &SearchPath, stage: &PlayScope) -> BTreeMap<String, Node> {
         let (mut found, mut pending) = (BTreeMap::new(), vec![node.clone()]);
         while let Some(node) = pending.pop() {
@@ -133,19 +137,20 @@ impl Walk<'_> {
         match (inner.next(), inner.next()) {
             (None, _) => stage.variables.get(name),
             (Some((_, node)), None) => Some(node),
-            // Parameters of an outer include beat inner `vars`, but outer `vars` do not.
+            // Parameters of an outer include override inner `vars`, but outer `vars` do not.
             (Some(_), Some(_)) => None,
         }
     }
 
-    /// Returns the variables that the templates in a node read, or its expressions if `is_condition`.
+    /// Returns the variables read by the templates in a node, or by its expressions if
+    /// `is_condition` is true.
     pub(super) fn variables_read(&self, node: &Node, is_condition: bool) -> BTreeSet<String> {
         let texts = strings(node).into_iter().filter(|text| is_condition || has_template(text));
         let parsed = texts.filter_map(|text| self.templates.names(text.as_str()?, text.place(), is_condition).ok());
         parsed.flat_map(|names| names.read).map(|(name, ..)| name).collect()
     }
 
-    /// Returns true if rendering the node neither runs a lookup or plugin, nor loops or includes.
+    /// Returns true if rendering the node runs no lookups, plugins, loops or includes.
     fn is_pure(&self, node: &Node) -> bool {
         strings(node).into_iter().filter(|text| has_template(text)).all(|node| {
             let text = node.as_str().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Checks roles: their files, and whether they are called with what their argument specs require.
+//! Checks the files of roles, and validates role calls against argument specs.
 
 use super::known_values::Resolved;
 use super::tasks::argument;
@@ -12,18 +12,18 @@ use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
 
-/// The files of a role that one use of it takes.
+/// The task and handler entry points for one use of a role.
 struct RoleFiles<'n> {
     tasks: &'n str,
     handlers: &'n str,
 }
 
 impl Walk<'_> {
-    /// Checks the folder of a role on its own, as if a play used it.
+    /// Checks a standalone role directory as if a play used it.
     pub(super) fn lone_role(&mut self, path: &Path) {
         let whole = std::path::absolute(path).unwrap_or_else(|_| path.to_path_buf());
         let around = folder(&whole);
-        // Playbooks usually stand beside the folder `roles`.
+        // Playbooks are usually next to the `roles` directory.
         let dir = if around.ends_with("roles") { folder(&around) } else { around.clone() };
         crate::plugins::near(&dir);
         let mut stage = PlayScope { dir, lone: true, ..PlayScope::default() };
@@ -43,7 +43,8 @@ impl Walk<'_> {
         self.check_notified(stage);
     }
 
-    /// Returns true if a file may hold tasks. A file that cannot be read is reported when it is read.
+    /// Returns true if a file may contain tasks. Unreadable files are included so that loading them
+    /// reports the error.
     fn may_hold_tasks(&self, file: &Path) -> bool {
         self.loader.document(file).map_or(true, |document| document.is_some_and(|document| document.as_list().is_some()))
     }
@@ -58,18 +59,18 @@ impl Walk<'_> {
         let Some(role) = self.load_roles(&used.name, None, ground, stage).pop() else { return };
         self.role(&role, &RoleFiles { tasks: "main", handlers: "main" }, ground, stage);
         let given: Vec<&(String, Node)> = used.keywords.vars.iter().chain(&used.params).collect();
-        self.specification(&role, "main", &given, used.name.place());
+        self.check_argument_specs(&role, "main", &given, used.name.place());
     }
 
     /// Checks the role of an `import_role` or `include_role` task, and its variables against the role's argument specs.
     pub(super) fn role_call(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
         let Some(name) = argument(task, "name").or_else(|| argument(task, "role")) else { return };
         for role in self.load_roles(name, Some(task), ground, stage) {
-            self.called_role(&role, name, task, ground, stage);
+            self.check_called_role(&role, name, task, ground, stage);
         }
     }
 
-    fn called_role(&mut self, role: &Arc<Role>, name: &Node, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
+    fn check_called_role(&mut self, role: &Arc<Role>, name: &Node, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
         let argument = |name: &str| argument(task, name);
         let from =
             |name: &str| argument(name).map_or_else(|| Some("main".into()), |node| self.resolve(node, None, ground, stage).names.pop());
@@ -90,10 +91,11 @@ impl Walk<'_> {
             }
         }
         let given: Vec<&(String, Node)> = task.keywords.vars.iter().collect();
-        self.specification(role, tasks, &given, name.place());
+        self.check_argument_specs(role, tasks, &given, name.place());
     }
 
-    /// Loads the role that a node names, or one for each item of the task's loop. Adds a finding for each that is unknown or fails to load.
+    /// Loads the named role, or one role per item of the task's loop. Reports each role that is
+    /// unknown or fails to load.
     fn load_roles(&mut self, name: &Node, task: Option<&Task>, ground: &SearchPath, stage: &mut PlayScope) -> Vec<Arc<Role>> {
         let text = with_folders(name.as_str().unwrap_or_default(), ground, stage);
         let is_template = text.contains("{{");
@@ -112,13 +114,14 @@ impl Walk<'_> {
             }
         }
         if !resolved.is_complete || roles.len() < resolved.names.len() {
-            // Nobody knows what the other roles define.
+            // The roles that were not loaded may define any variable or handler.
             (stage.open, self.names.open) = (true, true);
         }
         roles
     }
 
-    /// Checks a role's variables and dependencies, once per play, and the files of handlers and tasks that `entry` names.
+    /// Checks a role's variables and dependencies once per play, and the handler and task files
+    /// named by `entry`.
     fn role(&mut self, role: &Arc<Role>, entry: &RoleFiles<'_>, outer: &SearchPath, stage: &mut PlayScope) {
         let first = stage.read.insert(role.path.clone());
         let mut ground = SearchPath {
@@ -161,7 +164,8 @@ impl Walk<'_> {
         }
     }
 
-    /// Records the options in a role's argument specs as variables that its users give, so that they do not count as undefined.
+    /// Declares the options in a role's argument specs as caller-supplied variables, so that they
+    /// are not reported as undefined.
     fn declare(&mut self, role: &Role) {
         for (_, spec) in role.argument_specs.iter().filter_map(Node::as_map).flatten() {
             if let Some(options) = spec.get("options") {
@@ -171,8 +175,8 @@ impl Walk<'_> {
         }
     }
 
-    /// Checks the arguments of a role against its argument specs, as far as they are no templates.
-    fn specification(&mut self, role: &Role, entry: &str, given: &[&(String, Node)], place: &Place) {
+    /// Validates a role's arguments against its argument specs. Templated values are skipped.
+    fn check_argument_specs(&mut self, role: &Role, entry: &str, given: &[&(String, Node)], place: &Place) {
         let Some(options) = role.argument_specs.as_ref().and_then(|specs| specs.get(entry)).and_then(|spec| spec.get("options")) else {
             return;
         };
@@ -196,7 +200,7 @@ fn is_required(option: &Node) -> bool {
     required && option.get("default").is_none()
 }
 
-/// Checks a value against the type and the choices of an option.
+/// Validates a value against an option's type and choices.
 fn fits(name: &str, value: &Node, option: &Node) -> Result<()> {
     let refuse = |what: String| Err(Box::new(Diagnostic::input(what)));
     if has_template(value) || matches!(value.data(), Data::Unsafe(_) | Data::Vault(_)) {
@@ -234,7 +238,7 @@ fn fits(name: &str, value: &Node, option: &Node) -> Result<()> {
     }
 }
 
-/// The name of a file without its ending.
+/// Strips the YAML or JSON extension from a file name.
 fn stem(name: &str) -> &str {
     [".yml", ".yaml", ".json"].iter().find_map(|ending| name.strip_suffix(ending)).unwrap_or(name)
 }

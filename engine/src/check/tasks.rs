@@ -12,8 +12,8 @@ use modules::args::FromValue;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Facts that some modules set as variables.
-const LEFT: &[(&str, &[&str])] = &[
+/// Modules that set facts as top-level variables, and the names of those variables.
+const FACT_VARIABLES: &[(&str, &[&str])] = &[
     ("mount_facts", &["mount_points", "aggregate_mounts"]),
     ("package_facts", &["packages"]),
     ("service_facts", &["services"]),
@@ -22,7 +22,7 @@ const LEFT: &[(&str, &[&str])] = &[
 ];
 
 impl Walk<'_> {
-    /// Checks a file of tasks, once for each play.
+    /// Checks a task file, once per play.
     pub(super) fn task_file(&mut self, path: &Path, ground: &SearchPath, stage: &mut PlayScope) {
         if !stage.read.insert(path.to_path_buf()) {
             return;
@@ -67,9 +67,9 @@ impl Walk<'_> {
         } else if known_module(module) {
             let defaults = may_have_defaults(task, self.module_defaults.iter().chain(task.keywords.other("module_defaults")));
             mistakes(task, self.templates, defaults).into_iter().for_each(|mistake| self.error(mistake));
-            refused_unless_omitted(task).into_iter().chain(unheeded(task)).for_each(|problem| self.warning(problem));
+            refused_unless_omitted(task).into_iter().chain(ignored_argument_warning(task)).for_each(|problem| self.warning(problem));
         } else {
-            // Nobody knows what such a module sets.
+            // An unknown module may set any variable.
             self.names.open = true;
             if !library::has_among(module, &task.path, &collections) {
                 self.warning(unknown_module(module, &task.action.place));
@@ -86,13 +86,13 @@ impl Walk<'_> {
         }
         self.lookups(task, ground, stage);
         self.define(task);
-        self.follow(task, ground, stage);
+        self.check_referenced_files(task, ground, stage);
         self.note_outputs(task, ground, stage);
         let others = task.action.args.iter().filter(|(name, _)| name != "src").map(|(_, node)| node);
         stage.mentioned.extend(others.chain(&task.action.free_form).map(|node| node.raw().to_string()));
     }
 
-    /// Adds the variables that a task sets.
+    /// Records the variables that a task sets.
     fn define(&mut self, task: &Task) {
         for name in task.registered_names() {
             self.names.define(name);
@@ -106,7 +106,7 @@ impl Walk<'_> {
             self.names.define(name);
         }
         let module = short_name(&task.action.module);
-        for name in LEFT.iter().filter(|(of, _)| *of == module).flat_map(|(_, names)| *names) {
+        for name in FACT_VARIABLES.iter().filter(|(of, _)| *of == module).flat_map(|(_, names)| *names) {
             self.names.define(name);
         }
         match module {
@@ -123,13 +123,13 @@ impl Walk<'_> {
             }
             _ => {}
         }
-        // The names may be given by a template.
+        // The variable names may be templated.
         if module == "set_fact" && (!task.action.templates.is_empty() || task.action.args.iter().any(|(name, _)| name.contains("{{"))) {
             (self.names.open, self.has_unknown_effects) = (true, true);
         }
     }
 
-    /// Adds the variables that a task uses.
+    /// Records the variables that a task uses.
     fn read(&mut self, task: &Task) {
         let templates = self.templates;
         let asserts = short_name(&task.action.module) == "assert";
@@ -161,7 +161,7 @@ impl Walk<'_> {
     }
 
     /// Checks the files and roles that a task reads.
-    fn follow(&mut self, task: &Arc<Task>, ground: &SearchPath, stage: &mut PlayScope) {
+    fn check_referenced_files(&mut self, task: &Arc<Task>, ground: &SearchPath, stage: &mut PlayScope) {
         match short_name(&task.action.module) {
             "include_tasks" | "import_tasks" | "include" => {
                 let file = argument(task, "file").or(task.action.free_form.as_ref());
@@ -190,7 +190,7 @@ impl Walk<'_> {
         }
     }
 
-    /// Checks that a file of the controller exists.
+    /// Checks that a task's source file exists on the controller.
     fn source_file(&mut self, task: &Task, ground: &SearchPath, stage: &PlayScope) {
         let module = short_name(&task.action.module);
         let written = match module {
@@ -198,7 +198,8 @@ impl Walk<'_> {
             _ => argument(task, "src"),
         };
         let Some(written) = written else { return };
-        // `assemble` reads files of the host by default, as others do with `remote_src`.
+        // `assemble` reads from the host by default; the other modules do so only with
+        // `remote_src`.
         let is_remote = argument(task, "remote_src").map_or(module == "assemble", |node| bool::from_value(&node.raw()).unwrap_or(true));
         if is_remote || argument(task, "copy").is_some_and(|node| bool::from_value(&node.raw()) != Ok(true)) {
             return;
@@ -221,7 +222,7 @@ impl Walk<'_> {
             return;
         }
         let dirs = folders(ground, stage, "files");
-        if !may_come(&name, stage) && !dirs.iter().any(|dir| dir.join(&name).exists()) {
+        if !may_exist_at_run_time(&name, stage) && !dirs.iter().any(|dir| dir.join(&name).exists()) {
             let shown = Node::new(written.place().clone(), crate::yaml::Data::Str(name.into()));
             self.error(missing("file", &shown, &dirs));
         }
@@ -238,7 +239,7 @@ impl Walk<'_> {
             return self.names.define(name);
         }
         let found = known.filter(|files| !files.is_empty()).unwrap_or_else(|| self.matching(written, "vars", ground, stage));
-        // It may be found at run time, or exist only on some systems.
+        // The file may only be found at run time, or exist only on some systems.
         self.names.open |= found.is_empty();
         self.has_unknown_effects |= found.is_empty() && has_template(written);
         for file in found.into_iter().flat_map(|path| if path.is_dir() { super::walk::files_below(&path) } else { vec![path] }) {
@@ -247,7 +248,8 @@ impl Walk<'_> {
         }
     }
 
-    /// Checks the file of a template: whether it exists and can be read, and which variables it uses.
+    /// Checks that a task's template file exists and is valid, and records the variables that it
+    /// uses.
     fn template(&mut self, task: &Task, ground: &SearchPath, stage: &mut PlayScope) {
         let Some(src) = argument(task, "src") else { return };
         let name = src.as_str().unwrap_or_default();
@@ -260,7 +262,7 @@ impl Walk<'_> {
         }
         let dirs = folders(ground, stage, "templates");
         let Some(path) = dirs.iter().map(|dir| dir.join(name)).find(|path| path.is_file()) else {
-            if !may_come(name, stage) {
+            if !may_exist_at_run_time(name, stage) {
                 self.error(missing("template", src, &dirs));
             }
             return;
@@ -272,7 +274,7 @@ impl Walk<'_> {
     fn template_file(&mut self, path: &Path, task: &Task) {
         let custom =
             ["variable_start_string", "block_start_string", "comment_start_string"].iter().any(|key| argument(task, key).is_some());
-        // An encrypted or binary file is left to the task.
+        // Encrypted and binary files are not checked until the task runs.
         let Ok(source) = Source::read(path) else { return };
         if custom || source.text().starts_with("$ANSIBLE_VAULT") {
             return;
@@ -285,13 +287,13 @@ impl Walk<'_> {
     }
 }
 
-/// An argument of a task as written.
+/// Returns a task's unrendered argument.
 pub(super) fn argument<'t>(task: &'t Task, name: &str) -> Option<&'t Node> {
     task.action.args.iter().find(|(key, _)| key == name).map(|(_, node)| node)
 }
 
-/// Warns of an argument that the action accepts and ignores.
-fn unheeded(task: &Task) -> Option<Diagnostic> {
+/// Returns a warning for an argument that the action accepts but ignores.
+fn ignored_argument_warning(task: &Task) -> Option<Diagnostic> {
     let given = |names: &[&str]| names.iter().find_map(|name| argument(task, name)).map(|node| node.place());
     let told = |place: &Place, problem: &str, hint: &str| Diagnostic::input(problem).at(place).hint(hint);
     match short_name(&task.action.module) {
@@ -304,9 +306,9 @@ fn unheeded(task: &Task) -> Option<Diagnostic> {
     }
 }
 
-/// Whether a file that is not there may be when it is needed: it may exist only on the machine that runs the playbook, or an earlier task
-/// may create it.
-fn may_come(name: &str, stage: &PlayScope) -> bool {
+/// Returns true if a missing file may exist at run time: it may be specific to the machine that
+/// runs the playbook, or an earlier task may create it.
+fn may_exist_at_run_time(name: &str, stage: &PlayScope) -> bool {
     let last = name.rsplit('/').find(|part| !part.is_empty()).unwrap_or(name);
     name.starts_with(['/', '~']) || stage.mentioned.iter().any(|text| text.contains(last))
 }

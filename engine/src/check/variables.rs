@@ -11,7 +11,7 @@ use crate::yaml::{Data, Node};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Names that are defined in every template.
-const GIVEN: &[&str] = &[
+const BUILTIN_NAMES: &[&str] = &[
     "caller",
     "cycler",
     "dict",
@@ -52,13 +52,14 @@ const GIVEN: &[&str] = &[
 pub(super) struct VariableUse {
     pub(super) name: String,
     pub(super) place: Place,
-    /// True if a condition decides whether it is used at all.
+    /// True if the use depends on a condition.
     pub(super) conditional: bool,
-    /// The variable whose value contains this use. It only counts if that variable is used itself.
+    /// The variable whose value contains this use. The use only matters if that variable is itself
+    /// used.
     within: Option<String>,
 }
 
-/// All variables, with where they are defined and used.
+/// The definitions and uses of all variables.
 #[derive(Default)]
 pub(super) struct VariableNames {
     defined: BTreeSet<String>,
@@ -69,44 +70,46 @@ pub(super) struct VariableNames {
     called: BTreeMap<(Kind, String), Place>,
     /// Every template and expression that was read.
     pub(super) texts: Vec<(String, Place)>,
-    /// True if something defines variables whose names are only known at run time.
+    /// True if variables may be defined whose names are only known at run time.
     pub(super) open: bool,
-    /// True while something under a condition is being read.
+    /// True while reading something that depends on a condition.
     pub(super) conditional: bool,
     /// The variable whose value is being read.
     within: Option<String>,
 }
 
 impl VariableNames {
-    /// Adds a variable that something defines.
+    /// Records a variable as defined.
     pub(super) fn define(&mut self, name: &str) {
         self.defined.insert(name.to_owned());
     }
 
-    /// Adds a variable that a role accepts.
+    /// Records a variable that a role accepts as an argument.
     pub(super) fn declare(&mut self, name: &str) {
         self.declared.insert(name.to_owned());
     }
 
-    /// Adds the keys of a dictionary as variables.
+    /// Records the keys of a dictionary as defined variables.
     pub(super) fn define_keys(&mut self, node: &Node) {
         let keys: Vec<&str> = node.as_map().into_iter().flatten().filter_map(|(key, _)| key.as_str()).collect();
         keys.into_iter().for_each(|key| self.define(key));
     }
 
-    /// Adds all variables of hosts and groups.
+    /// Records all host and group variables as defined.
     pub(super) fn of_inventory(&mut self, inventory: &Inventory) {
         let hosts = inventory.hosts.values().flat_map(|host| host.vars.keys().chain(host.files.keys()));
         let groups = inventory.groups.values().flat_map(|group| group.vars.keys().chain(group.files.keys()));
         self.defined.extend(hosts.chain(groups).cloned());
     }
 
-    /// Adds a variable that a role requires. If it is not defined, that is reported where the role is used.
+    /// Records a variable that a role requires. If it is undefined, the error points to where the
+    /// role is used.
     pub(super) fn require(&mut self, name: &str, role: &Role, place: &Place) {
         self.required.push((name.to_owned(), role.name.clone(), place.clone()));
     }
 
-    /// Required variables that nothing defines, with the role and where it is used.
+    /// Returns the required variables that are undefined, each with the role and the location of
+    /// its use.
     pub(super) fn missing(&self) -> impl Iterator<Item = &(String, String, Place)> {
         self.required.iter().filter(|(name, ..)| !self.defined.contains(name))
     }
@@ -116,7 +119,8 @@ impl VariableNames {
         self.defined.iter().map(String::as_str)
     }
 
-    /// Adds the variables that a template or expression reads. Syntax errors are reported elsewhere.
+    /// Records the variables that a template or expression reads. Syntax errors are reported
+    /// elsewhere.
     pub(super) fn read(&mut self, text: &str, place: &Place, condition: bool, templates: &Templates) {
         let Ok(names) = templates.names(text, place, condition) else { return };
         self.texts.push((text.to_owned(), place.clone()));
@@ -130,7 +134,7 @@ impl VariableNames {
         self.used.extend(used);
     }
 
-    /// Adds the variables that the file of a template reads, each with its line.
+    /// Records the variables that a template file reads, with their line numbers.
     pub(super) fn read_file(&mut self, text: &str, start: &Place, templates: &Templates) {
         let Ok(names) = templates.names(text, start, false) else { return };
         self.optional.extend(names.optional);
@@ -157,7 +161,8 @@ impl VariableNames {
         self.called.iter().filter_map(|((kind, name), place)| missing(*kind, name).map(|problem| problem.at(place))).collect()
     }
 
-    /// Adds the variables that the values of variables read. They only count if the variable itself is used.
+    /// Records the variables read by the values of `vars`. These uses only matter if the enclosing
+    /// variable is used.
     pub(super) fn read_variables(&mut self, vars: &Vars, templates: &Templates) {
         for (name, value) in vars {
             self.within = Some(name.clone());
@@ -166,14 +171,15 @@ impl VariableNames {
         self.within = None;
     }
 
-    /// The variables that are used without a `default`, directly or in the values of others.
+    /// Returns the variables that are used without a `default`, directly or through other
+    /// variables.
     fn needed(&self) -> BTreeSet<&str> {
         let mut needed = BTreeSet::new();
         let mut inside: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         let mut open: Vec<&str> = Vec::new();
         for used in &self.used {
             match &used.within {
-                // The run itself uses the variables of connections.
+                // Connection variables are used by the run itself.
                 Some(name) if !name.starts_with("ansible_") => inside.entry(name).or_default().push(&used.name),
                 _ => open.push(&used.name),
             }
@@ -186,7 +192,7 @@ impl VariableNames {
         needed
     }
 
-    /// Adds the variables that all templates in a value read.
+    /// Records the variables read by all templates in a value.
     pub(super) fn read_node(&mut self, node: &Node, templates: &Templates) {
         match node.data() {
             Data::Str(text) if text.contains("{{") || text.contains("{%") => self.read(text, node.place(), false, templates),
@@ -199,7 +205,7 @@ impl VariableNames {
         }
     }
 
-    /// Adds the variables that an expression, or a list of them, reads.
+    /// Records the variables read by an expression or a list of expressions.
     pub(super) fn read_condition(&mut self, node: &Node, templates: &Templates) {
         match node.data() {
             Data::Str(text) => self.read(text, node.place(), true, templates),
@@ -208,15 +214,16 @@ impl VariableNames {
         }
     }
 
-    /// Variables that are used and neither defined nor accepted by a role. Each is reported once, preferably where it is surely used.
+    /// Returns the variables that are used but neither defined nor accepted by a role. Each is
+    /// returned once, preferring an unconditional use.
     pub(super) fn undefined(&self) -> Vec<VariableUse> {
         let known = |name: &str| {
             self.defined.contains(name)
                 || self.optional.contains(name)
                 || self.declared.contains(name)
                 || MAGIC.contains(&name)
-                || GIVEN.contains(&name)
-                // Facts, and the variables of connections.
+                || BUILTIN_NAMES.contains(&name)
+                // Facts and connection variables.
                 || name.starts_with("ansible_")
         };
         let needed = self.needed();

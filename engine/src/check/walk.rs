@@ -1,4 +1,4 @@
-//! Walks through playbooks, plays, roles and files of tasks. Each file is read once for each play.
+//! Walks playbooks, plays, roles and task files. Each file is read once per play.
 
 use super::before_2_19::ChangedMeanings;
 use super::conditions::Conditions;
@@ -16,7 +16,7 @@ use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// What the walk has found so far.
+/// The state and findings accumulated by the walk.
 pub(super) struct Walk<'a> {
     pub(super) loader: &'a Loader,
     pub(super) templates: &'a Templates,
@@ -26,14 +26,15 @@ pub(super) struct Walk<'a> {
     pub(super) conditions: Conditions,
     /// Tasks by file and line.
     pub(super) tasks: HashSet<(PathBuf, u32)>,
-    /// What the play so far says in `module_defaults`.
+    /// The `module_defaults` seen so far in the current play.
     pub(super) module_defaults: Vec<Node>,
-    /// The patterns of plays.
+    /// The host patterns of all plays.
     pub(super) patterns: Vec<Node>,
     /// True if a task may add hosts or groups to the inventory.
     pub(super) adds_hosts: bool,
     pub(super) changed_meanings: ChangedMeanings,
-    /// Variables that `-e`, prompts or earlier tasks set, so that no definition decides their value.
+    /// Variables set by `-e`, prompts or earlier tasks, whose value no static definition
+    /// determines.
     pub(super) set_at_run_time: HashSet<String>,
     /// The paths and commands of earlier tasks that run on the controller.
     pub(super) controller_outputs: Vec<String>,
@@ -42,47 +43,47 @@ pub(super) struct Walk<'a> {
     playbooks: HashSet<PathBuf>,
 }
 
-/// What handlers and files are checked against: a play with its roles, or a single role.
+/// The scope in which handlers and files are resolved: a play with its roles, or a standalone role.
 #[derive(Default)]
 pub(super) struct PlayScope {
-    /// The folder of the playbook.
+    /// The playbook's directory.
     pub(super) dir: PathBuf,
-    /// Names and topics of handlers.
+    /// Handler names and `listen` topics.
     pub(super) handlers: HashSet<String>,
-    /// The names that are notified, and where.
+    /// The notified names and their locations.
     pub(super) notified: Vec<(String, Place)>,
-    /// True if some names of handlers are only known at run time.
+    /// True if some handler names are only known at run time.
     pub(super) open: bool,
     /// True for a role that is checked without a play that uses it.
     pub(super) lone: bool,
-    /// Files whose handlers are known.
+    /// Files whose handler names have been collected.
     pub(super) read_names: HashSet<PathBuf>,
-    /// What has been read: files of tasks, and roles with their entry point.
+    /// The task files and roles that have already been read.
     pub(super) read: HashSet<PathBuf>,
-    /// Everything that tasks so far have said about files, because one of them may create a file that a later one reads.
+    /// The arguments of earlier tasks, any of which may create a file that a later task reads.
     pub(super) mentioned: Vec<String>,
     /// The play's `vars` and `vars_files`, without those that a role overrides.
     pub(super) variables: HashMap<String, Node>,
-    /// Files that tasks so far write as a whole.
+    /// Files whose entire content is written by an earlier task.
     pub(super) written: Vec<super::conflicts::WrittenFile>,
 }
 
-/// The folders and the role in which files are searched.
+/// The directories and role in which files are searched.
 #[derive(Clone, Default)]
 pub(super) struct SearchPath {
-    /// The folders of the task files that lead here, the innermost last.
+    /// The directories of the enclosing task files, innermost last.
     pub(super) dirs: Vec<PathBuf>,
     /// The role that is being read.
     pub(super) role: Option<Arc<Role>>,
-    /// True if a condition decides whether anything here runs.
+    /// True if the tasks here depend on a condition.
     pub(super) conditional: bool,
-    /// The nearest keyword `collections`.
+    /// The innermost `collections` keyword.
     pub(super) collections: Option<Node>,
-    /// The directories of the roles that lead to this one, the innermost last.
+    /// The directories of the enclosing roles, innermost last.
     pub(super) outer_roles: Vec<PathBuf>,
-    /// The variables of the roles, blocks and tasks that lead here.
+    /// The variables of the enclosing roles, blocks and tasks.
     pub(super) variables: Vec<Arc<Vars>>,
-    /// The conditions of the roles, blocks and tasks that lead here.
+    /// The conditions of the enclosing roles, blocks and tasks.
     pub(super) conditions: Vec<Node>,
     /// True under `ignore_errors`, or in a block with a `rescue`.
     pub(super) tolerates_failure: bool,
@@ -91,7 +92,8 @@ pub(super) struct SearchPath {
 }
 
 impl SearchPath {
-    /// Returns this search path as it is inside a block or task with these keywords: its `when`, `vars` and others apply.
+    /// Returns the search path inside a block or task, with its `when`, `vars` and other keywords
+    /// applied.
     pub(super) fn within(&self, keywords: &Keywords) -> SearchPath {
         let collections = keywords.other("collections").or(self.collections.as_ref()).cloned();
         let mut inner = SearchPath { conditional: self.conditional || !keywords.when.is_empty(), collections, ..self.clone() };
@@ -136,24 +138,26 @@ impl<'a> Walk<'a> {
         self.findings.push(Finding { weight: Severity::Warning, diagnostic });
     }
 
-    /// Records that only a run decides the value of a variable.
+    /// Records that a variable's value is only known at run time.
     pub(super) fn set_by_run(&mut self, name: &str) {
         self.conditions.forget(name);
         self.set_at_run_time.insert(name.to_owned());
     }
 
-    /// Returns the names that a file defines. Its errors are reported where it is checked.
+    /// Returns the variable names that a file defines. Errors are ignored here and reported when
+    /// the file is checked.
     pub(super) fn names_in(&self, file: &Path) -> Vec<String> {
         self.loader.variables(file).into_iter().flatten().map(|(name, _)| name).collect()
     }
 
-    /// Warns that a role or file was not checked because its name is a template, so that nobody takes silence for approval.
+    /// Warns that a role or file with a templated name was not checked, so that the user does not
+    /// assume it passed.
     pub(super) fn not_looked_at(&mut self, what: &str, name: &Node) {
         let text = format!("the {what} `{}` was not checked: its name is known only in a run", name.as_str().unwrap_or_default());
         self.warning(Diagnostic::input(text).at(name.place()));
     }
 
-    /// Checks a playbook, a file of tasks or the folder of a role.
+    /// Checks a playbook, task file or role directory.
     pub(super) fn path(&mut self, path: &Path) {
         if is_role(path) {
             return self.lone_role(path);
@@ -172,7 +176,7 @@ impl<'a> Walk<'a> {
         match self.loader.document(path) {
             Err(error) => self.error(*error),
             Ok(document) if document.as_ref().is_some_and(holds_tasks) => {
-                // The playbook that includes it may be anywhere, and so may its files.
+                // The including playbook is unknown, and so is the location of its files.
                 self.has_unknown_effects = true;
                 let mut stage = PlayScope { dir: folder(path), open: true, ..PlayScope::default() };
                 let ground = SearchPath { dirs: vec![folder(path)], ..SearchPath::default() };
@@ -182,7 +186,8 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Checks a playbook once, with the playbooks that it imports and the `group_vars` and `host_vars` beside it.
+    /// Checks a playbook once, along with its imported playbooks and the adjacent `group_vars` and
+    /// `host_vars`.
     fn playbook(&mut self, path: &Path) {
         if !self.playbooks.insert(path.to_path_buf()) {
             return;
@@ -202,7 +207,7 @@ impl<'a> Walk<'a> {
                     if file.contains("{{") {
                         file = self.resolve(&import.file, None, &ground, &stage).names.pop().unwrap_or(file);
                     }
-                    // They take precedence over the variables of the imported plays.
+                    // The import's variables take precedence over those of the imported plays.
                     self.set_at_run_time.extend(import.keywords.vars.iter().map(|(name, _)| name.clone()));
                     if file.contains("{{") {
                         self.not_looked_at("playbook", &import.file);
@@ -218,14 +223,14 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Reads `group_vars` and `host_vars` beside a playbook.
+    /// Reads the `group_vars` and `host_vars` next to a playbook.
     fn variables_beside(&mut self, dir: &Path) {
         for file in ["group_vars", "host_vars"].iter().flat_map(|kind| files_below(&dir.join(kind))) {
             self.variable_file(&file);
         }
     }
 
-    /// Reads a file of variables.
+    /// Reads a variables file.
     pub(super) fn variable_file(&mut self, path: &Path) {
         match self.loader.variables(path) {
             Ok(vars) => self.vars(&vars),
@@ -290,7 +295,7 @@ impl<'a> Walk<'a> {
                     }
                     match short_name(&task.action.module) {
                         "import_tasks" => self.imported_handlers(task, ground, stage),
-                        // An include may bring handlers with names that are only known at run time.
+                        // An include may add handlers whose names are only known at run time.
                         module => stage.open |= module.starts_with("include"),
                     }
                 }
@@ -311,13 +316,13 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Checks that every notified name is that of a handler.
+    /// Checks that every notified name matches a handler.
     pub(super) fn check_notified(&mut self, stage: PlayScope) {
         if stage.open {
             return;
         }
         for (name, place) in &stage.notified {
-            // `role : handler` names a handler of a role.
+            // `role : handler` refers to a handler in a role.
             let short = name.rsplit_once(" : ").map_or(name.as_str(), |(_, short)| short);
             if !stage.handlers.contains(name) && !stage.handlers.contains(short) {
                 let found = Diagnostic::input(format!("no handler is named `{name}` or listens to it")).at(place);
@@ -330,7 +335,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Adds variables as they are written, and checks their templates.
+    /// Records variable definitions and checks their templates.
     pub(super) fn vars(&mut self, vars: &Vars) {
         vars.iter().for_each(|(name, _)| self.names.define(name));
         self.conditions.learn(vars);
@@ -358,7 +363,8 @@ impl<'a> Walk<'a> {
         keywords.others.iter().for_each(|(_, node)| self.names.read_node(node, self.templates));
     }
 
-    /// Checks one entry of `vars_files`: a file, or a list of which the first that exists is read.
+    /// Checks one `vars_files` entry: a file, or a list of alternatives of which the first existing
+    /// one is read.
     fn vars_file(&mut self, node: &Node, ground: &SearchPath, stage: &mut PlayScope) {
         let choices = node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec);
         let mut found = false;
@@ -388,7 +394,8 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// The files that a name may stand for. If it contains a template, all files that match its fixed parts.
+    /// Returns the files that a name may refer to. A templated name matches every file that
+    /// contains its literal parts.
     pub(super) fn matching(&mut self, node: &Node, kind: &str, ground: &SearchPath, stage: &PlayScope) -> Vec<PathBuf> {
         let Some(text) = node.as_str() else { return Vec::new() };
         let text = with_folders(text, ground, stage);
@@ -396,7 +403,7 @@ impl<'a> Walk<'a> {
             let found = folders(ground, stage, kind).iter().map(|dir| dir.join(&text)).find(|path| path.exists());
             return found.into_iter().collect();
         }
-        let found = fixed_parts(&text).map(|parts| self.files_matching(&parts, &folders_of(kind, ground, stage))).unwrap_or_default();
+        let found = fixed_parts(&text).map(|parts| self.files_matching(&parts, &dedicated_dirs(kind, ground, stage))).unwrap_or_default();
         self.names.open |= found.is_empty();
         found
     }
@@ -414,7 +421,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// Substitutes `{{ playbook_dir }}` and `{{ role_path }}` in a text, as these are known before a run.
+/// Substitutes `{{ playbook_dir }}` and `{{ role_path }}`, which are known before the run.
 pub(super) fn with_folders(text: &str, ground: &SearchPath, stage: &PlayScope) -> String {
     let mut text = text.to_owned();
     let role = ground.role.as_ref().map(|role| role.path.display().to_string());
@@ -426,8 +433,8 @@ pub(super) fn with_folders(text: &str, ground: &SearchPath, stage: &PlayScope) -
     text
 }
 
-/// The folders that hold only files of one kind.
-fn folders_of(kind: &str, ground: &SearchPath, stage: &PlayScope) -> Vec<PathBuf> {
+/// Returns the directories dedicated to files of one kind.
+fn dedicated_dirs(kind: &str, ground: &SearchPath, stage: &PlayScope) -> Vec<PathBuf> {
     let own = match &ground.role {
         Some(role) => role.path.join(kind),
         None => stage.dir.join(kind),
@@ -436,23 +443,25 @@ fn folders_of(kind: &str, ground: &SearchPath, stage: &PlayScope) -> Vec<PathBuf
     std::iter::once(own).chain(near).collect()
 }
 
-/// Returns true if a document is a list of tasks, and not of plays.
+/// Returns true if a document is a list of tasks rather than plays.
 fn holds_tasks(document: &Node) -> bool {
     let is_play = |node: &Node| ["hosts", "import_playbook", "ansible.builtin.import_playbook"].iter().any(|key| node.get(key).is_some());
     document.as_list().is_some_and(|items| !items.is_empty() && !items.iter().any(is_play))
 }
 
-/// Returns true if a file is encrypted. Without its password, one can only say that it defines something.
+/// Returns true if a file is vault-encrypted. Without the password, the variables that it defines
+/// are unknown.
 fn is_encrypted(path: &Path) -> bool {
     std::fs::read(path).is_ok_and(|bytes| bytes.starts_with(b"$ANSIBLE_VAULT"))
 }
 
-/// The folder of a file.
+/// Returns the parent directory of a file.
 pub(super) fn folder(path: &Path) -> PathBuf {
     path.parent().map(Path::to_path_buf).unwrap_or_default()
 }
 
-/// The folders in which files of a kind are searched: `vars`, `templates`, `files`, `tasks`, `handlers`.
+/// Returns the search directories for a kind of file: `vars`, `templates`, `files`, `tasks` or
+/// `handlers`.
 pub(super) fn folders(ground: &SearchPath, stage: &PlayScope, kind: &str) -> Vec<PathBuf> {
     let role = ground.role.as_ref().map(|role| role.path.as_path());
     match kind {
@@ -475,7 +484,8 @@ pub(super) fn missing(what: &str, node: &Node, dirs: &[PathBuf]) -> Diagnostic {
     near.into_iter().fold(error, |error, near| error.hint(format!("did you mean `{near}`?")))
 }
 
-/// Returns the literal pieces around each `{{ … }}` of a text, or `None` if they hold no letter or digit, or a `{{` is not closed.
+/// Returns the literal pieces around each `{{ … }}` in a string, or `None` if they contain no
+/// letter or digit or a `{{` is not closed.
 fn fixed_parts(text: &str) -> Option<Vec<String>> {
     let mut parts = Vec::new();
     let mut rest = text;
@@ -500,14 +510,14 @@ fn matches(name: &str, parts: &[String]) -> bool {
     true
 }
 
-/// The YAML and JSON files below a folder.
+/// Returns the YAML and JSON files in a directory, recursively.
 pub(super) fn files_below(dir: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
         let path = entry.path();
         if path.is_dir() {
             found.extend(files_below(&path));
-        } else if matches_ending(&path) {
+        } else if is_data_file(&path) {
             found.push(path);
         }
     }
@@ -516,7 +526,7 @@ pub(super) fn files_below(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// Returns true if a file ends in `.yml`, `.yaml` or `.json` or has no extension, and is neither hidden nor a `~` backup.
-fn matches_ending(path: &Path) -> bool {
+fn is_data_file(path: &Path) -> bool {
     let name = path.file_name().and_then(|name| name.to_str()).unwrap_or(".");
     let plain = !name.starts_with('.') && !name.ends_with('~');
     plain && (!name.contains('.') || [".yml", ".yaml", ".json"].iter().any(|ending| name.ends_with(ending)))

@@ -1,4 +1,5 @@
-//! Ansible's own programs: their options, output and exit codes, for scripts and tools that call them by their names.
+//! Drop-in replacements for Ansible's programs, with the same options, output and exit codes, for
+//! scripts and tools that call them by name.
 
 pub(crate) mod adhoc;
 pub(crate) mod callbacks;
@@ -12,9 +13,9 @@ pub(crate) mod settings;
 
 use super::setup::config::Config;
 
-/// The exit code for wrong options, which is that of Python's programs.
+/// The exit code for usage errors, matching Python's `argparse`.
 const USAGE: u8 = 2;
-/// The exit code for options that contradict each other.
+/// The exit code for conflicting options.
 const OPTIONS: u8 = 5;
 /// Returns the `verbosity` setting, which `-v` adds to, or 0.
 fn configured_verbosity(config: &Config) -> u8 {

@@ -1,4 +1,5 @@
-//! `engine apply`: plan, ask, change; or change exactly what a saved plan says.
+//! `engine apply`: plans, asks for confirmation and applies, or applies exactly what a saved plan
+//! contains.
 
 use super::confirm::{self, agreed, confirmed};
 use super::exit::Done;
@@ -84,13 +85,13 @@ pub(super) struct Apply {
     prune: PruneOptions,
     #[command(flatten, next_help_heading = "Profiling options")]
     profile: ProfileOptions,
-    /// Whether this is a part of another command.
+    /// True if the apply runs as part of another command.
     #[arg(skip)]
     is_part: bool,
 }
 
 impl Apply {
-    /// Applies playbooks with the usual options.
+    /// Creates an apply of these playbooks with default options.
     pub(super) fn of(playbook: PlaybookOptions, hosts: InventoryOptions, connection: ConnectionOptions, yes: bool) -> Apply {
         Apply {
             check: false,
@@ -112,14 +113,14 @@ impl Apply {
 
     pub(super) fn run(&self) -> Done {
         let done = match self.plan_file()? {
-            Some(path) => self.change_as_reviewed(path),
-            None => self.change_as_written(),
+            Some(path) => self.apply_saved_plan(path),
+            None => self.apply_playbooks(),
         };
         done.or_else(saved::told_that_it_is_done)
     }
 
-    /// Applies playbooks as they are.
-    fn change_as_written(&self) -> Done {
+    /// Applies playbooks directly, without a saved plan.
+    fn apply_playbooks(&self) -> Done {
         let mut session = Session::open(&self.hosts, &self.playbook, &self.connection, self.diff || self.report.is_some())?;
         session.wait_for_others(self.lock_timeout);
         session.aim(&self.target.target)?;
@@ -130,7 +131,7 @@ impl Apply {
             session.resume();
         }
         let mut reviewed = None;
-        if self.check || self.asks() {
+        if self.check || self.needs_confirmation() {
             if !self.check {
                 session.seal(Arc::new(Fingerprinter::ephemeral(saved::random_key()?)));
             }
@@ -156,12 +157,13 @@ impl Apply {
             }
             reviewed = Some(Reviewed { plan, unreported: Some(unreported), is_interactive: true });
         }
-        self.tell_that_nobody_is_asked();
+        self.warn_if_no_terminal();
         if !self.is_part {
             session.hand_over();
         }
         let mut done = self.change(&session, reviewed.clone(), &[]);
-        // Hosts know how far they came, and another worker may reach them. Where one is lost again, a task may be what ends it.
+        // Hosts record their progress, so resume in case another worker can reach them. Stop if the
+        // same worker is lost twice, because a task may be killing it.
         let mut lost = BTreeSet::new();
         while matches!(done, Ok(EXIT_UNREACHABLE)) && self.target.target.is_empty() {
             let gone = session.take_gone_workers();
@@ -180,19 +182,19 @@ impl Apply {
         !self.check
     }
 
-    /// Returns true if the user is to confirm the plan: there is a terminal, and no `--yes`.
-    fn asks(&self) -> bool {
+    /// Returns true if the plan needs confirmation: there is a terminal and `--yes` was not given.
+    fn needs_confirmation(&self) -> bool {
         !self.yes && Terminal::open().is_some()
     }
 
-    /// Says why changes begin without a question that was not waived.
-    fn tell_that_nobody_is_asked(&self) {
+    /// Prints a notice if confirmation is skipped because there is no terminal.
+    fn warn_if_no_terminal(&self) {
         if !self.yes && Terminal::open().is_none() {
             tell("There is no terminal to ask on: changes begin at once, as with `--yes`.\n");
         }
     }
 
-    /// The saved plan that stands in place of playbooks.
+    /// Returns the saved plan, if one was passed instead of playbooks.
     fn plan_file(&self) -> Result<Option<&Path>, Vec<Diagnostic>> {
         let files: Vec<&PathBuf> = self.playbook.playbooks.iter().filter(|path| is_saved(path)).collect();
         match (files.as_slice(), self.playbook.playbooks.len()) {
@@ -205,9 +207,9 @@ impl Apply {
         }
     }
 
-    /// Applies the saved plan at `path`, and nothing else: checks that it is not stale, asks, marks the file as used, and stops each host
-    /// that deviates from it.
-    fn change_as_reviewed(&self, path: &Path) -> Done {
+    /// Applies exactly the saved plan at `path`: checks that it is not stale, asks for
+    /// confirmation, marks the file as applied, and stops each host that deviates from the plan.
+    fn apply_saved_plan(&self, path: &Path) -> Done {
         for (option, given) in [("--prune", self.prune.asked().is_some()), ("--target", !self.target.target.is_empty())] {
             if given {
                 let error = Diagnostic::input(format!("`{option}` cannot be given with a saved plan"));
@@ -231,14 +233,15 @@ impl Apply {
         if self.check || stale.len() == hosts {
             return Ok(if stale.is_empty() { EXIT_DONE } else { EXIT_STALE });
         }
-        if self.asks() {
+        if self.needs_confirmation() {
             print(&(text::render(&plan, Paint::stdout()) + &commit_line(&extras)));
             if !agreed("Apply these changes?", &plan, extras.unreported.as_deref().unwrap_or_default())? {
                 tell("Nothing was changed.\n");
                 return Ok(EXIT_INTERRUPTED);
             }
         }
-        // Before anything changes: whatever becomes of the run, this plan is used up.
+        // Mark the plan as applied before making any change, so that it cannot be reused whatever
+        // the outcome.
         let applied_by = Some(crate::remote::somebody());
         let used = Saved { applied: Some(crate::plan::saved::now()), applied_by, digest: None, ..saved };
         used.write_with(&place::typed(path), &extras).map_err(|e| vec![*e])?;
@@ -246,7 +249,7 @@ impl Apply {
         let done = self.change(&session, Some(Reviewed { plan, unreported, is_interactive: false }), &stale);
         let whole = match &done {
             Ok(code) => *code == EXIT_DONE,
-            // Somebody else was faster.
+            // Someone else has already applied this plan.
             Err(errors) => errors.iter().any(|error| error.kind == Kind::Applied),
         };
         if whole {
@@ -255,14 +258,14 @@ impl Apply {
         done
     }
 
-    /// Runs the apply, prints its summary and returns the exit code. Only the `reviewed` changes are made, if there is such a plan, and the
-    /// `stale` hosts are left alone.
+    /// Runs the apply, prints its summary and returns the exit code. If there is a `reviewed` plan,
+    /// only its changes are made. The `stale` hosts are skipped.
     fn change(&self, session: &Session, reviewed: Option<Reviewed>, stale: &[String]) -> Done {
         let recorder = Arc::new(Recorder::default());
         let live = Arc::new(Live::new(session.verbosity, false));
         let guard = reviewed.map(|Reviewed { plan, unreported, is_interactive }| {
             if is_interactive {
-                // The user has read them above the question.
+                // These warnings were already shown before the confirmation prompt.
                 live.skip_warnings(&plan.warnings);
             }
             Arc::new(Guard::checking_ahead(plan, unreported, is_interactive.then(|| confirm::unreviewed_changes(live.clone()))))
@@ -285,7 +288,8 @@ impl Apply {
         let interrupted = Arc::new(AtomicBool::new(false));
         let runtime = runtime()?;
         let done = runtime.block_on(async {
-            // Whoever closes the terminal does not leave hosts half changed: once the signal is heard, it ends nothing.
+            // Registering a handler makes SIGHUP harmless, so closing the terminal does not leave
+            // hosts half changed.
             let _hangup = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup());
             let finishing = Arc::new(tokio::sync::Mutex::new(()));
             let watch = tokio::spawn(watch(run.clone(), live.clone(), interrupted.clone(), finishing.clone()));
@@ -304,7 +308,7 @@ impl Apply {
         if done.is_ok() || !run.progress.counts().is_empty() {
             tell(&summary(&run, &live));
         }
-        guard.iter().for_each(|guard| tell_refusals(guard));
+        guard.iter().for_each(|guard| report_deviations(guard));
         if let Some((path, timeline)) = self.report.as_deref().zip(timeline) {
             report(path, session, &recorder.plan(), timeline.timed())?;
         }
@@ -334,7 +338,7 @@ struct Reviewed {
 }
 
 /// Prints, for each host that was stopped, how it deviated from the plan.
-fn tell_refusals(guard: &Guard) {
+fn report_deviations(guard: &Guard) {
     let mut by_host: IndexMap<String, Vec<Deviation>> = IndexMap::new();
     guard.found().into_iter().for_each(|deviation| by_host.entry(deviation.host.clone()).or_default().push(deviation));
     for (host, deviations) in by_host {
@@ -342,10 +346,12 @@ fn tell_refusals(guard: &Guard) {
     }
 }
 
-/// Runs playbooks, prunes what is no longer declared, checks that hosts still accept logins, and records the run in their ledgers.
+/// Runs playbooks, prunes what is no longer declared, checks that hosts still accept logins, and
+/// records the run in their ledgers.
 ///
 /// # Errors
-/// Mistakes in the input, or the hosts that the run locked out or would have.
+/// Returns input errors, or an error for the hosts on which the run caused or would have caused a
+/// lockout.
 pub(super) async fn carry_out(run: &Arc<Run>, playbooks: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
     let done = run.playbooks(playbooks).await;
     let mut pending = None;
@@ -353,7 +359,7 @@ pub(super) async fn carry_out(run: &Arc<Run>, playbooks: &[PathBuf]) -> Result<(
         pending = Some(run.begin_recognising().await);
         run.prune().await;
     }
-    // Also where the run broke off: what was to let somebody in again may not have been done.
+    // Check even if the run was interrupted: the task that restores login access may not have run.
     let open = run.see_to_access().await;
     run.forget_on_bus().await;
     run.write_down(done.is_ok() && open.is_ok() && run.ended_well()).await;
@@ -367,11 +373,12 @@ pub(super) async fn carry_out(run: &Arc<Run>, playbooks: &[PathBuf]) -> Result<(
 async fn watch(run: Arc<Run>, live: Arc<Live>, interrupted: Arc<AtomicBool>, finishing: Arc<tokio::sync::Mutex<()>>) {
     let why = tokio::select! {
         () = wait_for_sigterm() => "Ended by SIGTERM.\n",
-        () = pressed_twice(&run, &interrupted) => "",
+        () = wait_for_second_ctrl_c(&run, &interrupted) => "",
     };
     let _finishing = finishing.lock().await;
     run.stop();
-    // Whoever ends a run does not want another controller to take it up. The bus may be away.
+    // A deliberately stopped run must not be resumed by a standby controller. The timeout covers an
+    // unreachable bus.
     let _ = tokio::time::timeout(std::time::Duration::from_secs(2), run.forget_on_bus()).await;
     // Hosts keep access changes when the controller goes away, so this is the last chance to undo a lockout.
     if run.has_unchecked_access() {
@@ -383,14 +390,16 @@ async fn watch(run: Arc<Run>, live: Arc<Live>, interrupted: Arc<AtomicBool>, fin
         () = wait_for_sigterm() => tell(skipped),
         Ok(()) = tokio::signal::ctrl_c() => tell(skipped),
     }
-    // The terminal may be gone, too.
+    // The terminal may already be closed.
     tell(&format!("{why}{}", summary(&run, &live)));
-    // The agents end with their connections, and what they run with them, but for package managers and the like.
+    // Agents exit when their connections close and terminate their child processes, except for
+    // package managers and similar programs.
     std::process::exit(EXIT_INTERRUPTED.into());
 }
 
-/// Returns at the second Ctrl-C. The first sets `interrupted` and keeps the run from starting anything more.
-async fn pressed_twice(run: &Arc<Run>, interrupted: &AtomicBool) {
+/// Returns on the second Ctrl-C. The first sets `interrupted` and stops the run from starting new
+/// tasks.
+async fn wait_for_second_ctrl_c(run: &Arc<Run>, interrupted: &AtomicBool) {
     if tokio::signal::ctrl_c().await.is_err() {
         return std::future::pending().await;
     }
@@ -404,7 +413,7 @@ async fn pressed_twice(run: &Arc<Run>, interrupted: &AtomicBool) {
     }
 }
 
-/// Waits for SIGTERM, by which CI systems and service managers end a program.
+/// Waits for SIGTERM, which CI systems and service managers use to stop a program.
 async fn wait_for_sigterm() {
     match signal(SignalKind::terminate()) {
         Ok(mut signal) => drop(signal.recv().await),
@@ -412,10 +421,10 @@ async fn wait_for_sigterm() {
     }
 }
 
-/// What was done, what was not, and how to go on.
+/// Returns the final summary: what was done, what remains, and how to resume.
 fn summary(run: &Run, live: &Live) -> String {
     let counts: Vec<_> = run.progress.counts().into_iter().map(|(host, counts, _)| (host, counts)).collect();
-    // What was not asked for is not left to do.
+    // With `--target`, the tasks that were not selected are not unfinished work.
     let undone = if run.settings.aims.is_empty() { run.progress.undone() } else { Vec::new() };
     let undone = resume_hint::render(&undone, Paint::stderr());
     let way = match counts.iter().any(|(_, counts)| counts.failed > 0) {

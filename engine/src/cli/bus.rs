@@ -1,4 +1,5 @@
-//! `engine worker`, `engine enroll` and `engine bus`: hosts that are reached over a message bus.
+//! `engine worker`, `engine enroll` and `engine bus`: commands for reaching hosts over a message
+//! bus.
 
 pub(super) mod enroll;
 
@@ -66,7 +67,7 @@ impl Worker {
     }
 }
 
-/// Runs a worker on the message bus, for the hosts that `reach` describes, until it is ended.
+/// Runs a worker on the message bus for the hosts that `reach` describes, until it is terminated.
 pub(super) fn work(place: Place, reach: Reach) -> Done {
     let address = BusAddress { servers: place.servers, folder: BusFolder::new(place.folder) };
     let name = place.name.unwrap_or_else(own_name);

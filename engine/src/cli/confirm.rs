@@ -1,4 +1,4 @@
-//! Questions that an apply asks on the terminal.
+//! Confirmation prompts shown during an apply.
 
 use crate::error::{Diagnostic, Kind};
 use crate::plan::compare::Confirm;
@@ -15,14 +15,16 @@ use std::sync::{Arc, Mutex};
 
 /// Asks a question on the terminal, and returns true only for the answer `yes`. Returns false if there is no terminal.
 pub(super) fn confirmed(question: &str) -> bool {
-    // A pipe may hold what is meant for other programs, so that it is not asked.
+    // Read from the terminal rather than stdin, because piped input may be meant for another
+    // program.
     let accepted = if std::io::stdin().is_terminal() { "Only `yes`" } else { "Only `yes`, typed here," };
     let answer = Terminal::open().and_then(|terminal| terminal.ask(&format!("\n{question} {accepted} is accepted: ")).ok());
     answer.is_some_and(|line| line.trim() == "yes")
 }
 
-/// Lists the unreported actions of a plan that was printed to stdout, and asks the user to confirm it. Repeats its summary if stdout is no
-/// terminal. Fails if the plan could not be printed.
+/// Lists the unreported actions of a plan that was printed to stdout, and asks the user to confirm
+/// the plan. Repeats the summary if stdout is not a terminal. Fails if the plan could not be
+/// printed.
 pub(super) fn agreed(question: &str, plan: &Plan, unreported: &[Unreported]) -> Result<bool, Vec<Diagnostic>> {
     print(&unreported::text(unreported, plan.hosts().len(), Paint::stdout()));
     if let Some(why) = lost() {

@@ -1,4 +1,4 @@
-//! How a command ends: what it tells of errors, and its exit code.
+//! Error reporting and exit codes for commands.
 
 use crate::error::{Diagnostic, EXIT_DONE, EXIT_FAILED, EXIT_INPUT, EXIT_STALE, EXIT_UNREACHABLE, Kind};
 use crate::report::output::{print, tell};
@@ -47,5 +47,5 @@ pub(super) fn code_of(errors: &[Diagnostic]) -> u8 {
     }
 }
 
-/// What a command answers: its exit code, or what was wrong.
+/// The result of a command: its exit code, or its errors.
 pub(super) type Done = Result<u8, Vec<Diagnostic>>;

@@ -1,4 +1,5 @@
-//! `engine install`, and `engine galaxy`, which is also `ansible-galaxy`: installs, lists, makes and publishes roles and collections.
+//! `engine install` and `engine galaxy` (also `ansible-galaxy`): install, list, create and publish
+//! roles and collections.
 
 mod build;
 mod download;

@@ -1,4 +1,4 @@
-//! The command line: one file a command.
+//! The command-line interface, with one file per command.
 
 mod ansible;
 mod apply;
@@ -109,7 +109,7 @@ enum Command {
     },
 }
 
-/// Runs the program; the exit codes are those of [`crate::error`].
+/// Runs the program. The exit codes are defined in [`crate::error`].
 pub fn main() -> ExitCode {
     if let Some(code) = program_name::main() {
         return code;
@@ -118,7 +118,8 @@ pub fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(error) => return explained(&error, EXIT_INPUT),
     };
-    // What changes hosts is judged by what became of them.
+    // For commands that change hosts, the exit code reports the outcome on the hosts even if the
+    // output could not be written.
     let tells = match &cli.command {
         Command::Apply(command) => !command.changes(),
         Command::Enroll(_) => false,

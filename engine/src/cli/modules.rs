@@ -1,4 +1,5 @@
-//! `engine modules`: the list of modules and the reference of each, generated from their declarations.
+//! `engine modules`: lists modules and prints their reference pages, generated from their
+//! declarations.
 
 mod markdown;
 
@@ -47,7 +48,7 @@ impl Format {
     }
 }
 
-/// A module of either kind: of hosts, or of the program itself.
+/// A built-in module that runs on hosts, or an action that runs on the controller.
 #[derive(Clone, Copy)]
 pub(in crate::cli) enum Known {
     Module(&'static Module),
@@ -118,7 +119,7 @@ impl Modules {
     }
 }
 
-/// Writes a page for each module, and for Markdown a list of them.
+/// Writes a page for each module, plus an index for Markdown.
 fn write(folder: &Path, named: &[Known], format: Format) -> Done {
     let failed = |path: &Path, why: std::io::Error| vec![Diagnostic::input(format!("cannot write {}: {why}", path.display()))];
     std::fs::create_dir_all(folder).map_err(|why| failed(folder, why))?;
@@ -168,7 +169,7 @@ fn json_of_action(action: &Action) -> serde_json::Value {
 
 pub(in crate::cli) fn first_sentence(doc: &str) -> String {
     let line = doc.trim().lines().next().unwrap_or_default();
-    // "e.g." ends no sentence.
+    // Require a capital letter after the full stop, so that "e.g." does not end the sentence.
     let starts = |at: &usize| line[at + 2..].starts_with(char::is_uppercase);
     let end = line.match_indices(". ").map(|(at, _)| at).find(starts);
     end.map_or(line, |at| &line[..=at]).to_string()
@@ -215,10 +216,11 @@ fn describe(arguments: &[Argument], indent: usize, out: &mut String) {
     }
 }
 
-/// Converts the Rust source of a declared default (`State::Present`, `"x".to_string()`) to the text that a task would write.
+/// Converts the Rust source of a declared default (`State::Present`, `"x".to_string()`) to the
+/// value as written in a task.
 fn default(written: &str, choices: &[&str]) -> String {
     let plain = |word: &str| word.to_lowercase().replace(['-', '_', '.'], "");
-    // A list of one shows as that one, as a task may write it too.
+    // Show a single-item list as the item, which tasks may also write.
     let one = written.strip_prefix("vec![").and_then(|list| list.strip_suffix(']')).filter(|list| !list.is_empty());
     let written = one.unwrap_or(written);
     if written.contains('"') {
@@ -234,7 +236,7 @@ fn default(written: &str, choices: &[&str]) -> String {
         "new()" => String::new(),
         "vec![]" => "[]".into(),
         word if kind.is_empty() => word.to_string(),
-        // A variant is named after its word, or after how that begins or, for a version, ends.
+        // A variant's name matches its choice, a prefix of the choice or, for versions, a suffix.
         word => {
             let name = plain(word);
             let same = choices.iter().find(|c| plain(c) == name);
@@ -244,7 +246,8 @@ fn default(written: &str, choices: &[&str]) -> String {
     }
 }
 
-/// Arguments as data; those that are dictionaries with declared keys have `options`, which are described alike.
+/// Converts arguments to JSON. Dictionaries with declared keys get nested `options` in the same
+/// format.
 fn described(arguments: &[Argument]) -> Vec<serde_json::Value> {
     let one = |a: &Argument| {
         let mut shown = serde_json::json!({

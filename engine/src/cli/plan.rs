@@ -1,4 +1,4 @@
-//! `engine plan`: what would change.
+//! `engine plan`: shows what would change.
 
 use super::exit::Done;
 use super::saved;
@@ -88,7 +88,8 @@ impl ShowOptions {
         self.format == Format::Text
     }
 
-    /// Prints a plan, with `all` also the lines around changes, and packages that others need; `graph` draws its graph where a page wants it.
+    /// Prints a plan. `all` adds diff context lines and packages installed as dependencies. `graph`
+    /// renders the task graph for HTML output.
     pub(super) fn print(&self, saved: &Saved, extras: &Extras, all: bool, graph: impl FnOnce() -> Option<String>) {
         let (unreported, host_count) = (extras.unreported.as_deref().unwrap_or_default(), saved.plan.hosts().len());
         print(&match self.format {
@@ -123,7 +124,7 @@ impl Plan {
         session.aim(&self.target.target)?;
         session.prune(self.prune.asked())?;
         let (key, sealer) = saved::sealer()?;
-        // Seals take their time: only what is kept has them.
+        // Fingerprints are expensive, so compute them only for plans that can be saved.
         let sealer = (self.out.is_some() || self.show.format == Format::Json).then_some(sealer);
         sealer.iter().for_each(|sealer| session.seal(sealer.clone()));
         let (plan, run) = observed(&session, &self.profile, |plan, extras| {
@@ -148,7 +149,7 @@ impl Plan {
     }
 }
 
-/// Says what applying a plan that was just saved would do.
+/// Describes what applying the newly saved plan would do.
 fn saved_message(path: &Path, plan: &crate::plan::Plan) -> String {
     let command = format!("`engine apply {}`", legible::line(&quote(&path.display().to_string())));
     let (totals, hosts) = (plan.totals(), plan.hosts().len());
@@ -165,8 +166,8 @@ fn saved_message(path: &Path, plan: &crate::plan::Plan) -> String {
     }
 }
 
-/// Plans the session's playbooks on the hosts' overlays, passes the plan and its extras to `show`, and prints what failed.
-/// Returns what `show` returns, and the run.
+/// Plans the session's playbooks against the hosts' overlays, passes the plan and its extras to
+/// `show`, and prints any failures. Returns the result of `show` and the run.
 pub(super) fn observed<T>(
     session: &Session,
     profile: &ProfileOptions,
@@ -202,7 +203,8 @@ pub(super) fn observed<T>(
     }
 }
 
-/// Returns the exit code for how hosts ended: a stale plan comes before a failure, and that before an unreachable host.
+/// Returns the exit code for the hosts' final states. In order of precedence: stale plan, failure,
+/// unreachable host.
 pub(super) fn code(run: &Run) -> u8 {
     let counts = run.progress.counts();
     let unreachable = counts.iter().any(|(_, c, gone)| c.unreachable > 0 && *gone == Some(HostExit::Unreachable));

@@ -1,4 +1,5 @@
-//! Saved plans: what they hold of a command line, `engine show`, and the way from a saved plan to its apply.
+//! Saved plans: recording the command line, `engine show`, and validating a saved plan before it is
+//! applied.
 
 use super::exit::Done;
 use super::plan::{ShowOptions, observed};
@@ -35,10 +36,11 @@ impl Show {
     pub(super) fn run(&self) -> Done {
         let mut saved = Saved::read(&self.path).map_err(|e| vec![*e])?;
         if saved.is_edited() {
-            // Where only the output is kept, as in a comment, it says so too.
-            saved.plan.warnings.insert(0, EDITED.into());
+            // Add the warning to the plan itself, so that it appears even if only stdout is kept,
+            // as in a pull request comment.
+            saved.plan.warnings.insert(0, EDITED_MESSAGE.into());
             let warning =
-                Diagnostic::new(Kind::Stale, format!("the plan `{}` {EDITED}", self.path.display())).hint("plan again, and review that");
+                Diagnostic::new(Kind::Stale, format!("the plan `{}` {EDITED_MESSAGE}", self.path.display())).hint("plan again, and review that");
             match self.show.is_text() {
                 true => print(&format!("{}\n", warning.render_warning(Paint::stdout().colour))),
                 false => tell(&warning.render_warning(Paint::stderr().colour)),
@@ -49,8 +51,8 @@ impl Show {
     }
 }
 
-/// What is said of a plan whose digest is not its own.
-const EDITED: &str = "was changed after it was made: it is not what `engine plan` wrote, and `engine apply` refuses it";
+/// The message for a plan whose digest does not match its content.
+const EDITED_MESSAGE: &str = "was changed after it was made: it is not what `engine plan` wrote, and `engine apply` refuses it";
 
 /// Generates a random hex key for a new plan, and returns it with the fingerprinter that uses it.
 pub(super) fn sealer() -> Result<(String, Arc<Fingerprinter>), Vec<Diagnostic>> {
@@ -71,7 +73,7 @@ fn here() -> String {
     place::root().display().to_string()
 }
 
-/// Wraps a plan for saving, with its command line, its key and the inputs that were read so far.
+/// Wraps a plan for saving, with its command line, its key and the inputs read so far.
 pub(super) fn of(plan: crate::plan::Plan, command: Command, key: &str) -> Saved {
     Saved {
         format: FORMAT.into(),
@@ -89,7 +91,7 @@ pub(super) fn of(plan: crate::plan::Plan, command: Command, key: &str) -> Saved 
     }
 }
 
-/// Where a plan comes from, in one line.
+/// Describes a plan's origin in one line.
 pub(super) fn about(saved: &Saved) -> String {
     let playbooks: Vec<String> = saved.command.playbooks.iter().map(|path| path.display().to_string()).collect();
     let limit = saved.command.limit.iter().chain(&saved.command.target).cloned().collect::<Vec<_>>().join(", ");
@@ -97,7 +99,7 @@ pub(super) fn about(saved: &Saved) -> String {
     format!("{} on {}{limit}; engine {}, {}", playbooks.join(", "), saved.command.inventory.join(", "), saved.program, saved.made)
 }
 
-/// What a saved plan holds of the command line.
+/// Returns the parts of the command line that a saved plan records.
 pub(super) fn command(
     session: &Session,
     hosts: &InventoryOptions,
@@ -132,7 +134,7 @@ pub(super) fn command(
     })
 }
 
-/// Warns of what a plan names that no other clone brings along.
+/// Warns if a plan refers to files outside the project, which other clones will not have.
 pub(super) fn tell_outside(command: &Command) {
     let extra = command.extra_vars.iter().filter_map(|extra| match extra {
         Extra::File { file } => file.strip_prefix('@').map(PathBuf::from),
@@ -147,8 +149,8 @@ pub(super) fn tell_outside(command: &Command) {
     }
 }
 
-/// Converts one `-e` option for a saved plan: `@FILE` keeps its path, and of inline variables only the names and a keyed fingerprint are
-/// kept.
+/// Converts one `-e` option for a saved plan. `@FILE` keeps its path; inline variables keep only
+/// their names and a keyed fingerprint.
 fn extra(option: &str, sealer: Option<&Fingerprinter>) -> Result<Extra, Vec<Diagnostic>> {
     if let Some(file) = option.strip_prefix('@') {
         return Ok(Extra::File { file: format!("@{}", place::short(Path::new(file)).display()) });
@@ -157,18 +159,19 @@ fn extra(option: &str, sealer: Option<&Fingerprinter>) -> Result<Extra, Vec<Diag
     Ok(Extra::Sealed { names: names.into_keys().collect(), seal: sealer.map(|sealer| sealer.secret(option.into())).unwrap_or_default() })
 }
 
-/// A saved plan that still fits, ready to be applied.
+/// A saved plan that has been validated and is ready to apply.
 pub(super) struct ReviewedPlan {
     pub(super) saved: Saved,
     pub(super) extras: Extras,
-    /// What it would do in this clone.
+    /// The plan, adapted to this clone.
     pub(super) plan: crate::plan::Plan,
     pub(super) session: Session,
-    /// Hosts that are not as the review saw them.
+    /// Hosts whose state no longer matches the reviewed plan.
     pub(super) stale: Vec<String>,
 }
 
-/// Reads a saved plan, checks that its inputs are the same, and looks at every host again; `resumes` says that its apply broke off.
+/// Reads a saved plan, checks that its inputs are unchanged, and plans every host again. `resumes`
+/// is true if an earlier apply of the plan was interrupted.
 pub(super) fn review(
     path: &Path,
     resumes: bool,
@@ -183,13 +186,13 @@ pub(super) fn review(
         let error = stale("was changed after it was made").note("what it shows may not be what would be done; nothing was changed");
         return Err(vec![error.hint("plan again, and have it reviewed")]);
     }
-    // One that was edited is another plan.
+    // Include the content in the key, so that an edited plan counts as a different plan.
     let key = format!("{} {}", saved.key, serde_json::to_string(&saved.plan).unwrap_or_default());
     let reviewed = crate::apply::Reviewed { path: path.to_owned(), key };
     if let Some(when) = saved.applied.as_ref().filter(|_| !resumes) {
         return Err(vec![reviewed.applied_before(when, saved.applied_by.as_deref().unwrap_or_default(), extras.whole)]);
     }
-    stand_where_it_was_made(path, &saved.command);
+    enter_plan_directory(path, &saved.command);
     let wrong = saved.stale_inputs();
     if !wrong.is_empty() {
         let are_missing = wrong.iter().all(|why| why.contains("cannot be read any more"));
@@ -216,7 +219,8 @@ pub(super) fn review(
         let error = new.into_iter().fold(stale("no longer fits: there are further inputs"), Diagnostic::note);
         return Err(vec![error.hint("plan again, and have it reviewed")]);
     }
-    // What is hidden now and was not then cannot be held against what was shown; the seals still are.
+    // If more variables are redacted now than in the saved plan, the texts cannot be compared. The
+    // fingerprints still are.
     let planned = saved.here(&plan);
     let named: indexmap::IndexSet<&str> = planned.hosts().into_iter().chain(plan.hosts()).collect();
     let mut left_out = Vec::new();
@@ -224,7 +228,7 @@ pub(super) fn review(
     let deviate = |host| comparison.deviations(&planned, &plan, host);
     let deviating: Vec<_> = named.into_iter().map(|host| (host, deviate(host))).filter(|(_, found)| !found.is_empty()).collect();
     if !deviating.is_empty() && !resumes {
-        // They may be so because another copy of this plan was applied.
+        // The hosts may deviate because another copy of this plan has already been applied.
         runtime()?.block_on(async {
             let refused = run.refuse_again(&reviewed, planned.hosts().into_iter()).await;
             run.remotes.close().await;
@@ -242,7 +246,8 @@ pub(super) fn review(
     Ok(ReviewedPlan { session, stale: left_out, plan: planned, saved, extras })
 }
 
-/// Turns the sole error that everything was applied already into a "Nothing to do" message and exit code 0. Other errors pass unchanged.
+/// If the only error is that the plan was already applied, prints "Nothing to do" and returns exit
+/// code 0. Other errors pass through.
 pub(super) fn told_that_it_is_done(errors: Vec<Diagnostic>) -> Done {
     match errors.as_slice() {
         [only] if only.kind == Kind::Applied => {
@@ -253,8 +258,9 @@ pub(super) fn told_that_it_is_done(errors: Vec<Diagnostic>) -> Done {
     }
 }
 
-/// Goes to the folder that a plan was made in, as this clone has it: its paths start there, wherever it is applied from.
-fn stand_where_it_was_made(path: &Path, command: &Command) {
+/// Changes to this clone's copy of the directory in which the plan was made, because the plan's
+/// paths are relative to it.
+fn enter_plan_directory(path: &Path, command: &Command) {
     let Some(playbook) = command.playbooks.first().filter(|playbook| playbook.is_relative() && !playbook.exists()) else { return };
     let folder = command.folder.clone().unwrap_or_default();
     let current = std::env::current_dir().unwrap_or_default();
@@ -265,13 +271,13 @@ fn stand_where_it_was_made(path: &Path, command: &Command) {
     }
 }
 
-/// Says on standard error how a host deviates.
+/// Prints a host's deviations from the plan to stderr.
 pub(super) fn tell_deviations(host: &str, found: &[Deviation], summary: &str) {
     let mut error = Diagnostic::new(Kind::Stale, format!("{host} {summary}"));
     for deviation in found {
         let Deviation { task, what, expected, found, .. } = deviation;
         let told = match found.split_once('\n') {
-            // A diff has its own lines.
+            // Print a multi-line diff below the summary.
             Some((first, lines)) => format!("{what}: {first}  # {task}\n{lines}"),
             None => format!("{what}: expected {expected}, found {found}  # {task}"),
         };
@@ -281,8 +287,8 @@ pub(super) fn tell_deviations(host: &str, found: &[Deviation], summary: &str) {
     tell(&crate::error::render_all(&[error], Paint::stderr().colour));
 }
 
-/// Rebuilds the options of a saved plan. Login and vault options may be given anew; fails on options that select hosts or tasks, and on
-/// `-e` that differs.
+/// Rebuilds the options of a saved plan. Login and vault options may be overridden. Fails on
+/// options that select hosts or tasks, and on `-e` values that differ from the plan's.
 fn options(
     command: &Command,
     hosts: &InventoryOptions,
@@ -302,7 +308,7 @@ fn options(
         let error = Diagnostic::input(format!("`{option}` cannot be given with a saved plan"));
         return Err(vec![error.hint("the plan holds what it was made with; plan again to change it")]);
     }
-    same_extra(command, &playbook.extra_vars, sealer)?;
+    check_extra_vars(command, &playbook.extra_vars, sealer)?;
     let typed = |file: &String| place::typed(Path::new(file)).display().to_string();
     let vault = VaultOptions { password_files: hosts.vault.password_files.iter().map(typed).collect(), ..hosts.vault.clone() };
     let hosts = InventoryOptions { inventory: command.inventory.clone(), limit: command.limit.clone(), vault, ..hosts.clone() };
@@ -337,8 +343,9 @@ fn options(
     Ok((hosts, playbook, connection))
 }
 
-/// Extra variables from the command line are not in the plan, since they may be secrets: they are given again, and must be the same.
-fn same_extra(command: &Command, given: &[String], sealer: &Fingerprinter) -> Result<(), Vec<Diagnostic>> {
+/// Checks that the inline extra variables match the plan's. They may be secrets, so the plan does
+/// not store them and they must be passed again.
+fn check_extra_vars(command: &Command, given: &[String], sealer: &Fingerprinter) -> Result<(), Vec<Diagnostic>> {
     let mut given = given.iter().filter(|option| !option.starts_with('@'));
     for extra in &command.extra_vars {
         let Extra::Sealed { names, seal } = extra else { continue };

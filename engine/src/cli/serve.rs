@@ -1,4 +1,4 @@
-//! `engine serve`: commands of this program on a schedule.
+//! `engine serve`: runs `engine` commands on a schedule.
 
 mod figures;
 mod jobs;
@@ -48,13 +48,13 @@ pub(super) struct Serve {
     bus_folder: Option<PathBuf>,
 }
 
-/// What all jobs share.
+/// State shared by all jobs.
 struct Server {
     folder: PathBuf,
     program: PathBuf,
     bus: Option<BusAddress>,
     figures: Mutex<Figures>,
-    /// True once this program is to end.
+    /// True once shutdown has been requested.
     ending: watch::Receiver<bool>,
 }
 
@@ -63,7 +63,7 @@ impl Serve {
         let jobs = jobs::read(&self.file).map_err(|error| vec![*error])?;
         let folder = self.file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new(".")).to_owned();
         let program = std::env::current_exe().map_err(|e| failed("cannot find this program", &e))?;
-        // Jobs run in another folder.
+        // Make the path absolute, because jobs run in a different directory.
         let keys = self.bus_folder.as_ref().map(|folder| std::path::absolute(folder).unwrap_or_else(|_| folder.clone()));
         let bus = self.bus.clone().map(|servers| BusAddress { servers, folder: BusFolder::new(keys) });
         if let Some(job) = jobs.iter().find(|job| job.work == Work::TakeOver && bus.is_none()) {
@@ -113,13 +113,14 @@ async fn serve_metrics(listener: TcpListener, server: Arc<Server>) {
                 let server = server.clone();
                 move || server.figures().text()
             }))),
-            // Too many open files, for instance: others close theirs.
+            // Errors such as too many open files are transient, so retry after a pause.
             Err(_) => tokio::time::sleep(std::time::Duration::from_secs(1)).await,
         }
     }
 }
 
-/// Runs a job at once and then at its interval, until this program is to end. Ticks that are missed while it runs are skipped.
+/// Runs a job immediately and then at its interval, until shutdown. Ticks missed while the job is
+/// running are skipped.
 async fn run_on_schedule(server: Arc<Server>, job: Job) {
     let mut times = tokio::time::interval(job.every);
     times.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
@@ -158,18 +159,19 @@ impl Server {
         code
     }
 
-    /// Runs a command of this program in the jobs' folder. Returns its exit code and, for `drift` without `--format`, the number of drifted
-    /// resources by host.
+    /// Runs an `engine` command in the jobs' directory. Returns its exit code and, for `drift`
+    /// without `--format`, the number of drifted resources by host.
     async fn command(&self, job: &str, words: &[String]) -> (u8, Option<BTreeMap<String, usize>>) {
         self.command_in(&self.folder, job, words).await
     }
 
-    /// Runs a command of this program as a child process in `folder`, and prints its output under the job's name. Returns its exit code
-    /// and, for `drift` without `--format`, the number of drifted resources by host.
+    /// Runs an `engine` command as a child process in `folder`, and prints its output prefixed with
+    /// the job's name. Returns its exit code and, for `drift` without `--format`, the number of
+    /// drifted resources by host.
     async fn command_in(&self, folder: &Path, job: &str, words: &[String]) -> (u8, Option<BTreeMap<String, usize>>) {
         let counts = words[0] == "drift" && !words.iter().any(|word| word.starts_with("--format"));
         let mut command = tokio::process::Command::new(&self.program);
-        // By the name of one of Ansible's programs, this one has that one's options.
+        // Setting `argv[0]` makes the executable behave as that Ansible program.
         let words = match words.split_first() {
             Some((name, rest)) if name.starts_with("ansible") => {
                 command.arg0(name);
@@ -200,8 +202,8 @@ impl Server {
         (code, drifted)
     }
 
-    /// Applies each saved plan of a folder and moves it to `applied`, `stale` or `failed`; one with an unreachable host stays. Returns the
-    /// highest exit code.
+    /// Applies each saved plan in a directory and moves it to `applied`, `stale` or `failed`. A
+    /// plan with an unreachable host is left in place. Returns the highest exit code.
     async fn plans(&self, job: &str, folder: &Path) -> u8 {
         let folder = self.folder.join(folder);
         let found = std::fs::read_dir(&folder).map(|entries| entries.flatten().map(|entry| entry.path()).collect::<Vec<_>>());
@@ -238,7 +240,7 @@ impl Server {
     }
 }
 
-/// Prints a line of a job's output to stderr after the job's name, if `shown`.
+/// Prints a line of a job's output to stderr, prefixed with the job's name, if `shown` is true.
 fn said(job: &str, line: &str, shown: bool) {
     if shown {
         tell(&format!("{job}: {line}\n"));
@@ -258,7 +260,7 @@ async fn lines(from: Option<impl AsyncRead + Unpin>, each: impl Fn(&str)) -> Str
     all
 }
 
-/// How many resources of each host differ, in what `drift --format json` prints.
+/// Counts the drifted resources per host in the output of `drift --format json`.
 fn drifted(printed: &str) -> BTreeMap<String, usize> {
     let plan: Json = serde_json::from_str(printed).unwrap_or_default();
     let lists = |of: &Json, name: &str| of.get(name).and_then(Json::as_array).cloned().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! `engine test`: whether playbooks keep their promises, on hosts that may be disturbed.
+//! `engine test`: checks idempotence, drift repair and removal of playbooks on disposable hosts.
 
 use super::apply;
 use super::exit::Done;
@@ -41,13 +41,13 @@ pub(super) struct Test {
     connection: ConnectionOptions,
 }
 
-/// Whether a promise was kept, and what else there is to say.
+/// A step's result: `Ok` with extra detail if it passed, or `Err` with the reason if it failed.
 type Verdict = Result<String, String>;
 
-/// A promise that is tried.
+/// One step of the test.
 type Step<'a> = fn(&mut Trial<'a>) -> Result<Verdict, Vec<Diagnostic>>;
 
-/// What is tested, step by step.
+/// The state shared by the test's steps.
 struct Trial<'a> {
     test: &'a Test,
     connection: ConnectionOptions,
@@ -59,7 +59,7 @@ impl Test {
     pub(super) fn run(&self) -> Done {
         let session = Session::open(&self.hosts, &self.playbook, &self.connection, true)?;
         let hosts = session.some_selected("all")?;
-        if !self.is_meant(&hosts)? {
+        if !self.confirm_destructive_test(&hosts)? {
             tell("Nothing was changed.\n");
             return Ok(EXIT_INTERRUPTED);
         }
@@ -83,8 +83,9 @@ impl Test {
         Ok(EXIT_DONE)
     }
 
-    /// Returns true if `--yes` is given or the user confirms that these hosts may be disturbed. Fails if there is no terminal to ask on.
-    fn is_meant(&self, hosts: &[String]) -> Result<bool, Vec<Diagnostic>> {
+    /// Returns true if `--yes` is given or the user confirms the destructive test on these hosts.
+    /// Fails if there is no terminal to prompt on.
+    fn confirm_destructive_test(&self, hosts: &[String]) -> Result<bool, Vec<Diagnostic>> {
         if self.yes {
             return Ok(true);
         }
@@ -100,14 +101,14 @@ impl Test {
 
 impl Trial<'_> {
     /// Opens a new session for the same hosts and playbooks, with `become` if the first apply used it.
-    fn again(&self) -> Result<Session, Vec<Diagnostic>> {
+    fn new_session(&self) -> Result<Session, Vec<Diagnostic>> {
         Session::open(&self.test.hosts, &self.test.playbook, &self.connection, true)
     }
 
-    /// Applies the playbooks. The verdict is a summary of the changes, or else the failures.
+    /// Applies the playbooks. The verdict contains a summary of the changes, or the failures.
     fn applies(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
         let (plan, run, failures) = apply_quietly(&self.session)?;
-        // Whoever a playbook becomes keeps a ledger of his own.
+        // Each become user has a separate ledger, so later steps need `become` too.
         self.connection.becomes |= run.became_somebody();
         Ok(match code(&run) {
             EXIT_DONE => Ok(format!(" ({})", text::summary(&plan).trim_start_matches("Plan: ").trim_end_matches('.'))),
@@ -117,14 +118,15 @@ impl Trial<'_> {
 
     /// Checks idempotence: a new plan must succeed and have no changes.
     fn is_settled(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
-        let (plan, run) = observed(&self.again()?, &ProfileOptions::default(), |plan, _| Ok(plan))?;
+        let (plan, run) = observed(&self.new_session()?, &ProfileOptions::default(), |plan, _| Ok(plan))?;
         let settled = code(&run) == EXIT_DONE && !plan.totals().any();
         Ok(if settled { Ok(String::new()) } else { Err(text::render(&plan, Paint::stdout())) })
     }
 
-    /// Disturbs managed resources on the hosts, then checks that drift names them all and that an apply repairs them.
+    /// Tampers with managed resources on the hosts, then checks that drift reports all of them and
+    /// that an apply repairs them.
     fn is_mended(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
-        let session = self.again()?;
+        let session = self.new_session()?;
         let run = session.run(true, Arc::new(Observers(Vec::new())))?;
         run.claim_hosts();
         let disturbed = runtime()?.block_on(async {
@@ -137,7 +139,7 @@ impl Trial<'_> {
         if !missed.is_empty() {
             return Ok(Err(format!("drift does not name:\n  {}", missed.join("\n  "))));
         }
-        let (_, run, failures) = apply_quietly(&self.again()?)?;
+        let (_, run, failures) = apply_quietly(&self.new_session()?)?;
         if code(&run) != EXIT_DONE {
             return Ok(Err(failures));
         }
@@ -154,7 +156,7 @@ impl Trial<'_> {
     /// Returns the drift of the project on the hosts, as a plan.
     fn drift(&self) -> Result<Plan, Vec<Diagnostic>> {
         let recorder = Arc::new(Recorder::default());
-        let session = self.again()?;
+        let session = self.new_session()?;
         let run = session.run(false, recorder.clone())?;
         runtime()?.block_on(async {
             run.drift(&self.hosts, session.project(), &[]).await;
@@ -163,7 +165,8 @@ impl Trial<'_> {
         Ok(recorder.plan())
     }
 
-    /// Checks that what was made can be removed, by applying an empty playbook for the same project with pruning.
+    /// Checks that the created resources can be removed, by applying an empty playbook for the same
+    /// project with pruning.
     fn is_removed(&mut self) -> Result<Verdict, Vec<Diagnostic>> {
         let nothing = (PathBuf::from("nothing.yaml"), "- hosts: all\n  gather_facts: false\n  tasks: []\n".to_owned());
         let project = self.session.project().map(str::to_owned);
@@ -174,7 +177,7 @@ impl Trial<'_> {
         if code(&run) != EXIT_DONE {
             return Ok(Err(failures));
         }
-        // Warnings tell of what stays.
+        // Resources that are kept are reported as warnings.
         Ok(Ok(format!(" ({} resources)", plan.totals().delete + plan.totals().update)))
     }
 }
@@ -189,7 +192,7 @@ fn apply_quietly(session: &Session) -> Result<(Plan, Arc<Run>, String), Vec<Diag
     Ok((recorder.plan(), run, live.failures()))
 }
 
-/// The disturbed resources of a host that are not among what drifted.
+/// Returns the tampered resources on a host that drift did not report.
 fn missed(disturbed: &Disturbed, drift: &Plan) -> Vec<String> {
     let rows = || drift.of_host(&disturbed.host).map(|(_, row)| row);
     let is_named = |name: &str| {

@@ -1,4 +1,4 @@
-//! `engine vault`: encrypts files and values, as `ansible-vault` does.
+//! `engine vault`: encrypts and decrypts files and values, like `ansible-vault`.
 
 mod create;
 mod decrypt;
@@ -73,7 +73,7 @@ struct Sealing {
 }
 
 impl Sealing {
-    /// The password to encrypt with; asked for, twice, if none is named.
+    /// Returns the password to encrypt with. If none was given, prompts for a new one twice.
     fn secret(&self) -> Result<Secret, Vec<Diagnostic>> {
         let config = Config::read();
         let vault = self.vault.open(&config)?;
@@ -87,7 +87,7 @@ impl Sealing {
     }
 }
 
-/// Returns the password to encrypt with: that of the vault ID `id`, or without one the only password there is.
+/// Returns the password for the vault ID `id`, or the only available password if `id` is `None`.
 fn chosen<'a>(vault: &'a Secrets, id: Option<&str>) -> Result<&'a Secret> {
     let ids = || vault.secrets().iter().map(|s| s.id.as_str());
     let Some(id) = id.or_else(|| ids().next().filter(|_| vault.secrets().len() == 1)) else {
@@ -100,7 +100,7 @@ fn chosen<'a>(vault: &'a Secrets, id: Option<&str>) -> Result<&'a Secret> {
     vault.secrets().iter().find(|s| s.id == id).ok_or_else(missing)
 }
 
-/// The passwords to decrypt with; asked for if none is named.
+/// Returns the passwords to decrypt with, prompting if none was given.
 fn opening(options: &VaultOptions) -> Result<Arc<Secrets>, Vec<Diagnostic>> {
     let vault = options.open(&Config::read())?;
     if !vault.secrets().is_empty() {
@@ -121,7 +121,7 @@ fn new_password() -> Result<Vec<u8>> {
     Ok(password.into_bytes())
 }
 
-/// The files to work on: those named, or `-` for standard input.
+/// Returns the given files, or `-` for stdin if there are none.
 fn named(files: &[PathBuf]) -> Vec<PathBuf> {
     if files.is_empty() { vec![PathBuf::from("-")] } else { files.to_vec() }
 }
@@ -137,8 +137,8 @@ fn read(path: &Path) -> Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Reads a vault-encrypted file without decrypting it. Returns its text and its first position, for error messages; fails if it is not
-/// encrypted.
+/// Reads a vault-encrypted file without decrypting it. Returns its text and its start position for
+/// error messages. Fails if the file is not encrypted.
 fn encrypted(path: &Path) -> Result<(String, Place)> {
     let bytes = read(path)?;
     if !crate::vault::is_encrypted(&bytes) {
@@ -165,7 +165,7 @@ fn write(path: &Path, bytes: &[u8]) -> Result<()> {
 /// Replaces a file atomically through a temporary file, following symbolic links. Only encrypted content keeps the old mode. Devices and
 /// pipes are written to directly.
 fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
-    // A link stays one; what it points to is replaced.
+    // Preserve a symlink and replace its target.
     let path = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
     // Devices and pipes (`/dev/null`, `/dev/stdout`) are written to, never replaced.
     if std::fs::metadata(&path).is_ok_and(|there| !there.is_file()) {
@@ -184,7 +184,7 @@ fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Where the results go: over the files themselves, unless an output is named, which only one file can have.
+/// Returns the output path: the input file itself, or `--output`, which allows only one input file.
 fn target(file: &Path, files: &[PathBuf], output: Option<&PathBuf>) -> Result<PathBuf> {
     match output {
         Some(_) if files.len() > 1 => {

@@ -1,4 +1,4 @@
-//! One task on the hosts of a pattern: `engine run`, and what is called as `ansible`.
+//! Ad hoc commands (`engine run` and `ansible`): runs one task on the hosts that match a pattern.
 
 use super::OPTIONS;
 use crate::apply::Run;
@@ -102,7 +102,7 @@ pub(crate) struct AdHoc {
 }
 
 impl Where {
-    /// A session whose only playbook is a play of this task.
+    /// Opens a session whose only playbook is a single play containing this task.
     fn session(&self, name: &str, folder: Option<&std::path::Path>, mut task: Json, lenient: bool) -> Result<Session, Vec<Diagnostic>> {
         if let Some(seconds) = self.task_timeout {
             task["timeout"] = seconds.into();
@@ -157,8 +157,9 @@ impl RunTask {
     }
 }
 
-/// Turns command-line words into a module's arguments: a dictionary if all are `name=value`, where a value may hold blanks, and the module
-/// takes no free text; or else one text.
+/// Converts command-line words to module arguments. Returns a dictionary if every word is
+/// `name=value` (values may contain spaces) and the module takes no free-form argument, and
+/// otherwise a single string.
 fn arguments(module: &str, words: &[String]) -> Json {
     let pair = |word: &String| word.split_once('=').map(|(name, value)| (name.to_owned(), Json::from(value)));
     let pairs: Option<serde_json::Map<String, Json>> = words.iter().map(pair).collect();
@@ -169,19 +170,19 @@ fn arguments(module: &str, words: &[String]) -> Json {
 }
 
 impl AdHoc {
-    /// A module with its arguments, as `-m` and `-a` give them.
+    /// Creates the command from a module and its arguments, as given by `-m` and `-a`.
     pub(super) fn of(at: Where, module: &str, args: &str, playbook_dir: Option<PathBuf>) -> AdHoc {
         let module = Some(module.to_owned());
         AdHoc { at, module, args: args.to_owned(), playbook_dir, background: None, poll: 15, tree: None, flush_cache: false }
     }
 
-    /// Returns the module to run: that of `-m`, else the `module_name` setting, else `command`.
+    /// Returns the module to run: `-m`, then the `module_name` setting, then `command`.
     fn module(&self, config: &Config) -> String {
         let configured = || config.text("", "defaults", "module_name").unwrap_or_else(|| "command".into());
         self.module.clone().unwrap_or_else(configured)
     }
 
-    /// Returns the module's arguments: those of `-a`, else the `module_args` setting.
+    /// Returns the module arguments: `-a`, or else the `module_args` setting.
     fn args(&self, config: &Config) -> String {
         let configured = || config.text("ANSIBLE_MODULE_ARGS", "defaults", "module_args");
         Some(self.args.clone()).filter(|args| !args.is_empty()).or_else(configured).unwrap_or_default()
@@ -211,7 +212,8 @@ impl AdHoc {
         self.at.perform(&session, setting.as_deref() == Some("oneline"), self.tree.as_deref())
     }
 
-    /// Builds the playbook task, as JSON, for a module and its `-a` text, with `async` and `poll` if `-B` is given.
+    /// Builds the playbook task as JSON from a module and its `-a` string, adding `async` and
+    /// `poll` if `-B` is given.
     fn task(&self, module: &str, args: &str) -> Json {
         let args: Json = match serde_json::from_str(args) {
             Ok(map @ Json::Object(_)) => map,

@@ -1,4 +1,5 @@
-//! Who hears of a run: callbacks and notifications that the configuration names, and those that lie beside a playbook.
+//! Sets up callback plugins and notifications, from the configuration and from the playbook's
+//! directory.
 
 use super::doc::plugin_options;
 use crate::cli::setup::config::Config;
@@ -14,27 +15,27 @@ use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-/// Outputs that this program has itself; `awx_display` is that of ansible-runner.
-const OWN_OUTPUTS: [&str; 7] = ["awx_display", "debug", "default", "json", "minimal", "oneline", "yaml"];
-/// The port of mail servers that is asked where none is named.
-const MAIL: u16 = 25;
+/// The built-in stdout callbacks. `awx_display` is the one that ansible-runner uses.
+const BUILTIN_STDOUT_CALLBACKS: [&str; 7] = ["awx_display", "debug", "default", "json", "minimal", "oneline", "yaml"];
+/// The default SMTP port.
+const DEFAULT_SMTP_PORT: u16 = 25;
 
-/// What a run is told to callbacks as.
+/// Information about the run that is passed to callbacks.
 pub(crate) struct About {
-    /// The playbook.
+    /// The playbook's path.
     pub(crate) playbook: PathBuf,
-    /// Counts `-v`.
+    /// The number of `-v` flags.
     pub(crate) verbosity: u8,
-    /// Whether colours are wanted.
+    /// Whether to use colour.
     pub(crate) colour: bool,
-    /// Options of the command line, by Ansible's names.
+    /// The command-line options, under Ansible's names.
     pub(crate) arguments: Json,
-    /// Whether a callback may take the place of the program's own output.
+    /// Whether a stdout callback may replace the built-in output.
     pub(crate) output: bool,
 }
 
-/// Sets up the callbacks and notifications that are configured or lie beside the playbook, and returns the event stream that feeds them, or
-/// `None` if there are none.
+/// Sets up the callbacks and notifications that are configured or found next to the playbook.
+/// Returns the event stream that feeds them, or `None` if there are none.
 pub(crate) fn events(config: &Config, about: &About) -> Option<JobEvents> {
     let mut all: Vec<Box<dyn Listener>> = JobEvents::runner().filter(|_| about.output).into_iter().collect();
     let output = config.text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback").filter(|_| about.output);
@@ -44,7 +45,7 @@ pub(crate) fn events(config: &Config, about: &About) -> Option<JobEvents> {
     let mut python = Vec::new();
     let (mut speaks, mut json) = (false, None);
     if let Some(name) = &output {
-        match named(name).filter(|_| name != "awx_display").map(|file| file.path.clone()).or_else(|| in_collection(name, about)) {
+        match named(name).filter(|_| name != "awx_display").map(|file| file.path.clone()).or_else(|| find_in_collection(name, about)) {
             Some(path) if !is_own_output(name) || named(name).is_some() => {
                 python.push(callback(config, name, path));
                 speaks = true;
@@ -59,7 +60,7 @@ pub(crate) fn events(config: &Config, about: &About) -> Option<JobEvents> {
             python.push(callback(config, name, file.path.clone()));
         } else if let Some(own) = own(config, name) {
             all.extend(own);
-        } else if let Some(path) = in_collection(name, about) {
+        } else if let Some(path) = find_in_collection(name, about) {
             python.push(callback(config, name, path));
         } else if !is_own_output(name) {
             tell(&format!("[WARNING]: Skipping callback plugin '{name}', unable to load\n"));
@@ -71,7 +72,7 @@ pub(crate) fn events(config: &Config, about: &About) -> Option<JobEvents> {
     let given = json!({
         "verbosity": about.verbosity, "colour": about.colour, "playbook": about.playbook, "arguments": about.arguments,
     });
-    // Innermost: what they print stands where the program's own output would.
+    // Added last, so that their output appears where the built-in output would.
     all.extend(PythonCallbacks::start(&python, speaks, &given).map(|callbacks| Box::new(callbacks) as Box<dyn Listener>));
     all.extend(json.map(|json| Box::new(json) as Box<dyn Listener>));
     JobEvents::heard_by(&about.playbook.display().to_string(), all)
@@ -82,30 +83,31 @@ fn short(name: &str) -> &str {
     name.rsplit('.').next().unwrap_or(name)
 }
 
-/// Whether a name is short, or that of a collection which Ansible brings: others may mean something else by the same word.
-fn is_usual(name: &str) -> bool {
+/// Returns true if a name is unqualified or in a collection bundled with Ansible. Other collections
+/// may use the same short name for a different plugin.
+fn is_bundled_name(name: &str) -> bool {
     name == short(name) || name.starts_with("ansible.") || name.starts_with("community.general.")
 }
 
-/// Returns true if the name is that of a stdout callback built into this program.
+/// Returns true if `name` is a built-in stdout callback.
 pub(super) fn is_own_output(name: &str) -> bool {
-    is_usual(name) && OWN_OUTPUTS.contains(&short(name))
+    is_bundled_name(name) && BUILTIN_STDOUT_CALLBACKS.contains(&short(name))
 }
 
-/// The callbacks that are switched on.
+/// Returns the names of the enabled callbacks.
 fn enabled(config: &Config) -> Vec<String> {
     let list = config.list("ANSIBLE_CALLBACKS_ENABLED", "defaults", "callbacks_enabled");
-    // Its earlier name.
+    // The legacy name of the setting.
     if list.is_empty() { config.list("ANSIBLE_CALLBACK_WHITELIST", "defaults", "callback_whitelist") } else { list }
 }
 
-/// A file of a callback, as far as its text tells.
+/// A callback plugin file, with the metadata that can be read without running it.
 struct File {
     name: String,
     path: PathBuf,
-    /// It is for standard output.
+    /// True for a stdout callback.
     speaks: bool,
-    /// It wants to be switched on.
+    /// True if the callback must be enabled explicitly.
     waits: bool,
 }
 
@@ -115,8 +117,9 @@ impl File {
     }
 }
 
-/// Finds the Python callback plugins beside the playbook and in configured and default folders. As in Ansible, they run unless they ask to
-/// be enabled by name.
+/// Finds the Python callback plugins next to the playbook and in the configured and default
+/// directories. As in Ansible, they run automatically unless they declare that they must be
+/// enabled.
 fn files(config: &Config, playbook: &Path) -> Vec<File> {
     let mut folders = vec![playbook.parent().unwrap_or(Path::new("")).join("callback_plugins")];
     folders.extend(config.paths("ANSIBLE_CALLBACK_PLUGINS", "defaults", "callback_plugins"));
@@ -148,8 +151,8 @@ fn files(config: &Config, playbook: &Path) -> Vec<File> {
     found
 }
 
-/// The file of a callback of an installed collection.
-fn in_collection(name: &str, about: &About) -> Option<PathBuf> {
+/// Returns the path of a callback in an installed collection.
+fn find_in_collection(name: &str, about: &About) -> Option<PathBuf> {
     let (collection, last) = name.rsplit_once('.').filter(|(collection, _)| collection.contains('.'))?;
     let below = Path::new("plugins/callback").join(last).with_extension("py");
     let own = library::collection_folders(collection, &about.playbook).into_iter();
@@ -158,7 +161,7 @@ fn in_collection(name: &str, about: &About) -> Option<PathBuf> {
     own.chain(others).map(|folder| folder.join(&below)).find(|path| path.is_file())
 }
 
-/// A callback in Python with the values of its documented options.
+/// Describes a Python callback, with the values of its documented options.
 fn callback(config: &Config, name: &str, path: PathBuf) -> Callback {
     let documented = plugin_options(&path);
     let options: Map<String, Json> = documented
@@ -170,7 +173,7 @@ fn callback(config: &Config, name: &str, path: PathBuf) -> Callback {
     Callback { name: name.to_owned(), path, options: options.into() }
 }
 
-/// The value that the environment or the configuration gives an option, else its default.
+/// Returns an option's value from the environment, the configuration file or its default.
 fn value(config: &Config, about: &Json) -> Json {
     let text = |value: &Json, name: &str| value[name].as_str().unwrap_or_default().to_owned();
     let all = |name: &str| about[name].as_array().cloned().unwrap_or_default();
@@ -179,12 +182,12 @@ fn value(config: &Config, about: &Json) -> Json {
     from_environment.or_else(from_file).map_or_else(|| about["default"].clone(), Json::String)
 }
 
-/// Creates the built-in callback of this name with its documented options. Returns `None` if there is no such callback, and `Some(None)` if
-/// it cannot work as configured.
+/// Creates the named built-in callback with its documented options. Returns `None` if there is no
+/// such callback, and `Some(None)` if it is misconfigured.
 fn own(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
     let is_on = |variable: &str, section: &str, key: &str, other: bool| config.flag(variable, section, key).unwrap_or(other);
     Some(match short(name) {
-        _ if !is_usual(name) => return None,
+        _ if !is_bundled_name(name) => return None,
         "timer" => Some(Box::new(Timer(Instant::now()))),
         "profile_tasks" => {
             let of = |variable: &str, key: &str| config.text(variable, "callback_profile_tasks", key);
@@ -231,7 +234,7 @@ fn own(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
                 return Some(None);
             };
             let server = config.text("SMTPHOST", "callback_mail", "smtphost").unwrap_or_else(|| "localhost".into());
-            let port = config.text("", "callback_mail", "smtpport").and_then(|text| text.parse().ok()).unwrap_or(MAIL);
+            let port = config.text("", "callback_mail", "smtpport").and_then(|text| text.parse().ok()).unwrap_or(DEFAULT_SMTP_PORT);
             let to = if list("to").is_empty() { vec!["root".into()] } else { list("to") };
             Some(Box::new(Mail(Letter { way: Way::Server(server, port, None), from, to, cc: list("cc"), bcc: list("bcc") })))
         }
@@ -239,7 +242,7 @@ fn own(config: &Config, name: &str) -> Option<Option<Box<dyn Listener>>> {
     })
 }
 
-/// The options of `junit`, which only the environment sets.
+/// Reads the `junit` options, which can only be set in the environment.
 fn junit(config: &Config) -> JunitOptions {
     let text = |name: &str| config.text(&format!("JUNIT_{name}"), "", "");
     let is_on = |name: &str| text(name).is_some_and(|text| text.eq_ignore_ascii_case("true"));
@@ -256,7 +259,7 @@ fn junit(config: &Config) -> JunitOptions {
     }
 }
 
-/// Notifications of the run's end, if the configuration has a section for them.
+/// Returns the end-of-run notifications, if any are configured.
 fn notices(config: &Config) -> Option<Notices> {
     let of = |key: &str| config.text(&format!("ENGINE_NOTIFY_{}", key.to_uppercase()), "notify", key).filter(|text| !text.is_empty());
     let to = config.list("ENGINE_NOTIFY_MAIL", "notify", "mail");
@@ -274,7 +277,7 @@ fn notices(config: &Config) -> Option<Notices> {
         }
     };
     let way = of("smtp").map_or(Way::Sendmail, |server| {
-        let (name, port) = server.rsplit_once(':').and_then(|(name, port)| Some((name, port.parse().ok()?))).unwrap_or((&server, MAIL));
+        let (name, port) = server.rsplit_once(':').and_then(|(name, port)| Some((name, port.parse().ok()?))).unwrap_or((&server, DEFAULT_SMTP_PORT));
         let password = of("smtp_password_file").and_then(|path| std::fs::read_to_string(config.path(&path)).ok()).unwrap_or_default();
         let login = of("smtp_user").map(|user| Login { user, password: password.trim_end_matches(['\r', '\n']).to_owned() });
         Way::Server(name.to_owned(), port, login)

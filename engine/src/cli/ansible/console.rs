@@ -1,4 +1,5 @@
-//! Called as `ansible-console`: tasks line by line, on hosts that can be changed between them.
+//! `ansible-console`: an interactive shell that runs one task per line on a changeable selection of
+//! hosts.
 
 use super::adhoc::{AdHoc, Where};
 use super::doc;
@@ -43,13 +44,13 @@ Enter a module name followed by its arguments, or one of these commands:
 /// Parses the command line of `ansible-console`, whose pattern defaults to `all`.
 ///
 /// # Errors
-/// What is wrong with them, or help that was asked for.
+/// Returns a usage error, or the help text if it was requested.
 pub(super) fn options() -> Result<ConsoleProgram, clap::Error> {
     let command = ConsoleProgram::command().mut_arg("pattern", |pattern| pattern.required(false).default_value("all"));
     ConsoleProgram::from_arg_matches(&command.try_get_matches()?)
 }
 
-/// Whether there is more to do.
+/// Whether the console reads another line or exits.
 enum Next {
     Line,
     End,
@@ -57,7 +58,7 @@ enum Next {
 
 impl ConsoleProgram {
     pub(crate) fn run(mut self) -> Result<u8, Vec<Diagnostic>> {
-        // Each line starts anew; nobody wants to type passwords again.
+        // Each line opens a new session, so cache passwords to avoid prompting again.
         passwords::keep_answers();
         if self.at.list_hosts {
             self.list(None)?;
@@ -86,7 +87,8 @@ impl ConsoleProgram {
         }
     }
 
-    /// Executes one typed line, a console command or a module call, and returns whether the console goes on.
+    /// Executes one line, either a console command or a module call, and returns whether to
+    /// continue.
     fn execute_line(&mut self, line: &str) -> Result<Next, Vec<Diagnostic>> {
         let (word, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
         let rest = rest.trim();
@@ -142,12 +144,12 @@ impl ConsoleProgram {
         AdHoc::of(self.at.clone(), module, args, self.playbook_dir.clone()).run().map(drop)
     }
 
-    /// Returns the folder that stands for the playbook's.
+    /// Returns the directory used as the playbook directory.
     fn base(&self) -> PathBuf {
         crate::cli::setup::session::base_folder(self.playbook_dir.as_deref())
     }
 
-    /// Lists the hosts, or the groups of the inventory.
+    /// Lists the selected hosts, or the inventory's groups.
     fn list(&self, what: Option<&str>) -> Result<(), Vec<Diagnostic>> {
         let session = Session::without_playbook(&self.at.hosts, &self.at.connection)?;
         let names = if what == Some("groups") { session.groups() } else { session.selected(&self.at.pattern)? };

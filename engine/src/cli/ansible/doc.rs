@@ -1,4 +1,4 @@
-//! Called as `ansible-doc`: what modules, plugins and roles are for, and which options they take.
+//! `ansible-doc`: shows the documentation of modules, plugins and roles.
 
 mod catalog;
 mod fragments;
@@ -67,7 +67,7 @@ pub(crate) struct DocProgram {
     verbose: u8,
 }
 
-/// Folders of an option that may be given several times, and name several each time.
+/// Splits the colon-separated values of a repeatable option into directories.
 fn folders(given: &[String]) -> Vec<PathBuf> {
     given.iter().flat_map(|text| std::env::split_paths(text).collect::<Vec<_>>()).collect()
 }
@@ -90,7 +90,7 @@ impl DocProgram {
             return Ok(EXIT_DONE);
         }
         if self.names.is_empty() {
-            return Ok(nothing_named());
+            return Ok(report_missing_name());
         }
         let mut found = Map::new();
         for name in &self.names {
@@ -144,11 +144,11 @@ impl DocProgram {
             return EXIT_DONE;
         }
         if self.names.is_empty() {
-            return nothing_named();
+            return report_missing_name();
         }
         let mut found = Map::new();
         for name in &self.names {
-            // A role without a specification has nothing to tell, as one that is not there.
+            // A role without argument specs has no documentation and is treated as missing.
             match roles.documentation(name, self.entry_point.as_deref()) {
                 Some(documented) => _ = found.insert(name.clone(), documented),
                 None => tell(&format!("[WARNING]: the role {} is not there, or specifies no arguments\n", line(name))),
@@ -177,20 +177,20 @@ impl DocProgram {
     }
 }
 
-/// The options that the file of a plugin documents.
+/// Returns the options documented in a plugin file.
 pub(super) fn plugin_options(path: &Path) -> Json {
     let catalog = Catalog { modules: Vec::new(), base: PathBuf::new() };
     let entry = Entry::Files(String::new(), vec![path.to_path_buf()]);
     catalog.documentation("callback", &entry)["doc"]["options"].clone()
 }
 
-/// Prints the error that no name was given, and returns its exit code.
-fn nothing_named() -> u8 {
+/// Prints the error for a missing name and returns its exit code.
+fn report_missing_name() -> u8 {
     tell("[ERROR]: Missing name(s), incorrect options passed for detailed documentation.\n");
     OPTIONS
 }
 
-/// A text or a list of them as paragraphs, without markup.
+/// Converts a string or list of strings to paragraphs without markup.
 fn paragraphs(value: &Json) -> Vec<String> {
     let text = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     match value {

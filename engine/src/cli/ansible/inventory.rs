@@ -1,4 +1,4 @@
-//! Called as `ansible-inventory`: hosts, groups and variables as JSON, YAML or a tree.
+//! `ansible-inventory`: prints hosts, groups and variables as JSON, YAML or a tree.
 
 use crate::cli::setup::options::InventoryOptions;
 use crate::cli::setup::session::{base_folder, inventory_with};
@@ -65,7 +65,7 @@ impl Listing {
                 0 => "No action selected, at least one of --host, --graph or --list needs to be specified.",
                 _ => "Conflicting options used, only one of --host, --graph or --list can be used at the same time.",
             };
-            return Ok(refused(text));
+            return Ok(report_option_error(text));
         }
         let options = InventoryOptions { lenient: true, ..self.hosts.clone() };
         let inventory = inventory_with(&options, &self.extra_vars)?.beside_dir(&base_folder(self.playbook_dir.as_deref()))?;
@@ -85,13 +85,13 @@ impl Listing {
         let text = match &self.host {
             Some(host) => match self.host_variables(&inventory, host)? {
                 Some(text) => text,
-                None => return Ok(refused("You must pass a single valid host to --host parameter")),
+                None => return Ok(report_option_error("You must pass a single valid host to --host parameter")),
             },
             None if self.graph => {
                 let group = self.group.as_deref().unwrap_or("all");
                 let tree = inventory.to_graph(group, self.vars, &view);
                 if tree.is_empty() {
-                    return Ok(refused("Pattern must be valid group name when using --graph"));
+                    return Ok(report_option_error("Pattern must be valid group name when using --graph"));
                 }
                 tree
             }
@@ -114,7 +114,8 @@ impl Listing {
         Ok(0)
     }
 
-    /// Returns the variables of a host as JSON or YAML text, or warns and returns `None` if it is neither in the inventory nor localhost.
+    /// Returns a host's variables as JSON or YAML. Warns and returns `None` if the host is neither
+    /// in the inventory nor localhost.
     fn host_variables(&self, inventory: &Inventory, host: &str) -> Result<Option<String>, Vec<Diagnostic>> {
         if !inventory.hosts.contains_key(host) && !LOCAL_NAMES.contains(&host) {
             tell(&format!("[WARNING]: Could not match supplied host pattern, ignoring: {host}\n"));
@@ -127,12 +128,12 @@ impl Listing {
 }
 
 /// Prints an error about the options to stderr, and returns its exit code.
-fn refused(text: &str) -> u8 {
+fn report_option_error(text: &str) -> u8 {
     tell(&format!("[ERROR]: {text}\n"));
     super::OPTIONS
 }
 
-/// JSON with keys sorted and four blanks a level, ended by a line's end.
+/// Formats JSON with sorted keys, four-space indentation and a trailing newline.
 fn pretty(json: &Json) -> String {
     let mut out = Vec::new();
     let formatter = serde_json::ser::PrettyFormatter::with_indent(b"    ");

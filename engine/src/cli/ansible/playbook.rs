@@ -1,4 +1,4 @@
-//! Called as `ansible-playbook`: that program's options, output and exit codes.
+//! `ansible-playbook`: runs playbooks with that program's options, output and exit codes.
 
 use super::USAGE;
 use super::callbacks::{self, About};
@@ -91,7 +91,8 @@ impl Options {
         }
     }
 
-    /// Returns true unless `--check`, `--syntax-check` or a `--list-…` option makes the output the only result.
+    /// Returns true if the run may change hosts, that is, without `--check`, `--syntax-check` or a
+    /// `--list-…` option.
     fn changes(&self) -> bool {
         !(self.check || self.list_hosts || self.list_tasks || self.list_tags || self.syntax_check)
     }
@@ -159,13 +160,13 @@ impl Options {
             familiar.end();
         }
         done?;
-        // As there, this is no failure of the run.
+        // As in Ansible, an unmatched `--start-at-task` does not fail the run.
         run.unmatched_start().iter().for_each(|error| tell(&Paint::stderr().red(&complaint(error))));
-        self.keep_failed_hosts(&config, &run);
+        self.write_retry_file(&config, &run);
         Ok(code(&run))
     }
 
-    /// What callbacks are told of the command line.
+    /// Returns the command-line information that is passed to callbacks.
     fn about(&self, config: &Config) -> About {
         let arguments = serde_json::json!({
             "args": self.playbook.playbooks, "check": self.check, "diff": self.diff, "verbosity": self.connection.verbose,
@@ -176,8 +177,8 @@ impl Options {
         About { playbook, verbosity: self.connection.verbose, colour: paint(config).colour, arguments, output: true }
     }
 
-    /// Writes the hosts that failed into a file for `--limit @FILE`, if the configuration wants it.
-    fn keep_failed_hosts(&self, config: &Config, run: &Run) {
+    /// Writes the failed hosts to a retry file for `--limit @FILE`, if retry files are enabled.
+    fn write_retry_file(&self, config: &Config, run: &Run) {
         let counts = run.progress.counts();
         let failed: Vec<&str> = counts.iter().filter(|(_, c, _)| c.failed + c.unreachable > 0).map(|(host, ..)| host.as_str()).collect();
         let Some(playbook) = self.playbook.playbooks.first().filter(|_| !failed.is_empty()) else { return };
@@ -194,11 +195,11 @@ impl Options {
         }
     }
 
-    /// What the configuration says of the output.
+    /// Reads the output style from the configuration.
     fn style(&self, config: &Config) -> Style {
         let flag = |variable: &str, key: &str| config.flag(variable, "defaults", key);
         let format = config.text("ANSIBLE_CALLBACK_RESULT_FORMAT", "defaults", "callback_result_format");
-        // Once a plugin of its own, now this option.
+        // The legacy `yaml` stdout callback is equivalent to this option.
         let plugin = config.text("ANSIBLE_STDOUT_CALLBACK", "defaults", "stdout_callback");
         Style {
             verbosity: self.connection.verbose,
@@ -256,7 +257,8 @@ impl Options {
     }
 }
 
-/// Whether an error is about a playbook, role, file or handler that is not there: for Ansible that is no fault of what was read.
+/// Returns true if an error is about a missing playbook, role, file or handler, which Ansible does
+/// not treat as a parse error.
 fn is_missing(error: &Diagnostic) -> bool {
     let words = ["was not found in", "Could not find or access"];
     error.summary.starts_with("playbook `") || words.iter().any(|words| error.words().contains(words))
@@ -268,7 +270,7 @@ fn pattern(hosts: &crate::yaml::Node) -> String {
     several.unwrap_or_else(|| hosts.raw().to_string())
 }
 
-/// The output, with the log that the configuration names.
+/// Returns the console, logging to the configured `log_path` if there is one.
 fn console(config: &Config) -> Console {
     let Some(path) = config.text("ANSIBLE_LOG_PATH", "defaults", "log_path") else { return Console::default() };
     let path = if std::env::var("ANSIBLE_LOG_PATH").is_ok() { path.into() } else { config.path(&path) };
@@ -278,17 +280,17 @@ fn console(config: &Config) -> Console {
     })
 }
 
-/// Colours, where the terminal or the configuration wants them.
+/// Returns the colour mode, based on the terminal and the configuration.
 fn paint(config: &Config) -> Paint {
     let forbidden = config.flag("ANSIBLE_NOCOLOR", "defaults", "nocolor") == Some(true);
     let forced = config.flag("ANSIBLE_FORCE_COLOR", "defaults", "force_color") == Some(true);
     Paint { colour: !forbidden && (forced || Paint::stdout().colour) }
 }
 
-/// The exit code of a run, by what came of its hosts.
+/// Returns the exit code of a run, based on the final state of its hosts.
 pub(crate) fn code(run: &Run) -> u8 {
     let counts = run.progress.counts();
-    // What counts is how hosts are left: `clear_host_errors` forgives failures.
+    // Only the final state matters, because `clear_host_errors` resets failures.
     let failed = counts.iter().any(|(_, _, gone)| *gone == Some(HostExit::Failed));
     let unreachable = counts.iter().any(|(_, _, gone)| *gone == Some(HostExit::Unreachable));
     match (failed, unreachable) {
@@ -299,7 +301,7 @@ pub(crate) fn code(run: &Run) -> u8 {
     }
 }
 
-/// What the configuration says of the layout of results.
+/// Reads the result layout from the configuration.
 fn result_layout(config: &Config) -> Result<ResultLayout, Vec<Diagnostic>> {
     let wrong = |key: &str, value: &str, wanted: &str| vec![Diagnostic::input(format!("`{key}` is `{value}`: {wanted}"))];
     let indentation = match config.text("ANSIBLE_CALLBACK_RESULT_INDENTATION", "defaults", "callback_result_indentation") {

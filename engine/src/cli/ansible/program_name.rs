@@ -1,4 +1,5 @@
-//! Called under the name of one of Ansible's programs, the program has that one's options, output and exit codes.
+//! Dispatches on `argv[0]`: if invoked under the name of an Ansible program, uses that program's
+//! options, output and exit codes.
 
 use super::{OPTIONS, USAGE, VERSION, adhoc, console, doc, inventory, playbook, pull, settings};
 use crate::cli::{galaxy, vault};
@@ -38,7 +39,7 @@ struct GalaxyProgram {
 pub(crate) fn main() -> Option<ExitCode> {
     let mut words = std::env::args_os();
     let name = words.next().map(PathBuf::from)?;
-    // Its own agent on this machine is started under whatever name the program has.
+    // The local agent is started through the same executable, whatever its name.
     if words.next().is_some_and(|word| word == "agent") {
         return None;
     }
@@ -61,8 +62,8 @@ fn parse_and_run<T: Parser>(run: impl FnOnce(T) -> Result<u8, Vec<Diagnostic>>) 
     run_parsed(T::try_parse(), run)
 }
 
-/// Calls `run` with options that are parsed already, or prints clap's help or error. Prints errors as Ansible does, and returns the exit
-/// code.
+/// Calls `run` with already parsed options, or prints clap's help or error. Prints errors as
+/// Ansible does, and returns the exit code.
 fn run_parsed<T>(options: Result<T, clap::Error>, run: impl FnOnce(T) -> Result<u8, Vec<Diagnostic>>) -> ExitCode {
     let options = match options {
         Ok(options) => options,

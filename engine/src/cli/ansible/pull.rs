@@ -1,4 +1,5 @@
-//! Called as `ansible-pull`: gets a repository with playbooks, and applies the one for this machine here.
+//! `ansible-pull`: checks out a playbook repository and applies the matching playbook to this
+//! machine.
 
 use super::adhoc::AdHoc;
 use super::playbook;
@@ -76,12 +77,11 @@ pub(crate) struct PullProgram {
     flush_cache: bool,
 }
 
-/// Parses the command line of `ansible-pull`, where `-f` means `--force` and not `--forks`.
+/// Parses the command line of `ansible-pull`, where `-f` means `--force` rather than `--forks`.
 ///
 /// # Errors
-/// What is wrong with them, or help that was asked for.
+/// Returns a usage error, or the help text if it was requested.
 pub(super) fn options() -> Result<PullProgram, clap::Error> {
-    // `-f` means something else here than in the other programs.
     let command = PullProgram::command().mut_arg("forks", |forks| forks.short(None::<char>));
     PullProgram::from_arg_matches(&command.try_get_matches()?)
 }
@@ -162,11 +162,11 @@ impl PullProgram {
         let playbooks = find_playbooks(&self.playbook.playbooks, folder, names)?;
         let absolute = |source: &String| match std::path::absolute(source) {
             Ok(path) if path.exists() && !source.contains(',') => path.display().to_string(),
-            // What the repository brings.
+            // Leave other sources unchanged: they may be relative to the checkout.
             _ => source.clone(),
         };
         let inventory = self.hosts.inventory.iter().map(absolute).collect();
-        // Its `ansible.cfg` counts.
+        // Change directory so that the checkout's `ansible.cfg` applies.
         std::env::set_current_dir(folder).map_err(|error| vec![*crate::source::unreadable(folder, &error)])?;
         let here = || ["localhost"].into_iter().chain(names.iter().map(String::as_str)).chain(["127.0.0.1"]).collect::<Vec<_>>().join(",");
         let run = playbook::Options {
@@ -187,7 +187,7 @@ impl PullProgram {
         };
         let code = run.start();
         if self.purge {
-            // Nobody stays in a folder that goes.
+            // Leave the directory before deleting it.
             let gone = std::env::set_current_dir("/").and_then(|()| std::fs::remove_dir_all(folder));
             gone.unwrap_or_else(|error| tell(&format!("[WARNING]: cannot remove {}: {error}\n", folder.display())));
         }
@@ -211,7 +211,7 @@ fn find_playbooks(named: &[PathBuf], folder: &Path, names: &[String]) -> Result<
     if missing.is_empty() { Ok(there) } else { Err(none(&missing)) }
 }
 
-/// The names of this machine: whole, then without its domain.
+/// Returns this machine's hostnames: fully qualified first, then without the domain.
 fn names() -> Vec<String> {
     let node = rustix::system::uname().nodename().to_string_lossy().into_owned();
     let asked = std::process::Command::new("hostname").arg("-f").output().ok().filter(|output| output.status.success());
@@ -220,7 +220,7 @@ fn names() -> Vec<String> {
     let short = |name: &str| name.split('.').next().unwrap_or_default().to_owned();
     let mut names = vec![whole.clone(), node.clone(), short(&whole), short(&node)];
     let mut seen = std::collections::HashSet::new();
-    // `localhost` is named anyway, and is nobody's own name.
+    // The caller adds `localhost` separately.
     names.retain(|name| !name.is_empty() && seen.insert(name.clone()));
     names
 }

@@ -1,4 +1,4 @@
-//! Called as `ansible-config`: the settings of Ansible, their values, and where these come from.
+//! `ansible-config`: shows Ansible's settings, their values and their origins.
 
 use crate::cli::setup::config::Config;
 use crate::error::{Diagnostic, EXIT_DONE};
@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-/// The settings of ansible-core, a line each: name, type, places in files, environment variables, and the default as JSON.
+/// The ansible-core settings, one per line: name, type, INI keys, environment variables, and the
+/// default as JSON.
 const SETTINGS: &str = include_str!("settings.tsv");
 
 /// Inspect Ansible configuration settings, with the options of `ansible-config`.
@@ -83,12 +84,12 @@ enum Format {
     Yaml,
 }
 
-/// A setting of ansible-core.
+/// An ansible-core setting.
 #[derive(Debug)]
 struct Setting {
     name: &'static str,
     kind: &'static str,
-    /// Sections and keys.
+    /// INI sections and keys.
     places: Vec<(&'static str, &'static str)>,
     variables: Vec<&'static str>,
     default: Value,
@@ -104,7 +105,7 @@ fn settings() -> Vec<Setting> {
         let mut fields = line.splitn(5, '\t');
         let mut next = || fields.next().unwrap_or_default();
         let (name, kind, places, variables, default) = (next(), next(), next(), next(), next());
-        // Both stand within texts of JSON.
+        // Both paths are substituted inside JSON strings, so escape them.
         let quoted = |text: &str| json!(text).to_string().trim_matches('"').to_owned();
         let default = default.replace("{home}", &quoted(&home)).replace("\"~/", &format!("\"{}/", quoted(&own)));
         Setting {
@@ -118,8 +119,8 @@ fn settings() -> Vec<Setting> {
     SETTINGS.lines().map(setting).collect()
 }
 
-/// Where a value comes from, in the words of `ansible-config`.
-const DEFAULT: &str = "default";
+/// The origin that `ansible-config` shows for a setting that is not set.
+const DEFAULT_ORIGIN: &str = "default";
 
 impl Setting {
     /// Returns the origin of the setting's value (an environment variable, the configuration file or `default`), and the value.
@@ -127,7 +128,7 @@ impl Setting {
         if self.name == "CONFIG_FILE" {
             return Ok(config
                 .file()
-                .map_or_else(|| (DEFAULT.into(), Value::Null), |file| (String::new(), file.display().to_string().into())));
+                .map_or_else(|| (DEFAULT_ORIGIN.into(), Value::Null), |file| (String::new(), file.display().to_string().into())));
         }
         let set = |name: &&&str| std::env::var(**name).is_ok_and(|value| !value.is_empty());
         let here = std::env::current_dir().unwrap_or_default();
@@ -136,17 +137,18 @@ impl Setting {
             let value = self.typed(&std::env::var(name).unwrap_or_default(), &here, &origin)?;
             return Ok((origin, value));
         }
-        let Some(file) = config.file() else { return Ok((DEFAULT.into(), self.default.clone())) };
+        let Some(file) = config.file() else { return Ok((DEFAULT_ORIGIN.into(), self.default.clone())) };
         match self.places.iter().find_map(|(section, key)| config.text("", section, key)) {
             Some(text) => {
                 let value = self.typed(&text, file.parent().unwrap_or(&here), &file.display().to_string())?;
                 Ok((file.display().to_string(), value))
             }
-            None => Ok((DEFAULT.into(), self.default.clone())),
+            None => Ok((DEFAULT_ORIGIN.into(), self.default.clone())),
         }
     }
 
-    /// Parses a text as this setting's type. Relative paths count from `folder`; `origin` is for the error message.
+    /// Parses `text` as this setting's type. Relative paths are resolved against `folder`; `origin`
+    /// is used in the error message.
     fn typed(&self, text: &str, folder: &Path, origin: &str) -> Result<Value, Box<Diagnostic>> {
         let path = |text: &str| {
             let home = || std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
@@ -211,14 +213,14 @@ impl ConfigProgram {
                     ]);
                 }
             },
-            Command::Init { disabled, .. } => print(&initial(*disabled)),
+            Command::Init { disabled, .. } => print(&default_config_file(*disabled)),
             Command::Validate { .. } => return validate(&config),
         }
         Ok(EXIT_DONE)
     }
 }
 
-/// Prints a value as YAML for that format, and as JSON for any other.
+/// Prints a value as YAML if that format is selected, and as JSON otherwise.
 fn print_structured(value: &Json, format: Format) {
     match format {
         Format::Yaml => print(&serde_yaml::to_string(value).unwrap_or_default()),
@@ -230,7 +232,7 @@ fn dump(config: &Config, only_changed: bool, format: Format) -> Result<(), Box<D
     let mut all = Vec::new();
     for setting in settings() {
         let (origin, value) = setting.value(config)?;
-        if !only_changed || origin != DEFAULT {
+        if !only_changed || origin != DEFAULT_ORIGIN {
             all.push((setting.name, origin, value));
         }
     }
@@ -247,8 +249,8 @@ fn dump(config: &Config, only_changed: bool, format: Format) -> Result<(), Box<D
     Ok(())
 }
 
-/// A file with every setting at its default, by sections.
-fn initial(disabled: bool) -> String {
+/// Generates a configuration file with every setting at its default, grouped by section.
+fn default_config_file(disabled: bool) -> String {
     let all = settings();
     let sections: BTreeSet<&str> = all.iter().flat_map(|setting| &setting.places).map(|(section, _)| *section).collect();
     let mut out = String::new();
@@ -283,7 +285,8 @@ fn validate(config: &Config) -> Result<u8, Vec<Diagnostic>> {
     let sections: BTreeSet<&str> = known.iter().map(|(section, _)| *section).collect();
     let mut wrong: Vec<Diagnostic> = all.iter().filter_map(|setting| setting.value(config).err()).map(|error| *error).collect();
     for (section, key) in config.keys() {
-        // Servers of Galaxy have sections of their own; those of plugins are not listed here.
+        // Skip unknown sections: Galaxy servers have their own, and plugin sections are not in the
+        // table.
         if sections.contains(section) && !known.contains(&(section, key)) {
             let others = known.iter().filter(|(of, _)| *of == section).map(|(_, key)| *key);
             wrong.push(

@@ -1,4 +1,4 @@
-//! `engine enroll`: has hosts connect to a message bus by themselves.
+//! `engine enroll`: sets up hosts to connect directly to a message bus.
 
 use super::own_name;
 use crate::cli::apply::Apply;

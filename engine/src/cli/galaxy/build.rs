@@ -1,4 +1,4 @@
-//! `collection build`: the archive of a collection's sources.
+//! `collection build`: builds an archive from a collection's source directory.
 
 use crate::cli::exit::Done;
 use crate::error::{Diagnostic, EXIT_DONE};

@@ -1,4 +1,4 @@
-//! `collection download`: archives for machines that reach no server.
+//! `collection download`: downloads archives for offline installation.
 
 use super::install::wanted;
 use super::requirements::{ServerOptions, Wishes};
@@ -41,7 +41,7 @@ impl Download {
     pub(super) fn run(&self) -> Done {
         let (mut wanted, _) = wanted(Kind::Collection, &self.names, self.file.as_deref())?;
         wanted.retain(|requirement| requirement.kind == Kind::Collection);
-        // Everything is brought here, whatever is installed.
+        // Download everything, even collections that are already installed.
         let wishes =
             Wishes { servers: self.servers.clone(), force: true, no_dependencies: self.no_deps, previews: self.pre, ..Wishes::default() };
         wishes.installer(|installer| {

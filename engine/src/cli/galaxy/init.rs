@@ -1,4 +1,4 @@
-//! `init`: the folder of a new role or collection, ready to be filled.
+//! `init`: creates the directory structure for a new role or collection.
 
 use super::skeleton::{self, Skeleton, Variables};
 use crate::cli::exit::Done;
@@ -53,8 +53,8 @@ struct Place {
     extra_vars: Vec<String>,
 }
 
-/// Files of a new role. `NAME` stands for its name.
-const ROLE: [(&str, &str); 8] = [
+/// The files of a new role. `NAME` is a placeholder for its name.
+const ROLE_FILES: [(&str, &str); 8] = [
     (
         "README.md",
         "# NAME\n\nWhat the role does, and on which systems.\n\n## Variables\n\n| variable | default | meaning |\n|---|---|---|\n\n## Example\n\n```yaml\n- hosts: all\n  roles:\n    - NAME\n```\n",
@@ -70,11 +70,11 @@ const ROLE: [(&str, &str); 8] = [
     ("tests/test.yml", "---\n- hosts: localhost\n  roles:\n    - NAME\n"),
     ("vars/main.yml", "---\n# Variables that users of the role leave alone.\n"),
 ];
-/// Folders of a new role that are empty.
+/// The empty directories of a new role.
 const ROLE_FOLDERS: [&str; 2] = ["files", "templates"];
 
-/// Files of a new collection. `SPACE` stands for its namespace.
-const COLLECTION: [(&str, &str); 4] = [
+/// The files of a new collection. `SPACE` is a placeholder for its namespace.
+const COLLECTION_FILES: [(&str, &str); 4] = [
     ("README.md", "# SPACE.NAME\n\nWhat the collection is for.\n"),
     (
         "galaxy.yml",
@@ -85,7 +85,7 @@ const COLLECTION: [(&str, &str); 4] = [
     ("meta/runtime.yml", "---\nrequires_ansible: \">=2.15.0\"\n"),
     ("plugins/README.md", "# Plugins\n\nEach kind has a folder of its own: `modules`, `filter`, `lookup`, `module_utils` and others.\n"),
 ];
-/// Folders of a new collection that are empty.
+/// The empty directories of a new collection.
 const COLLECTION_FOLDERS: [&str; 3] = ["docs", "plugins", "roles"];
 
 impl Place {
@@ -99,7 +99,8 @@ impl Place {
         Ok(whole)
     }
 
-    /// Creates these folders and files in `path` below `--init-path`, passing each file's text through `fill`.
+    /// Creates these directories and files in `path` below `--init-path`, passing each file's
+    /// content through `fill`.
     fn make(&self, path: &Path, files: &[(&str, &str)], folders: &[&str], fill: impl Fn(&str) -> String) -> Result<()> {
         let whole = self.whole(path)?;
         let write = || -> std::io::Result<()> {
@@ -126,7 +127,7 @@ impl Role {
                 let variables = Variables::new(&skeleton::of_role(&self.name, &self.kind), &self.place.extra_vars)?;
                 skeleton.copy(&self.place.whole(Path::new(&self.name))?, variables)?;
             }
-            None => self.place.make(Path::new(&self.name), &ROLE, &ROLE_FOLDERS, |text| text.replace("NAME", &self.name))?,
+            None => self.place.make(Path::new(&self.name), &ROLE_FILES, &ROLE_FOLDERS, |text| text.replace("NAME", &self.name))?,
         }
         print(&format!("- Role {} was created successfully\n", self.name));
         Ok(EXIT_DONE)
@@ -147,7 +148,7 @@ impl Collection {
             }
             None => {
                 let fill = |text: &str| text.replace("SPACE", space).replace("NAME", name);
-                self.place.make(&path, &COLLECTION, &COLLECTION_FOLDERS, fill)?;
+                self.place.make(&path, &COLLECTION_FILES, &COLLECTION_FOLDERS, fill)?;
             }
         }
         print(&format!("- Collection {} was created successfully\n", self.name));

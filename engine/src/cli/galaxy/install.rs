@@ -1,4 +1,5 @@
-//! `install` as `ansible-galaxy` has it: what is installed stays if it suits, and an existing lock file is kept up to date.
+//! `install` with `ansible-galaxy` semantics: installed packages are kept if they satisfy the
+//! requirement, and an existing lock file is updated.
 
 use super::requirements::{ServerOptions, SignatureOptions, Wishes, read_files};
 use crate::cli::exit::Done;
@@ -88,7 +89,7 @@ pub(super) struct Collections {
 }
 
 impl Common {
-    /// Returns the installer options that these flags stand for.
+    /// Converts these flags to installer options.
     fn wishes(&self) -> Wishes {
         Wishes {
             servers: self.servers.clone(),
@@ -101,8 +102,8 @@ impl Common {
 }
 
 impl Roles {
-    /// Installs the roles. `plain` is true if the word `role` was left out: then the collections of a requirements file are installed too,
-    /// unless `--roles-path` is given.
+    /// Installs the roles. `plain` is true if the word `role` was omitted, in which case the
+    /// collections in a requirements file are also installed unless `--roles-path` is given.
     pub(super) fn run(&self, plain: bool) -> Done {
         let (mut wanted, lock) = wanted(Kind::Role, &self.names, self.file.as_deref())?;
         if !plain || self.roles_path.is_some() {
@@ -134,7 +135,7 @@ impl Collections {
     }
 }
 
-/// Returns what is asked for, and the lock file of a file of requirements if there is one.
+/// Returns the requirements, and the path of the requirements file's lock file if it exists.
 pub(super) fn wanted(kind: Kind, names: &[String], file: Option<&Path>) -> Result<(Vec<Requirement>, Option<PathBuf>), Vec<Diagnostic>> {
     if let Some(file) = file {
         let (wanted, lock) = read_files(&[file.to_path_buf()])?;
@@ -147,8 +148,8 @@ pub(super) fn wanted(kind: Kind, names: &[String], file: Option<&Path>) -> Resul
     Ok((names.iter().map(|name| of_word(kind, name)).collect::<Result<_, _>>()?, None))
 }
 
-/// Installs the requirements, prints the outcome, and updates the lock file if there is one. With `ignore_errors` each is installed on its
-/// own, and failures are warnings.
+/// Installs the requirements, prints the outcome, and updates the lock file if there is one. With
+/// `ignore_errors`, each requirement is installed separately and failures become warnings.
 fn install(wishes: &Wishes, wanted: Vec<Requirement>, lock: Option<&Path>, ignore_errors: bool) -> Done {
     let known = lock.map(Lock::read).transpose()?.flatten();
     let kinds = [Kind::Role, Kind::Collection].map(|kind| wanted.iter().any(|requirement| requirement.kind == kind));
@@ -157,7 +158,7 @@ fn install(wishes: &Wishes, wanted: Vec<Requirement>, lock: Option<&Path>, ignor
     wishes.installer(|installer| {
         let (mut all, mut has_failed) = (Vec::new(), false);
         for part in parts {
-            match one_part(installer, &part) {
+            match install_together(installer, &part) {
                 Ok(done) => all.extend(done),
                 Err(errors) if ignore_errors => {
                     errors.iter().for_each(|error| tell(&error.render_warning(Paint::stderr().colour)));
@@ -169,7 +170,8 @@ fn install(wishes: &Wishes, wanted: Vec<Requirement>, lock: Option<&Path>, ignor
         print(&install_report(&all, kinds));
         if let (Some(path), Some(known)) = (lock, known) {
             let mut after = Lock::of(all.iter().map(|done| &done.package));
-            // A run for one kind says nothing of the other. What could not be installed keeps its pin, and so does what it needs.
+            // Keep the lock entries of a kind that was not requested. After a failure, also keep
+            // the old entries, so that failed packages and their dependencies stay pinned.
             for (now, before, is_asked) in
                 [(&mut after.roles, known.roles, kinds[0]), (&mut after.collections, known.collections, kinds[1])]
             {
@@ -186,14 +188,14 @@ fn install(wishes: &Wishes, wanted: Vec<Requirement>, lock: Option<&Path>, ignor
 }
 
 /// Resolves, downloads and installs these requirements together.
-fn one_part(installer: &Installer<'_>, wanted: &[Requirement]) -> Result<Vec<Put>, Vec<Diagnostic>> {
+fn install_together(installer: &Installer<'_>, wanted: &[Requirement]) -> Result<Vec<Put>, Vec<Diagnostic>> {
     let mut packages = installer.resolve(wanted)?;
     installer.load(&mut packages, wanted)?;
     installer.put(packages)
 }
 
-/// Formats what was installed in the words of `ansible-galaxy`, which tools look for. The flags say whether roles and collections were
-/// requested.
+/// Formats the outcome in the wording of `ansible-galaxy`, which other tools parse. The flags
+/// indicate whether roles and collections were requested.
 fn install_report(all: &[Put], [roles, collections]: [bool; 2]) -> String {
     let mut text = String::new();
     let of = |kind: Kind| all.iter().filter(move |done| done.package.kind == kind);

@@ -1,4 +1,4 @@
-//! What is installed: `list` and `remove`.
+//! `list` and `remove`: commands for installed roles and collections.
 
 use super::requirements::places;
 use crate::cli::exit::Done;
@@ -57,7 +57,8 @@ pub(super) struct Remove {
     roles_path: Option<PathBuf>,
 }
 
-/// Returns the installed roles or collections by folder, or only those called `name`. Fails if that one is not installed.
+/// Returns the installed roles or collections by directory, optionally filtered by `name`. Fails if
+/// `name` is not installed.
 fn found(kind: Kind, places: &Places, name: Option<&str>) -> Result<Vec<(PathBuf, Vec<Installed>)>, Vec<Diagnostic>> {
     let folders = if kind == Kind::Role { &places.roles } else { &places.collections };
     let inner = |folder: &PathBuf| {

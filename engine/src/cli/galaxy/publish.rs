@@ -1,4 +1,4 @@
-//! `collection publish`: an archive for a Galaxy server.
+//! `collection publish`: uploads an archive to a Galaxy server.
 
 use super::requirements::ServerOptions;
 use crate::cli::exit::Done;
@@ -30,7 +30,7 @@ impl Publish {
     pub(super) fn run(&self) -> Done {
         let bytes = fetch::file(&self.archive)?;
         let about = Locked { how: "file".into(), source: self.archive.display().to_string(), ..Locked::default() };
-        // What would not be installed is not published either.
+        // Validate the archive first: one that cannot be installed must not be published.
         let package = Package::collection(about, bytes.clone())?;
         let servers = self.servers.open(&Config::read())?;
         let api = servers.first().ok_or_else(|| vec![Diagnostic::input("no galaxy server is configured")])?;

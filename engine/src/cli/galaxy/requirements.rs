@@ -1,4 +1,4 @@
-//! `engine install`: what `requirements.yml` asks for, the same everywhere by its lock file.
+//! `engine install`: installs the contents of `requirements.yml` reproducibly, using a lock file.
 
 use crate::cli::exit::Done;
 use crate::cli::setup::config::Config;
@@ -75,7 +75,7 @@ pub(crate) struct ServerOptions {
 }
 
 impl ServerOptions {
-    /// Returns the servers to ask, in order.
+    /// Returns the servers to query, in order.
     pub(crate) fn open(&self, config: &Config) -> Result<Vec<Arc<Api>>, Vec<Diagnostic>> {
         let options = servers::Options {
             server: self.server.clone(),
@@ -114,7 +114,7 @@ impl SignatureOptions {
         let disabled =
             self.disable_gpg_verify || config.flag("ANSIBLE_GALAXY_DISABLE_GPG_VERIFY", "galaxy", "disable_gpg_verify") == Some(true);
         let Some(keyring) = self.keyring.clone().or(configured).filter(|_| !disabled) else { return Ok(None) };
-        // A bare name would be one of GnuPG's own folder.
+        // GnuPG would resolve a bare file name against its home directory.
         let keyring = std::path::absolute(&keyring).unwrap_or(keyring);
         let count = ("ANSIBLE_GALAXY_REQUIRED_VALID_SIGNATURE_COUNT", "galaxy", "required_valid_signature_count");
         let count = self.required_valid_signature_count.clone().or_else(|| config.text(count.0, count.1, count.2));
@@ -125,7 +125,7 @@ impl SignatureOptions {
     }
 }
 
-/// What `ansible-galaxy` and `engine install` tell an installation.
+/// Installer options shared by `ansible-galaxy` and `engine install`.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Wishes {
     pub(crate) servers: ServerOptions,
@@ -142,7 +142,7 @@ pub(crate) struct Wishes {
 }
 
 impl Wishes {
-    /// Hands an installer to `work`, with progress on standard error.
+    /// Builds an installer and passes it to `work`, showing progress on stderr.
     pub(crate) fn installer<T>(self, work: impl FnOnce(&Installer<'_>) -> Result<T, Vec<Diagnostic>>) -> Result<T, Vec<Diagnostic>> {
         let config = Config::read();
         let places = places(&config, self.roles_path, self.collections_path);
@@ -174,13 +174,13 @@ impl Wishes {
     }
 }
 
-/// Returns the folders of roles and collections, those of options first.
+/// Returns the role and collection directories. Command-line options override the configuration.
 pub(crate) fn places(config: &Config, roles: Option<PathBuf>, collections: Option<PathBuf>) -> Places {
     let or = |configured: Vec<PathBuf>, usual: &[&str]| {
         if !configured.is_empty() {
             return configured;
         }
-        // Without a home, `~` would be the name of a folder.
+        // Without a home directory, `~` would be taken as a literal directory name.
         usual.iter().map(|path| config.path(path)).filter(|path| !path.starts_with("~")).collect()
     };
     let configured = config.paths("ANSIBLE_ROLES_PATH", "defaults", "roles_path");
@@ -193,7 +193,7 @@ pub(crate) fn places(config: &Config, roles: Option<PathBuf>, collections: Optio
     }
 }
 
-/// Returns what files of requirements ask for, and where their lock file is.
+/// Reads requirements files. Returns their requirements and the path of their lock file.
 pub(crate) fn read_files(files: &[PathBuf]) -> Result<(Vec<Requirement>, PathBuf), Vec<Diagnostic>> {
     let found = if files.is_empty() { requirements::usual_files(Path::new("")) } else { files.to_vec() };
     let Some(first) = found.first() else {
@@ -287,7 +287,7 @@ fn change(package: &Package, outcome: &Outcome, paint: Paint) -> String {
     }
 }
 
-/// Says what was installed, and what the lock file says otherwise now.
+/// Summarises what was installed and how the lock file changed.
 fn summary(done: &[Put], before: &Lock, after: &Lock, path: &Path) -> String {
     let paint = Paint::stdout();
     let mut text: String = done.iter().map(|one| change(&one.package, &one.outcome, paint)).collect();
@@ -303,7 +303,7 @@ fn summary(done: &[Put], before: &Lock, after: &Lock, path: &Path) -> String {
     text
 }
 
-/// What is fetched at the moment: one line on a terminal, else a line each.
+/// Download progress: a single updating line on a terminal, and otherwise one line per download.
 struct Progress(Option<ProgressBar>);
 
 impl Progress {

@@ -1,4 +1,4 @@
-//! `role search`, `role info` and `role import`: what a Galaxy server has, and takes.
+//! `role search`, `role info` and `role import`: query a Galaxy server and import roles into it.
 
 use super::requirements::{ServerOptions, places};
 use crate::cli::exit::Done;
@@ -77,7 +77,8 @@ pub(super) struct Import {
     servers: ServerOptions,
 }
 
-/// Returns the API client of the first configured Galaxy server; the others are only for installing.
+/// Returns the API client for the first configured Galaxy server. The others are only used for
+/// installing.
 pub(super) fn first(servers: &ServerOptions) -> Result<Arc<Api>, Vec<Diagnostic>> {
     let all = servers.open(&Config::read())?;
     all.into_iter().next().ok_or_else(|| vec![Diagnostic::input("no galaxy server is configured")])

@@ -1,4 +1,4 @@
-//! `role setup` and `role delete`: what Galaxy servers know of the repositories that roles come from.
+//! `role setup` and `role delete`: manage a Galaxy server's repository integrations and roles.
 
 use super::requirements::ServerOptions;
 use super::search::first;

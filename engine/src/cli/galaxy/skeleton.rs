@@ -1,4 +1,4 @@
-//! Skeletons of one's own for `init`: a folder that is copied, with its `*.j2` filled in.
+//! Custom skeletons for `init`: a directory that is copied, with its `*.j2` files rendered.
 
 use crate::cli::setup::config::Config;
 use crate::error::{Diagnostic, Result};
@@ -12,8 +12,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Files of skeletons that are left out, unless the configuration names others.
-const IGNORED: [&str; 2] = ["^.git$", "^.*/.git_keep$"];
+/// The default patterns for skeleton files to ignore.
+const DEFAULT_IGNORE_PATTERNS: [&str; 2] = ["^.git$", "^.*/.git_keep$"];
 
 /// The variables of a skeleton's templates.
 pub(super) struct Variables(HashMap<String, Binding>);
@@ -44,14 +44,15 @@ impl Scope for Variables {
     }
 }
 
-/// A folder that new roles or collections are copies of.
+/// A template directory for new roles or collections.
 pub(super) struct Skeleton {
     folder: PathBuf,
     ignored: Vec<Pattern>,
 }
 
 impl Skeleton {
-    /// Returns the skeleton that an option or the configuration names for `kind` (`role` or `collection`), or `None` if neither does.
+    /// Returns the skeleton for `kind` (`role` or `collection`) from the option or the
+    /// configuration, or `None` if neither sets one.
     pub(super) fn wanted(kind: &str, given: Option<&Path>) -> Result<Option<Skeleton>> {
         let config = Config::read();
         let (variable, key) = (format!("ANSIBLE_GALAXY_{}_SKELETON", kind.to_uppercase()), format!("{kind}_skeleton"));
@@ -63,7 +64,7 @@ impl Skeleton {
         }
         let mut patterns = config.list(&format!("{variable}_IGNORE"), "galaxy", &format!("{key}_ignore"));
         if patterns.is_empty() {
-            patterns = IGNORED.map(str::to_owned).to_vec();
+            patterns = DEFAULT_IGNORE_PATTERNS.map(str::to_owned).to_vec();
         }
         let compiled = patterns.iter().map(|pattern| {
             Pattern::at_start(pattern, Flags::default()).map_err(|error| {
@@ -74,16 +75,17 @@ impl Skeleton {
         Ok(Some(Skeleton { ignored: compiled.collect::<Result<_>>()?, folder }))
     }
 
-    /// Copies the skeleton to a folder, rendering its `*.j2` files with these variables.
+    /// Copies the skeleton to a directory, rendering its `*.j2` files with these variables.
     ///
     /// # Errors
-    /// A template that cannot be rendered, or a file that cannot be read or written.
+    /// Fails if a template cannot be rendered, or a file cannot be read or written.
     pub(super) fn copy(&self, to: &Path, variables: Variables) -> Result<()> {
         let scope: Arc<dyn Scope> = Arc::new(variables);
         self.copy_folder(Path::new(""), to, &Templates::new(), &scope)
     }
 
-    /// Recursively copies the skeleton's subfolder `inner` to the same path below `to`, rendering templates and skipping ignored names.
+    /// Recursively copies the skeleton's subdirectory `inner` to the same path below `to`,
+    /// rendering templates and skipping ignored names.
     fn copy_folder(&self, inner: &Path, to: &Path, templates: &Templates, scope: &Arc<dyn Scope>) -> Result<()> {
         let from = self.folder.join(inner);
         let failed = |error: std::io::Error| {
@@ -117,8 +119,8 @@ impl Skeleton {
     }
 }
 
-/// Returns the path without `.j2` if the file is to be rendered, or else `None`. Files in a role's `templates` belong to the role, and are
-/// copied as they are.
+/// Returns the path without `.j2` if the file should be rendered, or else `None`. Files in a role's
+/// `templates` directory are the role's own templates and are copied unchanged.
 fn rendered_path(path: &Path) -> Option<PathBuf> {
     let parts: Vec<_> = path.iter().collect();
     let is_of_role = parts.first().is_some_and(|part| *part == "templates")

@@ -1,4 +1,4 @@
-//! `collection verify`: whether installed collections are as their server has them.
+//! `collection verify`: checks that installed collections match the server's copy.
 
 use super::install::wanted;
 use super::requirements::{ServerOptions, Wishes, places};
@@ -67,8 +67,9 @@ impl Verify {
         Ok(if is_whole { EXIT_DONE } else { EXIT_INPUT })
     }
 
-    /// Returns an installed collection, and the paths of its files that differ from the server's archive. With `--offline` it is checked
-    /// against its own manifest instead, and the list is empty.
+    /// Returns an installed collection and the paths of its files that differ from the server's
+    /// archive. With `--offline`, validates the collection against its own manifest instead and
+    /// returns an empty list.
     fn changed(&self, name: &str, folders: &[PathBuf]) -> Result<(Installed, Vec<String>), Vec<Diagnostic>> {
         let inner =
             |folder: &PathBuf| if folder.ends_with("ansible_collections") { folder.clone() } else { folder.join("ansible_collections") };
@@ -101,7 +102,7 @@ impl Verify {
     }
 }
 
-/// Returns the paths at which a folder differs from a tree.
+/// Returns the paths at which a directory differs from the expected tree.
 fn differences(expected: &Tree, folder: &Path) -> std::io::Result<Vec<String>> {
     let there = Tree::of_folder(folder)?;
     let paths: BTreeSet<&String> = expected.entries.keys().chain(there.entries.keys()).collect();

@@ -1,4 +1,4 @@
-//! `engine check`: everything that can be known without a host.
+//! `engine check`: static checks that need no host.
 
 use crate::check::{Finding, Report, Weight, check};
 use crate::cli::exit::Done;
@@ -47,7 +47,8 @@ impl Check {
     pub(in crate::cli) fn run(&self) -> Done {
         let config = Config::read();
         let mut sources = inventory_sources(&self.hosts, &config);
-        // What only the configuration names is for runs, which this is none of.
+        // A missing inventory is only a warning if it comes from the configuration, because a check
+        // does not need one.
         let away = sources.extract_if(.., |source| self.hosts.inventory.is_empty() && !Path::new(source).exists()).collect::<Vec<_>>();
         let paths = if self.paths.is_empty() { vec![default_playbook(&sources)?] } else { found(&self.paths) };
         if let Some(missing) = paths.iter().find(|path| !path.exists()) {

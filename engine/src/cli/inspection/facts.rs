@@ -1,4 +1,4 @@
-//! `engine facts`: what is known of hosts.
+//! `engine facts`: gathers and prints host facts.
 
 use crate::apply::Run;
 use crate::cli::exit::Done;
@@ -30,7 +30,7 @@ impl Facts {
             "name": "facts", "hosts": self.pattern, "gather_facts": false,
             "tasks": [{"name": "Gathering Facts", "setup": {"filter": self.filter}}],
         }]);
-        // A playbook of one task, so that facts come the same way as in any run.
+        // Use a single-task playbook, so that facts are gathered the same way as in any run.
         let folder =
             tempfile::tempdir().map_err(|e| vec![crate::error::Diagnostic::input("cannot make a temporary folder").note(e.to_string())])?;
         let path = folder.path().join("facts.yaml");
@@ -55,7 +55,7 @@ fn exit_code(run: &Run) -> u8 {
     crate::cli::plan::code(run)
 }
 
-/// Keeps the facts that tasks find, by host.
+/// Collects the gathered facts by host.
 #[derive(Default)]
 struct Found(Mutex<serde_json::Map<String, serde_json::Value>>);
 

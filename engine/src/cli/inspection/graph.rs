@@ -1,4 +1,4 @@
-//! `engine graph`: the tasks of a playbook as a drawing.
+//! `engine graph`: draws a playbook's task graph.
 
 use crate::cli::exit::Done;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
@@ -32,15 +32,15 @@ enum Format {
     Svg,
 }
 
-/// The most nodes that a drawing inside a page has.
-const DRAWN: usize = 600;
+/// The maximum number of nodes in a graph embedded in an HTML page.
+const MAX_EMBEDDED_NODES: usize = 600;
 
-/// The graph of a session's playbooks as SVG, if it is small enough to be read.
+/// Returns the graph of a session's playbooks as SVG, if it is small enough to be readable.
 pub(in crate::cli) fn small(session: &Session) -> Option<String> {
     let run = session.run(false, Arc::new(Observers(Vec::new()))).ok()?;
     let plays = run.graphs(&session.playbooks).ok()?;
     let nodes: usize = plays.iter().map(|(_, dag)| dag.node_count()).sum();
-    (nodes <= DRAWN).then(|| draw::svg(&plays))
+    (nodes <= MAX_EMBEDDED_NODES).then(|| draw::svg(&plays))
 }
 
 impl Graph {
@@ -61,7 +61,8 @@ impl Graph {
         Ok(EXIT_DONE)
     }
 
-    /// Returns the format of `--format`, else the one that the output file's extension implies, else DOT.
+    /// Returns the format from `--format`, then from the output file's extension, defaulting to
+    /// DOT.
     fn format(&self) -> Format {
         let ending = self.output.as_ref().and_then(|p| p.extension()).and_then(|e| e.to_str());
         self.format.unwrap_or(match ending {

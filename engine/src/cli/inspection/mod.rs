@@ -1,4 +1,4 @@
-//! Commands that only look: at playbooks, inventories and facts.
+//! Read-only commands that inspect playbooks, inventories and facts.
 
 pub(super) mod check;
 pub(super) mod facts;

@@ -1,9 +1,9 @@
-//! References as Markdown, for sites and repositories.
+//! Renders the module reference as Markdown, for websites and repositories.
 
 use serde_json::Value;
 use std::fmt::Write;
 
-/// A module's page, from its reference as JSON.
+/// Renders a module's page from its JSON reference.
 pub(super) fn page(module: &Value) -> String {
     let text = |key: &str| module[key].as_str().unwrap_or_default();
     let mut out = format!("# {}.{}\n\n{}\n", text("collection"), text("name"), text("description"));
@@ -24,7 +24,8 @@ pub(super) fn page(module: &Value) -> String {
     out
 }
 
-/// A row for each argument, then one for each of its options, named after it.
+/// Appends a table row for each argument, followed by rows for its suboptions, named
+/// `argument.option`.
 fn rows(arguments: &[Value], path: &str, out: &mut String) {
     for argument in arguments {
         let text = |key: &str| argument[key].as_str().unwrap_or_default();
@@ -46,7 +47,7 @@ fn rows(arguments: &[Value], path: &str, out: &mut String) {
     }
 }
 
-/// A list of modules that leads to their pages.
+/// Renders an index of modules with links to their pages.
 pub(super) fn index<'a>(modules: impl Iterator<Item = (&'a str, String)>) -> String {
     modules.fold("# Modules\n\n| | |\n|---|---|\n".to_string(), |mut out, (name, summary)| {
         let _ = writeln!(out, "| [{name}]({name}.md) | {} |", cell(&summary));
@@ -60,7 +61,7 @@ fn words(list: &Value) -> String {
     words.map(|word| format!("`{}`", cell(word))).collect::<Vec<_>>().join(", ")
 }
 
-/// Escapes a text for a Markdown table cell: joins its lines and escapes `|`.
+/// Escapes a string for a Markdown table cell: joins its lines and escapes `|`.
 fn cell(text: &str) -> String {
     text.lines().map(str::trim).collect::<Vec<_>>().join(" ").replace('|', "\\|")
 }

@@ -1,4 +1,4 @@
-//! `engine drift`: where hosts are not as they were told to be.
+//! `engine drift`: reports where hosts differ from their last applied state.
 
 use crate::apply::{DriftGaps, PENDING_HANDLER, Unchecked, UnknownDrift, UnknownDriftReason};
 use crate::cli::exit::Done;
@@ -19,7 +19,7 @@ use std::collections::HashSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// How many unchecked tasks are named for each reason, unless `-v` is given.
+/// The maximum number of unchecked tasks listed per reason, unless `-v` is given.
 const MAX_NAMED_TASKS: usize = 5;
 
 /// Detect changes made to hosts since the last apply.
@@ -125,7 +125,7 @@ impl Drift {
     }
 }
 
-/// The tasks of which something drifted.
+/// Returns the plan with only the tasks that drifted or failed.
 fn only_drift(plan: &Plan) -> Plan {
     let mut plan = plan.clone();
     for play in &mut plan.plays {
@@ -135,7 +135,8 @@ fn only_drift(plan: &Plan) -> Plan {
     plan
 }
 
-/// Returns the plan without the hosts that show no drift but were only partly checked, for which "no changes" would claim too much.
+/// Removes the hosts that show no drift but were only partly checked, because "no changes" would be
+/// misleading for them.
 fn without_partly_checked(plan: &Plan, gaps: &DriftGaps) -> Plan {
     let mut plan = plan.clone();
     let unread = gaps.unknown_hosts.iter().filter(|one| one.why == UnknownDriftReason::Unread).map(|one| one.host.as_str());
@@ -184,7 +185,8 @@ fn summary(plan: &Plan, gaps: &DriftGaps, shows_lines: bool) -> String {
     text
 }
 
-/// Lists the tasks that were not checked, by reason. `lists_all` turns off the limit on names.
+/// Lists the tasks that were not checked, grouped by reason. `lists_all` disables the per-reason
+/// limit.
 fn unchecked_tasks(unchecked: &[Unchecked], lists_all: bool) -> String {
     let mut by_reason: IndexMap<&str, IndexSet<&str>> = IndexMap::new();
     for one in unchecked {

@@ -1,4 +1,4 @@
-//! `engine history`: what was applied to hosts.
+//! `engine history`: shows past applies on each host.
 
 use crate::apply::UserLedger;
 use crate::cli::exit::Done;
@@ -66,12 +66,13 @@ impl History {
     }
 }
 
-/// The runs that were for a host, in order: what is managed as other hosts' delegate is not its own. One run may have been there as
-/// several users.
+/// Returns the runs that targeted a host, in order, excluding those that only delegated to it. A
+/// run can appear in several users' ledgers and is returned once.
 fn runs<'a>(host: &str, kept: &'a [UserLedger]) -> Vec<(&'a Run, &'a HostRun)> {
     let all = kept.iter().flat_map(|kept| &kept.content.ledger.runs);
     let mut runs: Vec<_> = all.filter_map(|run| Some((run, run.hosts.iter().find(|own| own.host == host)?))).collect();
-    // Runs of the same second stay as their ledger has them: IDs end with the number of a process, which tells no order.
+    // The sort is stable, so runs in the same second keep their ledger order. IDs cannot break ties
+    // because they end with a process ID.
     runs.sort_by_key(|(run, _)| &run.began);
     let mut seen = std::collections::HashSet::new();
     runs.retain(|(run, _)| seen.insert(&run.id));
@@ -100,7 +101,7 @@ fn of_host(host: &str, kept: &[UserLedger], paint: Paint, all: bool) -> String {
         let changed = if own.changed > 0 { format!(" ({})", paint.yellow(&format!("{} changed", own.changed))) } else { String::new() };
         let mut said = vec![format!("{} ok{changed}", own.ok)];
         said.extend((own.failed > 0).then(|| paint.red(&format!("{} failed", own.failed))));
-        // A failure says as much.
+        // A failure already implies that the run was incomplete.
         said.extend((!own.complete && own.failed == 0).then(|| paint.dim("in part")));
         let commit = commit_of(run, kept).map(|commit| format!("  commit {}", line(&commit.to_string()))).unwrap_or_default();
         let _ = writeln!(out, "  {}  {:width$}  {}  {}{commit}", line(&run.began), line(&run.project), line(&run.by), said.join(", "));

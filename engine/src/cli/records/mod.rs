@@ -1,4 +1,4 @@
-//! Commands about what hosts have written down of earlier runs.
+//! Commands that work with the hosts' records of earlier runs.
 
 pub(super) mod drift;
 pub(super) mod history;

@@ -1,4 +1,4 @@
-//! `engine project`: tells hosts that a project has another name, or is gone.
+//! `engine project`: renames or forgets a project in the hosts' ledgers.
 
 use crate::cli::exit::Done;
 use crate::cli::setup::options::{ConnectionOptions, InventoryOptions};

@@ -1,4 +1,4 @@
-//! What `engine serve` tells Prometheus of its jobs.
+//! Prometheus metrics for the jobs of `engine serve`.
 //!
 //! Source: <https://prometheus.io/docs/instrumenting/exposition_formats/>.
 
@@ -8,12 +8,12 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// The largest request that is read.
-const REQUEST: usize = 8 << 10;
-/// How long one may take to ask.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// The maximum number of request bytes to read.
+const MAX_REQUEST_BYTES: usize = 8 << 10;
+/// The timeout for reading a request, and for writing the response.
+const IO_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// All jobs by their names.
+/// The metrics of all jobs, by job name.
 #[derive(Debug, Default)]
 pub(super) struct Figures {
     jobs: BTreeMap<String, JobFigures>,
@@ -21,21 +21,21 @@ pub(super) struct Figures {
 
 #[derive(Debug, Default)]
 struct JobFigures {
-    /// How often it ended, by exit code.
+    /// The number of completed runs, by exit code.
     runs: BTreeMap<u8, u64>,
     running: bool,
     began: f64,
     took: f64,
     last: Option<u8>,
-    /// How much is not as declared, by host.
+    /// The number of drifted resources, by host.
     drifted: BTreeMap<String, usize>,
 }
 
-/// Values of a metric, each after its own labels.
+/// A metric's samples, as pairs of extra labels and value.
 type Samples = Vec<(String, f64)>;
 
 impl Figures {
-    /// Records that a job starts now.
+    /// Records that a job has started.
     pub(super) fn begins(&mut self, job: &str) {
         let job = self.jobs.entry(job.to_owned()).or_default();
         job.running = true;
@@ -57,7 +57,7 @@ impl Figures {
             let _ = writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}");
             for (job, figures) in &self.jobs {
                 for (more, value) in samples(figures) {
-                    let _ = writeln!(out, "{name}{{job_name=\"{}\"{more}}} {value}", escaped(job));
+                    let _ = writeln!(out, "{name}{{job_name=\"{}\"{more}}} {value}", escape_label(job));
                 }
             }
         };
@@ -72,30 +72,30 @@ impl Figures {
             job.last.map(|code| (String::new(), f64::from(code))).into_iter().collect()
         });
         family("engine_drifted_resources", "gauge", "How many resources of a host are not as declared.", &|job| {
-            job.drifted.iter().map(|(host, count)| (format!(",host=\"{}\"", escaped(host)), *count as f64)).collect()
+            job.drifted.iter().map(|(host, count)| (format!(",host=\"{}\"", escape_label(host)), *count as f64)).collect()
         });
         out
     }
 }
 
 /// Escapes a label value for Prometheus's text format.
-fn escaped(text: &str) -> String {
+fn escape_label(text: &str) -> String {
     text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }
 
-/// Answers one request: the figures at `/metrics`, and at `/healthz` that this program lives.
+/// Handles one HTTP request: metrics at `/metrics`, and a liveness check at `/healthz`.
 pub(super) async fn answer(mut stream: TcpStream, figures: impl FnOnce() -> String) {
     let mut asked = Vec::new();
     let read = async {
         let mut piece = [0; 1024];
-        while asked.len() < REQUEST && !asked.windows(4).any(|end| end == b"\r\n\r\n") {
+        while asked.len() < MAX_REQUEST_BYTES && !asked.windows(4).any(|end| end == b"\r\n\r\n") {
             match stream.read(&mut piece).await {
                 Ok(0) | Err(_) => return,
                 Ok(count) => asked.extend_from_slice(&piece[..count]),
             }
         }
     };
-    if tokio::time::timeout(PATIENCE, read).await.is_err() {
+    if tokio::time::timeout(IO_TIMEOUT, read).await.is_err() {
         return;
     }
     let line = String::from_utf8_lossy(&asked).lines().next().unwrap_or_default().to_owned();
@@ -108,8 +108,8 @@ pub(super) async fn answer(mut stream: TcpStream, figures: impl FnOnce() -> Stri
     };
     let kind = "text/plain; version=0.0.4; charset=utf-8";
     let answer = format!("HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len());
-    // Whoever has gone away needs no answer.
-    let _ = tokio::time::timeout(PATIENCE, stream.write_all(answer.as_bytes())).await;
+    // Ignore errors: the client may have disconnected.
+    let _ = tokio::time::timeout(IO_TIMEOUT, stream.write_all(answer.as_bytes())).await;
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The file with the jobs of `engine serve`.
+//! Parses the job file of `engine serve`.
 
 use crate::error::{Diagnostic, Result};
 use crate::source::{Source, unreadable};
@@ -8,11 +8,11 @@ use modules::args::FromValue;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Something that is done again and again.
+/// A recurring job.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Job {
     pub(super) name: String,
-    /// How long from one beginning to the next.
+    /// The interval between starts.
     pub(super) every: Duration,
     pub(super) work: Work,
 }
@@ -20,11 +20,11 @@ pub(super) struct Job {
 /// What a job does.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Work {
-    /// A command of this program, or of Ansible's by its name.
+    /// Runs an `engine` command, or an Ansible command such as `ansible-pull`.
     Command(Vec<String>),
-    /// Applies the saved plans in a folder.
+    /// Applies the saved plans in a directory.
     Plans(PathBuf),
-    /// Takes up the runs of other controllers that have died.
+    /// Resumes the runs of controllers that have died.
     TakeOver,
 }
 
@@ -33,7 +33,7 @@ const KEYS: [&str; 5] = ["name", "every", "run", "plans", "take_over"];
 /// Reads and validates the YAML file that lists the jobs.
 ///
 /// # Errors
-/// It cannot be read, or a job in it says nothing that can be done.
+/// Fails if the file cannot be read or contains an invalid job.
 pub(super) fn read(path: &Path) -> Result<Vec<Job>> {
     let bytes = std::fs::read(path).map_err(|error| unreadable(path, &error))?;
     let documents = yaml::parse(&Source::decoded(path, bytes)?)?;
@@ -94,12 +94,12 @@ fn job(entry: &Node) -> Result<Job> {
         Work::TakeOver => "runs of others".to_owned(),
     });
     let every =
-        duration(&every.raw().to_string()).ok_or_else(|| refuse(every, "`every` is a time such as `90s`, `30m`, `12h` or `1d`".into()))?;
+        parse_duration(&every.raw().to_string()).ok_or_else(|| refuse(every, "`every` is a time such as `90s`, `30m`, `12h` or `1d`".into()))?;
     Ok(Job { name, every, work })
 }
 
 /// Parses `90s`, `30m`, `12h`, `1d` or a bare number of seconds. Returns `None` for anything else, for zero, and for more than 366 days.
-fn duration(text: &str) -> Option<Duration> {
+fn parse_duration(text: &str) -> Option<Duration> {
     let text = text.trim();
     let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
     let (number, unit) = text.split_at(digits);

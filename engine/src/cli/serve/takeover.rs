@@ -1,4 +1,4 @@
-//! The job that takes up runs whose controllers have died.
+//! The job that resumes runs whose controllers have died.
 
 use super::Server;
 use crate::error::{EXIT_DONE, EXIT_STALE, EXIT_UNREACHABLE};
@@ -10,10 +10,10 @@ use crate::transport::bus::{Bus, LeftRun};
 use std::path::PathBuf;
 
 impl Server {
-    /// Resumes, one after the other, the runs of this repository whose controllers have died. Returns the highest exit code, or `None` if
-    /// there was no such run.
+    /// Resumes this repository's runs whose controllers have died, one at a time. Returns the
+    /// highest exit code, or `None` if there was no such run.
     pub(super) async fn take_over(&self, job: &str) -> Option<u8> {
-        // A connection of its own for each look, whatever has become of the last one.
+        // Open a new connection for each poll, in case the previous one has broken.
         let bus = Bus::new(self.bus.clone()?);
         let left = match bus.left().await {
             Ok(left) => left,
@@ -27,20 +27,21 @@ impl Server {
             if *self.ending.borrow() {
                 break;
             }
-            highest = highest.max(self.take_up(job, &mut run).await);
+            highest = highest.max(self.resume_run(job, &mut run).await);
         }
         highest
     }
 
-    /// Claims one abandoned run, resumes it in a child process and returns the exit code, or `EXIT_STALE` if this clone is at another
-    /// commit. Returns `None` if it is another project's or cannot be claimed.
-    async fn take_up(&self, job: &str, left: &mut LeftRun) -> Option<u8> {
+    /// Claims one abandoned run, resumes it in a child process and returns the exit code, or
+    /// `EXIT_STALE` if this clone is at a different commit. Returns `None` if the run belongs to
+    /// another project or cannot be claimed.
+    async fn resume_run(&self, job: &str, left: &mut LeftRun) -> Option<u8> {
         let run = left.record.clone();
         let own = self.folder.canonicalize().unwrap_or_else(|_| self.folder.clone());
         let folder = repository(&own).unwrap_or(&own).join(&run.folder);
         let playbooks: Vec<PathBuf> = run.playbooks.iter().map(|playbook| folder.join(playbook)).collect();
         if Project::of(&playbooks).name != run.project {
-            // It is for those who have a clone of that repository.
+            // Leave the run to a controller that has a clone of that repository.
             return None;
         }
         let (by, project) = (line(&run.by), line(&run.project));

@@ -1,4 +1,4 @@
-//! `ansible.cfg` and `ANSIBLE_*`: the settings that change what this program means.
+//! Settings from `ansible.cfg` and `ANSIBLE_*` environment variables.
 
 use super::config_file;
 use crate::inventory::{GroupNames, Reading, Unmatched};
@@ -46,30 +46,30 @@ impl Config {
         self.file.as_deref()
     }
 
-    /// The sections and keys that the configuration file has.
+    /// Returns the sections and keys in the configuration file.
     pub(crate) fn keys(&self) -> impl Iterator<Item = (&str, &str)> {
         self.values.keys().map(|(section, key)| (section.as_str(), key.as_str()))
     }
 
-    /// A setting by its environment variable, else by section and key.
+    /// Returns a setting from its environment variable, or else from its section and key.
     pub(crate) fn text(&self, variable: &str, section: &str, key: &str) -> Option<String> {
         let from_environment = std::env::var(variable).ok().filter(|v| !v.is_empty());
         from_environment.or_else(|| self.values.get(&(section.to_string(), key.to_string())).cloned())
     }
 
-    /// A setting that is a truth value.
+    /// Returns a boolean setting.
     pub(crate) fn flag(&self, variable: &str, section: &str, key: &str) -> Option<bool> {
         use modules::args::FromValue;
         self.text(variable, section, key).and_then(|t| bool::from_value(&modules::value::Value::str(t)).ok())
     }
 
-    /// A list separated by commas.
+    /// Returns a comma-separated setting as a list.
     pub(crate) fn list(&self, variable: &str, section: &str, key: &str) -> Vec<String> {
         let text = self.text(variable, section, key).unwrap_or_default();
         text.trim_matches(['[', ']']).split(',').map(|item| item.trim().to_owned()).filter(|item| !item.is_empty()).collect()
     }
 
-    /// Settings that change what templates say, for the whole program.
+    /// Applies the settings that affect template rendering, for the whole process.
     fn configure_templates(&self) {
         crate::template::configure(crate::template::Configured {
             broken_conditions: self.flag("ANSIBLE_ALLOW_BROKEN_CONDITIONALS", "defaults", "allow_broken_conditionals") == Some(true),
@@ -77,9 +77,10 @@ impl Config {
         });
     }
 
-    /// A list of paths separated by colons, relative ones from the configuration's folder.
+    /// Returns a colon-separated setting as a list of paths.
     pub(crate) fn paths(&self, variable: &str, section: &str, key: &str) -> Vec<PathBuf> {
-        // What stands in the environment counts from the current folder, what stands in the file from the file's.
+        // Relative paths in the environment are resolved against the current directory, and those
+        // in the file against the file's directory.
         let (base, text) = match std::env::var(variable).ok().filter(|v| !v.is_empty()) {
             Some(text) => (std::env::current_dir().unwrap_or_default(), text),
             None => (self.folder.clone(), self.text(variable, section, key).unwrap_or_default()),
@@ -95,14 +96,15 @@ impl Config {
         lines.map_or(crate::plan::unified_diff::CONTEXT, |lines| lines as usize)
     }
 
-    /// Folders that hold `ansible_collections`; none where nothing is configured.
+    /// Returns the configured directories that contain `ansible_collections`, if any.
     pub(crate) fn collections_path(&self) -> Vec<PathBuf> {
         let paths = self.paths("ANSIBLE_COLLECTIONS_PATH", "defaults", "collections_path");
-        // Its earlier name.
+        // The legacy name of the setting.
         if paths.is_empty() { self.paths("ANSIBLE_COLLECTIONS_PATHS", "defaults", "collections_paths") } else { paths }
     }
 
-    /// `hash_behaviour`: whether dictionaries of several levels are merged.
+    /// Returns true if `hash_behaviour` is `merge`, so that dictionaries from different precedence
+    /// levels are merged.
     pub(crate) fn merges(&self) -> bool {
         self.text("ANSIBLE_HASH_BEHAVIOUR", "defaults", "hash_behaviour").is_some_and(|t| t == "merge")
     }
@@ -116,7 +118,7 @@ impl Config {
         }
     }
 
-    /// Where facts outlive the run, if `fact_caching` says so.
+    /// Returns the persistent fact cache, if `fact_caching` enables one.
     pub(crate) fn fact_cache(&self) -> Option<FactCache> {
         let setting = |variable: &str, key: &str| self.text(variable, "defaults", key);
         let kind = setting("ANSIBLE_CACHE_PLUGIN", "fact_caching")?;
@@ -158,9 +160,10 @@ impl Config {
         }
     }
 
-    /// What counts for all inventory plugins whose files do not say otherwise.
+    /// Returns the default options for all inventory plugins, which a plugin's own file can
+    /// override.
     fn inventory_plugin_options(&self) -> HashMap<String, modules::value::Value> {
-        // Each has a variable and a key of its own, else those of the cache of facts count.
+        // Each inventory cache setting falls back to the corresponding fact cache setting.
         let cached = |name: &'static str, variable: &str, facts_variable: &str, facts: &str| {
             let own = self.text(variable, "inventory", name);
             (name, own.or_else(|| self.text(facts_variable, "defaults", facts)))
@@ -177,7 +180,8 @@ impl Config {
         texts.chain(extra.map(|flag| ("use_extra_vars".to_owned(), flag.into()))).collect()
     }
 
-    /// Resolves a path from the configuration: `~/` is expanded, and a relative path counts from the configuration file's folder.
+    /// Resolves a path from the configuration: `~/` is expanded, and a relative path is resolved
+    /// against the configuration file's directory.
     pub(crate) fn path(&self, text: &str) -> PathBuf {
         match text.strip_prefix("~/") {
             Some(rest) => std::env::var_os("HOME").map_or_else(|| PathBuf::from(text), |h| Path::new(&h).join(rest)),

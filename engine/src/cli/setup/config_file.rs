@@ -1,4 +1,5 @@
-//! Finds and parses `ansible.cfg`. A file that is ignored always gets a warning: without its settings, a run may select other hosts or none.
+//! Finds and parses `ansible.cfg`. Ignoring a file always produces a warning, because without its
+//! settings a run may select different hosts or none.
 
 use crate::error::Diagnostic;
 use crate::report::output::tell;
@@ -53,7 +54,7 @@ pub(super) fn read(path: &Path) -> HashMap<(String, String), String> {
             return HashMap::new();
         }
     };
-    // A comment in another encoding is no reason to ignore all settings.
+    // Decode lossily: a comment in another encoding should not invalidate all settings.
     let text = Source::decoded(path, bytes.clone())
         .map_or_else(|_| String::from_utf8_lossy(&bytes).into_owned(), |source| source.text().to_owned());
     let values = parse(&text);
@@ -64,7 +65,7 @@ pub(super) fn read(path: &Path) -> HashMap<(String, String), String> {
     values
 }
 
-/// The configuration is read several times per command.
+/// Prints a warning only once, although the configuration is read several times per command.
 fn warn_once(warning: Diagnostic) {
     static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     if lock(&PRINTED).insert(warning.summary.clone()) {

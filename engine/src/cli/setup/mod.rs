@@ -1,4 +1,4 @@
-//! From a command line to a run: configuration, options, passwords, and everything that a run needs.
+//! Turns a command line into a run: configuration, options, passwords and the session.
 
 pub(crate) mod config;
 mod config_file;

@@ -1,4 +1,4 @@
-//! Options that several commands share, by Ansible's names.
+//! Options shared by several commands, using Ansible's names.
 
 use super::config::Config;
 use crate::apply::Prune;
@@ -42,7 +42,7 @@ pub(crate) struct VaultOptions {
 }
 
 impl VaultOptions {
-    /// The passwords that the configuration and these options name, in Ansible's order.
+    /// Returns the password sources from the configuration and these options, in Ansible's order.
     fn wanted(&self, config: &Config) -> Vec<Wanted> {
         let list = config.text("ANSIBLE_VAULT_IDENTITY_LIST", "defaults", "vault_identity_list").unwrap_or_default();
         let mut wanted: Vec<Wanted> = list.split(',').map(str::trim).filter(|w| !w.is_empty()).map(Wanted::parse).collect();
@@ -59,10 +59,11 @@ impl VaultOptions {
         wanted
     }
 
-    /// Reads the passwords; says on standard error which could not be had while others could.
+    /// Reads the vault passwords. If only some can be read, prints a warning for each of the
+    /// others.
     ///
     /// # Errors
-    /// When none of those named could be had.
+    /// Fails if none of the named passwords can be read.
     pub(crate) fn open(&self, config: &Config) -> Result<Arc<Vault>, Vec<Diagnostic>> {
         let (secrets, missing) = crate::vault::collect(&self.wanted(config), &super::passwords::ask)?;
         for warning in missing {
@@ -232,7 +233,8 @@ pub(crate) struct ProfileOptions {
 }
 
 impl ProfileOptions {
-    /// Returns the observer that records timings, counted from `since`, or `None` without `--profile`.
+    /// Returns the observer that records timings relative to `since`, or `None` without
+    /// `--profile`.
     pub(crate) fn profiler(&self, since: std::time::Instant) -> Option<Arc<Profiler>> {
         self.profile.as_ref().map(|_| Arc::new(Profiler::new(since)))
     }
@@ -242,10 +244,11 @@ impl ProfileOptions {
         if now { self.clone() } else { ProfileOptions::default() }
     }
 
-    /// Prints a run's profile to stderr, or writes it as a trace to the file of `--profile`. Does nothing without a profiler.
+    /// Prints a run's profile to stderr, or writes it as a trace to the `--profile` file. Does
+    /// nothing without a profiler.
     ///
     /// # Errors
-    /// When the file cannot be written.
+    /// Fails if the file cannot be written.
     pub(crate) fn tell(&self, profiler: Option<&Profiler>, run: &crate::apply::Run) -> Result<(), Vec<Diagnostic>> {
         let Some(profile) = profiler.map(|profiler| profiler.profile(&run.remotes.timings())) else { return Ok(()) };
         let Some(Some(file)) = &self.profile else {

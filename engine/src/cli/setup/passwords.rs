@@ -1,4 +1,4 @@
-//! Questions for passwords.
+//! Password prompts and password files.
 
 use super::config::Config;
 use super::options::ConnectionOptions;
@@ -8,23 +8,23 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-/// Answers by their questions, while these are kept.
+/// Cached answers by prompt, or `None` if caching is off.
 static ANSWERS: Mutex<Option<BTreeMap<String, String>>> = Mutex::new(None);
 
-/// True once somebody has answered a question.
+/// True once the user has been prompted for input.
 static TYPED: AtomicBool = AtomicBool::new(false);
 
-/// Returns true if this program works with passwords or other answers that somebody gave it while it ran.
+/// Returns true if this process uses passwords or other answers that were entered at a prompt.
 pub(crate) fn were_typed() -> bool {
     TYPED.load(Ordering::Relaxed)
 }
 
-/// From now on nobody is asked for the same password twice.
+/// Enables caching, so that the user is not prompted for the same password twice.
 pub(crate) fn keep_answers() {
     ANSWERS.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert_default();
 }
 
-/// Asks for a password; on a terminal it is not shown, elsewhere it is a line of standard input.
+/// Prompts for a password without echo, or reads a line from stdin if it is not a terminal.
 pub(crate) fn ask(prompt: &str) -> Result<String> {
     let known = || ANSWERS.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(answer) = known().as_ref().and_then(|answers| answers.get(prompt)) {
@@ -44,19 +44,20 @@ pub(crate) fn answer(prompt: &str, hidden: bool) -> Result<String> {
     read.map_err(|e| Box::new(Diagnostic::input("cannot read the password from standard input").note(e.to_string())))
 }
 
-/// The passwords of a run.
+/// The passwords for a run.
 pub(crate) struct Passwords {
-    /// What logging in needs.
+    /// The login password.
     pub(crate) login: Option<String>,
-    /// What becoming another user needs.
+    /// The privilege escalation password.
     pub(crate) escalation: Option<String>,
 }
 
 impl Passwords {
-    /// Reads the login and `become` passwords from files, or prompts for them, as the options and the configuration say.
+    /// Reads the login and `become` passwords from files or prompts, according to the options and
+    /// the configuration.
     ///
     /// # Errors
-    /// A file that cannot be read, a question without an answer.
+    /// Fails if a password file or a prompt's answer cannot be read.
     pub(crate) fn collect(options: &ConnectionOptions, config: &Config) -> std::result::Result<Passwords, Vec<Diagnostic>> {
         let asks = |given: bool, variable: &str, section: &str, key: &str| given || config.flag(variable, section, key) == Some(true);
         let file = |given: &Option<PathBuf>, variable: &str, key: &str| {

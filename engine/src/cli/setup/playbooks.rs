@@ -1,22 +1,24 @@
-//! The playbooks that a command names, or those that it finds by itself.
+//! Resolves the playbooks named on the command line, or finds the default playbook.
 
 use crate::error::Diagnostic;
 use crate::playbook::playbook_file;
 use std::path::{Path, PathBuf};
 
-/// Resolves playbook arguments to files: a path that exists stays, and any other may name a playbook of a collection.
+/// Resolves playbook arguments to files. An existing path is kept; any other may name a playbook in
+/// a collection.
 pub(crate) fn found(playbooks: &[PathBuf]) -> Vec<PathBuf> {
-    // What is there may be a folder, or a pipe.
+    // An existing path may also be a directory or a pipe.
     let file = |path: &PathBuf| if path.exists() { path.clone() } else { playbook_file(&path.to_string_lossy(), Path::new("")) };
     playbooks.iter().map(file).collect()
 }
 
-/// Returns true if the path exists and is no folder, as is the case for a pipe such as `<(…)` of a shell.
+/// Returns true if the path exists and is not a directory, which includes pipes such as a shell's
+/// `<(…)`.
 pub(super) fn is_pipe(path: &Path) -> bool {
     path.exists() && !path.is_dir()
 }
 
-/// Returns the error for a playbook that does not exist or is a folder, with a suggestion.
+/// Returns the error for a playbook that does not exist or is a directory, with a suggestion.
 pub(super) fn no_playbook(path: &Path) -> Diagnostic {
     let shown = path.display();
     if path.is_dir() {
@@ -34,7 +36,8 @@ pub(super) fn no_playbook(path: &Path) -> Diagnostic {
     }
 }
 
-/// The playbook of a command that names none: `site.yaml`, here or beside the inventory.
+/// Finds the default playbook: `site.yaml` or `site.yml`, in the current directory or next to the
+/// inventory.
 pub(crate) fn default_playbook(sources: &[String]) -> Result<PathBuf, Vec<Diagnostic>> {
     let beside = sources.iter().map(Path::new).filter_map(|p| if p.is_dir() { Some(p) } else { p.parent() });
     let folders: Vec<&Path> = std::iter::once(Path::new("")).chain(beside).collect();

@@ -1,4 +1,4 @@
-//! From options to a run: configuration, inventory, variables, loader, connections.
+//! Builds runs from options: configuration, inventory, variables, loader and connections.
 
 use super::config::Config;
 use super::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
@@ -29,17 +29,17 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Size of the threads' stacks; only what is used takes memory.
-const STACK: usize = 64 << 20;
-/// How many seconds to wait for a host that another run changes, unless said otherwise.
+/// The thread stack size. Only the pages that are used take up memory.
+const THREAD_STACK_BYTES: usize = 64 << 20;
+/// The default number of seconds to wait for a host that another run has locked.
 pub(crate) const LOCK_TIMEOUT: u64 = 60;
-/// The same at least for a run that takes up another one.
-const TAKEOVER: Duration = Duration::from_secs(120);
+/// The minimum lock timeout for a run that takes over another run.
+const TAKEOVER_LOCK_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Everything read that a run needs; several runs (a plan, then its apply) can start from it.
+/// Everything that a run needs. Several runs, such as a plan and its apply, can share one session.
 pub(crate) struct Session {
     inventory: Inventory,
-    /// Where the inventory was read from.
+    /// The inventory sources.
     pub(crate) sources: Vec<String>,
     options: Options,
     settings: Settings,
@@ -52,15 +52,15 @@ pub(crate) struct Session {
     duplicates: Duplicates,
     /// `show_custom_stats`.
     pub(crate) shows_statistics: bool,
-    /// A playbook that no file holds.
+    /// The path and content of an in-memory playbook.
     text: Option<(PathBuf, String)>,
     /// The playbooks to run.
     pub(crate) playbooks: Vec<PathBuf>,
     /// Connections, shared by the runs.
     pub(crate) remotes: Remotes,
-    /// How much to say.
+    /// The number of `-v` flags.
     pub(crate) verbosity: u8,
-    /// When it was begun.
+    /// When the session was opened.
     pub(crate) opened: Instant,
 }
 
@@ -77,7 +77,8 @@ impl Session {
         let playbooks = if playbook.playbooks.is_empty() { vec![default_playbook(&sources)?] } else { playbook.playbooks.clone() };
         let playbook = &PlaybookOptions { playbooks: found(&playbooks), ..playbook.clone() };
         let own = Project::of(&playbook.playbooks);
-        // A saved plan names the project as it was called there: that may be this clone's own name.
+        // A saved plan records the project name from the clone in which it was made, which may
+        // equal this clone's own name.
         let project = playbook.project.as_ref().filter(|name| **name != own.name).map_or(own, |name| Project::named(name));
         if let Some(wrong) = playbook.playbooks.iter().find(|p| !p.is_file() && !is_pipe(p)) {
             return Err(vec![no_playbook(wrong)]);
@@ -91,7 +92,7 @@ impl Session {
         Ok(session)
     }
 
-    /// Opens a session for a playbook held in memory, given as the path where it would stand and its text.
+    /// Opens a session for an in-memory playbook, given its nominal path and its content.
     pub(crate) fn of_text(
         hosts: &InventoryOptions,
         playbook: &PlaybookOptions,
@@ -125,7 +126,7 @@ impl Session {
         let unmatched = check_limit(&inventory, hosts.limit.as_deref())?;
         for warning in inventory.warnings.iter().chain(&unmatched) {
             match hosts.lenient {
-                // As Ansible's programs tell them.
+                // Use Ansible's warning format.
                 true => tell(&format!("[WARNING]: {}\n", warning.words())),
                 false => tell(&warning.render_warning(crate::report::paint::Paint::stderr().colour)),
             }
@@ -179,7 +180,7 @@ impl Session {
         })
     }
 
-    /// The hosts that a pattern and the limit select.
+    /// Returns the hosts that a pattern and `--limit` select.
     pub(crate) fn selected(&self, pattern: &str) -> Result<Vec<String>, Vec<Diagnostic>> {
         let mut hosts = self.inventory.select(pattern)?;
         if let Some(limit) = &self.settings.limit {
@@ -192,7 +193,7 @@ impl Session {
     /// Returns the hosts that a pattern and `--limit` select, and fails if there are none.
     ///
     /// # Errors
-    /// The pattern is wrong, or there is no such host.
+    /// Fails if the pattern is invalid or matches no host.
     pub(crate) fn some_selected(&self, pattern: &str) -> Result<Vec<String>, Vec<Diagnostic>> {
         let hosts = self.selected(pattern)?;
         if !hosts.is_empty() {
@@ -206,38 +207,38 @@ impl Session {
         Err(vec![error])
     }
 
-    /// The groups of the inventory.
+    /// Returns the inventory's group names.
     pub(crate) fn groups(&self) -> Vec<String> {
         self.inventory.groups.keys().cloned().collect()
     }
 
-    /// Whether the inventory has a host.
+    /// Returns true if the host is in the inventory.
     pub(crate) fn lists(&self, host: &str) -> bool {
         self.inventory.hosts.contains_key(host)
     }
 
-    /// Forgets the facts that earlier runs kept.
+    /// Discards the facts cached by earlier runs.
     pub(crate) fn flush_cache(&self) {
         if let Some(cache) = &self.options.cache {
             cache.flush(self.inventory.hosts.keys().map(String::as_str).chain(crate::inventory::LOCAL_NAMES));
         }
     }
 
-    /// Nobody is asked for anything: the run only lists what is there.
+    /// Disables prompts, for runs that only list hosts, tasks or tags.
     pub(crate) fn ask_nobody(&mut self) {
         self.settings.prompts.ask = None;
         self.settings.prompts.warns = false;
     }
 
-    /// Has runs fingerprint their changes with this sealer, for a plan that is saved or a saved plan that is applied.
+    /// Makes runs fingerprint their changes, for saving a plan or applying a saved one.
     pub(crate) fn seal(&mut self, sealer: Arc<Fingerprinter>) {
         self.settings.sealer = Some(sealer);
     }
 
-    /// Sets whether runs remove what the project no longer declares.
+    /// Sets whether runs remove resources that the project no longer declares.
     ///
     /// # Errors
-    /// Pruning is asked for in a partial run, where what is left out may still be declared.
+    /// Fails for a partial run, in which skipped resources may still be declared.
     pub(crate) fn prune(&mut self, prune: Option<Prune>) -> Result<(), Vec<Diagnostic>> {
         if prune.is_some() && !self.settings.whole {
             let error = Diagnostic::input("`--prune` needs the whole of a project");
@@ -248,7 +249,7 @@ impl Session {
         Ok(())
     }
 
-    /// Returns the name under which the ledgers of hosts know the project.
+    /// Returns the project's name in the hosts' ledgers.
     pub(crate) fn project(&self) -> Option<&str> {
         self.settings.project.as_deref()
     }
@@ -258,10 +259,10 @@ impl Session {
         self.settings.project = project;
     }
 
-    /// Limits runs to the hosts, or resources of hosts, that these `--target` values name.
+    /// Limits runs to the hosts or resources named by these `--target` values.
     ///
     /// # Errors
-    /// When a target matches no host.
+    /// Fails if a target matches no host.
     pub(crate) fn aim(&mut self, targets: &[String]) -> Result<(), Vec<Diagnostic>> {
         if targets.is_empty() {
             return Ok(());
@@ -278,31 +279,34 @@ impl Session {
         Ok(())
     }
 
-    /// Has the next run resume the project's last interrupted run.
+    /// Makes the next run resume the project's last interrupted run.
     pub(crate) fn resume(&mut self) {
         self.settings.resumes = true;
     }
 
-    /// Has the next run resume the run with this ID, whose controller is gone, and wait at least `TAKEOVER` for locked hosts.
+    /// Makes the next run resume the run with this ID, whose controller has died, and wait at least
+    /// `TAKEOVER_LOCK_TIMEOUT` for locked hosts.
     pub(crate) fn take_over(&mut self, run: &str) {
         self.more.takes_over = Some(run.to_owned());
-        // The gone controller's workers may hold its hosts for a while.
-        self.settings.lock_timeout = self.settings.lock_timeout.max(TAKEOVER);
+        // The dead controller's workers may keep its hosts locked for a while.
+        self.settings.lock_timeout = self.settings.lock_timeout.max(TAKEOVER_LOCK_TIMEOUT);
     }
 
-    /// Records this process's command line and folder, so that another controller can take over the run if this machine fails.
+    /// Records this process's command line and working directory, so that another controller can
+    /// take over the run if this machine fails.
     pub(crate) fn hand_over(&mut self) {
         let arguments = std::env::args_os().skip(1).map(|argument| argument.into_string().ok()).collect();
         let folder = std::env::current_dir().ok();
         self.more.command = folder.zip(arguments).map(|(folder, arguments)| CommandLine { folder, arguments, is_whole: !were_typed() });
     }
 
-    /// The workers that had gone by the end of the last run, while they held connections to hosts.
+    /// Returns and clears the list of workers that were lost during the last run while connected to
+    /// hosts.
     pub(crate) fn take_gone_workers(&self) -> Vec<String> {
         self.remotes.bus().map(|bus| bus.take_gone().into_iter().collect()).unwrap_or_default()
     }
 
-    /// Tells runs which saved plan they apply, so that hosts can record it as used.
+    /// Sets the saved plan that runs apply, so that hosts can record it as used.
     pub(crate) fn applies(&mut self, plan: ReviewedPlan) {
         self.more.plan = Some(plan);
     }
@@ -312,21 +316,22 @@ impl Session {
         self.settings.lock_timeout = std::time::Duration::from_secs(seconds);
     }
 
-    /// Keeps hosts from recording tasks in their ledgers and from remembering pending handlers, for one-off runs.
+    /// Stops hosts from recording tasks in their ledgers and from persisting pending handlers, for
+    /// one-off runs.
     pub(crate) fn declare_nothing(&mut self) {
         self.settings.remembers = false;
         self.settings.project = None;
     }
 
-    /// Switches to Ansible's behaviour: hosts go through tasks in lockstep, check mode has no overlay, and prompted values are not secret.
-    /// No ledger is kept, unless `keeps_ledger` is true.
+    /// Switches to Ansible's behaviour: hosts run tasks in lockstep, check mode has no overlay, and
+    /// prompted values are not secret. No ledger is kept unless `keeps_ledger` is true.
     pub(crate) fn familiar(&mut self, keeps_ledger: bool) {
         self.settings.lockstep = true;
         self.settings.forgetful = true;
         if !keeps_ledger {
             self.declare_nothing();
         }
-        // What was typed is an ordinary variable there.
+        // In Ansible, a prompted value is an ordinary variable.
         self.settings.prompts.covers = false;
     }
 
@@ -337,13 +342,13 @@ impl Session {
         }
     }
 
-    /// Asks before each task whether it is to run.
+    /// Enables a confirmation prompt before each task.
     pub(crate) fn confirm_steps(&mut self) {
         self.more.steps = Some(Arc::default());
     }
 
-    /// Returns the observer for the callbacks and notifications that are configured for an apply, beside its own output, or `None` if there
-    /// are none.
+    /// Returns the observer for the callbacks and notifications that run alongside an apply's own
+    /// output, or `None` if none are configured.
     pub(crate) fn listeners(&self) -> Option<Hearing> {
         let about = About {
             playbook: self.playbooks.first().cloned().unwrap_or_default(),
@@ -399,22 +404,22 @@ impl Session {
     }
 }
 
-/// So many threads of a run have work, however many cores there are: the rest is waiting.
-const MOST_THREADS: usize = 8;
+/// The maximum number of worker threads. More would not help, because a run mostly waits.
+const MAX_WORKER_THREADS: usize = 8;
 
-/// The runtime of a command.
+/// Builds the async runtime for a command.
 pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, Vec<Diagnostic>> {
     let cores = std::thread::available_parallelism().map_or(2, usize::from);
     tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(cores.clamp(2, MOST_THREADS))
-        // Templates nest deeply, and the engine that renders them recurses.
-        .thread_stack_size(STACK)
+        .worker_threads(cores.clamp(2, MAX_WORKER_THREADS))
+        // Templates can nest deeply, and the renderer is recursive.
+        .thread_stack_size(THREAD_STACK_BYTES)
         .enable_all()
         .build()
         .map_err(|e| vec![Diagnostic::new(crate::error::Kind::System, "cannot start the program's threads").note(e.to_string())])
 }
 
-/// `-i`, else `ANSIBLE_INVENTORY` or `ansible.cfg`.
+/// Returns the inventory sources from `-i`, or else from `ANSIBLE_INVENTORY` or `ansible.cfg`.
 pub(crate) fn inventory_sources(options: &InventoryOptions, config: &Config) -> Vec<String> {
     if !options.inventory.is_empty() {
         return options.inventory.clone();
@@ -451,14 +456,15 @@ fn reading(options: &InventoryOptions, extra: &[String], config: &Config, vault:
     Ok(Reading { extra: Arc::new(known), lenient: options.lenient, ..config.reading(vault) })
 }
 
-/// What stands for a playbook's folder: the option, `playbook_dir`, or the current folder.
+/// Returns the directory to use as the playbook directory: the option, then the `playbook_dir`
+/// setting, then the current directory.
 pub(crate) fn base_folder(option: Option<&Path>) -> PathBuf {
     let config = Config::read();
     let configured = || config.paths("ANSIBLE_PLAYBOOK_DIR", "defaults", "playbook_dir").into_iter().next();
     option.map(Path::to_path_buf).or_else(configured).or_else(|| std::env::current_dir().ok()).unwrap_or_default()
 }
 
-/// The tags of the command line; without any, those of the configuration.
+/// Returns the options with the configured tags filled in if none were given on the command line.
 fn with_configured_tags(playbook: &PlaybookOptions, config: &Config) -> PlaybookOptions {
     let or = |given: &Vec<String>, variable: &str, key: &str| {
         let configured = || config.text(variable, "tags", key).unwrap_or_default();
@@ -472,8 +478,8 @@ fn with_configured_tags(playbook: &PlaybookOptions, config: &Config) -> Playbook
     }
 }
 
-/// Fails if `--limit` selects no host. Otherwise returns warnings for its parts that match none, unless `host_pattern_mismatch` ignores
-/// them or makes them errors.
+/// Fails if `--limit` selects no host. Otherwise returns a warning for each part that matches no
+/// host, unless `host_pattern_mismatch` ignores such parts or makes them errors.
 fn check_limit(inventory: &Inventory, limit: Option<&str>) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
     let Some(limit) = limit else { return Ok(Vec::new()) };
     let hosts = inventory.select(limit).map_err(|e| vec![*e])?;

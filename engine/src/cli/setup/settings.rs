@@ -1,4 +1,4 @@
-//! The settings of a run, by the command line, the environment and `ansible.cfg`, in this order.
+//! Resolves a run's settings from the command line, the environment and `ansible.cfg`.
 
 use super::config::Config;
 use super::options::{ConnectionOptions, InventoryOptions, PlaybookOptions};
@@ -8,14 +8,14 @@ use crate::apply::{MoreSettings, Prompts, Settings};
 use crate::error::Diagnostic;
 use std::io::IsTerminal;
 
-/// How many hosts act at a time unless said otherwise.
-const FORKS: usize = 50;
+/// The default number of hosts to work on in parallel.
+const DEFAULT_FORKS: usize = 50;
 
-/// Resolves the settings of a run from the command line, the environment and `ansible.cfg`, in that order of precedence. May prompt for
-/// passwords.
+/// Resolves the settings of a run from the command line, the environment and `ansible.cfg`, in that
+/// order of precedence. May prompt for passwords.
 ///
 /// # Errors
-/// Passwords and arguments of ssh that cannot be read.
+/// Fails if a password cannot be read or the SSH arguments cannot be parsed.
 pub(super) fn settings(
     hosts: &InventoryOptions,
     c: &ConnectionOptions,
@@ -60,7 +60,7 @@ pub(super) fn settings(
         become_method: c.become_method.clone().or_else(|| escalation("ANSIBLE_BECOME_METHOD", "become_method")),
         become_user: c.become_user.clone().or_else(|| escalation("ANSIBLE_BECOME_USER", "become_user")),
         become_password: passwords.escalation,
-        forks: c.forks.or_else(|| number("ANSIBLE_FORKS", "forks").map(|n| n as usize)).unwrap_or(FORKS),
+        forks: c.forks.or_else(|| number("ANSIBLE_FORKS", "forks").map(|n| n as usize)).unwrap_or(DEFAULT_FORKS),
         force_handlers: p.force_handlers || config.flag("ANSIBLE_FORCE_HANDLERS", "defaults", "force_handlers").unwrap_or(false),
         strategy: config.text("ANSIBLE_STRATEGY", "defaults", "strategy"),
         error_on_missing_handler: config.flag("ANSIBLE_ERROR_ON_MISSING_HANDLER", "defaults", "error_on_missing_handler").unwrap_or(true),

@@ -1,58 +1,59 @@
-//! Settings of Ansible's configuration that have no effect here. What the user expects of them is said to be missing, once.
+//! Ansible settings that are not supported. A single warning lists those that the user has set.
 
 use super::config::Config;
 use crate::error::Diagnostic;
 
-/// A setting without effect.
-struct Unheeded {
+/// An unsupported setting.
+struct UnsupportedSetting {
     section: &'static str,
     key: &'static str,
     variable: &'static str,
-    /// What holds here whatever it says.
+    /// The behaviour that applies regardless of the setting.
     instead: &'static str,
-    /// Values that ask for just that: nothing is missing then.
+    /// Values that match this behaviour and need no warning.
     suits: &'static [&'static str],
 }
 
-const fn of(section: &'static str, key: &'static str, variable: &'static str, instead: &'static str) -> Unheeded {
-    Unheeded { section, key, variable, instead, suits: &[] }
+const fn of(section: &'static str, key: &'static str, variable: &'static str, instead: &'static str) -> UnsupportedSetting {
+    UnsupportedSetting { section, key, variable, instead, suits: &[] }
 }
 
-/// Settings that only concern how Ansible works inside (such as `pipelining`) are not here: nothing is missing without them.
-const UNHEEDED: &[Unheeded] = &[
-    Unheeded {
+/// Settings that only affect Ansible's internals, such as `pipelining`, are omitted because
+/// ignoring them changes no behaviour.
+const UNSUPPORTED_SETTINGS: &[UnsupportedSetting] = &[
+    UnsupportedSetting {
         suits: &["false", "no", "0", "off"],
         ..of("defaults", "enable_task_debugger", "ANSIBLE_ENABLE_TASK_DEBUGGER", "there is no task debugger")
     },
-    Unheeded {
+    UnsupportedSetting {
         suits: &["true", "yes", "1", "on"],
         ..of("defaults", "error_on_undefined_vars", "ANSIBLE_ERROR_ON_UNDEFINED_VARS", "undefined variables are errors")
     },
-    Unheeded {
+    UnsupportedSetting {
         suits: &["jinja2.ext.do", "jinja2.ext.loopcontrols", "jinja2.ext.i18n"],
         ..of("defaults", "jinja2_extensions", "ANSIBLE_JINJA2_EXTENSIONS", "templates know `do`, `break` and `continue`, and no others")
     },
-    Unheeded { suits: &["null", "none"], ..of("defaults", "null_representation", "ANSIBLE_NULL_REPRESENTATION", "null stays null") },
-    Unheeded {
+    UnsupportedSetting { suits: &["null", "none"], ..of("defaults", "null_representation", "ANSIBLE_NULL_REPRESENTATION", "null stays null") },
+    UnsupportedSetting {
         suits: &["top"],
         ..of("defaults", "playbook_vars_root", "ANSIBLE_PLAYBOOK_VARS_ROOT", "variables are read beside the playbook that is run")
     },
-    Unheeded {
+    UnsupportedSetting {
         suits: &["host_group_vars", "ansible.builtin.host_group_vars"],
         ..of("defaults", "vars_plugins_enabled", "ANSIBLE_VARS_ENABLED", "variables come from inventories, `group_vars/` and `host_vars/`")
     },
-    Unheeded {
+    UnsupportedSetting {
         suits: &[".yml", ".yaml", ".json"],
         ..of("defaults", "yaml_valid_extensions", "ANSIBLE_YAML_FILENAME_EXT", "files of variables end with .yml, .yaml or .json")
     },
-    Unheeded {
+    UnsupportedSetting {
         suits: &["none"],
         ..of("connection", "ssh_agent", "ANSIBLE_SSH_AGENT", "the agent of your session is used, and none is started")
     },
 ];
 
-impl Unheeded {
-    /// Returns true if the configuration asks for anything else than what holds here.
+impl UnsupportedSetting {
+    /// Returns true if the configured value differs from the supported behaviour.
     fn is_missed(&self, config: &Config) -> bool {
         let wanted = config.list(self.variable, self.section, self.key);
         let plain = |value: &String| value.trim_matches(['"', '\'', ' ']).to_lowercase();
@@ -60,9 +61,10 @@ impl Unheeded {
     }
 }
 
-/// Returns one warning that names the configured Ansible settings which have no effect here, or `None` if there are none.
+/// Returns one warning that lists the configured settings that have no effect, or `None` if there
+/// are none.
 pub(super) fn warning(config: &Config) -> Option<Diagnostic> {
-    let set: Vec<_> = UNHEEDED.iter().filter(|setting| setting.is_missed(config)).collect();
+    let set: Vec<_> = UNSUPPORTED_SETTINGS.iter().filter(|setting| setting.is_missed(config)).collect();
     let names: Vec<String> = set.iter().map(|setting| format!("`{}`", setting.key)).collect();
     let warning = Diagnostic::input(format!("Ansible's configuration sets {}, which has no effect here", names.join(", ")));
     let told = set.iter().fold(warning, |warning, setting| warning.note(format!("`{}`: {}", setting.key, setting.instead)));

@@ -22,7 +22,7 @@ impl Encrypt {
     pub(super) fn run(&self) -> Done {
         let files = named(&self.files);
         let mut plain = Vec::new();
-        // Everything is read before anything is changed.
+        // Read all files before changing any.
         for file in &files {
             let bytes = read(file)?;
             if is_encrypted(&bytes) {

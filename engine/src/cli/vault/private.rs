@@ -1,4 +1,5 @@
-//! Plain text for an editor: in memory, in a folder that only its user can enter, gone when the editor ends.
+//! Lets an editor work on plaintext without it touching the disk: the file lives in a private
+//! in-memory directory that is removed when the editor exits.
 
 use crate::error::{Diagnostic, Kind, Result};
 use std::fs;
@@ -7,14 +8,16 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use tokio::signal::unix::{SignalKind, signal};
 
-/// File systems that have no disk beneath: tmpfs and ramfs (statfs(2)).
-const IN_MEMORY: [u64; 2] = [0x0102_1994, 0x8584_58f6];
+/// The statfs(2) magic numbers of tmpfs and ramfs.
+const IN_MEMORY_FS_TYPES: [u64; 2] = [0x0102_1994, 0x8584_58f6];
 
-/// Opens `before` in the user's editor, in a private folder in memory, and returns the edited text. The file in the editor has the name of
-/// `path`, so that the editor knows the language.
+/// Opens `before` in the user's editor, in a private in-memory directory, and returns the edited
+/// text. The temporary file has the same name as `path`, so that the editor can detect the
+/// language.
 pub(super) fn edited(path: &Path, before: &[u8]) -> Result<Vec<u8>> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|e| system_error("cannot start", &e))?;
-    // With handlers, a signal to the terminal's programs does not end this one before it has cleared up.
+    // Handle signals, so that one sent to the terminal's process group cannot kill this process
+    // before it cleans up.
     runtime.block_on(async {
         let mut quiet = [signal(SignalKind::interrupt()), signal(SignalKind::quit())];
         let mut last = [signal(SignalKind::terminate()), signal(SignalKind::hangup())];
@@ -54,16 +57,18 @@ fn system_error(summary: &str, error: &std::io::Error) -> Box<Diagnostic> {
     Box::new(Diagnostic::new(Kind::System, summary).note(error.to_string()))
 }
 
-/// Creates a new file with mode 0600 that holds `bytes`. Fails if it exists.
+/// Creates a new file with mode 0600 containing `bytes`. Fails if it exists.
 fn create_private_file(file: &Path, bytes: &[u8]) -> std::io::Result<()> {
     fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(file)?.write_all(bytes)
 }
 
-/// Creates a private temporary folder (0700) on a tmpfs or ramfs, in `$XDG_RUNTIME_DIR` or else `/dev/shm`.
+/// Creates a private temporary directory (0700) on a tmpfs or ramfs, in `$XDG_RUNTIME_DIR` or else
+/// `/dev/shm`.
 fn private_memory_dir() -> Result<tempfile::TempDir> {
     let runtime = std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from);
     let places: Vec<PathBuf> = runtime.into_iter().chain([PathBuf::from("/dev/shm")]).collect();
-    // Whatever the umask: editors make further files in it, with permissions of their own.
+    // Set the mode regardless of the umask, because editors create extra files in the directory
+    // with their own permissions.
     let private = fs::Permissions::from_mode(0o700);
     let make = |place: &PathBuf| tempfile::Builder::new().prefix("vault-").permissions(private.clone()).tempdir_in(place).ok();
     let made = places.iter().filter(|p| in_memory(p)).find_map(make);
@@ -75,7 +80,7 @@ fn private_memory_dir() -> Result<tempfile::TempDir> {
 }
 
 fn in_memory(path: &Path) -> bool {
-    rustix::fs::statfs(path).is_ok_and(|s| u64::try_from(s.f_type).is_ok_and(|kind| IN_MEMORY.contains(&kind)))
+    rustix::fs::statfs(path).is_ok_and(|s| u64::try_from(s.f_type).is_ok_and(|kind| IN_MEMORY_FS_TYPES.contains(&kind)))
 }
 
 /// Returns the editor's command line, split into words: `$VISUAL`, else `$EDITOR`, else `vi`.

@@ -28,7 +28,7 @@ impl Rekey {
     pub(super) fn run(&self) -> Done {
         let vault = opening(&self.vault)?;
         let mut plain = Vec::new();
-        // All must open before the first is changed.
+        // Decrypt all files before changing any.
         for file in &self.files {
             let (text, place) = encrypted(file)?;
             plain.push((file, vault.open(&text, &place)?));
@@ -40,7 +40,8 @@ impl Rekey {
         Ok(EXIT_DONE)
     }
 
-    /// Returns the new vault id and password, from the source that the options name or else from a prompt.
+    /// Returns the new vault ID and password, from the source named in the options or else from a
+    /// prompt.
     fn secret(&self) -> Result<Secret, Vec<Diagnostic>> {
         let wanted = self.new_vault_id.as_deref().map(Wanted::parse);
         match wanted.or_else(|| self.new_vault_password_file.clone().map(Wanted::unnamed)) {

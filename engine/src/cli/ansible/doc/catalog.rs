@@ -1,4 +1,5 @@
-//! Where documented modules and plugins are: in this program, beside a playbook, in collections, and in an installed ansible-core.
+//! Finds documented modules and plugins: built in, next to a playbook, in collections, and in an
+//! installed ansible-core.
 
 use super::{fragments, own, python};
 use crate::cli::modules::Known;
@@ -11,7 +12,7 @@ use serde_json::{Map, Value as Json, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// What can be asked for.
+/// The values accepted by `--type`.
 pub(super) const KINDS: [&str; 17] = [
     "module",
     "become",
@@ -31,27 +32,27 @@ pub(super) const KINDS: [&str; 17] = [
     "vars",
     "keyword",
 ];
-/// How many folders below `plugins/modules` may hold modules.
-const DEPTH: usize = 4;
+/// The maximum directory depth at which modules are found below `plugins/modules`.
+const MAX_DEPTH: usize = 4;
 
-/// Where to look besides collections.
+/// The locations to search in addition to collections.
 pub(super) struct Catalog {
-    /// Folders of modules.
+    /// Module directories.
     pub(super) modules: Vec<PathBuf>,
-    /// The playbook's folder.
+    /// The playbook directory.
     pub(super) base: PathBuf,
 }
 
-/// Something documented.
+/// A documented module or plugin.
 pub(super) enum Entry {
-    /// A module of this program.
+    /// A built-in module.
     Own(Known),
-    /// A plugin by its full name, with the files that may say what it is.
+    /// A plugin's fully qualified name, and the files that may contain its documentation.
     Files(String, Vec<PathBuf>),
 }
 
 impl Entry {
-    /// Returns the path of the file that holds this plugin; for a built-in module, that of this program.
+    /// Returns the path of the plugin's file, or of this executable for a built-in module.
     pub(super) fn file(&self) -> String {
         match self {
             Entry::Own(_) => own::program(),
@@ -65,7 +66,7 @@ pub(super) fn is_within(name: &str, place: &str) -> bool {
     name.strip_prefix(place).is_some_and(|rest| rest.starts_with('.')) && place.split('.').count() < 3
 }
 
-/// Reads YAML that documents something; nothing where it is broken.
+/// Parses YAML documentation, or returns `None` if it is invalid.
 pub(super) fn yaml(path: &Path, text: &str) -> Option<Json> {
     Some(crate::yaml::parse(&Source::new(path, text)).ok()?.nodes.first()?.raw().to_json())
 }
@@ -75,7 +76,7 @@ impl Catalog {
     pub(super) fn all(&self, kind: &str) -> BTreeMap<String, Entry> {
         let mut all = BTreeMap::new();
         let mut take = |prefix: &str, folder: &Path| {
-            for (name, files) in files(folder, DEPTH) {
+            for (name, files) in files(folder, MAX_DEPTH) {
                 let full = format!("{prefix}.{name}");
                 all.entry(full.clone()).or_insert(Entry::Files(full, files));
             }
@@ -90,7 +91,7 @@ impl Catalog {
             take("ansible.builtin", &builtin(&ansible.package, kind));
         }
         if kind == "module" {
-            // These run whatever is installed.
+            // Built-in modules take precedence over installed ones.
             all.extend(Known::all().into_iter().map(|known| (own::full_name(known), Entry::Own(known))));
         }
         all
@@ -106,11 +107,11 @@ impl Catalog {
             if known_module(name) {
                 return Known::named(name).map(Entry::Own);
             }
-            // It follows names that moved.
+            // `library::find` follows redirects.
             let near = self.base.join("site.yml");
             if let Some(path) = library::find(name, &self.modules, &near) {
                 let full = collection_name(&path).unwrap_or_else(|| name.to_owned());
-                return Some(Entry::Files(full, with_neighbours(&path)));
+                return Some(Entry::Files(full, with_sidecar_files(&path)));
             }
         }
         let mut all = self.all(kind);
@@ -118,8 +119,8 @@ impl Catalog {
         all.remove(&full)
     }
 
-    /// Returns a plugin's `short_description`. Without one returns `UNDOCUMENTED`, or `None` for filter and test files, which may hold
-    /// several plugins.
+    /// Returns a plugin's `short_description`. If it has none, returns `UNDOCUMENTED`, or `None`
+    /// for filter and test files, which may contain several plugins.
     pub(super) fn summary(&self, kind: &str, entry: &Entry) -> Option<String> {
         let files = match entry {
             Entry::Own(known) => return Some(own::summary(*known)),
@@ -127,7 +128,8 @@ impl Catalog {
         };
         let told = files.iter().find_map(|path| {
             let text = documentation_source(path)?;
-            // One line is all that is wanted: to read the whole of thousands of modules takes its time.
+            // Parse only this key, because parsing the full documentation of thousands of modules
+            // is slow.
             let at = text
                 .match_indices("short_description:")
                 .find(|(at, _)| text[..*at].rsplit('\n').next().is_none_or(|line| line.trim().is_empty()))?
@@ -175,7 +177,7 @@ impl Catalog {
         json!({"doc": doc, "examples": examples, "metadata": null, "return": returns})
     }
 
-    /// Folders of modules or plugins that belong to a playbook.
+    /// Returns the module or plugin directories that belong to the playbook.
     fn beside(&self, kind: &str) -> Vec<PathBuf> {
         match kind {
             "module" => self.modules.iter().cloned().chain([self.base.join("library")]).collect(),
@@ -184,36 +186,37 @@ impl Catalog {
     }
 }
 
-/// The folder of a kind below `plugins` of a collection.
+/// Returns the subdirectory of a collection's `plugins` directory for a plugin type.
 fn folder_of(kind: &str) -> &str {
     if kind == "module" { "modules" } else { kind }
 }
 
-/// Returns the folder in the ansible-core `package` that holds plugins of this type.
+/// Returns the directory for this plugin type in the ansible-core `package`.
 fn builtin(package: &Path, kind: &str) -> PathBuf {
     if kind == "module" { package.join("modules") } else { package.join("plugins").join(kind) }
 }
 
-/// The full name of a module by its file, if that is in a collection.
+/// Returns the fully qualified name of a module file, if the file is in a collection.
 fn collection_name(path: &Path) -> Option<String> {
     let (namespace, collection) = library::collection_of(path)?;
     let inside = path.to_str()?.rsplit_once("/plugins/modules/")?.1;
     Some(format!("{namespace}.{collection}.{}", inside.rsplit_once('.').map_or(inside, |(name, _)| name).replace('/', ".")))
 }
 
-/// A file with those beside it that may describe it: a module for Windows has its documentation in another one.
-fn with_neighbours(path: &Path) -> Vec<PathBuf> {
+/// Returns a file and the sibling files that may document it. Windows modules keep their
+/// documentation in a separate file.
+fn with_sidecar_files(path: &Path) -> Vec<PathBuf> {
     let others = ["py", "yml", "yaml"].map(|ending| path.with_extension(ending));
     std::iter::once(path.to_path_buf()).chain(others.into_iter().filter(|other| other != path && other.is_file())).collect()
 }
 
-/// Whether a part of a module's work is done by an action of its name.
+/// Returns true if the module has an action plugin of the same name.
 fn has_action(path: &Path) -> bool {
     let folder = path.parent().and_then(Path::parent).map(|plugins| plugins.join("action"));
     folder.zip(path.file_stem()).is_some_and(|(folder, stem)| folder.join(stem).with_extension("py").is_file())
 }
 
-/// Files by the names of the plugins that they may be.
+/// Returns the candidate plugin files in a directory, keyed by plugin name.
 fn files(folder: &Path, depth: usize) -> BTreeMap<String, Vec<PathBuf>> {
     let mut found: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
     let mut entries: Vec<PathBuf> = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect();

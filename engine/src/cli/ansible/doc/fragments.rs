@@ -1,4 +1,5 @@
-//! Documentation that several modules share: `extends_documentation_fragment` names it, and it lies in `doc_fragments` of collections.
+//! Documentation fragments: shared documentation in a collection's `doc_fragments`, referenced by
+//! `extends_documentation_fragment`.
 
 use super::catalog::yaml;
 use super::python;
@@ -6,7 +7,8 @@ use crate::playbook::library::{collection_folders, collections, installed};
 use serde_json::{Map, Value as Json};
 use std::path::{Path, PathBuf};
 
-/// Merges the fragments named in `extends_documentation_fragment` into `doc`. One that is not installed is mentioned in a note instead.
+/// Merges the fragments named in `extends_documentation_fragment` into `doc`. Adds a note for each
+/// fragment that is not installed.
 pub(super) fn add(doc: &mut Map<String, Json>, near: &Path) {
     let named = match doc.remove("extends_documentation_fragment") {
         Some(Json::String(text)) => text.split(',').map(|name| name.trim().to_owned()).collect(),
@@ -24,14 +26,15 @@ pub(super) fn add(doc: &mut Map<String, Json>, near: &Path) {
     }
 }
 
-/// Reads a fragment: `files`, `namespace.collection.name`, either with a section after it.
+/// Reads a fragment named like `files` or `namespace.collection.name`, optionally followed by a
+/// section.
 fn read(name: &str, near: &Path) -> Option<Json> {
     let parts: Vec<&str> = name.split('.').collect();
     let (file, section) = match parts[..] {
         [namespace, collection, file, ref section @ ..] => {
             let below: PathBuf = ["plugins", "doc_fragments"].iter().collect();
             let own = collection_folders(&format!("{namespace}.{collection}"), near).into_iter();
-            // Also beside an installed ansible-core.
+            // This includes the collections next to an installed ansible-core.
             let others = collections(near).into_iter().map(|root| root.join("ansible_collections").join(namespace).join(collection));
             let file = own.chain(others).map(|folder| folder.join(&below).join(format!("{file}.py"))).find(|path| path.is_file())?;
             (file, section.first().copied())
@@ -45,7 +48,7 @@ fn read(name: &str, near: &Path) -> Option<Json> {
     yaml(&file, &python::text(&text, &section.unwrap_or("documentation").to_uppercase())?)
 }
 
-/// Adds what a fragment says; the documentation's own words win.
+/// Merges a fragment into `doc`. Values already in `doc` take precedence.
 fn merge(doc: &mut Map<String, Json>, fragment: Map<String, Json>) {
     for (name, more) in fragment {
         let Some(own) = doc.get_mut(&name) else {

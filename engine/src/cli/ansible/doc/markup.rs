@@ -1,18 +1,18 @@
-//! The markup of Ansible's documentation, as a terminal without it shows the text.
+//! Converts Ansible documentation markup to plain text.
 
 use fancy_regex::{Captures, Regex};
 use std::sync::LazyLock;
 
-/// `C(text)` and its like; a bracket or a comma inside stands behind a backslash.
-static MARKED: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"\b(RV|[BCEILMOPRUV])\(((?:\\.|[^)\\])*)\)").ok());
+/// Matches macros such as `C(text)`. Parentheses and commas inside are escaped with a backslash.
+static MARKUP_PATTERN: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"\b(RV|[BCEILMOPRUV])\(((?:\\.|[^)\\])*)\)").ok());
 
-/// Returns a text without markup.
+/// Returns `text` without markup.
 pub(super) fn plain(text: &str) -> String {
-    let Some(marked) = MARKED.as_ref() else { return text.to_owned() };
+    let Some(marked) = MARKUP_PATTERN.as_ref() else { return text.to_owned() };
     let shown = marked.replace_all(text, |found: &Captures<'_, str>| {
         let part = |number: usize| found.get(number).map_or("", |part| part.as_str());
         let inside = part(2).replace("\\)", ")").replace("\\,", ",").replace("\\\\", "\\");
-        // What comes second is where the first leads to.
+        // Links have the form `text,target`.
         let (first, second) = inside.rsplit_once(',').map_or((inside.as_str(), ""), |(first, second)| (first, second.trim()));
         match part(1) {
             "U" => inside,

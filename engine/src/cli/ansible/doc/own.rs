@@ -1,4 +1,4 @@
-//! This program's own modules, as `ansible-doc --json` describes those of Ansible.
+//! Documents the built-in modules in the format of `ansible-doc --json`.
 
 use crate::cli::modules::Known;
 use serde_json::{Map, Value as Json, json};
@@ -56,7 +56,7 @@ pub(super) fn program() -> String {
     std::env::current_exe().map_or_else(|_| "engine".to_owned(), |path| path.display().to_string())
 }
 
-/// Returns an argument with its type and default as Ansible's documentation names them.
+/// Converts an argument to an option entry, using Ansible's names for its type and default.
 fn option(argument: &Json) -> Json {
     let kind = argument["type"].as_str().unwrap_or("any");
     let word = match kind.trim_start_matches("list of ") {
@@ -95,7 +95,8 @@ fn option(argument: &Json) -> Json {
     Json::Object(option)
 }
 
-/// Parses a default, which the declarations hold as text, into JSON of the Ansible type `kind`. A `dict` is always empty.
+/// Parses a default, which declarations store as a string, into JSON of the Ansible type `kind`. A
+/// `dict` is always empty.
 fn parse_default(text: &str, kind: &str) -> Json {
     let other = || json!(text);
     match kind {

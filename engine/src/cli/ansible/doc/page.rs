@@ -1,14 +1,14 @@
-//! Documentation as pages for people, laid out as `ansible-doc` does.
+//! Renders documentation as human-readable pages in the layout of `ansible-doc`.
 
 use super::paragraphs;
 use crate::report::legible::{line, lines};
 use serde_json::Value as Json;
 use std::fmt::Write;
 
-/// How wide pages are at most, and where no terminal says how wide it is.
-const WIDTH: usize = 80;
+/// The maximum page width, also used if the terminal width is unknown.
+const MAX_WIDTH: usize = 80;
 
-/// The page of a module or plugin.
+/// Renders the page for a module or plugin.
 pub(super) fn of(kind: &str, documented: &Json) -> String {
     let doc = &documented["doc"];
     let text = |name: &str| line(doc[name].as_str().unwrap_or_default()).into_owned();
@@ -52,7 +52,7 @@ pub(super) fn of(kind: &str, documented: &Json) -> String {
     out
 }
 
-/// The page of a role.
+/// Renders the page for a role.
 pub(super) fn of_role(name: &str, documented: &Json) -> String {
     let mut out = format!("> ROLE: {} ({})\n", line(name), line(documented["path"].as_str().unwrap_or_default()));
     for (point, spec) in documented["entry_points"].as_object().into_iter().flatten() {
@@ -101,7 +101,7 @@ fn see_also(other: &Json) -> String {
     }
 }
 
-/// A value on one line, as a task may write it.
+/// Formats a value on one line, as it could be written in a task.
 fn one_line(value: &Json) -> String {
     let text = match value {
         Json::String(text) => super::markup::plain(text),
@@ -114,13 +114,13 @@ fn one_line(value: &Json) -> String {
 }
 
 fn write_wrapped(text: &str, indent: usize, out: &mut String) {
-    let width = crate::report::paint::columns().unwrap_or(WIDTH).min(WIDTH);
+    let width = crate::report::paint::columns().unwrap_or(MAX_WIDTH).min(MAX_WIDTH);
     for part in wrapped(text, width.saturating_sub(indent).max(20)) {
         let _ = writeln!(out, "{:indent$}{part}", "");
     }
 }
 
-/// Word-wraps a text to lines of at most `width` characters. Longer words are not broken.
+/// Word-wraps `text` to lines of at most `width` characters. Longer words are not broken.
 pub(super) fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split_whitespace() {

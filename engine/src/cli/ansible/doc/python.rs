@@ -1,4 +1,5 @@
-//! Texts in files of Python, read without running them: what documents modules and plugins stands there as YAML.
+//! Extracts string literals from Python source without running it. Modules and plugins keep their
+//! YAML documentation in such literals.
 
 /// Returns the string literal that Python source assigns to `name`, at any indentation.
 pub(in crate::cli::ansible) fn text(source: &str, name: &str) -> Option<String> {
@@ -9,7 +10,8 @@ pub(in crate::cli::ansible) fn text(source: &str, name: &str) -> Option<String> 
     })
 }
 
-/// Parses the Python string literal at the start of a text (Python's reference, "String and Bytes literals").
+/// Parses the Python string literal at the start of `text` (see "String and Bytes literals" in the
+/// Python reference).
 fn literal(text: &str) -> Option<String> {
     let (prefix, quoted) = text.split_at(text.find(['"', '\''])?);
     if prefix.len() > 2 || !prefix.chars().all(|letter| letter.is_ascii_alphabetic()) {

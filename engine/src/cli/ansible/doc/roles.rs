@@ -1,4 +1,4 @@
-//! Roles, which are documented by what they specify of their arguments.
+//! Role documentation, which comes from argument specs.
 
 use super::catalog::yaml;
 use crate::cli::galaxy::places;
@@ -12,15 +12,15 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-/// Files that may specify arguments, from the folder of a role.
-const FILES: [&str; 4] = ["meta/argument_specs.yml", "meta/argument_specs.yaml", "meta/main.yml", "meta/main.yaml"];
+/// Files that may contain argument specs, relative to the role directory.
+const SPEC_FILES: [&str; 4] = ["meta/argument_specs.yml", "meta/argument_specs.yaml", "meta/main.yml", "meta/main.yaml"];
 
-/// The folders of roles by their names; those of collections have full ones.
+/// Role directories by role name. Roles in collections use fully qualified names.
 pub(super) struct Roles(BTreeMap<String, PathBuf>);
 
 impl Roles {
-    /// Finds the roles in the given folders, in `roles` below `base`, in the configured folders and in collections. The first of a name
-    /// wins.
+    /// Finds the roles in the given directories, in `roles` below `base`, in the configured
+    /// directories and in collections. The first role found with a given name wins.
     pub(super) fn of(config: &Config, given: &[PathBuf], base: &Path) -> Roles {
         let mut all = BTreeMap::new();
         let folders = given.iter().cloned().chain([base.join("roles")]).chain(places(config, None, None).roles);
@@ -45,26 +45,28 @@ impl Roles {
         let wanted = |name: &str| names.iter().all(|word| name.contains(word.as_str()));
         let listed = self.0.iter().filter(|(name, _)| wanted(name)).map(|(name, folder)| {
             let of = |(name, spec): (String, Json)| (name, spec["short_description"].as_str().unwrap_or("UNDOCUMENTED").into());
-            let entry_points: Map<String, Json> = specified(folder).into_iter().map(of).collect();
+            let entry_points: Map<String, Json> = argument_specs(folder).into_iter().map(of).collect();
             (
                 name.clone(),
-                json!({"collection": collection(name).unwrap_or_default(), "description": described(folder), "entry_points": entry_points}),
+                json!({"collection": collection(name).unwrap_or_default(), "description": description(folder), "entry_points": entry_points}),
             )
         });
         Json::Object(listed.collect())
     }
 
-    /// Returns a role's argument specs as JSON, all or those of one entry point, or `None` if the role is unknown or has none.
+    /// Returns a role's argument specs as JSON, optionally for one entry point only. Returns `None`
+    /// if the role is unknown or has no specs.
     pub(super) fn documentation(&self, name: &str, entry_point: Option<&str>) -> Option<Json> {
         let folder = self.0.get(name)?;
-        let mut all = specified(folder);
+        let mut all = argument_specs(folder);
         all.retain(|name, _| entry_point.is_none_or(|wanted| wanted == name));
         let path = std::path::absolute(folder).unwrap_or_else(|_| folder.clone());
         (!all.is_empty()).then(|| json!({"collection": collection(name), "entry_points": all, "path": path}))
     }
 }
 
-/// Returns `namespace.collection` of a fully qualified role name, or `None` for a short one.
+/// Returns the `namespace.collection` part of a fully qualified role name, or `None` for a short
+/// name.
 fn collection(name: &str) -> Option<String> {
     let parts: Vec<&str> = name.splitn(3, '.').collect();
     (parts.len() == 3).then(|| parts[..2].join("."))
@@ -81,15 +83,15 @@ fn read(folder: &Path, file: &str) -> Option<Json> {
     yaml(&path, &std::fs::read_to_string(&path).ok()?)
 }
 
-/// Returns the `argument_specs` of the role in this folder, by entry point.
-fn specified(folder: &Path) -> Map<String, Json> {
-    let specs = FILES.iter().find_map(|file| read(folder, file)?.get("argument_specs")?.as_object().cloned());
+/// Returns a role's `argument_specs`, keyed by entry point.
+fn argument_specs(folder: &Path) -> Map<String, Json> {
+    let specs = SPEC_FILES.iter().find_map(|file| read(folder, file)?.get("argument_specs")?.as_object().cloned());
     specs.unwrap_or_default()
 }
 
-/// Returns `galaxy_info.description` of the role in this folder, or `UNDOCUMENTED`.
-fn described(folder: &Path) -> String {
-    let about = FILES[2..].iter().find_map(|file| read(folder, file));
+/// Returns a role's `galaxy_info.description`, or `UNDOCUMENTED`.
+fn description(folder: &Path) -> String {
+    let about = SPEC_FILES[2..].iter().find_map(|file| read(folder, file));
     let text = about.and_then(|about| Some(about.get("galaxy_info")?.get("description")?.as_str()?.trim().to_owned()));
     text.filter(|text| !text.is_empty()).unwrap_or_else(|| "UNDOCUMENTED".to_owned())
 }

@@ -1,13 +1,13 @@
-//! What a playbook needs to use a module or plugin: `ansible-doc --snippet`.
+//! `ansible-doc --snippet`: generates a playbook snippet for a module or plugin.
 
 use super::{page, paragraphs};
 use serde_json::Value as Json;
 use std::fmt::Write;
 
 /// The column in which comments begin.
-const COMMENTS: usize = 30;
-/// How wide a comment gets.
-const WIDTH: usize = 50;
+const COMMENT_COLUMN: usize = 30;
+/// The maximum width of a comment.
+const COMMENT_WIDTH: usize = 50;
 
 /// Returns a snippet that uses a plugin with all its options: a commented task for a module, a `lookup(…)` call for a lookup, or else a
 /// commented `plugin:` configuration.
@@ -28,8 +28,8 @@ pub(super) fn of(kind: &str, name: &str, documented: &Json) -> String {
         let required = if about["required"] == Json::Bool(true) { "(required) " } else { "" };
         let text = format!("{required}{}", paragraphs(&about["description"]).join(" "));
         let key = format!("{:indent$}{option}:", "");
-        for (number, part) in page::wrapped(&text, WIDTH).iter().enumerate() {
-            let _ = writeln!(out, "{:COMMENTS$} # {part}", if number == 0 { key.as_str() } else { "" });
+        for (number, part) in page::wrapped(&text, COMMENT_WIDTH).iter().enumerate() {
+            let _ = writeln!(out, "{:COMMENT_COLUMN$} # {part}", if number == 0 { key.as_str() } else { "" });
         }
     }
     out
