@@ -1,5 +1,5 @@
-//! System calls that differ between Linux and macOS, each as a small function. Where macOS has nothing of the kind, its function does
-//! without, or says so as a system would: the rest of this crate is the same on both.
+//! Wrappers for system calls that differ between Linux and macOS, so that the rest of this crate is
+//! portable. If macOS has no equivalent, its wrapper uses a fallback or returns an OS-style error.
 
 #[cfg(target_os = "linux")]
 mod linux;
@@ -17,7 +17,8 @@ mod tests {
     use std::io::Write;
     use std::os::fd::AsFd;
 
-    /// What callers rely on holds on every system, with or without the calls of Linux.
+    /// The guarantees that callers rely on hold on every platform, with or without the
+    /// Linux-specific system calls.
     #[test]
     fn what_callers_rely_on() {
         let folder = tempfile::tempdir().unwrap();
@@ -35,7 +36,8 @@ mod tests {
         memory.write_all(b"said").unwrap();
         refuse_growth(&memory);
         assert_eq!(memory.metadata().unwrap().len(), 4);
-        // Whether or not the end can be waited for, a process that is gone has none.
+        // A process that has been reaped has no exit handle, whether or not the platform supports
+        // them.
         let mut child = std::process::Command::new("true").spawn().unwrap();
         child.wait().unwrap();
         assert!(ending(child.id()).is_none());

@@ -1,4 +1,4 @@
-//! Processes on the host: what to run, how it ended.
+//! Runs processes on the host and captures their results.
 
 pub(crate) mod gate;
 pub mod scope;
@@ -22,81 +22,85 @@ use std::sync::{Mutex, PoisonError, TryLockError};
 use std::time::{Duration, Instant};
 use streams::Streams;
 
-/// What is kept of each of a program's two streams; what it writes beyond is read and dropped.
+/// The maximum number of bytes kept from each of stdout and stderr. Further output is read and
+/// discarded.
 pub const KEPT: usize = protocol::messages::OUTPUT_LIMIT;
-/// Where programs are looked for besides what the environment says: a plain user's PATH often lacks the administrator's folders.
-const FOLDERS: [&str; 6] = ["/usr/local/bin", "/usr/bin", "/bin", "/usr/local/sbin", "/usr/sbin", "/sbin"];
-/// How long a program has to end after it was asked to, before it is killed.
+/// Directories that are searched for programs in addition to `PATH`, which often lacks the `sbin`
+/// directories for unprivileged users.
+const STANDARD_PROGRAM_DIRECTORIES: [&str; 6] = ["/usr/local/bin", "/usr/bin", "/bin", "/usr/local/sbin", "/usr/sbin", "/sbin"];
+/// How long a program has to exit after `SIGTERM` before it is killed.
 const GRACE: Duration = Duration::from_secs(2);
 
-/// A program to run: arguments as they are, never through a shell unless the program is one.
+/// A program to run. Arguments are passed verbatim, without a shell.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Command {
-    /// Program and arguments.
+    /// The program and its arguments.
     pub argv: Vec<String>,
-    /// Working directory.
+    /// The working directory.
     pub cwd: Option<PathBuf>,
-    /// What it reads on standard input; nothing unless given.
+    /// The data for stdin. By default, stdin is empty.
     pub stdin: Option<Vec<u8>>,
-    /// Environment on top of the task's.
+    /// Environment variables that are added to the task's.
     pub environment: Vec<(String, String)>,
-    /// When to end it with its whole process group.
+    /// The time after which the whole process group is terminated.
     pub timeout: Option<Duration>,
-    /// Whether it is a program of the task's own: then it is looked for nowhere but in the PATH that the task sets.
+    /// If true, the task itself names the program, so it is searched for only in the task's `PATH`.
     pub of_task: bool,
-    /// Whether half of what it does is worse than all or nothing of it, as with package managers: then neither the end of the connection,
-    /// of this process or of the task's time ends it.
+    /// If true, the command is uninterruptible, because a partial run is worse than a complete one
+    /// or none, as with package managers. It then survives a lost connection, the exit of this
+    /// process and the task's timeout.
     pub whole: bool,
 }
 
 impl Command {
-    /// A program with arguments.
+    /// Creates a command from a program and its arguments.
     pub fn new<S: Into<String>>(argv: impl IntoIterator<Item = S>) -> Command {
         Command { argv: argv.into_iter().map(Into::into).collect(), ..Command::default() }
     }
-    /// Marks the command as uninterruptible: neither a timeout nor the end of the connection or of this process kills it.
+    /// Marks the command as uninterruptible: it survives a timeout, a lost connection and the exit
+    /// of this process.
     #[must_use]
     pub fn whole(self) -> Command {
         Command { whole: true, ..self }
     }
-    /// The command line for people, quoted as a shell would need it.
+    /// Returns the shell-quoted command line, for display.
     pub fn line(&self) -> String {
         self.argv.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
     }
 }
 
-/// How a program ended.
+/// The exit code and output of a program.
 #[derive(Debug, Clone, Default)]
 pub struct Output {
-    /// Exit code; 128 + signal when a signal ended it.
+    /// The exit code, or 128 plus the signal number if a signal killed the program.
     pub code: i32,
-    /// What it wrote on standard output.
+    /// The captured stdout.
     pub stdout: Vec<u8>,
-    /// What it wrote on standard error.
+    /// The captured stderr.
     pub stderr: Vec<u8>,
-    /// Whether it wrote more than [`KEPT`] bytes on one of the two, so that the end is missing.
+    /// True if stdout or stderr exceeded [`KEPT`] bytes and was truncated.
     pub cut: bool,
 }
 
 impl Output {
-    /// What it wrote, trimmed, if it exited with 0 and wrote something.
+    /// Returns the trimmed stdout, if the program succeeded and stdout is not empty.
     pub fn success_text(&self) -> Option<String> {
         self.success().then(|| self.text().trim().to_string()).filter(|text| !text.is_empty())
     }
 
-    /// Whether it exited with 0.
+    /// Returns true if the exit code is 0.
     pub fn success(&self) -> bool {
         self.code == 0
     }
-    /// Standard output as text, invalid bytes replaced.
+    /// Returns stdout as a string, replacing invalid UTF-8.
     pub fn text(&self) -> String {
         String::from_utf8_lossy(&self.stdout).into_owned()
     }
-    /// Standard error as text, invalid bytes replaced.
+    /// Returns stderr as a string, replacing invalid UTF-8.
     pub fn errors(&self) -> String {
         String::from_utf8_lossy(&self.stderr).into_owned()
     }
-    /// Fails unless it exited with 0, with the last lines it wrote.
+    /// Fails unless the exit code is 0. The error includes the last lines of output.
     pub fn require(self, doing: &str) -> Result<Output, ModuleError> {
         if self.success() {
             return Ok(self);
@@ -112,34 +116,36 @@ impl Output {
     }
 }
 
-/// For how long a plan takes an answer for true. What changes by itself shows after that, also where a task looks again and again.
+/// How long a plan caches a query's output. It expires so that external changes become visible,
+/// even to a task that polls.
 pub(crate) const TRUE_FOR: Duration = Duration::from_secs(10);
 
-/// What a program said that several tasks ask.
+/// The cached output of a query that several tasks run.
 #[derive(Debug)]
 pub(crate) struct Answer {
     pub(crate) command: Command,
-    /// The task's own variables.
+    /// The task's environment variables.
     pub(crate) environment: Vec<(String, String)>,
     pub(crate) since: Instant,
     pub(crate) output: Output,
 }
 
-/// A program that runs: the group of its processes.
+/// A running program, identified by its process group.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Running {
     pub(crate) group: rustix::process::Pid,
-    /// Whether it is left to come to its end.
+    /// True if the program is uninterruptible.
     whole: bool,
 }
 
-/// The exit codes of programs that SIGHUP or SIGTERM has ended, as shells count them.
+/// The exit codes, by shell convention, of programs killed by `SIGHUP` and `SIGTERM`.
 const HUNG_UP: i32 = 129;
 const TERMINATED: i32 = 143;
-/// How much later than its program the agent may get such a signal.
-const SIGNAL_SPREAD: Duration = Duration::from_millis(500);
+/// The longest expected delay between a program receiving `SIGHUP` or `SIGTERM` and the agent
+/// receiving it too.
+const MAX_SIGNAL_DELAY: Duration = Duration::from_millis(500);
 
-/// The program that runs at the moment, so that another thread can end it with all it started.
+/// Tracks the currently running program, so that another thread can kill its process group.
 #[derive(Debug, Default)]
 pub struct Children {
     running: Mutex<Option<Running>>,
@@ -149,8 +155,9 @@ pub struct Children {
 }
 
 impl Children {
-    /// Kills the running program unless it is uninterruptible, blocks new ones, and waits briefly for a file that is being written. Returns
-    /// true if an uninterruptible program still runs.
+    /// Kills the running program unless it is uninterruptible, prevents new programs from starting,
+    /// and waits briefly for any file write in progress. Returns true if an uninterruptible program
+    /// is still running.
     pub fn end(&self) -> bool {
         self.ended.store(true, Ordering::SeqCst);
         let lasts = self.running().is_some_and(|running| running.whole);
@@ -170,15 +177,16 @@ impl Children {
         if self.are_ended() { Err(ModuleError::failed("the connection to this host has ended")) } else { Ok(writing) }
     }
 
-    /// Whether nothing may run any more.
+    /// Returns true if `end` has been called, so that no more programs may start.
     pub fn are_ended(&self) -> bool {
         self.ended.load(Ordering::SeqCst)
     }
 
-    /// Waits briefly to see whether `end` is called: a system that shuts down signals one process after another, maybe this one last.
+    /// Waits briefly to see whether `end` is called. During shutdown, processes are signalled one
+    /// at a time, and this one may be last.
     fn await_end(&self) {
         let began = Instant::now();
-        while !self.are_ended() && began.elapsed() < SIGNAL_SPREAD {
+        while !self.are_ended() && began.elapsed() < MAX_SIGNAL_DELAY {
             std::thread::sleep(Duration::from_millis(2));
         }
     }
@@ -190,20 +198,22 @@ impl Children {
     /// Sends a signal to the process group of the running program, if there is one.
     pub(crate) fn signal(&self, signal: rustix::process::Signal) {
         if let Some(running) = *self.running() {
-            // It may be gone already, which is what was wanted.
+            // An error is harmless if the group has already exited.
             let _ = rustix::process::kill_process_group(running.group, signal);
         }
     }
 }
 
-/// What bounds a run: the task's environment, its deadline, and who may end it.
+/// The context that a command runs in: the task's environment, its deadline, and the handle for
+/// killing it.
 pub(crate) struct Surroundings<'a> {
     pub(crate) environment: &'a [(String, String)],
     pub(crate) deadline: Option<Instant>,
     pub(crate) children: &'a Children,
 }
 
-/// Runs a command and captures its output. Fails if it cannot start, times out or is killed with the connection, but not for its exit code.
+/// Runs a command and captures its output. Fails if it cannot start, times out, or is killed
+/// because the connection ended. A non-zero exit code is not an error.
 pub(crate) fn run(command: &Command, around: &Surroundings<'_>) -> Result<Output, ModuleError> {
     let (started, own) = (Instant::now(), command.timeout);
     let deadline = own.and_then(|timeout| started.checked_add(timeout)).into_iter().chain(around.deadline).min();
@@ -212,7 +222,7 @@ pub(crate) fn run(command: &Command, around: &Surroundings<'_>) -> Result<Output
     }
     let mut child = spawn(command, around, None)?;
     if let Some(stdin) = child.stdin.take() {
-        feed(stdin, command.stdin.clone().unwrap_or_default());
+        feed_stdin(stdin, command.stdin.clone().unwrap_or_default());
     }
     let ended = Streams::of(&mut child).and_then(|mut streams| Ok((streams.watch(&mut child, deadline, around.children)?, streams)));
     *around.children.running() = None;
@@ -243,7 +253,7 @@ pub(crate) fn spawn(command: &Command, around: &Surroundings<'_>, terminal: Opti
     start(command, around, terminal, None).map_err(ModuleError::before_anything)
 }
 
-/// What a program reads and writes that may outlive this process.
+/// The stdin, stdout and stderr of a program that may outlive this process.
 type Files = [Stdio; 3];
 
 /// Starts a command in its own session and registers it as running. Its streams are `terminal`, else `files`, else pipes; with `files` it
@@ -255,7 +265,7 @@ fn start(command: &Command, around: &Surroundings<'_>, terminal: Option<&OwnedFd
     let mut process = std::process::Command::new(program_path(command, around, program));
     process.arg0(program);
     let copy = |fd: &OwnedFd| fd.try_clone().map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")));
-    // Names of files that are no text are handed on as they are.
+    // Restore the original bytes of file names that are not valid UTF-8.
     process.args(arguments.iter().map(|word| OsString::from_vec(protocol::byte_text::restored(word))));
     let whole = files.is_some();
     if let Some(terminal) = terminal {
@@ -264,7 +274,7 @@ fn start(command: &Command, around: &Surroundings<'_>, terminal: Option<&OwnedFd
         process.stdin(stdin).stdout(stdout).stderr(stderr);
     } else {
         process.stdout(Stdio::piped()).stderr(Stdio::piped());
-        // Standard input of the agent is the wire: a program must never read it.
+        // The agent's stdin carries the controller protocol, so a program must never inherit it.
         process.stdin(if command.stdin.is_some() { Stdio::piped() } else { Stdio::null() });
     }
     process.env("PATH", search_path(std::env::var_os("PATH").unwrap_or_default()));
@@ -275,9 +285,10 @@ fn start(command: &Command, around: &Surroundings<'_>, terminal: Option<&OwnedFd
     if let Some(cwd) = &command.cwd {
         process.current_dir(cwd);
     }
-    stand_alone(&mut process, terminal.map(copy).transpose()?, !whole);
+    detach_session(&mut process, terminal.map(copy).transpose()?, !whole);
     let children = around.children;
-    // Held while starting, so that `Children::end` either sees the program or keeps it from starting.
+    // Hold the lock while spawning, so that `Children::end` either sees the program or prevents it
+    // from starting.
     let mut running = children.running();
     if children.ended.load(Ordering::SeqCst) {
         return Err(ModuleError::failed(format!("`{}` was not run because the connection to this host ended", command.line())));
@@ -285,7 +296,8 @@ fn start(command: &Command, around: &Surroundings<'_>, terminal: Option<&OwnedFd
     let mut tries = 0;
     let child = loop {
         match process.spawn() {
-            // Another thread's program may hold a just written file open for the moment between its fork and exec.
+            // A child of another thread may briefly hold a newly written file open between its fork
+            // and exec.
             Err(e) if e.kind() == io::ErrorKind::ExecutableFileBusy && tries < 20 => {
                 tries += 1;
                 std::thread::sleep(Duration::from_millis(10));
@@ -298,10 +310,10 @@ fn start(command: &Command, around: &Surroundings<'_>, terminal: Option<&OwnedFd
     Ok(child)
 }
 
-/// PATH with the usual folders that it lacks at its end.
+/// Appends any missing standard directories to a `PATH` value.
 fn search_path(own: OsString) -> OsString {
     let mut path = own;
-    for folder in FOLDERS {
+    for folder in STANDARD_PROGRAM_DIRECTORIES {
         if !std::env::split_paths(&path).any(|known| known == Path::new(folder)) {
             if !path.is_empty() {
                 path.push(":");
@@ -312,9 +324,10 @@ fn search_path(own: OsString) -> OsString {
     path
 }
 
-/// Makes the program start in a session of its own, so that it cannot prompt on the user's terminal, with `terminal` as its controlling
-/// one. If `dies`, it is killed when this process ends.
-fn stand_alone(process: &mut std::process::Command, terminal: Option<OwnedFd>, dies: bool) {
+/// Makes the program start in a new session, so that it cannot prompt on the user's terminal.
+/// `terminal` becomes its controlling terminal. If `dies` is true, the program is killed when this
+/// process exits.
+fn detach_session(process: &mut std::process::Command, terminal: Option<OwnedFd>, dies: bool) {
     let parent = rustix::process::getpid();
     let in_child = move || {
         rustix::process::setsid()?;
@@ -327,22 +340,24 @@ fn stand_alone(process: &mut std::process::Command, terminal: Option<OwnedFd>, d
         calls::end_with_parent()?;
         match rustix::process::getppid() {
             Some(now) if now == parent => Ok(()),
-            // The agent died before the line above could take effect.
+            // The agent died before the parent-death signal was set.
             _ => Err(io::Error::from(io::ErrorKind::Interrupted)),
         }
     };
-    // SAFETY: between fork and exec only async-signal-safe calls are allowed: the closure makes plain system calls,
-    // allocates nothing and takes no lock. It is needed because a killed agent cannot end its programs any more.
+    // SAFETY: Only async-signal-safe calls are allowed between fork and exec. The closure makes
+    // plain system calls, does not allocate and takes no locks. It is needed because a killed agent
+    // cannot terminate its own children.
     unsafe {
         process.pre_exec(in_child);
     }
 }
 
-/// Why a program could not be started.
+/// Builds the error for a program that could not be started.
 pub(crate) fn cannot_start(command: &Command, around: &Surroundings<'_>, program: &str, error: &io::Error) -> ModuleError {
     let missing_cwd = command.cwd.as_ref().filter(|dir| !dir.is_dir());
     let kind = match error.kind() {
-        // A folder of PATH that this user may not enter makes the system say so of every program it does not find.
+        // If `PATH` contains a directory that this user cannot enter, every missing program is
+        // reported as "permission denied".
         io::ErrorKind::PermissionDenied if !program.contains('/') && !is_in_path(command, around, program) => io::ErrorKind::NotFound,
         kind => kind,
     };
@@ -364,10 +379,10 @@ pub(crate) fn cannot_start(command: &Command, around: &Surroundings<'_>, program
     failure.with("rc", error.raw_os_error().unwrap_or(2)).into()
 }
 
-/// Returns the path to execute: `program` itself, or its location in the usual folders if PATH lacks it. A task's own program is looked for
-/// in PATH alone.
+/// Returns the path to execute: `program` itself, or its location in the standard directories if it
+/// is not in `PATH`. A program that the task names is searched for only in `PATH`.
 fn program_path(command: &Command, around: &Surroundings<'_>, program: &str) -> PathBuf {
-    let usual = || FOLDERS.iter().map(|folder| Path::new(folder).join(program)).find(|path| path.is_file());
+    let usual = || STANDARD_PROGRAM_DIRECTORIES.iter().map(|folder| Path::new(folder).join(program)).find(|path| path.is_file());
     let missing = !command.of_task && !program.contains('/') && !is_in_path(command, around, program);
     missing.then(usual).flatten().unwrap_or_else(|| program.into())
 }
@@ -379,8 +394,8 @@ fn is_in_path(command: &Command, around: &Surroundings<'_>, program: &str) -> bo
 }
 
 /// Writes `bytes` to a program's stdin in a background thread and closes it, ignoring errors.
-fn feed(mut stdin: std::process::ChildStdin, bytes: Vec<u8>) {
-    // A program may end without reading its input: then writing fails, and that is all right.
+fn feed_stdin(mut stdin: std::process::ChildStdin, bytes: Vec<u8>) {
+    // A write error is harmless: a program may exit without reading its input.
     std::thread::spawn(move || drop(stdin.write_all(&bytes)));
 }
 

@@ -1,21 +1,22 @@
-//! What `useradd` chooses for a new user, from the host's `/etc/default/useradd` and `/etc/login.defs`.
+//! The defaults that `useradd` applies to a new user, read from `/etc/default/useradd` and
+//! `/etc/login.defs`.
 
 use super::{Accounts, has};
 use protocol::outcome::ModuleError;
 
-/// The settings that apply where a task says nothing.
+/// Defaults for the settings that a task omits.
 pub(super) struct UserDefaults {
     /// The directory in which homes are created.
     pub(super) home_base: String,
     pub(super) shell: String,
     pub(super) skeleton: String,
-    /// The primary group, or `None` if each user gets a group of their own name.
+    /// The primary group, or `None` if each user gets a group with the same name.
     pub(super) shared_group: Option<String>,
 }
 
 impl Accounts<'_> {
     pub(super) fn user_defaults(&mut self) -> Result<UserDefaults, ModuleError> {
-        // On some systems only root may read it. Any other user cannot create accounts anyway.
+        // On some systems only root can read this file. Other users cannot create accounts anyway.
         let useradd = self.text("/etc/default/useradd").unwrap_or_default();
         let setting = |name: &str| {
             let value = useradd.lines().rev().find_map(|line| line.trim().strip_prefix(name)?.strip_prefix('='))?;
@@ -32,7 +33,8 @@ impl Accounts<'_> {
         })
     }
 
-    /// Returns the value of a setting in `/etc/login.defs`. Of several lines, the last one counts.
+    /// Returns the value of a setting in `/etc/login.defs`. If it is set more than once, the last
+    /// line wins.
     pub(super) fn login_setting(&mut self, name: &str) -> Result<Option<String>, ModuleError> {
         let value = |line: &str| {
             let mut words = line.split_whitespace();

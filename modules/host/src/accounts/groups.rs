@@ -1,4 +1,4 @@
-//! Groups of a host.
+//! Creates, modifies and removes groups.
 
 use super::{Accounts, GROUP, did_not_converge, has, parse_group};
 use crate::overlay::makers::HostObject;
@@ -6,34 +6,34 @@ use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 
-/// One group.
+/// A group on the host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Group {
-    /// Its name.
+    /// The group name.
     pub name: String,
-    /// Its number; `None` in a plan that lets the system choose it.
+    /// The GID, or `None` in a plan if the system will choose it.
     pub gid: Option<u32>,
 }
 
-/// What a group should be.
+/// The desired state of a group.
 #[derive(Debug, Clone, Default)]
 pub struct DesiredGroup {
-    /// Its number.
+    /// The GID.
     pub gid: Option<u32>,
-    /// Whether its number comes from the range for the system's own, when it is made.
+    /// If true, a new group gets a GID from the system range.
     pub system: bool,
-    /// Whether the number may be another group's too.
+    /// If true, another group may have the same GID.
     pub non_unique: bool,
-    /// Lowest and highest number the system may choose.
+    /// The lowest and highest GID that the system may choose.
     pub range: (Option<u32>, Option<u32>),
-    /// Uses the programs that change local files only.
+    /// If true, uses the libuser tools, which change only local files.
     pub local: bool,
-    /// Removes it even if it is a user's primary group.
+    /// If true, removes the group even if it is a user's primary group.
     pub force: bool,
 }
 
 impl Accounts<'_> {
-    /// The group with this name, or with this number when the name is one.
+    /// Looks up a group by name, or by GID if `name` is numeric.
     pub fn group(&mut self, name: &str) -> Result<Option<Group>, ModuleError> {
         if let Some(state) = self.host.remembered(GROUP, name) {
             let gid = state.get("gid").and_then(Value::as_int).map(|g| g as u32);
@@ -48,12 +48,12 @@ impl Accounts<'_> {
         Ok(found.map(|g| Group { name: g.name.clone(), gid: Some(g.gid) }))
     }
 
-    /// The group's name for a number, if it has one.
+    /// Returns the name of the group with this GID, if there is one.
     pub fn group_name(&mut self, gid: u32) -> Result<Option<String>, ModuleError> {
         Ok(parse_group(&self.text("/etc/group")?).into_iter().find(|g| g.gid == gid).map(|g| g.name))
     }
 
-    /// Makes the group exist as desired.
+    /// Creates or updates the group to match `desired`.
     pub fn converge_group(&mut self, name: &str, desired: &DesiredGroup) -> Result<Group, ModuleError> {
         self.host.declare(GROUP, name, false);
         let Some(found) = self.group(name)?.filter(|g| g.name == name) else { return self.create_group(name, desired) };
@@ -65,7 +65,7 @@ impl Accounts<'_> {
         argv.extend(desired.non_unique.then(|| "-o".to_string()));
         argv.push(name.to_string());
         self.act(argv, None, &format!("cannot change the group {name}"))?;
-        self.group_settled(name, Some(gid))
+        self.group_after_change(name, Some(gid))
     }
 
     fn create_group(&mut self, name: &str, desired: &DesiredGroup) -> Result<Group, ModuleError> {
@@ -91,11 +91,11 @@ impl Accounts<'_> {
         }
         argv.push(name.to_string());
         self.act(argv, None, &format!("cannot create the group {name}"))?;
-        self.group_settled(name, desired.gid)
+        self.group_after_change(name, desired.gid)
     }
 
     /// Returns the group after a change: re-read and verified in an apply, or recorded in the overlay in a plan.
-    fn group_settled(&mut self, name: &str, gid: Option<u32>) -> Result<Group, ModuleError> {
+    fn group_after_change(&mut self, name: &str, gid: Option<u32>) -> Result<Group, ModuleError> {
         if !self.host.is_live() {
             self.host.overlay().set_state(GROUP, name, Value::map([("gid", gid.into())]));
             return Ok(Group { name: name.to_string(), gid });
@@ -104,7 +104,7 @@ impl Accounts<'_> {
         found.ok_or_else(|| did_not_converge("group", name, &["gid".into()]))
     }
 
-    /// Makes the group not exist.
+    /// Removes the group if it exists.
     pub fn remove_group(&mut self, name: &str, desired: &DesiredGroup) -> Result<(), ModuleError> {
         self.host.declare(GROUP, name, true);
         let Some(found) = self.group(name)?.filter(|g| g.name == name) else { return Ok(()) };

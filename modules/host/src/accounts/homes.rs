@@ -1,4 +1,4 @@
-//! Home folders of users.
+//! Creates users' home directories, and predicts them in plans.
 
 use super::{Accounts, DesiredUser, User};
 use crate::files::{Content, Desired, Entry, FileKind, Mode};
@@ -19,7 +19,7 @@ impl Accounts<'_> {
         let mode = self.home_mode(desired)?;
         let node = Node { kind: NodeKind::Directory, mode, uid, gid, times: (0.0, 0.0), flags: None, supposed: None };
         if let Some(by) = self.host.overlay().plausible_maker_of(&home).map(str::to_owned) {
-            // `useradd` leaves a home alone that exists by then.
+            // `useradd` does not modify a home directory that already exists.
             let supposed = Some(Supposed { by, mode: true, owner: true, group: true });
             self.host.overlay().nodes.insert(home, Some(Node { supposed, ..node }));
             return Ok(());
@@ -57,14 +57,14 @@ impl Accounts<'_> {
         Ok(())
     }
 
-    /// The mode of a new home directory, by the task or /etc/login.defs.
+    /// Returns the mode of a new home directory, based on the task's umask or `/etc/login.defs`.
     fn home_mode(&mut self, desired: &DesiredUser) -> Result<u32, ModuleError> {
         let octal = |text: String| u32::from_str_radix(text.trim(), 8).ok();
         let umask = desired.umask.clone().or(self.login_setting("UMASK")?).and_then(octal).unwrap_or(0o022);
         Ok(self.login_setting("HOME_MODE")?.filter(|_| desired.umask.is_none()).and_then(octal).unwrap_or(0o777 & !umask))
     }
 
-    /// Makes the home folder that a user lacks, filled as a new one is.
+    /// Creates a user's missing home directory and populates it from the skeleton.
     pub(super) fn restore_home(&mut self, user: &User, desired: &DesiredUser) -> Result<(), ModuleError> {
         let home = PathBuf::from(&user.entry.home);
         if !desired.create_home || !home.is_absolute() || self.host.files().stat_followed(&home)?.is_some() {
@@ -88,7 +88,8 @@ impl Accounts<'_> {
         self.fill_home(&skeleton, &home, &owned)
     }
 
-    /// Copies the skeleton folder `from` into `to` recursively. `owned` gives each entry its owner and mode.
+    /// Recursively copies the skeleton directory `from` into `to`. `owned` supplies each entry's
+    /// owner and mode.
     fn fill_home(&mut self, from: &Path, to: &Path, owned: &dyn Fn(Entry, Option<u32>) -> Desired) -> Result<(), ModuleError> {
         if self.host.files().stat_followed(from)?.is_none_or(|s| s.kind != FileKind::Directory) {
             return Ok(());

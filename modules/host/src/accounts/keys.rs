@@ -1,4 +1,4 @@
-//! SSH keys of users.
+//! Generates SSH keys for users.
 
 use super::{Accounts, User};
 use crate::Command;
@@ -7,36 +7,36 @@ use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
 
-/// An SSH key of a user.
+/// The desired SSH key pair of a user.
 #[derive(Debug, Clone)]
 pub struct KeyPair {
-    /// Where the private key is, absolute or relative to the home folder.
+    /// The path of the private key, absolute or relative to the home directory.
     pub file: PathBuf,
-    /// `rsa`, `ed25519`, …
+    /// The key type, such as `rsa` or `ed25519`.
     pub kind: String,
-    /// Bits; 0 for the kind's default.
+    /// The key size in bits, or 0 for the key type's default.
     pub bits: u64,
-    /// Comment of the public key.
+    /// The comment in the public key.
     pub comment: String,
-    /// Passphrase.
+    /// The passphrase of the private key.
     pub passphrase: Option<String>,
-    /// Whether one that exists is replaced.
+    /// If true, replaces an existing key.
     pub force: bool,
 }
 
-/// A key that a user has; its public half is known once it is there.
+/// A user's SSH key. The public key and fingerprint are known only once the key exists.
 #[derive(Debug, Clone, Default)]
 pub struct KeyFound {
-    /// The private key.
+    /// The path of the private key.
     pub file: PathBuf,
-    /// The public key, a line.
+    /// The public key, as one line.
     pub public: Option<String>,
-    /// `BITS HASH COMMENT (TYPE)`.
+    /// The fingerprint, formatted as `BITS HASH COMMENT (TYPE)`.
     pub fingerprint: Option<String>,
 }
 
 impl Accounts<'_> {
-    /// Makes the user have an SSH key.
+    /// Ensures that the user has an SSH key.
     pub fn converge_key(&mut self, user: &User, key: &KeyPair) -> Result<KeyFound, ModuleError> {
         let file = Path::new(&user.entry.home).join(&key.file);
         let public = PathBuf::from(format!("{}.pub", file.display()));
@@ -50,7 +50,7 @@ impl Accounts<'_> {
             if !self.host.is_live() {
                 return Ok(KeyFound { file, ..KeyFound::default() });
             }
-            self.generate(user, key, &file)?;
+            self.generate_key_pair(user, key, &file)?;
         }
         let text = self.host.files().read(&public)?.map(|b| String::from_utf8_lossy(&b).trim().to_string());
         let said = self.host.query(&Command::new(["ssh-keygen", "-l", "-f", &public.to_string_lossy()])).ok();
@@ -58,8 +58,9 @@ impl Accounts<'_> {
         Ok(KeyFound { file, public: text, fingerprint })
     }
 
-    /// Generates the key pair at `file` with `ssh-keygen`, creating its folder if needed, and makes the user their owner.
-    fn generate(&mut self, user: &User, key: &KeyPair, file: &Path) -> Result<(), ModuleError> {
+    /// Generates the key pair at `file` with `ssh-keygen`, creating its directory if needed, and
+    /// makes the user their owner.
+    fn generate_key_pair(&mut self, user: &User, key: &KeyPair, file: &Path) -> Result<(), ModuleError> {
         let failed = |what: &Path, e: std::io::Error| ModuleError::failed(format!("cannot make {}: {e}", what.display()));
         if let Some(folder) = file.parent().filter(|f| !f.exists()) {
             use std::os::unix::fs::DirBuilderExt;
@@ -69,7 +70,7 @@ impl Accounts<'_> {
         let path = file.to_string_lossy().into_owned();
         let public = PathBuf::from(format!("{path}.pub"));
         if key.force {
-            // ssh-keygen would write through a link that stands there.
+            // `ssh-keygen` would write through a symlink at either path.
             let _ = std::fs::remove_file(file);
             let _ = std::fs::remove_file(&public);
         }
@@ -77,7 +78,8 @@ impl Accounts<'_> {
         if key.bits > 0 {
             argv.extend(["-b".into(), key.bits.to_string()]);
         }
-        // Asked for twice; as an argument every user of the host could read it.
+        // `ssh-keygen` prompts for the passphrase twice. As an argument, it would be visible to
+        // every user on the host.
         let passphrase = key.passphrase.as_deref().filter(|p| !p.is_empty());
         let stdin = passphrase.map(|p| format!("{p}\n{p}\n").into_bytes());
         if passphrase.is_none() {

@@ -1,7 +1,8 @@
-//! Users and groups by name and number, read from `/etc/passwd` and `/etc/group`, never through the C library's name service.
+//! Resolves user and group names and IDs from `/etc/passwd` and `/etc/group`, without using the C
+//! library's NSS.
 //!
-//! In a static program that service loads the host's plugins and may crash. Hosts whose accounts live elsewhere
-//! (LDAP, SSSD) are asked through their own `getent`.
+//! In a statically linked binary, NSS loads the host's plugins and may crash. Accounts from other
+//! sources (LDAP, SSSD) are looked up with the host's `getent`.
 
 pub use crate::overlay::is_absent;
 use crate::overlay::makers::HostObject;
@@ -10,7 +11,7 @@ use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{GAP, Value};
 use std::path::{Path, PathBuf};
 
-/// Accounts of a host, those included that this plan would create.
+/// Resolves a host's account names and IDs, including accounts that the plan would create.
 pub struct Names<'a> {
     host: &'a mut Host,
 }
@@ -20,12 +21,12 @@ pub struct Names<'a> {
 struct Account {
     name: String,
     id: u32,
-    /// The primary group's number; of a group its own.
+    /// The primary GID of a user, or a group's own GID.
     group: u32,
     home: Option<PathBuf>,
 }
 
-/// Which of the two databases.
+/// Selects the user or the group database.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Kind {
     User,
@@ -55,32 +56,32 @@ impl Kind {
 }
 
 impl<'a> Names<'a> {
-    /// Those of a host.
+    /// Creates a resolver for the accounts of `host`.
     pub fn of(host: &'a mut Host) -> Names<'a> {
         Names { host }
     }
 
-    /// The number of a user given by name or number; `None` when there is no such user.
+    /// Resolves a user name or number to a UID. Returns `None` if the user does not exist.
     pub fn user_id(&mut self, user: &str) -> Result<Option<u32>, ModuleError> {
         self.id(Kind::User, user)
     }
 
-    /// The number of a group given by name or number; `None` when there is no such group.
+    /// Resolves a group name or number to a GID. Returns `None` if the group does not exist.
     pub fn group_id(&mut self, group: &str) -> Result<Option<u32>, ModuleError> {
         self.id(Kind::Group, group)
     }
 
-    /// The user's name, or the number as text when no user has it.
+    /// Returns the name for a UID, or the UID as a string if no user has it.
     pub fn user_name(&mut self, uid: u32) -> Result<String, ModuleError> {
         self.name(Kind::User, uid)
     }
 
-    /// The group's name, or the number as text when no group has it.
+    /// Returns the name for a GID, or the GID as a string if no group has it.
     pub fn group_name(&mut self, gid: u32) -> Result<String, ModuleError> {
         self.name(Kind::Group, gid)
     }
 
-    /// The home directory of a user; `None` when there is no such user.
+    /// Returns a user's home directory, or `None` if the user does not exist.
     pub fn home(&mut self, user: &str) -> Result<Option<PathBuf>, ModuleError> {
         if let Some(state) = self.planned(Kind::User, user) {
             if is_absent(state) {
@@ -93,23 +94,23 @@ impl<'a> Names<'a> {
         Ok(self.find(Kind::User, user)?.and_then(|account| account.home))
     }
 
-    /// The number of the user's primary group.
+    /// Returns the GID of the user's primary group.
     pub fn primary_group(&mut self, user: &str) -> Result<Option<u32>, ModuleError> {
         Ok(self.find(Kind::User, user)?.map(|account| account.group))
     }
 
-    /// The number of the owner that a task names.
+    /// Resolves a task's `owner` to a UID.
     ///
     /// # Errors
-    /// When there is no such user.
+    /// Fails if the user does not exist.
     pub fn owner(&mut self, user: &str) -> Result<u32, ModuleError> {
         self.user_id(user)?.map_or_else(|| self.awaited(Kind::User, user), Ok)
     }
 
-    /// The number of the group that a task names.
+    /// Resolves a task's `group` to a GID.
     ///
     /// # Errors
-    /// When there is no such group.
+    /// Fails if the group does not exist.
     pub fn owning_group(&mut self, group: &str) -> Result<u32, ModuleError> {
         self.group_id(group)?.map_or_else(|| self.awaited(Kind::Group, group), Ok)
     }
@@ -117,17 +118,17 @@ impl<'a> Names<'a> {
     /// Handles an account that the host lacks. In a plan where its name is unknown or an earlier task may create it, returns a placeholder
     /// ID or `ModuleError::Unknown`; otherwise fails.
     fn awaited(&mut self, kind: Kind, name: &str) -> Result<u32, ModuleError> {
-        // In a plan, which one it is may be known only after apply.
+        // In a plan, the name itself may be known only after apply.
         if !self.host.live && name.contains(GAP) {
             self.host.overlay.set_state(kind.awaited(), name, Value::Null);
-            return Ok(stand_in(name));
+            return Ok(placeholder_id(name));
         }
         let word = kind.word();
         let thing = if kind == Kind::User { HostObject::User(name) } else { HostObject::Group(name) };
         match self.host.overlay.provider_of(thing).map(str::to_owned).filter(|_| !self.host.live) {
             Some(_) if self.host.supposes() => {
                 self.host.overlay.set_state(kind.awaited(), name, Value::Null);
-                Ok(stand_in(name))
+                Ok(placeholder_id(name))
             }
             Some(what) => Err(ModuleError::Unknown(format!("the {word} `{name}` may be made by {what}"))),
             None => Err(Names::missing(word, name)),
@@ -163,7 +164,7 @@ impl<'a> Names<'a> {
         if let Some(account) = self.find(kind, name)? {
             return Ok(Some(account.id));
         }
-        Ok(state.map(|_| stand_in(name)).or_else(|| name.parse().ok()))
+        Ok(state.map(|_| placeholder_id(name)).or_else(|| name.parse().ok()))
     }
 
     /// Returns the cached name for an ID, looking it up on first use. An ID without an account is returned as text.
@@ -181,41 +182,41 @@ impl<'a> Names<'a> {
         let text = id.to_string();
         let key = if kind == Kind::User { "uid" } else { "gid" };
         let planned = |(name, state): (&str, &Value)| {
-            let same = state.get(key).and_then(Value::as_int) == Some(id.into()) || stand_in(name) == id;
+            let same = state.get(key).and_then(Value::as_int) == Some(id.into()) || placeholder_id(name) == id;
             (same && !is_absent(state)).then(|| name.to_string())
         };
         let overlay = &self.host.overlay;
-        let awaited = || overlay.states_of(kind.awaited()).find(|(name, _)| stand_in(name) == id).map(|(name, _)| name.to_owned());
+        let awaited = || overlay.states_of(kind.awaited()).find(|(name, _)| placeholder_id(name) == id).map(|(name, _)| name.to_owned());
         if !self.host.live
             && let Some(name) = overlay.states_of(kind.word()).find_map(planned).or_else(awaited)
         {
             return Ok(name);
         }
-        let found = self.local(kind, |line| line.split(':').nth(2).and_then(|field| field.parse().ok()) == Some(id))?;
-        let found = if found.is_some() { found } else { self.remote(kind, &text)? };
+        let found = self.find_in_files(kind, |line| line.split(':').nth(2).and_then(|field| field.parse().ok()) == Some(id))?;
+        let found = if found.is_some() { found } else { self.find_with_getent(kind, &text)? };
         Ok(found.map_or(text, |account| account.name))
     }
 
     /// Finds an account by name in the local files and then, unless the name is a number, through `getent`.
     fn find(&mut self, kind: Kind, name: &str) -> Result<Option<Account>, ModuleError> {
-        let found = self.local(kind, |line| line.split(':').next() == Some(name))?;
-        if found.is_some() || name.parse::<u32>().is_ok() { Ok(found) } else { self.remote(kind, name) }
+        let found = self.find_in_files(kind, |line| line.split(':').next() == Some(name))?;
+        if found.is_some() || name.parse::<u32>().is_ok() { Ok(found) } else { self.find_with_getent(kind, name) }
     }
 
     /// Returns the first account in `/etc/passwd` or `/etc/group` whose line `is` accepts.
-    fn local(&mut self, kind: Kind, is: impl Fn(&str) -> bool) -> Result<Option<Account>, ModuleError> {
+    fn find_in_files(&mut self, kind: Kind, is: impl Fn(&str) -> bool) -> Result<Option<Account>, ModuleError> {
         let path = Path::new("/etc").join(kind.database());
         let text = self.host.files().read_now(&path)?.unwrap_or_default();
         Ok(String::from_utf8_lossy(&text).lines().filter(|line| is(line)).find_map(|line| kind.parse(line)))
     }
 
-    /// Asks the host's name service, if it has more than files.
-    fn remote(&mut self, kind: Kind, key: &str) -> Result<Option<Account>, ModuleError> {
+    /// Looks up an account with `getent`, if NSS has sources other than the local files.
+    fn find_with_getent(&mut self, kind: Kind, key: &str) -> Result<Option<Account>, ModuleError> {
         let services = self.host.files().read_now(Path::new("/etc/nsswitch.conf"))?.unwrap_or_default();
-        if key.starts_with('-') || !has_more_than_files(&String::from_utf8_lossy(&services), kind.database()) {
+        if key.starts_with('-') || !has_plugin_sources(&String::from_utf8_lossy(&services), kind.database()) {
             return Ok(None);
         }
-        // A host without `getent` knows only what its files say.
+        // Without `getent`, only the local files can be consulted.
         let Ok(output) = self.host.query(&Command::new(["getent", kind.database(), key])) else {
             return Ok(None);
         };
@@ -223,14 +224,15 @@ impl<'a> Names<'a> {
     }
 }
 
-/// The number that stands in a plan for that of an account not made yet: far beyond real ones, the same for the same name.
-fn stand_in(name: &str) -> u32 {
+/// Returns a placeholder ID for an account that a plan has not created yet. It is far above real
+/// IDs and stable for a given name.
+fn placeholder_id(name: &str) -> u32 {
     let hash = name.bytes().fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193));
     0xf000_0000 | (hash & 0x0fff_fff0)
 }
 
-/// Whether `/etc/nsswitch.conf` names a source for this database that only a plugin can read.
-fn has_more_than_files(text: &str, database: &str) -> bool {
+/// Returns true if `/etc/nsswitch.conf` lists a source for `database` that requires an NSS plugin.
+fn has_plugin_sources(text: &str, database: &str) -> bool {
     let known = ["files", "compat", "systemd", "db"];
     text.lines()
         .filter_map(|line| line.split('#').next()?.split_once(':'))
@@ -263,8 +265,8 @@ mod tests {
     #[test]
     fn asks_getent_only_where_plugins_are() {
         let text = "# passwd: ldap\npasswd:  files systemd # sss\ngroup: files [!UNAVAIL=return] sss\n";
-        assert!(!has_more_than_files(text, "passwd"));
-        assert!(has_more_than_files(text, "group"));
+        assert!(!has_plugin_sources(text, "passwd"));
+        assert!(has_plugin_sources(text, "group"));
     }
 
     #[test]

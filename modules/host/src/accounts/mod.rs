@@ -1,4 +1,5 @@
-//! Users and groups: read from /etc/passwd, /etc/group and /etc/shadow, changed by the system's own programs.
+//! Manages users and groups. Reads `/etc/passwd`, `/etc/group` and `/etc/shadow` directly, and
+//! makes changes with the system's own tools.
 
 mod defaults;
 mod groups;
@@ -17,41 +18,43 @@ use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
 pub use users::{Ageing, DesiredUser, User};
 
-/// Accounts of a host.
+/// Manages the users and groups of a host.
 pub struct Accounts<'a> {
     host: &'a mut Host,
 }
 
-/// The kinds' names in the overlay's memory; their states are dictionaries with `uid`, `gid`, … that are null once removed.
+/// The overlay's resource kind for users. The state of a user or group is a map with `uid`, `gid`
+/// and so on, or null after removal.
 pub(crate) const USER: &str = "user";
-/// See [`USER`].
+/// The overlay's resource kind for groups. See [`USER`].
 pub(crate) const GROUP: &str = "group";
 
 impl Host {
-    /// Users and groups.
+    /// Returns a handle for managing users and groups.
     pub fn accounts(&mut self) -> Accounts<'_> {
         Accounts { host: self }
     }
 }
 
-/// One line of /etc/shadow; days are whole ones, `None` where the field is empty.
+/// One line of `/etc/shadow`. Durations and dates are in whole days, and `None` if the field is
+/// empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ShadowEntry {
-    /// The password's hash.
+    /// The password hash.
     pub hash: String,
-    /// Days that must pass between two changes of the password.
+    /// The minimum number of days between password changes.
     pub least: Option<i64>,
-    /// Days after which the password must be changed.
+    /// The number of days after which the password expires.
     pub most: Option<i64>,
-    /// Days of warning before that.
+    /// The number of days of warning before the password expires.
     pub warn: Option<i64>,
-    /// Days after that until the account is disabled.
+    /// The number of days from password expiry until the account is disabled.
     pub inactive: Option<i64>,
-    /// Day since 1970 on which the account expires.
+    /// The account's expiry date, in days since 1970.
     pub expires: Option<i64>,
 }
 
-/// What /etc/shadow says of a user.
+/// Parses a user's entry from the contents of `/etc/shadow`.
 pub(crate) fn parse_shadow(text: &str, user: &str) -> Option<ShadowEntry> {
     let line = text.lines().find(|l| l.split(':').next() == Some(user))?;
     let f: Vec<&str> = line.split(':').collect();
@@ -66,7 +69,8 @@ impl Accounts<'_> {
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    /// Returns the output of `getent <database> <key>` if the name service has sources beyond the files (LDAP, SSSD) and knows the key.
+    /// Returns the output of `getent <database> <key>` if NSS has sources other than the local
+    /// files (LDAP, SSSD) and the key is found.
     fn elsewhere(&mut self, database: &str, key: &str) -> Option<String> {
         let configured = std::fs::read_to_string("/etc/nsswitch.conf").unwrap_or_default();
         let line = configured.lines().find_map(|l| l.strip_prefix(database)?.strip_prefix(':').map(str::to_string))?;
@@ -87,8 +91,8 @@ impl Accounts<'_> {
     }
 }
 
-/// Returns true if `program` is in one of the standard `bin` or `sbin` folders. This tells shadow-utils from BusyBox, which has `adduser`
-/// and `addgroup` instead.
+/// Returns true if `program` is in one of the standard `bin` or `sbin` directories. This
+/// distinguishes shadow-utils from BusyBox, which has `adduser` and `addgroup` instead.
 fn has(program: &str) -> bool {
     ["/usr/sbin", "/sbin", "/usr/bin", "/bin"].iter().any(|folder| Path::new(folder).join(program).exists())
 }

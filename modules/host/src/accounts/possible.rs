@@ -1,11 +1,13 @@
-//! What the system's programs would refuse, told before anything is done: by plans as well.
+//! Preconditions that the system's account tools enforce. They are checked before any change, so
+//! that plans report them too.
 
 use super::{Accounts, GROUP, Group, USER, parse_group, parse_passwd};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 
 impl Accounts<'_> {
-    /// Refuses a name that no system takes for a new account. Whatever else its own programs refuse, they say.
+    /// Rejects a new account name that is invalid on every system. The system's tools report any
+    /// further restrictions.
     pub(super) fn require_name(&self, kind: &str, name: &str) -> Result<(), ModuleError> {
         let is_sign = |c: char| c.is_whitespace() || c.is_control() || matches!(c, ':' | ',' | '/');
         match name.is_empty() || name.starts_with('-') || name.contains(is_sign) {
@@ -14,32 +16,33 @@ impl Accounts<'_> {
         }
     }
 
-    /// Refuses a number that another account has, unless both may have it.
+    /// Rejects an ID that another account already has, unless `shared` allows duplicates.
     pub(super) fn require_free(&mut self, kind: &str, name: &str, number: Option<u32>, shared: bool) -> Result<(), ModuleError> {
         let Some(number) = number.filter(|_| !shared) else { return Ok(()) };
         let field = if kind == USER { "uid" } else { "gid" };
-        let holder = self.numbers(kind, field)?.into_iter().find(|(other, has)| *has == number && other != name);
+        let holder = self.account_ids(kind, field)?.into_iter().find(|(other, has)| *has == number && other != name);
         let Some((other, _)) = holder else { return Ok(()) };
         let failure = Failure::new(format!("{} '{number}' already exists with {kind} '{other}'", field.to_uppercase()));
         Err(self.host.unless_prevented(failure.hint("`non_unique: true` lets both have it")))
     }
 
-    /// Refuses to remove a group that is somebody's primary one.
+    /// Fails if the group is a user's primary group, which prevents its removal.
     pub(super) fn require_no_primary(&mut self, group: &Group) -> Result<(), ModuleError> {
         let Some(gid) = group.gid else { return Ok(()) };
-        let Some((user, _)) = self.numbers(USER, "gid")?.into_iter().find(|(_, has)| *has == gid) else { return Ok(()) };
+        let Some((user, _)) = self.account_ids(USER, "gid")?.into_iter().find(|(_, has)| *has == gid) else { return Ok(()) };
         let failure = Failure::new(format!("cannot remove the group {}: it is the primary group of {user}", group.name));
         Err(self.host.unless_prevented(failure.hint("give the user another group or remove it first; `force: true` leaves it without one")))
     }
 
-    /// In a plan: with a user goes the group of the same name, unless it has other members (`USERGROUPS_ENAB` of login.defs(5)).
+    /// Predicts that removing a user also removes the group with the same name, unless that group
+    /// has other members. See `USERGROUPS_ENAB` in login.defs(5).
     pub(super) fn predict_own_group_removed(&mut self, name: &str) -> Result<(), ModuleError> {
         let settings = self.text("/etc/login.defs")?;
         let enabled = settings.lines().any(|line| line.split_whitespace().eq(["USERGROUPS_ENAB", "yes"]));
         let Some(group) = self.group(name)?.filter(|group| enabled && group.name == name) else { return Ok(()) };
         let members = parse_group(&self.text("/etc/group")?).into_iter().find(|group| group.name == name).map(|group| group.members);
         let has_others = members.is_some_and(|members| members.iter().any(|member| member != name));
-        let is_primary = self.numbers(USER, "gid")?.into_iter().any(|(_, gid)| Some(gid) == group.gid);
+        let is_primary = self.account_ids(USER, "gid")?.into_iter().any(|(_, gid)| Some(gid) == group.gid);
         if !has_others && !is_primary {
             self.host.overlay().set_state(GROUP, name, Value::Null);
         }
@@ -47,7 +50,7 @@ impl Accounts<'_> {
     }
 
     /// Returns the name and the `uid` or `gid` (`field`) of every local user or group (`kind`), with the plan's changes applied.
-    fn numbers(&mut self, kind: &str, field: &str) -> Result<Vec<(String, u32)>, ModuleError> {
+    fn account_ids(&mut self, kind: &str, field: &str) -> Result<Vec<(String, u32)>, ModuleError> {
         let there: Vec<(String, u32)> = match kind {
             USER => {
                 let users = parse_passwd(&self.text("/etc/passwd")?);
@@ -72,7 +75,7 @@ mod tests {
     use super::*;
     use crate::accounts::{DesiredGroup, DesiredUser};
 
-    fn said<T>(result: Result<T, ModuleError>) -> String {
+    fn error_message<T>(result: Result<T, ModuleError>) -> String {
         match result {
             Err(ModuleError::Failed(failure)) => failure.message,
             Err(other) => format!("{other:?}"),
@@ -86,17 +89,17 @@ mod tests {
         let mut accounts = bench.host.accounts();
         let user = |uid, non_unique| DesiredUser { uid: Some(uid), non_unique, ..DesiredUser::default() };
         let group = |gid, non_unique| DesiredGroup { gid: Some(gid), non_unique, ..DesiredGroup::default() };
-        assert_eq!(said(accounts.converge_user("engine-a", &user(0, false))), "UID '0' already exists with user 'root'");
-        assert_eq!(said(accounts.converge_group("engine-a", &group(0, false))), "GID '0' already exists with group 'root'");
-        assert_eq!(said(accounts.remove_group("root", &group(0, false))), "cannot remove the group root: it is the primary group of root");
+        assert_eq!(error_message(accounts.converge_user("engine-a", &user(0, false))), "UID '0' already exists with user 'root'");
+        assert_eq!(error_message(accounts.converge_group("engine-a", &group(0, false))), "GID '0' already exists with group 'root'");
+        assert_eq!(error_message(accounts.remove_group("root", &group(0, false))), "cannot remove the group root: it is the primary group of root");
         for name in ["a b", "a:b", "-a", "a,b", "a/b"] {
-            assert_eq!(said(accounts.converge_user(name, &user(64_999, false))), format!("`{name}` cannot be the name of a user"));
+            assert_eq!(error_message(accounts.converge_user(name, &user(64_999, false))), format!("`{name}` cannot be the name of a user"));
         }
-        assert_eq!(said(accounts.converge_user("engine-a", &user(0, true))), "");
-        // What the plan itself has made counts, and what it removes does not.
-        assert_eq!(said(accounts.converge_group("engine-b", &group(64_998, false))), "");
-        assert_eq!(said(accounts.converge_group("engine-c", &group(64_998, false))), "GID '64998' already exists with group 'engine-b'");
+        assert_eq!(error_message(accounts.converge_user("engine-a", &user(0, true))), "");
+        // An ID is taken if the plan creates its account, and free if the plan removes the account.
+        assert_eq!(error_message(accounts.converge_group("engine-b", &group(64_998, false))), "");
+        assert_eq!(error_message(accounts.converge_group("engine-c", &group(64_998, false))), "GID '64998' already exists with group 'engine-b'");
         accounts.host.overlay().set_state(GROUP, "engine-b", Value::Null);
-        assert_eq!(said(accounts.converge_group("engine-c", &group(64_998, false))), "");
+        assert_eq!(error_message(accounts.converge_group("engine-c", &group(64_998, false))), "");
     }
 }

@@ -1,4 +1,4 @@
-//! Users of a host.
+//! Creates, modifies and removes users.
 
 mod differing;
 
@@ -12,83 +12,84 @@ use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
 
-/// One user.
+/// A user on the host.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct User {
-    /// Its line of /etc/passwd; numbers are 0 where the system is to choose them.
+    /// The `/etc/passwd` entry. IDs that the system has yet to choose are 0.
     pub entry: PasswdEntry,
-    /// Whether a plan would create it and let the system choose its number.
+    /// True if a plan creates the user and the system will choose the UID.
     pub planned: bool,
-    /// Whether a plan would create it and let the system choose the number of its primary group.
+    /// True if a plan creates the user and the system will choose the primary GID.
     pub planned_group: bool,
-    /// Groups whose lines name it, sorted: the primary one too, if its line does.
+    /// The groups that list the user as a member, sorted. Includes the primary group only if it
+    /// lists the user.
     pub groups: Vec<String>,
-    /// Its line of /etc/shadow, if it has one that can be read.
+    /// The `/etc/shadow` entry, if it exists and is readable.
     pub shadow: Option<ShadowEntry>,
 }
 
-/// What a user should be; `None` leaves it as it is.
+/// The desired state of a user. Fields that are `None` are left unchanged.
 #[derive(Debug, Clone, Default)]
 pub struct DesiredUser {
-    /// Its number.
+    /// The UID.
     pub uid: Option<u32>,
-    /// Whether the number may be another user's too.
+    /// If true, another user may have the same UID.
     pub non_unique: bool,
-    /// Primary group, by name or number.
+    /// The primary group, by name or GID.
     pub group: Option<String>,
-    /// The groups whose lines name it.
+    /// The groups that should list the user as a member.
     pub groups: Option<Vec<String>>,
-    /// Whether it stays in groups beyond those.
+    /// If true, the user also stays in groups that are not in `groups`.
     pub append: bool,
-    /// Comment (name, room, …).
+    /// The GECOS field (full name, room and so on).
     pub comment: Option<String>,
-    /// Home folder.
+    /// The home directory.
     pub home: Option<String>,
-    /// Whether the home folder is made with the user.
+    /// If true, creates the home directory along with the user.
     pub create_home: bool,
-    /// Whether the home folder moves with `home`.
+    /// If true, moves the home directory when `home` changes.
     pub move_home: bool,
-    /// What a new home folder holds at first.
+    /// The skeleton directory that is copied into a new home directory.
     pub skeleton: Option<String>,
-    /// The umask a home folder is made with.
+    /// The umask for creating the home directory.
     pub umask: Option<String>,
-    /// Login shell.
+    /// The login shell.
     pub shell: Option<String>,
-    /// Hash of the password.
+    /// The password hash.
     pub password: Option<String>,
-    /// Whether the password is set only when the user is made.
+    /// If true, sets the password only when creating the user.
     pub password_on_create_only: bool,
     /// Whether the password is locked.
     pub locked: Option<bool>,
-    /// Seconds since 1970 when it expires; negative for never.
+    /// The account's expiry time in seconds since 1970. A negative value means never.
     pub expires: Option<f64>,
-    /// Days between two changes of the password, at least and at most, and of warning before.
+    /// The password ageing limits.
     pub ageing: Ageing,
-    /// Days after the password expired until the account is disabled.
+    /// The number of days from password expiry until the account is disabled.
     pub inactive: Option<i64>,
-    /// Whether it is one of the system's own, when it is made.
+    /// If true, a new user is created as a system account.
     pub system: bool,
-    /// Lowest and highest number the system may choose.
+    /// The lowest and highest UID that the system may choose.
     pub range: (Option<u32>, Option<u32>),
-    /// SELinux user.
+    /// The SELinux user.
     pub seuser: Option<String>,
-    /// Uses the programs that change local files only.
+    /// If true, uses the libuser tools, which change only local files.
     pub local: bool,
 }
 
-/// How old a password may become, in days.
+/// Password ageing limits, in days.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Ageing {
-    /// At least, before it may change.
+    /// The minimum age before the password may be changed.
     pub least: Option<i64>,
-    /// At most, before it must change.
+    /// The maximum age before the password must be changed.
     pub most: Option<i64>,
-    /// Days of warning.
+    /// The warning period before the password expires.
     pub warn: Option<i64>,
 }
 
 impl Accounts<'_> {
-    /// The user with this name.
+    /// Looks up a user by name.
     pub fn user(&mut self, name: &str) -> Result<Option<User>, ModuleError> {
         if let Some(state) = self.host.remembered(USER, name) {
             return Ok(from_value(name, &state));
@@ -105,9 +106,10 @@ impl Accounts<'_> {
         Ok(Some(User { entry, planned: false, planned_group: false, groups, shadow }))
     }
 
-    /// Makes the user exist as desired.
+    /// Creates or updates the user to match `desired`.
     pub fn converge_user(&mut self, name: &str, desired: &DesiredUser) -> Result<User, ModuleError> {
-        // Each is a field of a line of /etc/passwd or /etc/shadow, and the programs do not look at all of them.
+        // These become fields in `/etc/passwd` or `/etc/shadow`, and the system's tools do not
+        // validate all of them.
         for text in [&desired.comment, &desired.home, &desired.shell, &desired.password].into_iter().flatten() {
             lines::field(text, |c| c == ':')?;
         }
@@ -127,13 +129,13 @@ impl Accounts<'_> {
         }
         self.host.record(change);
         self.modify(&user, desired, &differences)?;
-        let user = if self.host.is_live() { self.settled(name, desired)? } else { self.predict(name, user, desired) };
+        let user = if self.host.is_live() { self.verify_user(name, desired)? } else { self.predict(name, user, desired) };
         self.restore_home(&user, desired)?;
         Ok(user)
     }
 
     /// Re-reads the user after a change, and fails if it is missing or still differs from `desired`.
-    fn settled(&mut self, name: &str, desired: &DesiredUser) -> Result<User, ModuleError> {
+    fn verify_user(&mut self, name: &str, desired: &DesiredUser) -> Result<User, ModuleError> {
         let user = self.user(name)?.ok_or_else(|| did_not_converge("user", name, &["state".into()]))?;
         let left: Vec<String> = self.differences(&user, desired)?.iter().map(|d| d.name.to_string()).collect();
         if left.is_empty() { Ok(user) } else { Err(did_not_converge("user", name, &left)) }
@@ -151,7 +153,8 @@ impl Accounts<'_> {
             if self.host.files().stat_followed(Path::new(&user.entry.home))?.is_none() {
                 self.host.warn(format!("the home directory {} of {name} does not exist, so there is nothing to move", user.entry.home));
             }
-            // On another disk it is copied, and then removed with all that is mounted in it.
+            // A move across file systems copies the directory and then deletes it, including
+            // anything mounted inside.
             self.host.files().require_no_mounts(Path::new(&user.entry.home))?;
         }
         let doing = format!("cannot change the user {name}");
@@ -163,17 +166,17 @@ impl Accounts<'_> {
             }
         }
         for group in differences.iter().filter(|d| d.means == Means::Groups).flat_map(|d| &d.options) {
-            // `+GROUP` and `-GROUP`.
+            // Each option is `+GROUP` or `-GROUP`.
             let (sign, group) = group.split_at(1);
             let option = if sign == "+" { "-M" } else { "-m" };
             self.act(vec!["lgroupmod".into(), option.into(), name.into(), group.into()], None, &doing)?;
         }
-        // Each time it takes away one of the signs that lock a password.
+        // Each `usermod -U` removes only one leading `!`.
         if differences.iter().any(|d| d.name == "password_lock" && d.after == Value::Bool(false)) {
             let signs = user.shadow.as_ref().map_or(0, |shadow| shadow.hash.len() - bare(&shadow.hash).len());
             (1..signs).try_for_each(|_| self.act(vec!["usermod".into(), "-U".into(), name.into()], None, &doing))?;
         }
-        // The hash goes by standard input: arguments of processes are for all to see.
+        // Pass the hash on stdin, because process arguments are visible to all users.
         if differences.iter().any(|d| d.means == Means::Password) {
             self.set_password(name, desired)?;
         }
@@ -250,7 +253,7 @@ impl Accounts<'_> {
             }
         }
         self.set_password(name, desired)?;
-        self.complete_new(name, desired)?;
+        self.finish_new_user(name, desired)?;
         if !self.host.is_live() {
             let shared_group = defaults.shared_group.filter(|_| !own_group);
             if desired.group.is_none() && !own_group && shared_group.is_none() {
@@ -284,9 +287,9 @@ impl Accounts<'_> {
         planned.and_then(|state| state.get("group").map(Value::to_string)).unwrap_or_else(|| user.entry.gid.to_string())
     }
 
-    /// Sets what the creating program could not on a new user: password ageing, days until disabling, and groups. Does nothing in a plan or
-    /// without `usermod`.
-    fn complete_new(&mut self, name: &str, desired: &DesiredUser) -> Result<(), ModuleError> {
+    /// Applies the settings that `useradd` or its equivalent could not: password ageing, the
+    /// inactivity period, and groups. Does nothing in a plan or without `usermod`.
+    fn finish_new_user(&mut self, name: &str, desired: &DesiredUser) -> Result<(), ModuleError> {
         if !self.host.is_live() || !has("usermod") {
             return Ok(());
         }
@@ -393,12 +396,12 @@ impl Accounts<'_> {
         user
     }
 
-    /// Makes the user not exist.
+    /// Removes the user if it exists.
     pub fn remove_user(&mut self, name: &str, with_home: bool, force: bool, local: bool) -> Result<(), ModuleError> {
         self.host.declare(USER, name, true);
         let Some(user) = self.user(name)? else { return Ok(()) };
         let home = PathBuf::from(&user.entry.home);
-        // userdel leaves a home that is another user's, unless it is forced.
+        // Unless forced, `userdel` keeps a home directory that belongs to another user.
         let owner = self.host.files().stat(&home).ok().flatten().map(|stat| stat.uid);
         let stays = !force && owner.is_some_and(|owner| owner != user.entry.uid) && !user.planned;
         if with_home && stays {
@@ -423,7 +426,7 @@ impl Accounts<'_> {
         argv.extend(with_home.then(|| if busybox { "--remove-home" } else { "-r" }.to_string()));
         argv.push(name.into());
         match self.host.perform(&Command::new(argv).whole())? {
-            // userdel says 12 when the home folder was not there to remove.
+            // `userdel` exits with 12 if there was no home directory to remove.
             Some(output) if output.code != 12 => output.require(&format!("cannot remove the user {name}")).map(|_| ())?,
             _ => {}
         }
@@ -440,7 +443,7 @@ impl Accounts<'_> {
     }
 }
 
-/// A password's hash without the signs that lock it.
+/// Returns a password hash without the leading `!` characters that lock it.
 fn bare(hash: &str) -> &str {
     hash.trim_start_matches('!')
 }
@@ -464,7 +467,7 @@ fn to_value(user: &User, group: &str) -> Value {
     ])
 }
 
-/// Rebuilds a user from its state in the overlay. Returns `None` if the state says that it was removed.
+/// Rebuilds a user from its state in the overlay. Returns `None` if the user was removed.
 fn from_value(name: &str, state: &Value) -> Option<User> {
     let map = state.as_map()?;
     let text = |key: &str| map.get(key).and_then(Value::as_str).unwrap_or_default().to_string();

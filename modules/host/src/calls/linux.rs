@@ -1,4 +1,4 @@
-//! As Linux has them.
+//! Linux implementations of the system call wrappers.
 
 use rustix::fs::{AtFlags, CWD, FallocateFlags, IFlags, MemfdFlags, Mode, OFlags, ResolveFlags, SealFlags, StatxAttributes, StatxFlags};
 use rustix::io::Errno;
@@ -14,18 +14,20 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::os::unix::net::SocketAddr;
 use std::path::Path;
 
-/// Opens a pidfd, which becomes readable when the process ends. Returns `None` if that fails, as before Linux 5.3, where callers must poll.
+/// Opens a pidfd, which becomes readable when the process exits. Returns `None` on failure, such as
+/// before Linux 5.3; callers must then poll.
 pub(crate) fn ending(process: u32) -> Option<OwnedFd> {
     let process = i32::try_from(process).ok().and_then(Pid::from_raw)?;
     rustix::process::pidfd_open(process, PidfdFlags::empty()).ok()
 }
 
-/// Has this process killed when its parent is gone. It may be called between fork and exec.
+/// Arranges for this process to be killed when its parent exits. Safe to call between fork and
+/// exec.
 pub(crate) fn end_with_parent() -> io::Result<()> {
     Ok(rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?)
 }
 
-/// A file in memory, or on a disk where the system has none.
+/// Creates a memfd, falling back to a temporary file on disk.
 pub(crate) fn memory_file() -> io::Result<File> {
     let memory = rustix::fs::memfd_create("engine", MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING);
     memory.map(File::from).or_else(|_| tempfile::tempfile())
@@ -46,13 +48,14 @@ pub(crate) fn without_trace() -> i32 {
     OFlags::NOATIME.bits().cast_signed()
 }
 
-/// A new file without a name in a directory; `None` where the file system has no such files.
+/// Creates an unnamed file in a directory (`O_TMPFILE`). Returns `None` if the file system does not
+/// support that.
 pub(crate) fn nameless(directory: &Path) -> Option<File> {
     let without_name = OFlags::TMPFILE.bits().cast_signed();
     OpenOptions::new().write(true).read(true).mode(0o600).custom_flags(without_name).open(directory).ok()
 }
 
-/// Starts writeback of a range of a file without waiting, by `POSIX_FADV_DONTNEED`.
+/// Starts asynchronous writeback of a file range, using `POSIX_FADV_DONTNEED`.
 pub(crate) fn begin_writing(file: &File, from: u64, length: NonZeroU64) {
     let _ = rustix::fs::fadvise(file, from, Some(length), rustix::fs::Advice::DontNeed);
 }
@@ -62,19 +65,19 @@ pub(crate) fn sync_disk(file: &File) -> io::Result<()> {
     Ok(rustix::fs::syncfs(file)?)
 }
 
-/// Sets the mode of `path` without following a symlink, even one that takes its place meanwhile.
+/// Sets the mode of `path` without following a symlink, even if one replaces the path concurrently.
 pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
     let there = rustix::fs::open(path, OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
     match fs::set_permissions(format!("/proc/self/fd/{}", there.as_raw_fd()), fs::Permissions::from_mode(mode)) {
-        // As in a changed root without /proc.
-        Err(error) if error.kind() == io::ErrorKind::NotFound => set_mode_opened(path, mode),
+        // `/proc` is not mounted, for example in a chroot.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => set_mode_without_proc(path, mode),
         done => done,
     }
 }
 
 /// Sets the mode without /proc, by opening the path. Accepts only readable files and directories, since opening anything else may have side
 /// effects.
-fn set_mode_opened(path: &Path, mode: u32) -> io::Result<()> {
+fn set_mode_without_proc(path: &Path, mode: u32) -> io::Result<()> {
     let kind = fs::symlink_metadata(path)?.file_type();
     if !kind.is_file() && !kind.is_dir() {
         return Err(io::Error::new(io::ErrorKind::Unsupported, "its mode can only be set where /proc is mounted"));
@@ -94,16 +97,18 @@ pub(crate) fn is_fixed(path: &Path) -> bool {
     attributes(path).intersects(StatxAttributes::IMMUTABLE | StatxAttributes::APPEND)
 }
 
-/// Whether something is mounted just there, as container engines do with single files. Linux tells since 5.8.
+/// Returns true if the path itself is a mount point, such as a single file that a container engine
+/// has bind-mounted. Requires Linux 5.8.
 pub(crate) fn is_mounted(path: &Path) -> bool {
     attributes(path).contains(StatxAttributes::MOUNT_ROOT)
 }
 
-/// Opens a directory of another one; fails with `XDEV` if something is mounted there, and for a link.
+/// Opens a subdirectory. Fails with `XDEV` if it is a mount point. Also fails if it is a symlink.
 pub(crate) fn open_within(above: BorrowedFd<'_>, name: &CStr) -> rustix::io::Result<OwnedFd> {
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
     match rustix::fs::openat2(above, name, flags, Mode::empty(), ResolveFlags::NO_XDEV | ResolveFlags::NO_SYMLINKS) {
-        // Before Linux 5.6, or where a container engine does not know of it.
+        // `openat2` is unavailable before Linux 5.6, and under container engines that do not
+        // support it.
         Err(Errno::NOSYS | Errno::PERM) => {
             let folder = rustix::fs::openat(above, name, flags, Mode::empty())?;
             let same = rustix::fs::fstat(&folder)?.st_dev == rustix::fs::fstat(above)?.st_dev;
@@ -113,7 +118,7 @@ pub(crate) fn open_within(above: BorrowedFd<'_>, name: &CStr) -> rustix::io::Res
     }
 }
 
-/// The attributes of an open file, as `chattr` sets them.
+/// Returns the `chattr` attributes of an open file.
 pub(crate) fn flags(file: &File) -> io::Result<u32> {
     Ok(rustix::fs::ioctl_getflags(file)?.bits())
 }
@@ -123,12 +128,13 @@ pub(crate) fn set_flags(file: &File, flags: u32) -> io::Result<()> {
     Ok(rustix::fs::ioctl_setflags(file, IFlags::from_bits_retain(flags))?)
 }
 
-/// Returns the address of an abstract Unix socket, which has no file and vanishes with its process.
+/// Returns the address of an abstract Unix socket, which has no file and disappears when its
+/// process exits.
 pub(crate) fn placeless(name: String) -> io::Result<SocketAddr> {
     SocketAddr::from_abstract_name(name)
 }
 
-/// Returns true if the folder is on a file system that is not mounted `noexec`.
+/// Returns true if the directory is on a file system that is not mounted `noexec`.
 pub(crate) fn runs_programs(folder: &Path) -> bool {
     rustix::fs::statvfs(folder).is_ok_and(|system| !system.f_flag.contains(rustix::fs::StatVfsMountFlags::NOEXEC))
 }
@@ -139,24 +145,24 @@ pub(crate) fn new_terminal() -> rustix::io::Result<OwnedFd> {
     rustix::pty::openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC)
 }
 
-/// The number of a device by its major and minor part.
+/// Builds a device number from its major and minor parts.
 pub(crate) fn device_number(major: u32, minor: u32) -> u64 {
     rustix::fs::makedev(major, minor)
 }
 
-/// The major and minor part of a device's number.
+/// Splits a device number into its major and minor parts.
 pub(crate) fn device_parts(number: u64) -> (u32, u32) {
     (rustix::fs::major(number), rustix::fs::minor(number))
 }
 
-/// The number of the device that a file is on.
+/// Returns the number of the device that contains a file.
 pub(crate) fn device_of(file: &rustix::fs::Stat) -> u64 {
     file.st_dev
 }
 
 /// Sends an rtnetlink(7) request and passes each reply to `hear` until that returns true.
 pub(crate) fn ask_network(request: &[u8], mut hear: impl FnMut(&[u8]) -> bool) -> io::Result<()> {
-    // The protocol 0, which is the default, is NETLINK_ROUTE.
+    // The default protocol, 0, is `NETLINK_ROUTE`.
     let socket = socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, None)?;
     sendto(&socket, request, SendFlags::empty(), &netlink::SocketAddrNetlink::new(0, 0))?;
     let mut buffer = vec![0; 64 << 10];
@@ -170,16 +176,16 @@ pub(crate) fn ask_network(request: &[u8], mut hear: impl FnMut(&[u8]) -> bool) -
 
 /// Sends a netfilter netlink request, which needs root, and returns the start of the first reply, or `None` on an error or timeout.
 pub(crate) fn ask_firewall(question: &[u8]) -> Option<Vec<u8>> {
-    ask(netlink::NETFILTER, question)
+    netlink_request(netlink::NETFILTER, question)
 }
 
 /// Sends a `sock_diag` netlink request and returns the start of the first reply, or `None` on an error or timeout.
 pub(crate) fn ask_for_sockets(question: &[u8]) -> Option<Vec<u8>> {
-    ask(netlink::SOCK_DIAG, question)
+    netlink_request(netlink::SOCK_DIAG, question)
 }
 
 /// Sends one netlink request and returns up to 256 bytes of the first reply. Returns `None` on an error or after one second.
-fn ask(whom: rustix::net::Protocol, question: &[u8]) -> Option<Vec<u8>> {
+fn netlink_request(whom: rustix::net::Protocol, question: &[u8]) -> Option<Vec<u8>> {
     use rustix::net::sockopt::{Timeout, set_socket_timeout};
     let socket = socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, Some(whom)).ok()?;
     set_socket_timeout(&socket, Timeout::Recv, Some(std::time::Duration::from_secs(1))).ok()?;
@@ -202,9 +208,9 @@ mod tests {
         fs::create_dir(&below).unwrap();
         std::os::unix::fs::symlink(&file, &link).unwrap();
         for path in [&file, &below] {
-            set_mode_opened(path, 0o2710).unwrap();
+            set_mode_without_proc(path, 0o2710).unwrap();
             assert_eq!(fs::metadata(path).unwrap().permissions().mode() & 0o7777, 0o2710, "{}", path.display());
         }
-        assert!(set_mode_opened(&link, 0o600).is_err(), "nothing is done to what a link leads to");
+        assert!(set_mode_without_proc(&link, 0o600).is_err(), "nothing is done to what a link leads to");
     }
 }

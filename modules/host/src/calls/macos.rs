@@ -1,4 +1,4 @@
-//! As macOS has them, or what stands in their place there.
+//! macOS implementations of the system call wrappers, with fallbacks for Linux-only features.
 
 use rustix::fs::{AtFlags, CWD, Mode, OFlags};
 use rustix::io::Errno;
@@ -11,31 +11,32 @@ use std::os::unix::net::SocketAddr;
 use std::path::Path;
 
 /// Returns the error for an operation that only Linux supports.
-fn of_linux() -> io::Error {
+fn linux_only_error() -> io::Error {
     io::Error::new(io::ErrorKind::Unsupported, "only Linux can do that")
 }
 
-/// Returns `None`: macOS has no pidfd, so callers poll for the end of a process.
+/// Returns `None`: macOS has no pidfd, so callers poll for process exit.
 pub(crate) fn ending(_process: u32) -> Option<OwnedFd> {
     None
 }
 
-/// Does nothing: macOS has no parent-death signal, so the programs of a killed agent run to their end.
+/// Does nothing: macOS has no parent-death signal, so the child processes of a killed agent run to
+/// completion.
 pub(crate) fn end_with_parent() -> io::Result<()> {
     Ok(())
 }
 
-/// A file on a disk that goes when it is closed.
+/// Creates a temporary file on disk that is deleted when it is closed.
 pub(crate) fn memory_file() -> io::Result<File> {
     tempfile::tempfile()
 }
 
-/// Returns false without punching a hole: the space is freed only with the file.
+/// Returns false without punching a hole: the space is freed only when the file is deleted.
 pub(crate) fn give_back(_file: &File, _from: u64, _length: u64) -> bool {
     false
 }
 
-/// Does nothing: macOS cannot seal files, so a daemon that was left behind may go on writing.
+/// Does nothing: macOS cannot seal files, so a daemon left running may keep writing.
 pub(crate) fn refuse_growth(_file: &File) {}
 
 /// Returns no `open` flag: macOS has no `O_NOATIME`.
@@ -57,23 +58,26 @@ pub(crate) fn sync_disk(_file: &File) -> io::Result<()> {
     Ok(())
 }
 
-/// Sets the mode of `path` without following a symlink; a symlink there gets the mode itself.
+/// Sets the mode of `path` without following symlinks. For a symlink, sets the mode of the link
+/// itself.
 pub(crate) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
     let mode = Mode::from_raw_mode(mode.try_into().map_err(|_| io::Error::from(io::ErrorKind::InvalidInput))?);
     Ok(rustix::fs::chmodat(CWD, path, mode, AtFlags::SYMLINK_NOFOLLOW)?)
 }
 
-/// Whether the system lets nobody remove it, or take something out of it: `uchg`, `uappnd`, `schg` and `sappnd` of chflags(1).
+/// Returns true if the path is immutable or append-only, so that nobody can remove it or its
+/// entries: the `uchg`, `uappnd`, `schg` and `sappnd` flags of chflags(1).
 pub(crate) fn is_fixed(path: &Path) -> bool {
     std::fs::symlink_metadata(path).is_ok_and(|meta| std::os::macos::fs::MetadataExt::st_flags(&meta) & 0x0006_0006 != 0)
 }
 
-/// Returns false: macOS mounts only on folders, which their device numbers reveal.
+/// Returns false: on macOS only directories can be mount points, and their device numbers identify
+/// them.
 pub(crate) fn is_mounted(_path: &Path) -> bool {
     false
 }
 
-/// Opens a directory of another one; fails with `XDEV` if something is mounted there, and for a link.
+/// Opens a subdirectory. Fails with `XDEV` if it is a mount point. Also fails if it is a symlink.
 pub(crate) fn open_within(above: BorrowedFd<'_>, name: &CStr) -> rustix::io::Result<OwnedFd> {
     let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
     let folder = rustix::fs::openat(above, name, flags, Mode::empty())?;
@@ -83,20 +87,20 @@ pub(crate) fn open_within(above: BorrowedFd<'_>, name: &CStr) -> rustix::io::Res
 
 /// Fails as unsupported: only Linux has `chattr` attributes.
 pub(crate) fn flags(_file: &File) -> io::Result<u32> {
-    Err(of_linux())
+    Err(linux_only_error())
 }
 
 /// Fails as unsupported: only Linux has `chattr` attributes.
 pub(crate) fn set_flags(_file: &File, _flags: u32) -> io::Result<()> {
-    Err(of_linux())
+    Err(linux_only_error())
 }
 
 /// Fails as unsupported: macOS has no abstract Unix sockets.
 pub(crate) fn placeless(_name: String) -> io::Result<SocketAddr> {
-    Err(of_linux())
+    Err(linux_only_error())
 }
 
-/// Whether programs can run from a folder: not with `MNT_NOEXEC` of statfs(2).
+/// Returns true if the directory is on a file system without the `MNT_NOEXEC` flag of statfs(2).
 pub(crate) fn runs_programs(folder: &Path) -> bool {
     rustix::fs::statfs(folder).is_ok_and(|system| system.f_flags & 0x4 == 0)
 }
@@ -109,30 +113,30 @@ pub(crate) fn new_terminal() -> rustix::io::Result<OwnedFd> {
     Ok(ours)
 }
 
-/// The number of a device by its major and minor part.
+/// Builds a device number from its major and minor parts.
 pub(crate) fn device_number(major: u32, minor: u32) -> u64 {
-    widened(rustix::fs::makedev(major, minor))
+    widen_device_number(rustix::fs::makedev(major, minor))
 }
 
-/// The major and minor part of a device's number.
+/// Splits a device number into its major and minor parts.
 pub(crate) fn device_parts(number: u64) -> (u32, u32) {
     let number = number as i32;
     (rustix::fs::major(number), rustix::fs::minor(number))
 }
 
-/// The number of the device that a file is on.
+/// Returns the number of the device that contains a file.
 pub(crate) fn device_of(file: &rustix::fs::Stat) -> u64 {
-    widened(file.st_dev)
+    widen_device_number(file.st_dev)
 }
 
 /// Converts a 32-bit device number to `u64` with sign extension, as the standard library does.
-fn widened(number: i32) -> u64 {
+fn widen_device_number(number: i32) -> u64 {
     number as u64
 }
 
 /// Fails as unsupported: macOS has no rtnetlink, so callers run programs instead.
 pub(crate) fn ask_network(_request: &[u8], _hear: impl FnMut(&[u8]) -> bool) -> io::Result<()> {
-    Err(of_linux())
+    Err(linux_only_error())
 }
 
 /// Returns `None`: macOS has no netfilter.

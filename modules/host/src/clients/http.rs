@@ -1,4 +1,4 @@
-//! Requests over HTTP: those that only ask are sent in plans too, others by apply alone.
+//! An HTTP client. Plans send only read-only requests; other requests are sent during apply.
 
 mod authentication;
 mod connections;
@@ -24,72 +24,74 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 use ureq::http::{Request as HttpRequest, Uri};
 
-/// The largest answer that is taken where a request names no other limit.
+/// The default maximum response size in bytes.
 const LIMIT: u64 = 64 << 30;
-/// Which redirections a request follows.
+/// The redirect policy of a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Redirects {
-    /// All, as HTTP has it.
+    /// Follows all redirects, as HTTP specifies.
     All,
-    /// As Python's own library does: what changes something is not sent again.
+    /// Behaves like Python's `urllib`: a modifying request is never resent.
     Plain,
-    /// None.
+    /// Follows no redirects.
     None,
 }
 
-/// What to ask.
+/// An HTTP request and its client settings.
 #[derive(Debug, Clone)]
 pub struct Request {
-    /// `http`, `https` or `file` address.
+    /// An `http`, `https` or `file` URL.
     pub url: String,
-    /// `GET`, `POST`, …
+    /// The HTTP method, such as `GET` or `POST`.
     pub method: String,
-    /// Headers to send.
+    /// The request headers.
     pub headers: Vec<(String, String)>,
-    /// What to send.
+    /// The request body.
     pub body: Option<Vec<u8>>,
-    /// How long all of it may take.
+    /// The timeout for the whole request.
     pub timeout: Duration,
-    /// How long the server may say nothing, where that is less.
+    /// The idle timeout: how long to wait for the server, if less than `timeout`.
     pub patience: Duration,
-    /// Whether the server's certificate is checked.
+    /// If true, the server's certificate is verified.
     pub validate_certs: bool,
-    /// Whether the proxies of the environment are used.
+    /// If true, the proxy environment variables are honoured.
     pub use_proxy: bool,
-    /// Which redirections are followed.
+    /// The redirect policy.
     pub redirects: Redirects,
-    /// User and password.
+    /// The user name and password.
     pub login: Option<(String, String)>,
-    /// Whether they are sent at once, and not only when the server asks for them, in the way that it asks for.
+    /// If true, the credentials are sent preemptively. Otherwise they are sent only after a
+    /// challenge, using the scheme that the server requests.
     pub eager_login: bool,
-    /// A file of certificates to trust instead of the system's.
+    /// A file of CA certificates to trust instead of the system's.
     pub ca_path: Option<PathBuf>,
-    /// Files of the client's certificate and of its key, if that is another.
+    /// The paths of the client certificate and, if it is in a separate file, its key.
     pub client_certificate: Option<(PathBuf, Option<PathBuf>)>,
-    /// Certificates to trust and the client's own, where they do not stand in files.
+    /// Trusted certificates and the client certificate, given in memory instead of as files.
     pub pem: Pem,
-    /// What the client calls itself.
+    /// The `User-Agent` value.
     pub agent: String,
-    /// Whether an answer that comes compressed is unpacked.
+    /// If true, a compressed response is decompressed.
     pub decompress: bool,
-    /// Names of headers that are not sent to where the first address leads on to.
+    /// The names of headers that are dropped when following a redirect.
     pub unredirected: Vec<String>,
-    /// Whether the login of the file `.netrc` is sent, where there is one for the machine and no other is given.
+    /// If true and no other credentials are given, uses the host's credentials from `.netrc`.
     pub use_netrc: bool,
-    /// Variables that come before those of this process's environment: proxies, and where `.netrc` is.
+    /// Variables that override the process environment, for proxies and the location of `.netrc`.
     pub environment: Vec<(String, String)>,
-    /// The proxy to ask through, whatever the environment says.
+    /// The proxy to use, overriding the environment.
     pub proxy: Option<String>,
-    /// The name that the server's certificate has to have, where that is not the address's.
+    /// The name expected in the server's certificate, if it differs from the URL's host.
     pub server_name: Option<String>,
-    /// The largest answer that is taken, in bytes.
+    /// The maximum response size in bytes.
     pub limit: u64,
-    /// Connections that are used again, where the request only asks: it may be sent a second time.
+    /// A pool of connections to reuse. Only for read-only requests, because a request on a pooled
+    /// connection may be sent twice.
     pub connections: Option<Connections>,
 }
 
 impl Request {
-    /// A `GET` with the defaults of Ansible's modules.
+    /// Creates a `GET` request with the defaults of Ansible's modules.
     pub fn get(url: &str) -> Request {
         Request {
             url: url.to_string(),
@@ -119,12 +121,12 @@ impl Request {
     }
 }
 
-/// Certificates and keys as PEM.
+/// Certificates and keys in PEM format.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Pem {
-    /// Certificates to trust instead of the system's.
+    /// CA certificates to trust instead of the system's.
     pub authorities: Option<Vec<u8>>,
-    /// The client's certificate and its key.
+    /// The client certificate and its key.
     pub client: Option<(Vec<u8>, Vec<u8>)>,
 }
 
@@ -134,23 +136,23 @@ impl std::fmt::Debug for Pem {
     }
 }
 
-/// What a server answered.
+/// An HTTP response.
 #[derive(Debug, Clone, Default)]
 pub struct Response {
-    /// Status code; `None` for a `file` address.
+    /// The status code, or `None` for a `file` URL.
     pub status: Option<u16>,
-    /// The status in words.
+    /// The reason phrase.
     pub reason: String,
-    /// The address that answered, after redirections.
+    /// The final URL, after redirects.
     pub url: String,
-    /// Headers, names in lower case, in order.
+    /// The headers in order, with lowercase names.
     pub headers: Vec<(String, String)>,
-    /// The content.
+    /// The response body.
     pub body: LargeContent,
 }
 
 impl Response {
-    /// The values of a header, joined by commas.
+    /// Returns all values of a header, joined by commas.
     pub fn header(&self, name: &str) -> Option<String> {
         let values: Vec<&str> = self.headers.iter().filter(|(n, _)| n == name).map(|(_, v)| v.as_str()).collect();
         (!values.is_empty()).then(|| values.join(", "))
@@ -158,12 +160,14 @@ impl Response {
 }
 
 impl Host {
-    /// Sends an HTTP request, or reads a `file://` URL. In a plan, only `GET`, `HEAD` and `OPTIONS` are sent. As in Ansible, a request is
-    /// no change of this host, so none is recorded.
+    /// Sends an HTTP request, or reads a `file://` URL. In a plan, only `GET`, `HEAD` and `OPTIONS`
+    /// are sent. As in Ansible, a request does not count as a change to this host, so none is
+    /// recorded.
     ///
     /// # Errors
-    /// `ModuleError::Unknown` in a plan when it was not sent or nobody answered, since earlier tasks may start the server;
-    /// a failure with `status` -1 when nobody answered.
+    /// Returns a failure with `status` -1 if the server does not respond. In a plan, returns
+    /// `ModuleError::Unknown` if the request was not sent, or if the server does not respond and
+    /// earlier tasks may start it.
     pub fn fetch(&mut self, request: &Request) -> Result<Response, ModuleError> {
         if let Some(path) = request.url.strip_prefix("file://") {
             let path = PathBuf::from(decoded(path));
@@ -180,10 +184,11 @@ impl Host {
         (self.http)(&request).map_err(|trouble| self.premature(Failure::new(trouble.to_string()).with("status", -1)))
     }
 
-    /// Sends a request that the caller knows to be read-only, whatever its method, in plans too. Retries while the service is overloaded.
+    /// Sends a request that the caller guarantees is read-only, whatever its method, in plans too.
+    /// Retries while the service is overloaded.
     ///
     /// # Errors
-    /// As [`Host::fetch`].
+    /// See [`Host::fetch`].
     pub fn question(&mut self, request: &Request) -> Result<Response, ModuleError> {
         for tries in 0.. {
             let timeout = self.time_left().map_or(request.timeout, |left| left.min(request.timeout));
@@ -200,10 +205,11 @@ impl Host {
         Err(ModuleError::failed("the service has too much to do"))
     }
 
-    /// Sends a modifying request with retries, as part of a recorded change. In a plan, sends nothing and returns `None`.
+    /// Sends a modifying request with retries, as part of a recorded change. In a plan, sends
+    /// nothing and returns `None`.
     ///
     /// # Errors
-    /// As [`Host::fetch`].
+    /// See [`Host::fetch`].
     pub fn tell(&mut self, request: &Request) -> Result<Option<Response>, ModuleError> {
         if !self.is_live() {
             return Ok(None);
@@ -215,15 +221,16 @@ impl Host {
     /// Downloads the content at a URL, validating certificates.
     ///
     /// # Errors
-    /// As [`Host::fetch`], and when the server does not have it.
+    /// Fails like [`Host::fetch`], and if the status is not 200.
     pub fn download(&mut self, url: &str) -> Result<LargeContent, ModuleError> {
         self.download_from(url, true)
     }
 
-    /// Downloads the content at a URL, with a timeout of five minutes and any login from `.netrc`.
+    /// Downloads the content at a URL, with a timeout of five minutes and any credentials from
+    /// `.netrc`.
     ///
     /// # Errors
-    /// As [`Host::download`].
+    /// See [`Host::download`].
     pub fn download_from(&mut self, url: &str, validate_certs: bool) -> Result<LargeContent, ModuleError> {
         let response = self.fetch(&Request { timeout: Duration::from_secs(300), validate_certs, use_netrc: true, ..Request::get(url) })?;
         match response.status {
@@ -235,8 +242,9 @@ impl Host {
         }
     }
 
-    /// Converts a failure that earlier tasks may prevent, by what they do to other machines and services, into an error:
-    /// `ModuleError::Unknown` in a plan where they may, else the failure itself.
+    /// Converts a failure that earlier tasks might prevent through their effects on other hosts and
+    /// services. Returns `ModuleError::Unknown` in a plan that has such tasks, and otherwise the
+    /// failure itself.
     pub fn premature(&self, failure: Failure) -> ModuleError {
         if self.may_be_helped() { ModuleError::Unknown(format!("now: {}", failure.message)) } else { failure.into() }
     }
@@ -247,7 +255,7 @@ impl Host {
     }
 }
 
-/// The address without the password it may hold, for messages.
+/// Removes any credentials from a URL, for use in messages.
 pub fn without_password(url: &str) -> String {
     let Some((scheme, rest)) = url.split_once("://") else {
         return url.to_string();
@@ -259,7 +267,7 @@ pub fn without_password(url: &str) -> String {
     }
 }
 
-/// The part of an address that names the server, without a login.
+/// Returns the scheme, host and port of a URL, without credentials.
 fn server_of(url: &str) -> String {
     let url = without_password(url);
     let start = url.find("://").map_or(0, |at| at + 3);
@@ -280,21 +288,21 @@ fn decoded(path: &str) -> String {
     String::from_utf8_lossy(&out).into_owned()
 }
 
-/// What sends a request, such as [`ask`].
+/// A function that sends a request, such as [`ask`].
 pub(crate) type Client = fn(&Request) -> Result<Response, Trouble>;
 
-/// Why there is no answer.
+/// The reason why a request produced no response.
 #[derive(Debug, thiserror::Error)]
 pub enum Trouble {
-    /// Nobody answered, or not as HTTP and TLS want it.
+    /// The server did not respond, or there was an HTTP or TLS protocol error.
     #[error("Request failed: {0}")]
     Request(String),
-    /// The answer began and does not end as it said.
+    /// The response started but could not be read to the end.
     #[error("HTTP Error while fetching {url}: Incomplete read, {why}")]
     Broken {
-        /// The address, without a password.
+        /// The URL, without credentials.
         url: String,
-        /// What happened.
+        /// The cause.
         why: String,
     },
 }
@@ -308,7 +316,7 @@ impl From<String> for Trouble {
 /// Turns an error of the HTTP client into a message for users.
 fn words(error: ureq::Error) -> String {
     let said = match error {
-        // What libraries say of it is meant for those who write the server.
+        // The libraries' message for this error is aimed at server developers.
         ureq::Error::Io(e) if e.kind() == std::io::ErrorKind::UnexpectedEof => "the server closed the connection too early".to_string(),
         ureq::Error::Io(e) => e.to_string(),
         ureq::Error::ConnectionFailed => "connection refused".to_string(),
@@ -319,7 +327,7 @@ fn words(error: ureq::Error) -> String {
     certificate_problem(&said).unwrap_or(said)
 }
 
-/// What is wrong with a server's certificate, in the words that OpenSSL has for it and playbooks look for.
+/// Rewords a certificate verification error in OpenSSL's terms, which playbooks match on.
 fn certificate_problem(said: &str) -> Option<String> {
     let (_, problem) = said.split_once("invalid peer certificate: ")?;
     let name = problem.strip_prefix("certificate not valid for name \"").and_then(|rest| rest.split_once('"'));
@@ -329,10 +337,11 @@ fn certificate_problem(said: &str) -> Option<String> {
     })
 }
 
-/// Sends an HTTP request from this machine, whatever the method, following redirects and answering a 401 challenge once if it has a login.
+/// Sends an HTTP request from this machine, whatever the method. Follows redirects, and answers a
+/// 401 challenge once if it has credentials.
 ///
 /// # Errors
-/// The URL is invalid, the server cannot be reached, or its response cannot be read.
+/// Fails if the URL is invalid, the server is unreachable, or the response cannot be read.
 pub fn ask(request: &Request) -> Result<Response, Trouble> {
     let login = request.login.clone().or_else(|| login_in(&request.url));
     let Some((user, password)) = login else {
@@ -343,7 +352,7 @@ pub fn ask(request: &Request) -> Result<Response, Trouble> {
     };
     let first = send(request, request.eager_login.then(|| authentication::basic(&user, &password)))?;
     let clean = without_password(&request.url);
-    // A redirection to somewhere else does not get to know the password.
+    // Do not send the password after a redirect to another origin.
     let told = redirects::same_place(&clean, &first.url)
         && !(first.url != clean && request.unredirected.iter().any(|name| name.eq_ignore_ascii_case("authorization")));
     if first.status != Some(401) || !told {
@@ -390,7 +399,7 @@ fn exchange(request: &Request) -> Result<Response, Trouble> {
     for (name, value) in &request.headers {
         built = built.header(name, value);
     }
-    // A `Host` that the task gives stands.
+    // A `Host` header set by the task takes precedence.
     for (name, value) in more.iter().filter(|(name, _)| !request.headers.iter().any(|(given, _)| given.eq_ignore_ascii_case(name))) {
         built = built.header(*name, value);
     }
@@ -426,7 +435,7 @@ fn gunzip(body: &[u8], limit: u64) -> std::io::Result<LargeContent> {
     Ok(out)
 }
 
-/// The user and the password that stand in an address.
+/// Extracts the user name and password from a URL.
 pub fn login_in(url: &str) -> Option<(String, String)> {
     let rest = url.split_once("://")?.1;
     let authority = &rest[..rest.find(['/', '?', '#']).unwrap_or(rest.len())];

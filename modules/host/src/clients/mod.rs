@@ -1,4 +1,4 @@
-//! Services that modules talk to: over HTTP, the Docker Engine, ZooKeeper.
+//! Clients for the services that modules use: HTTP, the Docker Engine and ZooKeeper.
 
 pub mod docker;
 pub mod http;

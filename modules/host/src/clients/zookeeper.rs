@@ -1,6 +1,7 @@
-//! ZooKeeper's protocol: one session per module run.
+//! A ZooKeeper client. Each module run uses one session.
 //!
-//! Source: the records of `zookeeper.jute` as the programmer's guide describes them, <https://zookeeper.apache.org/doc/r3.8.0/zookeeperProgrammers.html>.
+//! Source: the records of `zookeeper.jute` as described in the programmer's guide,
+//! <https://zookeeper.apache.org/doc/r3.8.0/zookeeperProgrammers.html>.
 
 use crate::Host;
 use protocol::outcome::{Failure, ModuleError};
@@ -8,27 +9,30 @@ use std::io::{Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::time::{Duration, Instant};
 
-/// The largest answer that is taken.
-const LIMIT: u32 = 64 << 20;
-/// How long a server may take to connect, and for each whole answer.
+/// The maximum size of a reply in bytes.
+const MAX_REPLY_BYTES: u32 = 64 << 20;
+/// The timeout for connecting, and for each complete reply.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// How many messages that nobody asked for may come before an answer: nothing is watched here, so that a server has little to say.
-const UNASKED: usize = 100;
-/// How many bytes these may have together.
-const UNASKED_BYTES: usize = 1 << 20;
-/// How many nodes may stand above each other: a server that always tells of one more beneath would never be done.
-const DEEPEST: usize = 1000;
-/// How many nodes go with one: a server that always tells of more beside and beneath them would never be done either.
-const MOST: usize = 200_000;
+/// The maximum number of unsolicited messages before a reply. This client sets no watches, so few
+/// are expected.
+const MAX_UNSOLICITED_MESSAGES: usize = 100;
+/// The maximum total size of the unsolicited messages before a reply.
+const MAX_UNSOLICITED_BYTES: usize = 1 << 20;
+/// The maximum depth of a recursive removal, so that it ends even if a server always reports
+/// another child.
+const MAX_REMOVAL_DEPTH: usize = 1000;
+/// The maximum number of nodes in a recursive removal, so that it ends even if a server reports an
+/// unbounded tree.
+const MAX_REMOVAL_NODES: usize = 200_000;
 const NO_NODE: i32 = -101;
 const EXISTS: i32 = -110;
 
-/// A node and its numbers.
+/// A znode's data and metadata.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Node {
-    /// What it holds.
+    /// The node's data.
     pub data: Vec<u8>,
-    /// Its numbers, by ZooKeeper's names.
+    /// The fields of the node's `Stat` record, under ZooKeeper's names.
     pub stat: Vec<(&'static str, i64)>,
 }
 
@@ -38,13 +42,14 @@ pub struct Session {
     xid: i32,
 }
 
-/// What a session speaks over.
+/// The transport of a session.
 pub trait Stream: Read + Write {
     /// Sets the deadline to `patience` from now.
     fn begin(&mut self, patience: Duration);
 }
 
-/// A connection that breaks when an exchange takes too long, however often a little of it comes.
+/// A TCP connection with a deadline for the whole exchange, so that it times out even if data keeps
+/// trickling in.
 struct Connection {
     stream: TcpStream,
     end: Instant,
@@ -81,7 +86,7 @@ impl Stream for Connection {
     }
 }
 
-/// Where the session broke, or what the server refused.
+/// A session failure, or an error returned by the server.
 #[derive(Debug, thiserror::Error)]
 enum Trouble {
     #[error("the connection broke: {0}")]
@@ -93,10 +98,11 @@ enum Trouble {
 }
 
 impl Host {
-    /// Opens a session with the first server that takes one.
+    /// Opens a session with the first server that accepts one.
     ///
     /// # Errors
-    /// When none does; in a plan that is not known yet, since earlier tasks may start them.
+    /// Fails if no server accepts. In a plan the result may be unknown instead, since earlier tasks
+    /// may start the servers.
     pub fn open_zookeeper(
         &mut self,
         servers: &[(String, u16)],
@@ -105,7 +111,7 @@ impl Host {
     ) -> Result<Session, ModuleError> {
         let end = Instant::now() + self.time_left().map_or(timeout, |left| left.min(timeout));
         let mut why = String::from("no server is named");
-        // A plan asks each once: who starts later answers later.
+        // An apply retries, because servers may still be starting. A plan tries each server once.
         loop {
             for (name, port) in servers {
                 match Session::open(name, *port, login) {
@@ -147,15 +153,15 @@ impl Session {
         Err(last.into())
     }
 
-    /// A session over a stream that is open.
+    /// Creates a session over an open stream.
     pub fn over(stream: impl Stream + 'static) -> Session {
         Session { stream: Box::new(stream), xid: 0 }
     }
 
-    /// A node; `None` where there is none.
+    /// Reads a node. Returns `None` if it does not exist.
     ///
     /// # Errors
-    /// When the server refuses or goes away.
+    /// Fails if the server returns an error or disconnects.
     pub fn read(&mut self, path: &str) -> Result<Option<Node>, ModuleError> {
         let answer = self.ask(4, path, |record| _ = record.byte(0)).map_err(|t| failed("read", path, &t))?;
         let Some(bytes) = answer else { return Ok(None) };
@@ -164,10 +170,10 @@ impl Session {
         node.ok_or_else(|| failed("read", path, &Trouble::Answer)).map(Some)
     }
 
-    /// The names beneath a node, sorted; `None` where there is none.
+    /// Returns the sorted names of a node's children, or `None` if the node does not exist.
     ///
     /// # Errors
-    /// When the server refuses or goes away.
+    /// Fails if the server returns an error or disconnects.
     pub fn children(&mut self, path: &str) -> Result<Option<Vec<String>>, ModuleError> {
         let answer = self.ask(8, path, |record| _ = record.byte(0)).map_err(|t| failed("list", path, &t))?;
         let Some(bytes) = answer else { return Ok(None) };
@@ -175,7 +181,8 @@ impl Session {
         let names = (|| {
             let count = fields.int()?;
             let mut name = || fields.buffer().map(|name| String::from_utf8_lossy(&name).into_owned());
-            // What is no name would lead elsewhere when it is put behind a path.
+            // An empty name or one with a slash would refer to another node when appended to the
+            // path.
             (0..count).map(|_| name().filter(|name| !name.is_empty() && !name.contains('/'))).collect::<Option<Vec<_>>>()
         })();
         let mut names = names.ok_or_else(|| failed("list", path, &Trouble::Answer))?;
@@ -183,8 +190,8 @@ impl Session {
         Ok(Some(names))
     }
 
-    /// Makes a node that anybody may use, with those above it that are missing. Those that are there are left alone: who may make the node
-    /// need not be allowed to do anything above.
+    /// Creates a node with an open ACL, along with any missing ancestors. Existing ancestors are
+    /// not touched, because the user may have no permissions on them.
     pub fn create(&mut self, path: &str, data: &[u8]) -> Result<(), ModuleError> {
         if self.create_one(path, data)? {
             return Ok(());
@@ -207,7 +214,7 @@ impl Session {
         done.map(|answer| answer.is_some()).map_err(|trouble| failed("make", path, &trouble))
     }
 
-    /// Gives a node other data.
+    /// Replaces a node's data.
     pub fn write(&mut self, path: &str, data: &[u8]) -> Result<(), ModuleError> {
         let done = self.ask(5, path, |record| {
             record.buffer(data).int(-1);
@@ -217,9 +224,9 @@ impl Session {
             .ok_or_else(|| failed("write", path, &Trouble::Refused("it is gone")))
     }
 
-    /// Removes a node, and those beneath it if asked to.
+    /// Removes a node and, if `recursive` is true, its descendants.
     pub fn remove(&mut self, path: &str, recursive: bool) -> Result<(), ModuleError> {
-        self.remove_at(path, recursive.then_some(DEEPEST), &mut MOST.clone())
+        self.remove_at(path, recursive.then_some(MAX_REMOVAL_DEPTH), &mut MAX_REMOVAL_NODES.clone())
     }
 
     /// Removes a node and, if `levels` is `Some`, its descendants to at most that depth. `left` is the remaining budget of nodes; exceeding
@@ -251,7 +258,7 @@ impl Session {
         match self.answer(self.xid)? {
             Ok(bytes) => Ok(Some(bytes)),
             Err("no such node") => Ok(None),
-            // Somebody else made it meanwhile.
+            // Another client created the node in the meantime.
             Err("it is there") if kind == 1 => Ok(Some(Vec::new())),
             Err(why) => Err(Trouble::Refused(why)),
         }
@@ -268,10 +275,10 @@ impl Session {
         let mut length = [0; 4];
         self.stream.read_exact(&mut length)?;
         let length = u32::from_be_bytes(length);
-        if length > LIMIT {
+        if length > MAX_REPLY_BYTES {
             return Err(Trouble::Answer);
         }
-        // Memory is taken for what comes, not for what is announced.
+        // Allocate as data arrives instead of trusting the announced length.
         let mut bytes = Vec::new();
         let read = (&mut self.stream).take(length.into()).read_to_end(&mut bytes)?;
         if read < length as usize { Err(std::io::Error::from(std::io::ErrorKind::UnexpectedEof).into()) } else { Ok(bytes) }
@@ -281,17 +288,17 @@ impl Session {
     /// error code.
     fn answer(&mut self, xid: i32) -> Result<Result<Vec<u8>, &'static str>, Trouble> {
         let mut passed_over = 0;
-        for _ in 0..=UNASKED {
+        for _ in 0..=MAX_UNSOLICITED_MESSAGES {
             let bytes = self.receive()?;
             let mut fields = Fields(&bytes);
             let head = (|| Some((fields.int()?, fields.long()?, fields.int()?)))();
             let (given, _, code) = head.ok_or(Trouble::Answer)?;
             if given == xid {
-                return Ok(if code == 0 { Ok(fields.0.to_vec()) } else { Err(meaning(code)) });
+                return Ok(if code == 0 { Ok(fields.0.to_vec()) } else { Err(describe_error_code(code)) });
             }
-            // Events are short: a type, a state and a path.
+            // Events are small: a type, a state and a path.
             passed_over += bytes.len();
-            if passed_over > UNASKED_BYTES {
+            if passed_over > MAX_UNSOLICITED_BYTES {
                 break;
             }
         }
@@ -311,7 +318,7 @@ fn failed(doing: &str, path: &str, trouble: &Trouble) -> ModuleError {
     ModuleError::failed(format!("ZooKeeper cannot {doing} {path}: {trouble}"))
 }
 
-fn meaning(code: i32) -> &'static str {
+fn describe_error_code(code: i32) -> &'static str {
     match code {
         NO_NODE => "no such node",
         EXISTS => "it is there",
@@ -328,7 +335,7 @@ fn meaning(code: i32) -> &'static str {
     }
 }
 
-/// A record as it is written.
+/// Serialises a record.
 #[derive(Default)]
 struct Record(Vec<u8>);
 
@@ -355,7 +362,7 @@ impl Record {
     }
 }
 
-/// A record as it is read, field after field.
+/// Deserialises a record, field by field.
 struct Fields<'a>(&'a [u8]);
 
 impl Fields<'_> {
@@ -370,7 +377,7 @@ impl Fields<'_> {
     fn long(&mut self) -> Option<i64> {
         self.take().map(i64::from_be_bytes)
     }
-    /// Reads length-prefixed bytes; the length -1 (null) gives empty ones.
+    /// Reads length-prefixed bytes. A length of -1 (null) gives an empty buffer.
     fn buffer(&mut self) -> Option<Vec<u8>> {
         let length = usize::try_from(self.int()?).unwrap_or(0);
         let (bytes, rest) = self.0.split_at_checked(length)?;

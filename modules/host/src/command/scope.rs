@@ -1,8 +1,9 @@
-//! A systemd scope of its own for an agent, and so for all that it starts from then on: what is to come to its end is not ended with the
-//! login session or the service that the agent was started in.
+//! Moves the agent, and so every process that it starts afterwards, into its own systemd scope.
+//! Uninterruptible programs then survive the login session or service that started the agent.
 //!
-//! systemd ends all processes of a session when its user logs out, where logind has `KillUserProcesses=yes`, and all of a service when that
-//! is stopped: a package manager as well, whatever session of the kernel it is in.
+//! systemd kills all processes of a session at logout if logind has `KillUserProcesses=yes`, and
+//! all processes of a service when it stops. That includes a package manager, even in a separate
+//! POSIX session.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -10,17 +11,18 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-/// Whether this process only works for others, so that nobody takes it for a part of a session or a service.
+/// True if this process is an agent, which nothing expects to remain part of its session or
+/// service.
 static IS_AGENT: AtomicBool = AtomicBool::new(false);
-/// How long systemd has to make the scope.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// How long to wait for systemd to create the scope.
+const SCOPE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Marks this process as an agent, which lets `enter` move it into a systemd scope of its own.
 pub fn allow() {
     IS_AGENT.store(true, Ordering::Relaxed);
 }
 
-/// Goes into a scope of its own, once. Without systemd or root there is none, and all goes on as it is.
+/// Moves the agent into its own scope, once. Does nothing without systemd or root privileges.
 pub(crate) fn enter() {
     static ENTERED: OnceLock<()> = OnceLock::new();
     let has_systemd = || rustix::process::geteuid().is_root() && Path::new("/run/systemd/system").is_dir();
@@ -34,11 +36,11 @@ fn is_in(scope: &str) -> bool {
     std::fs::read_to_string("/proc/self/cgroup").is_ok_and(|groups| groups.contains(scope))
 }
 
-/// Asks systemd to move this process into a new transient scope (org.freedesktop.systemd1(5)) and waits until it has, unless it is in an
-/// agent's scope already.
+/// Asks systemd to move this process into a new transient scope (org.freedesktop.systemd1(5)) and
+/// waits for the move. Does nothing if the process is already in an agent's scope.
 fn ask() {
     if is_in("/engine-") {
-        // It began in that of another agent.
+        // This process was started in another agent's scope.
         return;
     }
     let id = std::process::id();
@@ -50,8 +52,8 @@ fn ask() {
     command.arg("call").args(manager).args(["ssa(sv)a(sa(sv))", &name, "fail"]).args(properties).arg("0");
     let asked = command.current_dir("/").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
     let (is_asked, began) = (asked.is_ok_and(|status| status.success()), Instant::now());
-    // The answer comes before it is done.
-    while is_asked && !is_in(&name) && began.elapsed() < PATIENCE {
+    // systemd replies before the move is complete.
+    while is_asked && !is_in(&name) && began.elapsed() < SCOPE_TIMEOUT {
         std::thread::sleep(Duration::from_millis(1));
     }
 }

@@ -1,4 +1,5 @@
-//! What a program writes and when it ends, watched at once: all that it has written by its end is kept, however busy the host is.
+//! Watches a program's output and exit together, so that everything it wrote before exiting is
+//! captured, however busy the host is.
 
 use super::{Children, GRACE, KEPT};
 use crate::calls::ending;
@@ -11,17 +12,18 @@ use std::os::fd::{AsFd, OwnedFd};
 use std::process::{Child, ExitStatus};
 use std::time::{Duration, Instant};
 
-/// How long others may take to write on, once the program itself has ended: more than that is a daemon's.
-const PAUSE: Duration = Duration::from_millis(50);
-/// How much is read at a time before anything else is looked at.
-const PIECES: usize = 16;
+/// How long to wait for more output after the program exits. Later output is assumed to come from a
+/// daemon.
+const TRAILING_OUTPUT_TIMEOUT: Duration = Duration::from_millis(50);
+/// The maximum number of consecutive reads from one stream before checking anything else.
+const MAX_CONSECUTIVE_READS: usize = 16;
 
-/// One of a program's two streams, and what it has brought so far.
+/// A program's stdout or stderr, with the output captured from it.
 #[derive(Default)]
 pub(super) struct Stream {
     from: Option<File>,
     pub(super) kept: Vec<u8>,
-    /// Whether there was more than is kept.
+    /// True if the output was truncated.
     pub(super) cut: bool,
 }
 
@@ -37,7 +39,7 @@ impl Stream {
 
     /// Reads what is available without blocking, keeping at most `KEPT` bytes in all.
     fn read(&mut self, buffer: &mut [u8]) {
-        for _ in 0..PIECES {
+        for _ in 0..MAX_CONSECUTIVE_READS {
             let Some(from) = &mut self.from else { return };
             match from.read(buffer) {
                 Ok(length @ 1..) => {
@@ -63,7 +65,7 @@ impl Stream {
     }
 }
 
-/// Both streams of a program.
+/// A program's stdout and stderr.
 pub(super) struct Streams {
     pub(super) out: Stream,
     pub(super) err: Stream,
@@ -76,14 +78,16 @@ impl Streams {
         Ok(Streams { out: Stream::of(child.stdout.take())?, err: Stream::of(child.stderr.take())?, buffer: vec![0; 64 << 10] })
     }
 
-    /// Collects output until the program ends, killing it after `deadline`, then until its streams close, unless a daemon keeps them open.
-    /// Returns the exit status and whether it timed out.
+    /// Collects output until the program exits, killing it after `deadline`, and then until its
+    /// streams close, unless a daemon keeps them open. Returns the exit status and whether the
+    /// program timed out.
     pub(super) fn watch(&mut self, child: &mut Child, deadline: Option<Instant>, children: &Children) -> io::Result<(ExitStatus, bool)> {
         let end = ending(child.id());
         let mut pause = if end.is_some() { Duration::from_secs(60) } else { Duration::from_micros(500) };
         let mut late: Option<Instant> = None;
         let status = loop {
-            // In this order: what it wrote before its end is in the pipes by then.
+            // Check for exit before reading, so that everything written before the exit is already
+            // in the pipes.
             let status = child.try_wait()?;
             self.read();
             if let Some(status) = status {
@@ -111,7 +115,7 @@ impl Streams {
             children.signal(Signal::KILL);
         }
         let ended = Instant::now();
-        while self.are_open() && ended.elapsed() < GRACE && self.wait(None, PAUSE)? {
+        while self.are_open() && ended.elapsed() < GRACE && self.wait(None, TRAILING_OUTPUT_TIMEOUT)? {
             self.read();
         }
         self.out.leave();
@@ -128,7 +132,7 @@ impl Streams {
         self.out.from.is_some() || self.err.from.is_some()
     }
 
-    /// Waits until there is something to read, or the program has ended; false when nothing of that came in time.
+    /// Waits until there is output to read or the program exits. Returns false on timeout.
     fn wait(&self, end: Option<&OwnedFd>, time: Duration) -> io::Result<bool> {
         let streams = [&self.out, &self.err].into_iter().filter_map(|stream| stream.from.as_ref()).map(AsFd::as_fd);
         let mut all: Vec<PollFd<'_>> = streams.chain(end.map(AsFd::as_fd)).map(|fd| PollFd::from_borrowed_fd(fd, PollFlags::IN)).collect();

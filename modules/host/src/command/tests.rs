@@ -1,9 +1,9 @@
-//! Tests of what stands in `command.rs`.
+//! Tests for `command.rs`.
 
 use super::*;
 use std::sync::Arc;
 
-fn go(command: &Command) -> Result<Output, ModuleError> {
+fn run_command(command: &Command) -> Result<Output, ModuleError> {
     run(command, &Surroundings { environment: &[("T".into(), "task".into())], deadline: None, children: &Children::default() })
 }
 
@@ -26,7 +26,7 @@ fn says_how_it_ended() {
         ("printf %s \"$T\"", 0, "task", ""),
         ("cat", 0, "", ""),
     ] {
-        let output = go(&sh(script)).expect("runs");
+        let output = run_command(&sh(script)).expect("runs");
         assert_eq!((output.code, output.text().as_str(), output.errors().as_str()), (code, stdout, stderr), "{script}");
     }
 }
@@ -48,20 +48,20 @@ fn takes_input_environment_and_directory() {
         environment: vec![("T".into(), "own".into())],
         ..sh("cat; printf ' %s %s' \"$T\" \"$PWD\"")
     };
-    assert_eq!(go(&command).expect("runs").text(), "in own /");
+    assert_eq!(run_command(&command).expect("runs").text(), "in own /");
 }
 
 #[test]
 fn carries_much_both_ways_without_deadlock() {
     let much = vec![b'x'; 3 << 20];
     let command = Command { stdin: Some(much.clone()), ..sh("cat; head -c 1000000 /dev/zero >&2") };
-    let output = go(&command).expect("runs");
+    let output = run_command(&command).expect("runs");
     assert_eq!((output.stdout.len(), output.stderr.len(), output.cut), (much.len(), 1_000_000, false));
 }
 
 #[test]
 fn keeps_the_beginning_of_too_much() {
-    let output = go(&sh("head -c 67108870 /dev/zero")).expect("runs");
+    let output = run_command(&sh("head -c 67108870 /dev/zero")).expect("runs");
     assert_eq!((output.stdout.len(), output.cut), (KEPT, true));
 }
 
@@ -69,7 +69,7 @@ fn keeps_the_beginning_of_too_much() {
 fn ends_the_whole_group_in_time() {
     let started = Instant::now();
     let command = Command { timeout: Some(Duration::from_millis(200)), ..sh("echo begun; sleep 60 & wait") };
-    let message = failure(go(&command));
+    let message = failure(run_command(&command));
     assert!(message.contains("was ended after") && message.contains("sleep 60"), "{message}");
     assert!(started.elapsed() < Duration::from_secs(20));
 }
@@ -77,13 +77,13 @@ fn ends_the_whole_group_in_time() {
 #[test]
 fn kills_what_does_not_listen() {
     let command = Command { timeout: Some(Duration::from_millis(100)), ..sh("trap '' TERM; while :; do sleep 0.1; done") };
-    assert!(failure(go(&command)).contains("was ended"));
+    assert!(failure(run_command(&command)).contains("was ended"));
 }
 
 #[test]
 fn does_not_wait_for_a_daemon_left_behind() {
     let started = Instant::now();
-    let output = go(&sh("sleep 5 & head -c 60000 /dev/zero; echo started")).expect("runs");
+    let output = run_command(&sh("sleep 5 & head -c 60000 /dev/zero; echo started")).expect("runs");
     assert_eq!((output.stdout.len(), output.text().ends_with("started\n")), (60_008, true), "all that was written by its end");
     assert!(started.elapsed() < Duration::from_secs(4));
 }
@@ -112,7 +112,8 @@ fn looks_where_administrators_programs_are() {
 
 #[test]
 fn dies_with_whoever_started_it() {
-    // The system sends the signal when the thread that started the program ends, as it does when all of them end at once.
+    // The parent-death signal is sent when the spawning thread exits, just as when the whole
+    // process does.
     let start = || {
         let children = Children::default();
         spawn(&sh("sleep 60"), &Surroundings { environment: &[], deadline: None, children: &children }, None).expect("starts")
@@ -131,7 +132,7 @@ fn names_what_cannot_be_started() {
         (Command::default(), "there is no program to run"),
     ];
     for (command, expected) in cases {
-        let message = failure(go(&command));
+        let message = failure(run_command(&command));
         assert!(message.starts_with(expected), "{message}");
     }
 }

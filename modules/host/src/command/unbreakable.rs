@@ -1,5 +1,5 @@
-//! Programs that come to their end whatever becomes of this process: they read and write memory that is theirs too, since a pipe whose
-//! other end is gone would end them.
+//! Uninterruptible programs, which run to completion even if this process dies. Their standard
+//! streams are in-memory files instead of pipes, because a broken pipe would kill them.
 
 use super::{Children, Command, KEPT, Output, Running, Surroundings, scope, words_of};
 use crate::calls::{ending, give_back, memory_file, refuse_growth};
@@ -15,17 +15,17 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
-/// How often what was written is taken away, so that it does not fill the memory.
-const TICK: Duration = Duration::from_secs(1);
-/// The same where the end of a program shows only when it is looked for, before Linux 5.3.
-const SHORT_TICK: Duration = Duration::from_millis(10);
+/// How often output is drained, so that it does not fill memory.
+const DRAIN_INTERVAL: Duration = Duration::from_secs(1);
+/// The polling interval if there is no pidfd to signal the program's exit, as before Linux 5.3.
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// What a program writes on one of its streams.
-struct Page {
+/// The in-memory file that captures a program's stdout or stderr.
+struct OutputFile {
     file: File,
-    /// So much of it was read.
+    /// The number of bytes read.
     read: u64,
-    /// Whether what was read is gone from the file.
+    /// True if the bytes that were read have been freed by punching a hole.
     given_back: bool,
     kept: Vec<u8>,
     cut: bool,
@@ -40,12 +40,13 @@ fn input(command: &Command) -> io::Result<Stdio> {
     Ok(file.into())
 }
 
-impl Page {
-    fn new() -> io::Result<Page> {
+impl OutputFile {
+    fn new() -> io::Result<OutputFile> {
         let file = memory_file()?;
-        // Scripts may open their standard error anew by its name, and would write over each other.
+        // Scripts may reopen stderr by its path. Without append mode, the writers would overwrite
+        // each other.
         fcntl_setfl(&file, fcntl_getfl(&file)? | OFlags::APPEND)?;
-        Ok(Page { file, read: 0, given_back: false, kept: Vec::new(), cut: false })
+        Ok(OutputFile { file, read: 0, given_back: false, kept: Vec::new(), cut: false })
     }
 
     /// Returns a handle to the in-memory file, for use as the program's stdout or stderr.
@@ -55,7 +56,7 @@ impl Page {
 
     /// Collects new output from the file, keeping at most `KEPT` bytes in all, and frees the memory of what was read.
     fn take(&mut self, buffer: &mut [u8]) {
-        // Somebody has emptied it and begun anew, as `>/dev/stderr` does: where text was given back, there is some again.
+        // Detect truncation, as caused by `>/dev/stderr`: the punched hole contains data again.
         let mut first = [0];
         let is_new = self.given_back && self.file.read_at(&mut first, 0).is_ok_and(|length| length == 1 && first != [0]);
         if is_new || self.file.metadata().is_ok_and(|meta| meta.len() < self.read) {
@@ -69,12 +70,12 @@ impl Page {
             self.read += length as u64;
         }
         if self.read > from {
-            // Where it cannot be given back, it goes with the file.
+            // If the hole cannot be punched, the memory is freed along with the file.
             self.given_back = give_back(&self.file, from, self.read - from);
         }
     }
 
-    /// Seals the file against growth, so that further writes by a daemon that was left behind fail.
+    /// Seals the file against growth, so that further writes by a leftover daemon fail.
     fn close(&self) {
         refuse_growth(&self.file);
     }
@@ -86,18 +87,19 @@ pub(super) fn run(command: &Command, around: &Surroundings<'_>, deadline: Option
     start(command, around)?.finish(command, around, deadline)
 }
 
-/// An uninterruptible program that was started.
+/// An uninterruptible program that has been started.
 pub(super) struct Started {
     child: Child,
-    /// Its standard output and error.
-    pages: [Page; 2],
+    /// The program's stdout and stderr.
+    pages: [OutputFile; 2],
     since: Instant,
 }
 
-/// Starts an uninterruptible command, and notes it in the host's lock, so that a later run waits for it.
+/// Starts an uninterruptible command and records it in the host's run lock, so that a later run
+/// waits for it.
 pub(super) fn start(command: &Command, around: &Surroundings<'_>) -> Result<Started, ModuleError> {
     let unready = |e: io::Error| ModuleError::failed(format!("cannot run `{}`: {}", command.line(), words_of(&e))).before_anything();
-    let pages = [Page::new().map_err(unready)?, Page::new().map_err(unready)?];
+    let pages = [OutputFile::new().map_err(unready)?, OutputFile::new().map_err(unready)?];
     let files = [input(command).map_err(unready)?, pages[0].side().map_err(unready)?, pages[1].side().map_err(unready)?];
     let child = super::start(command, around, None, Some(files)).map_err(ModuleError::before_anything)?;
     run_lock::work_begins(child.id(), command.argv.first().map_or("", String::as_str));
@@ -105,7 +107,8 @@ pub(super) fn start(command: &Command, around: &Surroundings<'_>) -> Result<Star
 }
 
 impl Started {
-    /// Waits for the program's end and returns its output. If `deadline` passes, fails but leaves the program running.
+    /// Waits for the program to exit and returns its output. If `deadline` passes, fails but leaves
+    /// the program running.
     pub(super) fn finish(mut self, command: &Command, around: &Surroundings<'_>, deadline: Option<Instant>) -> Result<Output, ModuleError> {
         let ended = self.wait(deadline, None);
         around.children.leave();
@@ -129,7 +132,7 @@ impl Started {
         Err(failure.with("stdout", output.text()).with("stderr", output.errors()).into())
     }
 
-    /// Collects output until there is something to read from `pipe`. Returns false if the program ends first.
+    /// Collects output until `pipe` is readable. Returns false if the program exits first.
     pub(super) fn await_input(&mut self, pipe: BorrowedFd<'_>) -> io::Result<bool> {
         Ok(self.wait(None, Some(pipe))?.is_none())
     }
@@ -140,16 +143,17 @@ impl Started {
         *children.running() = group.map(|group| Running { group, whole: true });
     }
 
-    /// Collects output until the program ends and returns its exit status, or `None` if `deadline` passes or `pipe` can be read first.
+    /// Collects output until the program exits, and returns its exit status. Returns `None` if
+    /// `deadline` passes or `pipe` becomes readable first.
     fn wait(&mut self, deadline: Option<Instant>, pipe: Option<BorrowedFd<'_>>) -> io::Result<Option<ExitStatus>> {
         let mut buffer = vec![0; 64 << 10];
         let end = ending(self.child.id());
-        let tick = if end.is_some() { TICK } else { SHORT_TICK };
+        let tick = if end.is_some() { DRAIN_INTERVAL } else { EXIT_POLL_INTERVAL };
         loop {
             let status = self.child.try_wait()?;
             self.pages.iter_mut().for_each(|page| page.take(&mut buffer));
             if status.is_some() {
-                self.pages.iter().for_each(Page::close);
+                self.pages.iter().for_each(OutputFile::close);
                 return Ok(status);
             }
             let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
@@ -170,7 +174,7 @@ impl Started {
 }
 
 impl Children {
-    /// Unregisters the running program without ending it.
+    /// Unregisters the running program without killing it.
     pub(super) fn leave(&self) {
         *self.running() = None;
     }
@@ -181,7 +185,7 @@ mod tests {
     use super::*;
     use std::sync::Arc;
 
-    fn go(script: &str, limit: Option<Duration>, children: &Children) -> Result<Output, ModuleError> {
+    fn run_script(script: &str, limit: Option<Duration>, children: &Children) -> Result<Output, ModuleError> {
         let command = Command { stdin: Some(b"in".to_vec()), timeout: limit, ..Command::new(["sh", "-c", script]).whole() };
         super::super::run(&command, &Surroundings { environment: &[], deadline: None, children })
     }
@@ -194,10 +198,10 @@ mod tests {
             ("echo a >&2; sleep 1.2; echo b >/dev/stderr; echo c >&2", 0, "", "a\nb\nc\n"),
             ("kill -9 $$", 137, "", ""),
         ] {
-            let output = go(script, None, &Children::default()).expect("runs");
+            let output = run_script(script, None, &Children::default()).expect("runs");
             assert_eq!((output.code, output.text().as_str(), output.errors().as_str()), (code, stdout, stderr), "{script}");
         }
-        let much = go("head -c 67108870 /dev/zero; sleep 1.5; echo", None, &Children::default()).expect("runs");
+        let much = run_script("head -c 67108870 /dev/zero; sleep 1.5; echo", None, &Children::default()).expect("runs");
         assert_eq!((much.stdout.len(), much.cut), (KEPT, true));
     }
 
@@ -212,11 +216,11 @@ mod tests {
             std::thread::sleep(Duration::from_millis(200));
             other.end()
         });
-        assert!(go(&script, None, &children).expect("its result").success() && file.exists());
+        assert!(run_script(&script, None, &children).expect("its result").success() && file.exists());
         assert!(ender.join().expect("no panic"), "who ends all else has to wait");
 
         std::fs::remove_file(&file).expect("there");
-        let late = go(&script, Some(Duration::from_millis(100)), &Children::default());
+        let late = run_script(&script, Some(Duration::from_millis(100)), &Children::default());
         assert!(matches!(late, Err(ModuleError::Failed(failure)) if failure.message.contains("is not done after")));
         assert!(!file.exists());
         std::thread::sleep(Duration::from_millis(900));

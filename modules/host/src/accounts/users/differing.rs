@@ -1,4 +1,4 @@
-//! In what a user differs from what is desired, and by which program that changes.
+//! Compares a user with the desired state, and selects the tool that changes each attribute.
 
 use super::*;
 use crate::processes::environment::civil;
@@ -6,17 +6,18 @@ use crate::processes::environment::civil;
 /// The program that changes an attribute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Means {
-    /// `usermod`, or `lusermod`.
+    /// `usermod` or `lusermod`.
     Account,
-    /// `chage`, or `lchage`.
+    /// `chage` or `lchage`.
     Ageing,
-    /// The groups, one by one, where only `lgroupmod` knows them.
+    /// `lgroupmod`, run once per group, because `lusermod` cannot set groups.
     Groups,
     /// `chpasswd`.
     Password,
 }
 
-/// One attribute that differs: its name, before, after, and the options that change it.
+/// An attribute that differs, with its old and new values and the command-line options that change
+/// it.
 pub(super) struct Difference {
     pub(super) name: &'static str,
     pub(super) before: Value,
@@ -44,7 +45,7 @@ impl Accounts<'_> {
             if planned_name.as_ref().map_or(gid != Some(user.entry.gid), |name| *name != group) {
                 let name = if planned_name.is_some() { planned_name } else { self.group_name(user.entry.gid)? };
                 let before = name.map_or(user.entry.gid.into(), Value::from);
-                // lusermod wants the number.
+                // `lusermod` requires a numeric GID.
                 let number = gid.filter(|_| desired.local && has("lusermod")).map(|g| g.to_string());
                 differ("group", before, group.as_str().into(), &["-g", number.as_deref().unwrap_or(&group)]);
             }
@@ -102,10 +103,11 @@ impl Accounts<'_> {
 
     fn password_differences(&self, user: &User, desired: &DesiredUser, found: &mut Vec<Difference>) {
         let hash = user.shadow.as_ref().map_or("", |s| s.hash.as_str());
-        // Whether it is locked is a matter of its own, but to have none at all lets everybody in.
+        // The lock is compared separately. An empty hash still differs from a bare lock, because it
+        // allows login without a password.
         let differ = |one: &str, other: &str| bare(one) != bare(other) || one.is_empty() != other.is_empty();
         let password = desired.password.as_deref().filter(|p| !desired.password_on_create_only && differ(p, hash));
-        // Where there is no password, there is none to unlock.
+        // An account without a password cannot be unlocked.
         let unlocks = hash.starts_with('!') && !bare(hash).is_empty();
         if let Some(password) = password {
             let (before, after) = (Value::str(hash).into_secret(), Value::str(password).into_secret());
@@ -122,7 +124,8 @@ impl Accounts<'_> {
         }
     }
 
-    /// The groups whose lines should name a user, sorted. The primary one is no exception: some programs read those lines only.
+    /// Returns the groups that should list the user as a member, sorted. This can include the
+    /// primary group, because some programs read only the member lists.
     pub(super) fn wanted_groups(&mut self, user: &User, desired: &DesiredUser, groups: &[String]) -> Result<Vec<String>, ModuleError> {
         let mut wanted = if desired.append { user.groups.clone() } else { Vec::new() };
         for group in groups.iter().filter(|g| !g.is_empty()) {
@@ -147,7 +150,7 @@ pub(super) fn expiry(seconds: f64) -> Option<i64> {
     (seconds >= 0.0).then_some((seconds / 86400.0).floor() as i64)
 }
 
-/// `2026-11-21` of a day since 1970.
+/// Formats a number of days since 1970 as a date such as `2026-11-21`.
 pub(super) fn date(days: i64) -> String {
     let (year, month, day) = civil(days);
     format!("{year:04}-{month:02}-{day:02}")

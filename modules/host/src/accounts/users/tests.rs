@@ -1,4 +1,4 @@
-//! Tests of what stands in `users.rs`.
+//! Tests for `users.rs`.
 
 use super::*;
 

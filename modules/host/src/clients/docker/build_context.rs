@@ -1,4 +1,4 @@
-//! Folders as an image is built from: packed, without what `.dockerignore` names.
+//! Packs a directory as a Docker build context, honouring `.dockerignore`.
 
 use crate::Host;
 use protocol::outcome::{Failure, ModuleError};
@@ -7,10 +7,10 @@ use std::fs;
 use std::path::Path;
 
 impl Host {
-    /// A folder as a tar archive for a build.
+    /// Packs a directory into a tar archive for use as a build context.
     ///
     /// # Errors
-    /// When the folder or a file in it cannot be read.
+    /// Fails if the directory or a file in it cannot be read.
     pub fn build_context(&mut self, folder: &Path, dockerfile: &str) -> Result<Vec<u8>, ModuleError> {
         if !folder.is_dir() {
             return Err(
@@ -32,13 +32,15 @@ impl Host {
         if self.is_live() { work(self).map(|()| true) } else { Ok(false) }
     }
 
-    /// Returns true if the run remembers no planned state for this resource, so that the real system's state holds.
+    /// Returns true if the plan has recorded no state for this resource, so that its real state
+    /// applies.
     pub fn is_settled(&mut self, kind: &str, name: &str) -> bool {
         self.remembered(kind, name).is_none()
     }
 }
 
-/// Adds the folder `below` under `root` to the archive recursively, without what the `.dockerignore` rules exclude.
+/// Recursively adds the directory `below`, relative to `root`, to the archive. Skips paths that the
+/// `.dockerignore` rules exclude.
 fn pack(root: &Path, below: &str, rules: &[(Regex, bool)], dockerfile: &str, archive: &mut tar::Builder<Vec<u8>>) -> std::io::Result<()> {
     let mut names: Vec<String> =
         fs::read_dir(root.join(below))?.map(|e| e.map(|e| e.file_name().to_string_lossy().into_owned())).collect::<Result<_, _>>()?;
@@ -48,12 +50,12 @@ fn pack(root: &Path, below: &str, rules: &[(Regex, bool)], dockerfile: &str, arc
         let full = root.join(&path);
         let kind = fs::symlink_metadata(&full)?.file_type();
         let needed = path == dockerfile || path == ".dockerignore";
-        let left_out = ignored(&path, rules) && !needed;
+        let left_out = is_ignored(&path, rules) && !needed;
         if kind.is_dir() {
             if !left_out {
                 archive.append_dir(&path, &full)?;
             }
-            // Something in it may be asked for again.
+            // A `!` rule may re-include entries of an excluded directory.
             if !left_out || rules.iter().any(|(_, ignore)| !ignore) {
                 pack(root, &path, rules, dockerfile, archive)?;
             }
@@ -64,8 +66,9 @@ fn pack(root: &Path, below: &str, rules: &[(Regex, bool)], dockerfile: &str, arc
     Ok(())
 }
 
-/// Whether a path is left out: the last rule that fits it or a folder above decides.
-fn ignored(path: &str, rules: &[(Regex, bool)]) -> bool {
+/// Returns true if a path is excluded. The last rule that matches the path or one of its ancestors
+/// wins.
+fn is_ignored(path: &str, rules: &[(Regex, bool)]) -> bool {
     let mut out = false;
     for (rule, ignore) in rules {
         let fits = path.match_indices('/').map(|(at, _)| &path[..at]).chain([path]).any(|part| rule.is_match(part));
@@ -125,7 +128,7 @@ mod tests {
             ("src/a.c", true),
             ("src/ab.c", false),
         ] {
-            assert_eq!(ignored(path, &rules), out, "{path}");
+            assert_eq!(is_ignored(path, &rules), out, "{path}");
         }
     }
 

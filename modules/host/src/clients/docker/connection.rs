@@ -1,4 +1,4 @@
-//! Connections to a Docker Engine: by its socket, by TCP, plain or encrypted, and by SSH.
+//! Connections to a Docker Engine over a Unix socket, TCP, TLS or SSH.
 
 use super::Engine;
 use crate::clients::http::{Request, secured};
@@ -10,9 +10,9 @@ use std::os::unix::net::UnixStream;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-/// All ways to an engine.
+/// A connection to a Docker Engine, over any transport.
 pub(super) trait Connection: Read + Write {
-    /// Says that nothing more will be written; what the engine says can still be read.
+    /// Closes the write half. The engine's response can still be read.
     fn finish(&mut self) -> Done<()>;
 }
 
@@ -35,7 +35,8 @@ impl Connection for StreamOwned<ClientConnection, TcpStream> {
     }
 }
 
-/// Docker's own program on another host, which passes on to the engine there what is said.
+/// An SSH connection to the Docker CLI on another host, which relays the traffic to its local
+/// engine.
 struct Tunnel {
     stream: UnixStream,
     ssh: Child,
@@ -84,7 +85,7 @@ impl Connection for Tunnel {
 
 impl Drop for Tunnel {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // The process may already have exited.
         let _ = self.ssh.kill();
         let _ = self.ssh.wait();
     }
@@ -126,7 +127,8 @@ pub(super) fn open(engine: &Engine, patience: Option<Duration>) -> Result<Box<dy
     Ok(Box::new(secured(&request, engine.tls_hostname.as_deref().unwrap_or(name), stream)?))
 }
 
-/// Connects to the first address of `host:port` that answers, with `patience` as the timeout for each.
+/// Connects to the first reachable address of `host:port`, with `patience` as the timeout for each
+/// attempt.
 fn connect_tcp(place: &str, patience: Option<Duration>) -> Result<TcpStream, String> {
     let mut trouble = "the host name is not known".to_string();
     for address in place.to_socket_addrs().map_err(|e| e.to_string())? {

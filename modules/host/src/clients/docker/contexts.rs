@@ -1,4 +1,4 @@
-//! Contexts of Docker's own program: engines by their names, as it keeps them in its folder.
+//! Docker CLI contexts: named engine endpoints, stored in the CLI's configuration directory.
 //!
 //! Source: <https://docs.docker.com/engine/manage-resources/contexts/>.
 
@@ -10,10 +10,11 @@ use serde_json::Value as Json;
 use std::path::{Path, PathBuf};
 
 impl Host {
-    /// Returns the engine of the Docker context that `DOCKER_CONTEXT` names, or `usual` if that is unset or `default`.
+    /// Returns the engine of the Docker context that `DOCKER_CONTEXT` names, or `usual` if that is
+    /// unset or `default`.
     ///
     /// # Errors
-    /// A context that is not there: another engine would be the wrong one.
+    /// Fails if the context does not exist, because a fallback would target the wrong engine.
     pub fn engine_of_context(&self, usual: Engine) -> Result<Engine, ModuleError> {
         let set = |name: &str| self.variable(name).filter(|value| !value.is_empty());
         let Some(name) = set("DOCKER_CONTEXT").filter(|name| name != "default") else { return Ok(usual) };

@@ -1,4 +1,5 @@
-//! The Docker Engine API over its socket: what only asks is sent in plans too, the rest by apply alone.
+//! A client for the Docker Engine API. Plans send only read-only requests; modifying requests are
+//! sent during apply.
 
 pub mod build_context;
 mod connection;
@@ -17,83 +18,84 @@ use std::io::{Read, Write};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// The largest answer that is taken: it is held in memory.
-const LIMIT: usize = 1 << 30;
+/// The maximum response size in bytes. Responses are held in memory.
+const MAX_RESPONSE_BYTES: usize = 1 << 30;
 
-/// Which engine, and how to reach it.
+/// The address and connection settings of a Docker Engine.
 #[derive(Debug, Clone)]
 pub struct Engine {
     /// `unix:///path`; `tcp://`, `http://` or `https://` with host and port; or `ssh://` with user and host.
     pub address: String,
-    /// The version of the API to speak, e.g. `1.41`; without one the engine's own.
+    /// The API version to use, such as `1.41`. Defaults to the engine's own version.
     pub version: Option<String>,
-    /// How long an answer may keep silent.
+    /// How long to wait for data from the engine.
     pub timeout: Duration,
-    /// Whether a TCP connection is encrypted.
+    /// If true, TCP connections use TLS.
     pub tls: bool,
-    /// Whether the engine's certificate is checked.
+    /// If true, the engine's certificate is verified.
     pub validate_certs: bool,
-    /// The name in that certificate, if it is not the one in `address`.
+    /// The name expected in the certificate, if it differs from the host in `address`.
     pub tls_hostname: Option<String>,
-    /// Certificates to trust.
+    /// A file of trusted CA certificates.
     pub ca_path: Option<PathBuf>,
-    /// The client's certificate and its key.
+    /// The paths of the client certificate and its key.
     pub client_certificate: Option<(PathBuf, Option<PathBuf>)>,
 }
 
-/// A request to an engine.
+/// A Docker Engine API request.
 #[derive(Debug, Clone, Default)]
 pub struct Call {
-    /// `GET`, `POST`, …
+    /// The HTTP method, such as `GET` or `POST`.
     pub method: &'static str,
-    /// Path with its query, e.g. `/containers/json?all=1`.
+    /// The path and query, such as `/containers/json?all=1`.
     pub path: String,
-    /// What to send, with its media type.
+    /// The request body and its media type.
     pub body: Option<(Vec<u8>, &'static str)>,
-    /// Headers besides the usual ones.
+    /// Additional request headers.
     pub headers: Vec<(&'static str, String)>,
-    /// How long the answer may keep silent instead of the engine's timeout; zero for ever.
+    /// Overrides the engine's timeout for this request. Zero means no timeout.
     pub patience: Option<Duration>,
-    /// What a program in a container reads: the connection is taken over for it.
+    /// Standard input for a process in a container. The connection is upgraded to a raw stream to
+    /// send it.
     pub stdin: Option<Vec<u8>>,
 }
 
 impl Call {
-    /// A request without a body.
+    /// Creates a request without a body.
     pub fn new(method: &'static str, path: impl Into<String>) -> Call {
         Call { method, path: path.into(), ..Call::default() }
     }
-    /// A `POST` of JSON.
+    /// Creates a `POST` request with a JSON body.
     pub fn post(path: impl Into<String>, body: &Json) -> Call {
         Call { body: Some((body.to_string().into_bytes(), "application/json")), ..Call::new("POST", path) }
     }
 }
 
-/// What an engine answered.
+/// A Docker Engine API response.
 #[derive(Debug, Clone, Default)]
 pub struct Answer {
-    /// Status code.
+    /// The HTTP status code.
     pub status: u16,
-    /// Headers, by names in lower case.
+    /// The response headers, with lowercase names.
     pub headers: Vec<(String, String)>,
-    /// The content.
+    /// The response body.
     pub body: Vec<u8>,
 }
 
 impl Answer {
-    /// The content as JSON; null where there is none.
+    /// Parses the body as JSON. Returns null if it is not JSON.
     pub fn json(&self) -> Json {
         serde_json::from_slice(&self.body).unwrap_or(Json::Null)
     }
 
-    /// The engine's words for what is wrong.
+    /// Returns the engine's error message.
     pub fn message(&self) -> String {
         let json = self.json();
         let text = json.get("message").and_then(Json::as_str).map(str::to_string);
         text.unwrap_or_else(|| String::from_utf8_lossy(&self.body).trim().to_string())
     }
 
-    /// Fails unless the engine did what it was asked for, or had nothing to do.
+    /// Fails if the status is 400 or above. A request that needed no action counts as a success.
     pub fn require(self, doing: &str) -> Result<Answer, ModuleError> {
         if self.status < 400 {
             return Ok(self);
@@ -103,30 +105,32 @@ impl Answer {
 }
 
 impl Host {
-    /// Sends a `GET` to the Docker Engine, in plans too, and returns the JSON answer, or `None` for 404.
+    /// Sends a `GET` to the Docker Engine, in plans too, and returns the JSON response, or `None`
+    /// for 404.
     ///
     /// # Errors
-    /// The engine refuses the request or cannot be reached. In a plan, an unreachable engine or a 503 may be unknown instead, since earlier
-    /// tasks may start it.
+    /// Fails if the engine rejects the request or is unreachable. In a plan, an unreachable engine
+    /// or a 503 may give an unknown result instead, since earlier tasks may start the engine.
     pub fn ask_engine(&mut self, engine: &Engine, path: &str) -> Result<Option<Json>, ModuleError> {
         let answer = self.call(engine, &Call::new("GET", path))?;
         if answer.status == 404 {
             return Ok(None);
         }
         if answer.status == 503 {
-            // It is in no swarm, or not one of its managers; earlier tasks may see to that.
+            // The engine is not in a swarm, or is not a manager. Earlier tasks may change that.
             return Err(self.premature(Failure::new(answer.message())));
         }
         Ok(Some(answer.require(&format!("the Docker Engine refuses {}", path.split('?').next().unwrap_or(path)))?.json()))
     }
 
-    /// Sends a read-only request to the Docker Engine, in plans too, and returns the answer whatever its status.
+    /// Sends a read-only request to the Docker Engine, in plans too, and returns the response
+    /// regardless of its status.
     pub fn question_engine(&mut self, engine: &Engine, call: &Call) -> Result<Answer, ModuleError> {
         self.call(engine, call)
     }
 
-    /// Sends a modifying request to the Docker Engine, as part of a recorded change, and returns the answer whatever its status. In a plan,
-    /// sends nothing and returns `None`.
+    /// Sends a modifying request to the Docker Engine, as part of a recorded change, and returns
+    /// the response regardless of its status. In a plan, sends nothing and returns `None`.
     pub fn tell_engine(&mut self, engine: &Engine, call: &Call) -> Result<Option<Answer>, ModuleError> {
         if !self.is_live() {
             return Ok(None);
@@ -159,7 +163,8 @@ impl Host {
         }
     }
 
-    /// All resources of a kind that this plan made, changed or removed, by name; null for those removed.
+    /// Returns the name and planned state of each resource of a kind that this plan creates,
+    /// changes or removes. The state of a removed resource is null.
     pub fn foreseen(&mut self, kind: &str) -> Vec<(String, Value)> {
         if self.is_live() {
             return Vec::new();
@@ -167,7 +172,8 @@ impl Host {
         self.overlay().states_of(kind).map(|(name, state)| (name.to_string(), state.clone())).collect()
     }
 
-    /// Records a change whose effects cannot be predicted. A plan then allows that it may have created anything that is missing later.
+    /// Records a change whose effects cannot be predicted. The plan then assumes that it may have
+    /// created anything that is later found missing.
     pub fn unpredicted(&mut self, change: Change) {
         if !self.is_live() {
             self.overlay().add_maker(format!("`{}`", change.name), PossibleEffects::Anything);
@@ -204,7 +210,7 @@ impl Engine {
     }
 }
 
-/// Sends a request and reads the answer to its end.
+/// Sends a request and reads the whole response.
 fn exchange(mut stream: Box<dyn Connection>, path: &str, call: &Call) -> Result<Answer, String> {
     let mut head = format!("{} {path} HTTP/1.1\r\nHost: docker\r\nUser-Agent: engine\r\n", call.method);
     head += if call.stdin.is_some() { "Connection: Upgrade\r\nUpgrade: tcp\r\n" } else { "Connection: close\r\n" };
@@ -218,15 +224,16 @@ fn exchange(mut stream: Box<dyn Connection>, path: &str, call: &Call) -> Result<
     }
     head += "\r\n";
     stream.write_all(head.as_bytes()).map_err(|e| e.to_string())?;
-    // An engine may answer before it read everything, and close: its answer says more than the broken pipe.
+    // The engine may respond and close before reading the whole body. Its response is more
+    // informative than the broken pipe error.
     let sent = body.map_or(Ok(()), |(bytes, _)| stream.write_all(bytes));
     let mut raw = Vec::new();
     if let Some(stdin) = &call.stdin {
-        // What comes before the engine has given the connection over is lost.
-        await_head(&mut *stream, &mut raw).map_err(|e| e.to_string())?;
+        // Input sent before the engine has upgraded the connection is lost.
+        read_headers(&mut *stream, &mut raw).map_err(|e| e.to_string())?;
         let _ = stream.write_all(stdin).and_then(|()| stream.finish());
     }
-    match stream.take(LIMIT as u64).read_to_end(&mut raw) {
+    match stream.take(MAX_RESPONSE_BYTES as u64).read_to_end(&mut raw) {
         Ok(_) => {}
         Err(e) if matches!(e.kind(), std::io::ErrorKind::WouldBlock | std::io::ErrorKind::TimedOut) => {
             return Err("it did not answer in time (see the argument `timeout`)".into());
@@ -238,7 +245,7 @@ fn exchange(mut stream: Box<dyn Connection>, path: &str, call: &Call) -> Result<
 }
 
 /// Reads into `raw` until the end of the HTTP headers or of the stream.
-fn await_head(stream: &mut dyn Connection, raw: &mut Vec<u8>) -> std::io::Result<()> {
+fn read_headers(stream: &mut dyn Connection, raw: &mut Vec<u8>) -> std::io::Result<()> {
     let mut part = [0; 4096];
     while !raw.windows(4).any(|w| w == b"\r\n\r\n") {
         match stream.read(&mut part)? {
@@ -256,18 +263,20 @@ fn parse(raw: &[u8]) -> Option<Answer> {
     let mut lines = head.lines();
     let status: u16 = lines.next()?.split(' ').nth(1)?.parse().ok()?;
     let rest = &raw[end + 4..];
-    // `100 Continue` and its kin come before the answer; 101 is one: the rest is the program's.
+    // Interim responses such as `100 Continue` precede the final one. 101 is final: the process's
+    // output follows it.
     if (100..200).contains(&status) && status != 101 {
         return parse(rest);
     }
     let headers: Vec<(String, String)> =
         lines.filter_map(|line| line.split_once(':')).map(|(name, value)| (name.to_lowercase(), value.trim().to_string())).collect();
     let chunked = headers.iter().any(|(name, value)| name == "transfer-encoding" && value.eq_ignore_ascii_case("chunked"));
-    Some(Answer { status, headers, body: if chunked { unchunked(rest) } else { rest.to_vec() } })
+    Some(Answer { status, headers, body: if chunked { decode_chunked(rest) } else { rest.to_vec() } })
 }
 
-/// Decodes a body in chunked transfer encoding, keeping what there is of a truncated one.
-fn unchunked(mut rest: &[u8]) -> Vec<u8> {
+/// Decodes a body in chunked transfer encoding. For a truncated body, returns the part that was
+/// received.
+fn decode_chunked(mut rest: &[u8]) -> Vec<u8> {
     let mut out = Vec::new();
     while let Some(end) = rest.windows(2).position(|w| w == b"\r\n") {
         let size = String::from_utf8_lossy(&rest[..end]);
@@ -289,7 +298,7 @@ pub fn escaped(text: &str) -> String {
     text.bytes().map(|b| if plain(b) { char::from(b).to_string() } else { format!("%{b:02X}") }).collect()
 }
 
-/// Splits what a container wrote into standard output and standard error.
+/// Splits a container's multiplexed output into stdout and stderr.
 pub fn streams(raw: &[u8]) -> (Vec<u8>, Vec<u8>) {
     let (mut out, mut err, mut rest) = (Vec::new(), Vec::new(), raw);
     while rest.len() >= 8 {

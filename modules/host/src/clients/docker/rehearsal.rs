@@ -1,5 +1,5 @@
-//! A rehearsal of Docker's own program: it talks to a stand-in for the engine, which passes questions on, and notes what would
-//! change something as if it were done.
+//! Dry runs of the Docker CLI. The CLI connects to a proxy that forwards read-only requests to the
+//! engine, and records modifying requests while pretending that they succeeded.
 
 use super::{Answer, Call, Engine};
 use crate::processes::environment::PrivateFolder;
@@ -11,31 +11,33 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// How long the program may take to say what it wants of a connection it made.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// How long the proxy waits for a request on an open connection.
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Something that the program would change.
+/// A modifying request that the proxy intercepted.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Wish {
-    /// `POST`, `DELETE`, …
+    /// The HTTP method, such as `POST` or `DELETE`.
     pub method: String,
-    /// Path with its query, without the version of the API, e.g. `/services/create`.
+    /// The path and query without the API version, such as `/services/create`.
     pub path: String,
-    /// What was sent.
+    /// The request body.
     pub body: Json,
 }
 
 impl Host {
-    /// Dry-runs a Docker CLI command, which `program` builds from the address of a proxy that blocks changes, and returns its output and
-    /// the modifying requests that it made. An engine that the plan puts into a swarm answers as a manager of an empty one.
+    /// Dry-runs a Docker CLI command and returns its output and the modifying requests that it
+    /// made. `program` builds the command from the proxy's address. If the plan adds the engine to
+    /// a swarm, the proxy responds as the manager of an empty swarm.
     ///
     /// # Errors
-    /// When it cannot be run.
+    /// Fails if the command cannot be run.
     pub fn rehearse(&mut self, engine: &Engine, program: impl FnOnce(&str) -> Command) -> Result<(Output, Vec<Wish>), ModuleError> {
         let folder = PrivateFolder::new()?;
         let socket = folder.path().join("docker.sock");
         let listener = UnixListener::bind(&socket).map_err(|e| ModuleError::failed(format!("cannot make {}: {e}", socket.display())))?;
-        // The engine behind the stand-in decides about encryption, and the program names the version of the API itself.
+        // TLS applies only between the proxy and the engine. The CLI puts the API version in its
+        // own request paths.
         let mut command = program(&format!("unix://{}", socket.display()));
         command.environment.extend(["DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH"].map(|name| (name.to_string(), String::new())));
         let engine = Engine { version: None, ..engine.clone() };
@@ -45,7 +47,7 @@ impl Host {
             let stage = scope.spawn(|| serve_proxy(&listener, &engine, to_be, &over));
             let output = self.query(&command);
             over.store(true, Ordering::SeqCst);
-            // Wakes who waits for another connection.
+            // Wake the proxy thread, which is blocked waiting for the next connection.
             let _ = UnixStream::connect(&socket);
             let wishes = stage.join().map_err(|_| ModuleError::failed("the stand-in for the Docker Engine broke off"))?;
             Ok((output?, wishes))
@@ -61,15 +63,16 @@ fn serve_proxy(listener: &UnixListener, engine: &Engine, to_be: bool, over: &Ato
         if over.load(Ordering::SeqCst) {
             break;
         }
-        // A connection that breaks off is the program's concern, which says so.
+        // The CLI reports a broken connection itself.
         let _ = stream.and_then(|stream| handle_request(stream, engine, to_be, &mut wishes));
     }
     wishes
 }
 
-/// Answers one HTTP request: forwards `GET` and `HEAD` to the engine, and adds any other to `wishes` and fakes its success.
+/// Handles one HTTP request: forwards `GET` and `HEAD` to the engine, and adds any other request to
+/// `wishes` and fakes its success.
 fn handle_request(mut stream: UnixStream, engine: &Engine, to_be: bool, wishes: &mut Vec<Wish>) -> std::io::Result<()> {
-    stream.set_read_timeout(Some(PATIENCE))?;
+    stream.set_read_timeout(Some(READ_TIMEOUT))?;
     let mut reader = BufReader::new(stream.try_clone()?);
     let mut line = String::new();
     reader.read_line(&mut line)?;
@@ -91,7 +94,7 @@ fn handle_request(mut stream: UnixStream, engine: &Engine, to_be: bool, wishes: 
         "GET" => forward_query(engine, to_be, "GET", path, wishes),
         "HEAD" => forward_query(engine, to_be, "HEAD", path, wishes),
         _ => {
-            let wish = Wish { method: method.into(), path: plain(path).into(), body: serde_json::from_slice(&body).unwrap_or_default() };
+            let wish = Wish { method: method.into(), path: strip_api_version(path).into(), body: serde_json::from_slice(&body).unwrap_or_default() };
             let answer = fake_success(&wish);
             wishes.push(wish);
             answer
@@ -107,20 +110,20 @@ fn handle_request(mut stream: UnixStream, engine: &Engine, to_be: bool, wishes: 
     stream.write_all(&answer.body)
 }
 
-/// A path without the version of the API.
-fn plain(path: &str) -> &str {
+/// Strips the API version prefix from a path.
+fn strip_api_version(path: &str) -> &str {
     let rest = path.strip_prefix("/v").and_then(|rest| rest.find('/').map(|at| (&rest[..at], &rest[at..])));
     rest.filter(|(version, _)| version.starts_with(|c: char| c.is_ascii_digit())).map_or(path, |(_, rest)| rest)
 }
 
-/// Forwards a read-only request to the engine, and adds to its lists what `wishes` would have created. With `to_be`, answers as the manager
-/// of an empty swarm.
+/// Forwards a read-only request to the engine, and adds the objects that `wishes` would have
+/// created to list responses. If `to_be` is true, responds as the manager of an empty swarm.
 fn forward_query(engine: &Engine, to_be: bool, method: &'static str, path: &str, wishes: &[Wish]) -> Answer {
     let mut answer = match engine.answer(&Call::new(method, path), None) {
         Ok(answer) => answer,
         Err(why) => return Answer { status: 502, body: json!({"message": why}).to_string().into_bytes(), ..Answer::default() },
     };
-    let place = plain(path).split('?').next().unwrap_or_default();
+    let place = strip_api_version(path).split('?').next().unwrap_or_default();
     let list = matches!(place, "/secrets" | "/configs" | "/networks" | "/services");
     if to_be && answer.status == 503 {
         answer.status = if list { 200 } else { 404 };
@@ -137,7 +140,7 @@ fn forward_query(engine: &Engine, to_be: bool, method: &'static str, path: &str,
     {
         let made = wishes.iter().filter(|wish| wish.path == format!("{place}/create"));
         all.extend(
-            made.map(|wish| json!({"ID": id(wish), "Id": id(wish), "Name": wish.body["Name"], "Spec": wish.body, "Scope": "swarm"})),
+            made.map(|wish| json!({"ID": placeholder_id(wish), "Id": placeholder_id(wish), "Name": wish.body["Name"], "Spec": wish.body, "Scope": "swarm"})),
         );
         answer.body = json.to_string().into_bytes();
     }
@@ -147,13 +150,13 @@ fn forward_query(engine: &Engine, to_be: bool, method: &'static str, path: &str,
 /// Returns the response that the engine would give if it had carried out the intercepted request.
 fn fake_success(wish: &Wish) -> Answer {
     let made = wish.path.ends_with("/create");
-    let body = if made { json!({"ID": id(wish), "Id": id(wish)}) } else { json!({}) };
+    let body = if made { json!({"ID": placeholder_id(wish), "Id": placeholder_id(wish)}) } else { json!({}) };
     let headers = vec![("content-type".to_string(), "application/json".to_string())];
     Answer { status: if made { 201 } else { 200 }, headers, body: body.to_string().into_bytes() }
 }
 
 /// Returns the placeholder ID `new-<name>` for an object whose creation was intercepted.
-fn id(wish: &Wish) -> String {
+fn placeholder_id(wish: &Wish) -> String {
     format!("new-{}", wish.body["Name"].as_str().unwrap_or_default())
 }
 
@@ -164,7 +167,7 @@ mod tests {
     #[test]
     fn paths_without_versions() {
         for (path, expected) in [("/v1.41/services/create", "/services/create"), ("/_ping", "/_ping"), ("/volumes/x", "/volumes/x")] {
-            assert_eq!(plain(path), expected);
+            assert_eq!(strip_api_version(path), expected);
         }
     }
 }

@@ -1,27 +1,27 @@
-//! What a server wants that refuses a request with 401: a password as it is (Basic, RFC 7617), or proof of it (Digest, RFC 7616).
+//! Responses to HTTP 401 challenges: Basic (RFC 7617) and Digest (RFC 7616) authentication.
 
 use crate::formats::digest;
 use base64::Engine;
 use std::io::Read;
 
-/// The `Authorization` for a user and a password, sent as they are.
+/// Returns the `Authorization` value for Basic authentication.
 pub(super) fn basic(user: &str, password: &str) -> String {
     format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(format!("{user}:{password}")))
 }
 
-/// The `Authorization` that one of the challenges of a `WWW-Authenticate` asks for; Digest is preferred, since it does not give the
-/// password away. `None` where there is none that can be met.
+/// Returns an `Authorization` value that satisfies one of the `WWW-Authenticate` challenges, or
+/// `None` if none is supported. Prefers Digest, because it does not reveal the password.
 pub(super) fn answer(challenges: &[&str], login: (&str, &str), method: &str, target: &str) -> Option<String> {
     let of = |scheme: &'static str| {
         let begins = move |challenge: &&&str| challenge.get(..scheme.len()).is_some_and(|begin| begin.eq_ignore_ascii_case(scheme));
         challenges.iter().filter(begins).map(move |challenge| &challenge[scheme.len()..])
     };
-    let proof = of("Digest ").find_map(|parameters| proof(&parsed(parameters), login, method, target, &nonce()));
+    let proof = of("Digest ").find_map(|parameters| proof(&parse_challenge(parameters), login, method, target, &nonce()));
     proof.or_else(|| of("Basic").next().map(|_| basic(login.0, login.1)))
 }
 
 /// Parses a challenge's comma-separated `name=value` and `name="value"` parameters, with names in lower case.
-fn parsed(text: &str) -> Vec<(String, String)> {
+fn parse_challenge(text: &str) -> Vec<(String, String)> {
     let mut found = Vec::new();
     let mut rest = text;
     while let Some((name, after)) = rest.split_once('=') {
@@ -35,8 +35,8 @@ fn parsed(text: &str) -> Vec<(String, String)> {
     found
 }
 
-/// Computes the Digest `Authorization` value for a challenge. Returns `None` if that lacks a nonce, or wants an unsupported algorithm or
-/// `qop`.
+/// Computes the Digest `Authorization` value for a challenge. Returns `None` if the challenge lacks
+/// a nonce, or requires an unsupported algorithm or `qop`.
 fn proof(challenge: &[(String, String)], (user, password): (&str, &str), method: &str, target: &str, cnonce: &str) -> Option<String> {
     let given = |name: &str| challenge.iter().find(|(n, _)| n == name).map(|(_, value)| value.as_str());
     let (realm, nonce) = (given("realm").unwrap_or_default(), given("nonce")?);
@@ -48,7 +48,7 @@ fn proof(challenge: &[(String, String)], (user, password): (&str, &str), method:
         _ => return None,
     };
     let digest = |text: String| digest::hex(hash, text.as_bytes());
-    // Integrity of the body (`auth-int`) alone is not offered by any server met.
+    // `auth-int` (body integrity) is unsupported; no known server offers it as the only option.
     let qop = given("qop").map(|all| all.split(',').any(|one| one.trim().eq_ignore_ascii_case("auth")));
     if qop == Some(false) {
         return None;
@@ -82,7 +82,7 @@ fn proof(challenge: &[(String, String)], (user, password): (&str, &str), method:
 /// Returns 16 random bytes in hex, as the client nonce.
 fn nonce() -> String {
     let mut bytes = [0; 16];
-    // Without it the proof only lacks protection against chosen challenges.
+    // Without randomness, the digest only loses its protection against chosen challenges.
     let _ = std::fs::File::open("/dev/urandom").and_then(|mut file| file.read_exact(&mut bytes));
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
@@ -91,7 +91,7 @@ fn nonce() -> String {
 mod tests {
     use super::*;
 
-    /// The example of RFC 7616, section 3.9.1.
+    /// Uses the example from RFC 7616, section 3.9.1.
     #[test]
     fn proves_as_in_the_standard() {
         let challenge = "realm=\"http-auth@example.org\", qop=\"auth, auth-int\", algorithm=ALGORITHM, \
@@ -100,7 +100,7 @@ mod tests {
         for (algorithm, response) in
             [("MD5", "8ca523f5e9506fed4657c9700eebdbec"), ("SHA-256", "753927fa0e85d155564e2e272a28d1802ca10daf4496794697cf8db5856cb6c1")]
         {
-            let challenge = parsed(&challenge.replace("ALGORITHM", algorithm));
+            let challenge = parse_challenge(&challenge.replace("ALGORITHM", algorithm));
             let line = proof(&challenge, ("Mufasa", "Circle of Life"), "GET", "/dir/index.html", cnonce).unwrap();
             assert!(line.contains(&format!("response=\"{response}\"")), "{line}");
             assert!(line.contains("nc=00000001") && line.contains("opaque=\"FQhe/qaU925kfnzjCev0ciny7QMkPqMAFRtzCUYo5tdS\""), "{line}");

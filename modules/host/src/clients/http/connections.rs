@@ -1,4 +1,4 @@
-//! Connections that serve one request after another, so that a service that is asked two hundred times shakes hands once.
+//! A connection pool, so that many requests to one service need only one handshake.
 
 use super::proxy::Whole;
 use super::reason::Phrase;
@@ -11,10 +11,12 @@ use ureq::http::{Request as HttpRequest, Response, Uri};
 use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::{ConnectProxyConnector, Connector, TcpConnector};
 
-/// The most that wait for another request. Who asks side by side has one for each question.
-const MOST: usize = 32;
+/// The maximum number of idle connections in a pool. Concurrent requests each use their own
+/// connection.
+const MAX_IDLE_CONNECTIONS: usize = 32;
 
-/// Connections of somebody who asks several times. Copies are the same ones; they end with the last copy.
+/// A pool of reusable connections. Clones share the pool, and the connections close when the last
+/// clone is dropped.
 #[derive(Clone, Default)]
 pub struct Connections {
     idle: Arc<Mutex<Vec<(Purpose, Line)>>>,
@@ -26,7 +28,7 @@ impl std::fmt::Debug for Connections {
     }
 }
 
-/// What a connection is good for: a request that wants any of this otherwise needs another one.
+/// The pool key: a connection is reused only for a request with identical settings.
 #[derive(PartialEq)]
 pub(super) struct Purpose {
     place: (Option<String>, Option<String>),
@@ -67,16 +69,16 @@ impl Connections {
     /// Returns a connection to the pool for reuse, unless the pool is full.
     pub(super) fn keep(&self, purpose: Purpose, line: Line) {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        if idle.len() < MOST {
+        if idle.len() < MAX_IDLE_CONNECTIONS {
             idle.push((purpose, line));
         }
     }
 }
 
-/// A client that has one connection at a time.
+/// An HTTP client that holds one connection at a time.
 pub(super) struct Line {
     agent: ureq::Agent,
-    /// What the server says beside the number of its status.
+    /// Records the reason phrase of the response.
     pub(super) phrase: Phrase,
 }
 
@@ -123,7 +125,7 @@ pub(super) fn answer(
         match line.ask(request, built.clone()) {
             Ok(answer) => return Ok((line, answer)),
             Err(late @ ureq::Error::Timeout(_)) => return Err(late),
-            // The server may have closed it while nobody looked.
+            // The server may have closed the connection while it was idle.
             Err(_) => {}
         }
     }
@@ -138,7 +140,8 @@ mod tests {
     use super::*;
     use std::io::{BufRead, BufReader, Write};
 
-    /// A server that answers `most` requests on each connection, and how many connections it had.
+    /// Starts a server that handles `most` requests per connection. Returns its URL and a count of
+    /// accepted connections.
     fn serve(most: usize) -> (String, Arc<Mutex<usize>>) {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap());

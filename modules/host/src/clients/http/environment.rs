@@ -1,4 +1,4 @@
-//! What the environment has to say about requests: proxies, and the logins of `.netrc`.
+//! Request settings from the environment: proxies and `.netrc` credentials.
 
 use super::Request;
 use std::path::{Path, PathBuf};
@@ -10,20 +10,20 @@ fn variable(request: &Request, name: &str) -> Option<String> {
     given.or_else(|| std::env::var(name).ok()).filter(|value| !value.is_empty())
 }
 
-/// The proxy to ask through: that of the request, else that of the environment, if it uses those.
+/// Returns the request's own proxy, or else the environment's if `use_proxy` is set.
 ///
 /// # Errors
-/// A proxy of the request that is none: what it is for may not be asked otherwise.
+/// Fails if the request's own proxy is invalid, because the request must not bypass it.
 pub(super) fn proxy(request: &Request, uri: &Uri) -> Result<Option<ureq::Proxy>, String> {
     let Some(given) = &request.proxy else {
-        return Ok(if request.use_proxy { ambient(request, uri) } else { None });
+        return Ok(if request.use_proxy { proxy_from_environment(request, uri) } else { None });
     };
     let proxy = ureq::Proxy::new(given).ok().filter(|proxy| proxy.protocol() == ureq::ProxyProtocol::Http);
     proxy.map(Some).ok_or_else(|| format!("{} is not the address of a proxy that speaks HTTP", super::without_password(given)))
 }
 
-/// The environment's proxy for the address's scheme, unless `no_proxy` names its host.
-fn ambient(request: &Request, uri: &Uri) -> Option<ureq::Proxy> {
+/// Returns the environment's proxy for the URL's scheme, unless `no_proxy` matches its host.
+fn proxy_from_environment(request: &Request, uri: &Uri) -> Option<ureq::Proxy> {
     let either = |name: &str| variable(request, &name.to_lowercase()).or_else(|| variable(request, &name.to_uppercase()));
     let address = either(&format!("{}_proxy", uri.scheme_str()?)).or_else(|| either("all_proxy"))?;
     let port = uri.port_u16().unwrap_or(if uri.scheme_str() == Some("https") { 443 } else { 80 });
@@ -31,12 +31,12 @@ fn ambient(request: &Request, uri: &Uri) -> Option<ureq::Proxy> {
     if is_spared { None } else { ureq::Proxy::new(&address).ok() }
 }
 
-/// Whether a list as `no_proxy` has it names a host, or this port of it.
+/// Returns true if a list in `no_proxy` format matches the host, or this port on the host.
 pub fn spares(list: &str, host: &str, port: u16) -> bool {
     let bare = |host: &str| host.trim_matches(['[', ']']).to_ascii_lowercase();
     let host = bare(host);
     let names = |entry: &str| {
-        // `host:8080` and `[::1]:8080` mean that port alone; `::1` has none.
+        // `host:8080` and `[::1]:8080` match only that port. `::1` has no port.
         let parts = entry.rsplit_once(':').filter(|(name, _)| !name.contains(':') || name.ends_with(']'));
         let (name, only) = parts.and_then(|(name, port)| Some((name, Some(port.parse::<u16>().ok()?)))).unwrap_or((entry, None));
         let name = bare(name.trim_start_matches('*').trim_start_matches('.'));
@@ -45,7 +45,7 @@ pub fn spares(list: &str, host: &str, port: u16) -> bool {
     list.split(',').map(str::trim).filter(|entry| !entry.is_empty()).any(names)
 }
 
-/// User and password for the address's machine, by the file that `NETRC` names, else `~/.netrc`.
+/// Returns the credentials for the URL's host from the file that `NETRC` names, or else `~/.netrc`.
 pub(super) fn netrc(request: &Request) -> Option<(String, String)> {
     if !request.use_netrc {
         return None;
@@ -57,7 +57,7 @@ pub(super) fn netrc(request: &Request) -> Option<(String, String)> {
     login_for(&text, uri.host()?)
 }
 
-/// The login for a machine: its own, else that of `default`.
+/// Returns the credentials of the host's `machine` entry, or else those of the `default` entry.
 fn login_for(text: &str, host: &str) -> Option<(String, String)> {
     let mut words = text.lines().filter(|line| !line.trim_start().starts_with('#')).flat_map(str::split_whitespace);
     let (mut found, mut user, mut password): (bool, Option<String>, Option<String>) = (false, None, None);
@@ -72,7 +72,8 @@ fn login_for(text: &str, host: &str) -> Option<(String, String)> {
             }
             "login" if found => user = words.next().map(str::to_owned),
             "password" if found => password = words.next().map(str::to_owned),
-            // Commands for ftp, up to an empty line in the file; a login does not come after them.
+            // An FTP macro, which runs to the next empty line. No credentials are expected after
+            // it.
             "macdef" => break,
             _ => {}
         }

@@ -1,19 +1,20 @@
-//! Plain requests through a proxy: it is told the whole address (RFC 9112, 3.2.2). A tunnel to any other port than that of HTTPS is what
-//! proxies usually refuse, so that is left to encrypted connections.
+//! Sends plain HTTP requests through a proxy, using the absolute URL as the request target (RFC
+//! 9112, 3.2.2). Proxies usually refuse tunnels to ports other than the HTTPS port, so only TLS
+//! connections are tunnelled.
 
 use crate::clients::http::authentication;
 use ureq::Error;
 use ureq::http::Uri;
 use ureq::unversioned::transport::{Buffers, ConnectionDetails, Connector, NextTimeout, Transport};
 
-/// What a request through a proxy has beside others.
+/// The parts of a request that differ when it is sent through a proxy.
 #[derive(Debug, Clone)]
 pub(super) struct Proxied {
-    /// The address of the proxy, with the path that is asked for.
+    /// The proxy's URL, with the requested path.
     pub(super) uri: Uri,
-    /// Headers that go along.
+    /// Additional headers to send.
     pub(super) headers: Vec<(&'static str, String)>,
-    /// What stands before the path in the request's first line.
+    /// The scheme and authority that precede the path in the request line.
     pub(super) whole: Whole,
 }
 
@@ -37,7 +38,8 @@ impl Proxied {
     }
 }
 
-/// Puts the rest of the address before the path of the one request that a connection is for.
+/// A connector that inserts the scheme and authority before the path of a connection's only
+/// request.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Whole(Option<String>);
 
@@ -49,7 +51,7 @@ impl<In: Transport> Connector<In> for Whole {
     }
 }
 
-/// A connection whose first line is still to be completed, or is complete.
+/// A transport that rewrites the request line on its first write.
 #[derive(Debug)]
 pub(super) struct Addressed<In> {
     inner: In,
@@ -96,8 +98,9 @@ mod tests {
     use super::super::{Request, ask};
     use std::io::{BufRead, BufReader, Write};
 
-    /// A proxy that answers each request itself; what it was asked.
-    fn asked(url: &str, login: &str) -> Vec<String> {
+    /// Requests `url` through a mock proxy that responds itself, and returns the request lines that
+    /// the proxy received.
+    fn lines_sent_to_proxy(url: &str, login: &str) -> Vec<String> {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let proxy = format!("http://{login}{}", listener.local_addr().unwrap());
         let server = std::thread::spawn(move || {
@@ -115,11 +118,11 @@ mod tests {
 
     #[test]
     fn proxies_are_told_whole_addresses() {
-        let lines = asked("http://far.example:8080/a?b=c", "me:word@");
+        let lines = lines_sent_to_proxy("http://far.example:8080/a?b=c", "me:word@");
         assert_eq!(lines[0], "GET http://far.example:8080/a?b=c HTTP/1.1");
         let lines: Vec<String> = lines.iter().map(|line| line.to_lowercase()).collect();
         assert!(lines.contains(&"host: far.example:8080".to_owned()), "{lines:?}");
         assert!(lines.contains(&"proxy-authorization: basic bwu6d29yza==".to_owned()), "{lines:?}");
-        assert_eq!(asked("https://far.example/a", "")[0], "CONNECT far.example:443 HTTP/1.1");
+        assert_eq!(lines_sent_to_proxy("https://far.example/a", "")[0], "CONNECT far.example:443 HTTP/1.1");
     }
 }

@@ -1,12 +1,12 @@
-//! What a server says beside the number of its status: the client takes the usual words for it, users see the server's own. And how
-//! long it may say nothing.
+//! Captures the server's reason phrase, so that users see it instead of the standard phrase that
+//! the HTTP library substitutes. Also enforces the idle timeout.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use ureq::Error;
 use ureq::unversioned::transport::{Buffers, ConnectionDetails, Connector, NextTimeout, Transport};
 
-/// Listens to the first line of an answer.
+/// Records the reason phrase from a response's status line.
 #[derive(Debug, Clone)]
 pub(super) struct Phrase {
     line: Arc<Mutex<Option<String>>>,
@@ -38,7 +38,7 @@ impl<In: Transport> Connector<In> for Phrase {
     }
 }
 
-/// A connection that is listened to.
+/// A transport that inspects incoming data for the status line.
 #[derive(Debug)]
 pub(super) struct Overheard<In> {
     inner: In,
@@ -59,7 +59,7 @@ impl<In: Transport> Transport for Overheard<In> {
         let more = self.inner.await_input(NextTimeout { after, ..timeout })?;
         let mut heard = self.phrase.line.lock().unwrap_or_else(PoisonError::into_inner);
         if heard.is_none() {
-            *heard = of_status_line(self.inner.buffers().input());
+            *heard = parse_reason_phrase(self.inner.buffers().input());
         }
         Ok(more)
     }
@@ -75,7 +75,7 @@ impl<In: Transport> Transport for Overheard<In> {
 
 /// Extracts the reason phrase from a status line such as `HTTP/1.1 404 Nothing here`. Returns `None` for an incomplete line or a 1xx
 /// status.
-fn of_status_line(input: &[u8]) -> Option<String> {
+fn parse_reason_phrase(input: &[u8]) -> Option<String> {
     let end = input.iter().position(|byte| *byte == b'\n')?;
     let line = String::from_utf8_lossy(&input[..end]);
     let mut words = line.trim_end().strip_prefix("HTTP/1.")?.splitn(3, ' ');
@@ -85,7 +85,7 @@ fn of_status_line(input: &[u8]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::of_status_line;
+    use super::parse_reason_phrase;
 
     #[test]
     fn words_of_status_lines() {
@@ -96,7 +96,7 @@ mod tests {
             ("HTTP/1.1 404 Noth", None),
             ("<html>\n", None),
         ] {
-            assert_eq!(of_status_line(input.as_bytes()).as_deref(), heard, "{input}");
+            assert_eq!(parse_reason_phrase(input.as_bytes()).as_deref(), heard, "{input}");
         }
     }
 }

@@ -1,19 +1,19 @@
-//! Where an answer leads on to, and what goes along.
+//! Follows HTTP redirects, and decides which headers are forwarded.
 
 use super::{Redirects, Request};
 
-/// How many redirections are followed.
+/// The maximum number of redirects to follow.
 pub(super) const LIMIT: u32 = 10;
 
-/// Builds the request that follows a redirect with this status and `Location`, dropping headers that must not go along. Returns `None` if
-/// the response is not to be followed.
+/// Builds the next request for a redirect with this status and `Location`, dropping headers that
+/// must not be forwarded. Returns `None` if the redirect should not be followed.
 pub(super) fn next(asked: &Request, status: u16, location: Option<&str>) -> Option<Request> {
     let (location, asks) = (location?, matches!(asked.method.as_str(), "GET" | "HEAD"));
     let becomes_get = match (asked.redirects, status) {
         (Redirects::All, 301) => asked.method == "POST",
         (Redirects::All, 302 | 303) => asked.method != "HEAD",
         (Redirects::All, 307 | 308) => false,
-        // Python's own way: what is led on to is always got.
+        // As in Python's `urllib`, a followed redirect always uses `GET`.
         (Redirects::Plain, 301..=303) => asks || asked.method == "POST",
         (Redirects::Plain, 307 | 308) if asks => true,
         _ => return None,
@@ -31,8 +31,8 @@ pub(super) fn next(asked: &Request, status: u16, location: Option<&str>) -> Opti
     Some(next)
 }
 
-/// Returns true if a header only describes what is wanted, and so may follow a redirect to another host. Any other may hold a token, since
-/// services name theirs freely.
+/// Returns true if a header only describes the requested content, and so may be forwarded to
+/// another host. Any other header may hold a token, since services choose their own header names.
 fn is_safe_to_forward(name: &str) -> bool {
     let starts = ["accept", "content-", "if-"];
     starts.iter().any(|start| name.starts_with(start)) || matches!(name, "user-agent" | "range" | "cache-control" | "pragma")
@@ -42,7 +42,8 @@ fn drop_headers(request: &mut Request, unwanted: impl Fn(&str) -> bool) {
     request.headers.retain(|(name, _)| !unwanted(&name.to_ascii_lowercase()));
 }
 
-/// Returns true if credentials for the first URL may go to the second: the same host and port, with the same scheme or HTTPS.
+/// Returns true if credentials for the first URL may be sent to the second: it has the same host
+/// and port, and either the same scheme or HTTPS.
 pub fn same_place(first: &str, second: &str) -> bool {
     let parts = |url: &str| {
         let (scheme, rest) = url.split_once("://").unwrap_or_default();

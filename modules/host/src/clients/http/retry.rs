@@ -1,29 +1,31 @@
-//! When a service is asked again that could not answer now.
+//! The retry policy for services that are temporarily unavailable.
 //!
-//! Source: RFC 6585, 4 and RFC 9110, 10.2.3; for Kubernetes also <https://kubernetes.io/docs/concepts/cluster-administration/flow-control/>.
+//! Source: RFC 6585, 4 and RFC 9110, 10.2.3; for Kubernetes also
+//! <https://kubernetes.io/docs/concepts/cluster-administration/flow-control/>.
 
 use super::Response;
 use std::time::Duration;
 
-/// How often a service is asked again that has too much to do.
-const MOST: u32 = 6;
-/// How often one that broke off at the question: that may be the question's fault.
-const MOST_AFTER_ERROR: u32 = 2;
-/// The longest pause that is made; who wants a longer one has refused.
-const LONGEST: Duration = Duration::from_secs(60);
+/// The maximum number of retries for an overloaded service.
+const MAX_RETRIES: u32 = 6;
+/// The maximum number of retries after a 500 response, which the request itself may have caused.
+const MAX_RETRIES_AFTER_ERROR: u32 = 2;
+/// The longest delay before a retry. A longer `Retry-After` is treated as a refusal.
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 
-/// Returns how long to wait before retrying after this response, by `Retry-After` or exponential backoff, or `None` if it is final. `tries`
-/// counts the retries so far.
+/// Returns how long to wait before retrying after this response, from `Retry-After` or exponential
+/// backoff, or `None` if the response is final. `tries` is the number of previous retries.
 pub fn pause(method: &str, answer: &Response, tries: u32) -> Option<Duration> {
     let wanted = answer.header("retry-after").and_then(|seconds| seconds.trim().parse().ok()).map(Duration::from_secs);
-    // What makes something new may have made it, unless the service says that it did not begin.
+    // A `POST` may already have taken effect, unless the service asks for a retry with
+    // `Retry-After`.
     let may_be_done = method == "POST" && wanted.is_none();
     let most = match answer.status? {
-        429 | 503 => MOST,
-        500 if !may_be_done => MOST_AFTER_ERROR,
-        502 | 504 if !may_be_done => MOST,
+        429 | 503 => MAX_RETRIES,
+        500 if !may_be_done => MAX_RETRIES_AFTER_ERROR,
+        502 | 504 if !may_be_done => MAX_RETRIES,
         _ => return None,
     };
     let pause = wanted.unwrap_or_else(|| Duration::from_millis(200) * 2_u32.saturating_pow(tries));
-    (tries < most && pause <= LONGEST).then_some(pause)
+    (tries < most && pause <= MAX_RETRY_DELAY).then_some(pause)
 }

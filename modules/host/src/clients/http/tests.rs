@@ -1,4 +1,4 @@
-//! Tests of what stands in `http.rs`.
+//! Tests for `http.rs`.
 
 use super::*;
 
@@ -23,7 +23,8 @@ fn certificates_are_refused_in_known_words() {
     assert_eq!(certificate_problem("connection refused"), None);
 }
 
-/// Answers each request in turn, and returns the `Authorization` of each.
+/// Starts a server that sends `answers` in order. Returns its URL and a thread that yields each
+/// request's `Authorization` header.
 fn serve(answers: &'static [&'static str]) -> (String, std::thread::JoinHandle<Vec<String>>) {
     use std::io::{BufRead, BufReader, Write};
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();

@@ -1,4 +1,4 @@
-//! TLS as users of OpenSSL know it: a certificate that is trusted may be the server's own.
+//! TLS with OpenSSL's trust semantics: the server's own certificate may be a trust anchor.
 
 use super::{Pem, Request};
 use rustls::client::WebPkiServerVerifier;
@@ -15,8 +15,8 @@ use std::sync::{Arc, OnceLock};
 use ureq::Error;
 use ureq::unversioned::transport::{Buffers, ConnectionDetails, Connector, Either, LazyBuffers, NextTimeout, Transport, TransportAdapter};
 
-/// Where distributions keep the bundle of certificates that they trust.
-const BUNDLES: &[&str] = &[
+/// The locations of the CA bundle on common distributions.
+const CA_BUNDLE_PATHS: &[&str] = &[
     "/etc/ssl/certs/ca-certificates.crt",
     "/etc/pki/tls/certs/ca-bundle.crt",
     "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
@@ -24,30 +24,30 @@ const BUNDLES: &[&str] = &[
     "/etc/ssl/cert.pem",
 ];
 
-/// Why a connection cannot be secured.
+/// An error in setting up a TLS connection.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Trouble {
-    /// A file of certificates or keys.
+    /// A certificate or key file is unusable.
     #[error("{0}: {1}")]
     File(PathBuf, String),
-    /// The name that the server's certificate would have to have.
+    /// The expected server name is invalid.
     #[error("{0:?} is not the name of a server")]
     Name(String),
-    /// What the protocol cannot do with them.
+    /// The TLS library rejected the settings.
     #[error(transparent)]
     Tls(rustls::Error),
 }
 
-/// Secures the connections of one request that want it.
+/// A connector that adds TLS to those connections of a request that need it.
 #[derive(Debug)]
 pub(super) struct Secure {
     validate: bool,
     ca_path: Option<PathBuf>,
     client: Option<(PathBuf, Option<PathBuf>)>,
     pem: Pem,
-    /// The name of the server's certificate, where that is not the address's.
+    /// The name expected in the server's certificate, if it differs from the URL's host.
     server_name: Option<String>,
-    /// Reading the bundle takes a while, so only who needs it does.
+    /// Initialised lazily, because reading the CA bundle is slow.
     settings: OnceLock<Arc<ClientConfig>>,
 }
 
@@ -88,7 +88,7 @@ impl Secure {
         Ok(self.settings.get_or_init(|| Arc::new(settings)).clone())
     }
 
-    /// Secures a connection to a server whose certificate has this name.
+    /// Performs a TLS handshake, expecting a certificate for the name `server`.
     fn handshake<S: Read + Write>(&self, server: &str, mut sock: S) -> Result<StreamOwned<ClientConnection, S>, Error> {
         let bare = server.trim_start_matches('[').trim_end_matches(']').to_owned();
         let name = ServerName::try_from(bare.clone()).map_err(|_| Error::Other(Trouble::Name(bare).into()))?;
@@ -98,10 +98,11 @@ impl Secure {
     }
 }
 
-/// Performs a TLS handshake over `sock` with the request's TLS options, expecting a certificate for the name `server`.
+/// Performs a TLS handshake over `sock` with the request's TLS options, expecting a certificate for
+/// the name `server`.
 ///
 /// # Errors
-/// A certificate or key cannot be read, the name is invalid, or the server is not trusted.
+/// Fails if a certificate or key cannot be read, the name is invalid, or the server is not trusted.
 pub fn secured<S: Read + Write>(request: &Request, server: &str, sock: S) -> Result<StreamOwned<ClientConnection, S>, String> {
     Secure::of(request).handshake(server, sock).map_err(super::words)
 }
@@ -111,7 +112,7 @@ fn unsecured(why: rustls::Error) -> Error {
     Error::Other(Trouble::Tls(why).into())
 }
 
-/// Returns the error that a certificate or key file is unusable.
+/// Returns the error for an unusable certificate or key file.
 fn file_error(path: &Path, why: &dyn std::fmt::Display) -> Error {
     Error::Other(Trouble::File(path.to_path_buf(), why.to_string()).into())
 }
@@ -141,7 +142,7 @@ impl<In: Transport> Connector<In> for Secure {
     }
 }
 
-/// A secured connection.
+/// A TLS transport.
 pub(super) struct Secured {
     buffers: LazyBuffers,
     stream: StreamOwned<ClientConnection, TransportAdapter>,
@@ -180,13 +181,13 @@ impl Transport for Secured {
     }
 }
 
-/// Which servers are trusted.
+/// Verifies server certificates.
 #[derive(Debug)]
 struct Trust {
     provider: Arc<CryptoProvider>,
-    /// Nothing where every server is.
+    /// The certificate chain verifier, or `None` if verification is disabled.
     chains: Option<Arc<WebPkiServerVerifier>>,
-    /// The trusted certificates themselves.
+    /// The trusted certificates.
     roots: Vec<CertificateDer<'static>>,
 }
 
@@ -199,24 +200,24 @@ impl Trust {
         let bundle = match (pem, ca_path) {
             (Some(pem), _) => Some(pem),
             (None, Some(path)) => Some(read(path)?),
-            (None, None) => BUNDLES.iter().find_map(|path| fs::read(path).ok()),
+            (None, None) => CA_BUNDLE_PATHS.iter().find_map(|path| fs::read(path).ok()),
         };
         let mut store = RootCertStore::empty();
         let roots = bundle.as_deref().map(certificates).unwrap_or_default();
         store.add_parsable_certificates(roots.iter().cloned());
         if bundle.is_none() {
-            // Mozilla's list as it was when the program was built.
+            // Fall back to Mozilla's root certificates, embedded at build time.
             store.extend(webpki_roots::TLS_SERVER_ROOTS.iter().cloned());
         }
-        let unusable = |e| file_error(ca_path.unwrap_or(Path::new(BUNDLES[0])), &e);
+        let unusable = |e| file_error(ca_path.unwrap_or(Path::new(CA_BUNDLE_PATHS[0])), &e);
         let chains = WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider.clone()).build().map_err(unusable)?;
         Ok(Trust { provider, chains: Some(chains), roots })
     }
 }
 
-/// Returns true if a certificate was rejected only for being a CA certificate used as a server's. Its validity period is checked before
-/// that.
-fn is_authority(error: &rustls::Error) -> bool {
+/// Returns true if a certificate was rejected only because it is a CA certificate used by a server.
+/// The validity period is checked earlier.
+fn is_ca_used_as_end_entity(error: &rustls::Error) -> bool {
     let rustls::Error::InvalidCertificate(CertificateError::Other(other)) = error else { return false };
     other.0.downcast_ref::<webpki::Error>() == Some(&webpki::Error::CaUsedAsEndEntity)
 }
@@ -232,8 +233,9 @@ impl ServerCertVerifier for Trust {
     ) -> Result<ServerCertVerified, rustls::Error> {
         let Some(chains) = &self.chains else { return Ok(ServerCertVerified::assertion()) };
         match chains.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now) {
-            // What `openssl req -x509` makes is an authority; who trusts it means the server that has it.
-            Err(error) if is_authority(&error) && self.roots.iter().any(|root| root == end_entity) => {
+            // `openssl req -x509` creates a CA certificate. A user who trusts it means to trust the
+            // server that presents it.
+            Err(error) if is_ca_used_as_end_entity(&error) && self.roots.iter().any(|root| root == end_entity) => {
                 rustls::client::verify_server_name(&ParsedCertificate::try_from(end_entity)?, server_name)?;
                 Ok(ServerCertVerified::assertion())
             }
@@ -271,8 +273,8 @@ mod tests {
     use rcgen::{BasicConstraints, CertificateParams, IsCa, KeyPair};
     use rustls::{ServerConfig, ServerConnection};
 
-    /// What `openssl req -x509` makes: an authority that signed itself.
-    fn own_authority(name: &str, expired: bool) -> (rcgen::Certificate, KeyPair) {
+    /// Creates a self-signed CA certificate, as `openssl req -x509` does.
+    fn self_signed_ca(name: &str, expired: bool) -> (rcgen::Certificate, KeyPair) {
         let mut params = CertificateParams::new([name.to_string()]).unwrap();
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         if expired {
@@ -282,12 +284,13 @@ mod tests {
         (params.self_signed(&key).unwrap(), key)
     }
 
-    /// Asks a server that has `own` while `trusted` is trusted.
+    /// Sends a request to a server that presents `own`, from a client that trusts `trusted`.
     fn answer(own: &(rcgen::Certificate, KeyPair), trusted: &rcgen::Certificate) -> Result<Vec<u8>, String> {
         answer_as(None, own, trusted)
     }
 
-    /// The same where the server's certificate has to have another name than its address.
+    /// Like `answer`, but optionally expects `name` in the certificate instead of the server's
+    /// address.
     fn answer_as(name: Option<&str>, own: &(rcgen::Certificate, KeyPair), trusted: &rcgen::Certificate) -> Result<Vec<u8>, String> {
         let key = PrivateKeyDer::from_pem_slice(own.1.serialize_pem().as_bytes()).unwrap();
         let settings = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
@@ -301,7 +304,7 @@ mod tests {
         let server = std::thread::spawn(move || {
             let (socket, _) = listener.accept().unwrap();
             let mut stream = StreamOwned { conn: ServerConnection::new(Arc::new(settings)).unwrap(), sock: socket };
-            // A client that does not trust this server goes away.
+            // A client that does not trust this server disconnects.
             if stream.read(&mut [0; 4096]).is_ok() {
                 let _ = stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
             }
@@ -316,16 +319,16 @@ mod tests {
 
     #[test]
     fn a_trusted_authority_may_be_the_server() {
-        let own = own_authority("127.0.0.1", false);
+        let own = self_signed_ca("127.0.0.1", false);
         assert_eq!(answer(&own, &own.0), Ok(b"ok".to_vec()));
         let refused = |own: &_, trusted: &_| answer(own, trusted).unwrap_err();
-        let other = own_authority("127.0.0.1", false);
+        let other = self_signed_ca("127.0.0.1", false);
         assert!(refused(&own, &other.0).contains("certificate verify failed"), "{}", refused(&own, &other.0));
-        let elsewhere = own_authority("127.0.0.2", false);
+        let elsewhere = self_signed_ca("127.0.0.2", false);
         assert!(refused(&elsewhere, &elsewhere.0).contains("certificate verify failed"), "{}", refused(&elsewhere, &elsewhere.0));
         assert_eq!(answer_as(Some("127.0.0.2"), &elsewhere, &elsewhere.0), Ok(b"ok".to_vec()));
         assert!(answer_as(Some("127.0.0.2"), &own, &own.0).is_err());
-        let old = own_authority("127.0.0.1", true);
+        let old = self_signed_ca("127.0.0.1", true);
         assert!(refused(&old, &old.0).contains("expired"), "{}", refused(&old, &old.0));
     }
 }

@@ -1,8 +1,8 @@
-//! Tests of what stands in `zookeeper.rs`.
+//! Tests for `zookeeper.rs`.
 
 use super::*;
 
-/// A server that tells of two nodes beneath each.
+/// A mock server that reports two children for every node.
 #[derive(Default)]
 struct Forest(std::collections::VecDeque<u8>);
 
@@ -44,7 +44,8 @@ fn a_removal_comes_to_an_end_whatever_the_server_says() {
     assert!(failure.message.contains("too many nodes"), "{}", failure.message);
 }
 
-/// A server with a node /apps, below which only /apps/shop may be made by who asks.
+/// Starts a mock server with the nodes `/apps` and `/apps/shop`. The client may create nodes only
+/// below `/apps/shop`.
 fn server() -> u16 {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let port = listener.local_addr().expect("bound").port();
@@ -68,7 +69,8 @@ fn server() -> u16 {
                 }
                 let path = String::from_utf8(fields.buffer().expect("a path")).expect("text");
                 let above = path.rsplit_once('/').expect("a path").0;
-                // As a server does it: first whether there is one above, then who may, then whether it is there.
+                // Check in the same order as a real server: the parent's existence, permission,
+                // then the node's existence.
                 let code = match above {
                     above if !above.is_empty() && !nodes.contains(&above.to_string()) => NO_NODE,
                     above if !above.starts_with("/apps/shop") => -102,
@@ -95,8 +97,9 @@ fn nodes_are_made_below_those_that_others_own() {
     assert!(refused.contains("may not do that"), "{refused}");
 }
 
-/// A server that takes every connection, and says so much at a time, as often as somebody reads.
-fn babbler(says: &'static [u8], pause: Duration) -> u16 {
+/// Starts a mock server that writes `says` repeatedly, with `pause` in between, until the client
+/// disconnects.
+fn repeating_server(says: &'static [u8], pause: Duration) -> u16 {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let port = listener.local_addr().expect("bound").port();
     std::thread::spawn(move || {
@@ -112,11 +115,11 @@ fn babbler(says: &'static [u8], pause: Duration) -> u16 {
 fn a_server_that_never_comes_to_the_point_is_left() {
     let began = Instant::now();
     let event = b"\0\0\0\x10\xff\xff\xff\xff\0\0\0\0\0\0\0\0\0\0\0\0";
-    let mut session = Session::open("127.0.0.1", babbler(event, Duration::ZERO), None).map_err(|t| t.to_string()).expect("a session");
+    let mut session = Session::open("127.0.0.1", repeating_server(event, Duration::ZERO), None).map_err(|t| t.to_string()).expect("a session");
     let said = session.read("/a").map_err(|halt| format!("{halt:?}")).expect_err("no answer");
     assert!(said.contains("the answer is not ZooKeeper's"), "{said}");
 
-    let stream = TcpStream::connect(("127.0.0.1", babbler(b"\0", Duration::from_millis(50)))).expect("a connection");
+    let stream = TcpStream::connect(("127.0.0.1", repeating_server(b"\0", Duration::from_millis(50)))).expect("a connection");
     let mut slow = Connection { stream, end: Instant::now() + Duration::from_millis(400) };
     let error = slow.read_exact(&mut [0; 1000]).expect_err("it takes too long");
     assert!(matches!(error.kind(), std::io::ErrorKind::TimedOut | std::io::ErrorKind::WouldBlock), "{error}");
