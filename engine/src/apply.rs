@@ -1,5 +1,8 @@
-//! Runs playbooks: plays in order, each as a graph of steps, on live hosts or, for a plan, on an overlay of them. The folders below are
-//! floors: each imports only from those before it: `outcome`, `run`, `context`, `module`, `action`, `task`, `play`, `maintenance`.
+//! Runs playbooks: plays run in order, each as a graph of steps, against live hosts or, when
+//! planning, against an overlay of them.
+//!
+//! The submodules are layered, and each imports only from those listed before it: `outcome`, `run`,
+//! `context`, `module`, `action`, `task`, `play`, `maintenance`.
 
 mod action;
 mod context;
@@ -30,7 +33,7 @@ pub use run::selection::TargetFilter;
 pub use run::settings::{CommandLine, MoreSettings, Prune, ReviewedPlan, Settings};
 pub use run::{Listing, PlayUse, Run, Setup};
 
-// Earlier names of these types, for programs that use them.
+// Old names of these types, kept for external users.
 pub use self::{
     HostExit as Gone, ReviewedPlan as Reviewed, TargetFilter as Aim, UnfinishedHost as Undone, UnknownDrift as Unanswered,
     UnknownDriftReason as Unknown,
@@ -40,14 +43,14 @@ impl Run {
     /// Runs playbooks in order.
     ///
     /// # Errors
-    /// What is wrong with the input. The first play in which a mistake is found does not start. Failures on hosts are no errors here: they
-    /// are events, and [`Progress`] counts them.
+    /// Returns errors in the input. The first play with an error does not start. Failures on hosts
+    /// are not errors: they are reported as events and counted by [`Progress`].
     pub async fn playbooks(self: &Arc<Run>, paths: &[PathBuf]) -> Result<(), Vec<Diagnostic>> {
-        // Everything is read before anything runs, so that all mistakes show at once.
+        // Load everything before running anything, so that all errors are reported at once.
         let read = self.graphs(paths);
         self.warn_of_files();
         read?;
-        // Under Ansible's command names, the output stays Ansible's.
+        // When invoked under an Ansible command name, keep the output the same as Ansible's.
         if !self.settings.forgetful {
             self.compiler.unknown_tags().into_iter().for_each(|warning| self.warn(warning));
         }
@@ -90,7 +93,7 @@ impl Run {
         Some(error.said(said))
     }
 
-    /// The graph of each play, with the play's name. Nothing runs.
+    /// Returns the name and graph of each play, without running anything.
     pub fn graphs(self: &Arc<Run>, paths: &[PathBuf]) -> Result<Vec<(String, crate::graph::dag::Dag)>, Vec<Diagnostic>> {
         let (mut graphs, mut problems) = (Vec::new(), Vec::new());
         for path in paths {
@@ -117,7 +120,7 @@ impl Run {
         Ok(listings)
     }
 
-    /// The hosts that any play of these playbooks selects.
+    /// Returns the hosts matched by any play in these playbooks.
     fn hosts_of(self: &Arc<Run>, paths: &[PathBuf]) -> Result<IndexSet<String>, Vec<Diagnostic>> {
         let mut hosts = IndexSet::new();
         for path in paths {
@@ -126,7 +129,7 @@ impl Run {
         Ok(hosts)
     }
 
-    /// The plays of a playbook, with those of the playbooks that it imports.
+    /// Returns the plays of a playbook, with `import_playbook` expanded.
     pub fn flatten(&self, path: &Path, imports: &[Arc<Keywords>], depth: usize) -> Result<Vec<PlayUse>, Vec<Diagnostic>> {
         if depth > 20 {
             let summary = format!("`{}` imports itself: more than 20 levels deep", path.display());
@@ -141,7 +144,7 @@ impl Run {
                     let vars = imports.iter().chain([&import.keywords]).map(|around| Arc::new(around.vars.clone())).collect();
                     let scope = HostScope::of_run(&self.fleet).in_context(Arc::new(Context { vars, ..Context::default() }));
                     let name = self.templates.value(&import.file, &scope.shared())?.to_string();
-                    let file = tidy(&playbook_file(&name, path.parent().unwrap_or(Path::new(""))));
+                    let file = normalize_path(&playbook_file(&name, path.parent().unwrap_or(Path::new(""))));
                     if !file.is_file() {
                         let missing = Diagnostic::input(format!("playbook `{name}` does not exist"));
                         return Err(vec![missing.at(import.file.place()).note(format!("looked for {}", file.display()))]);
@@ -158,8 +161,9 @@ impl Run {
     }
 }
 
-/// Removes `.` and `x/..` from a path, as people would write it. It stays as it is where `x` is a link, which `..` would follow.
-fn tidy(path: &Path) -> PathBuf {
+/// Removes `.` and `x/..` from a path. Keeps `x/..` if `x` is a symlink, because `..` would then
+/// resolve relative to its target.
+fn normalize_path(path: &Path) -> PathBuf {
     use std::path::Component;
     let mut out = PathBuf::new();
     for part in path.components() {

@@ -1,5 +1,5 @@
-//! What a task does: the actions that the controller carries out itself, and modules on hosts for everything else.
-//! `playbook/task_action/controller_actions.rs` is the registry of the former.
+//! Dispatches a task to a controller action or to a module on the host. Controller actions are
+//! registered in `playbook/task_action/controller_actions.rs`.
 
 pub(crate) mod argument_spec;
 pub(crate) mod assert;
@@ -29,11 +29,11 @@ use crate::vars::HostScope;
 use modules::value::Map;
 use std::sync::Arc;
 
-/// Actions that cannot run in the background, because the controller does a part of their work.
-const CARRIED_OUT_HERE: [&str; 6] = ["copy", "template", "unarchive", "script", "fetch", "raw"];
+/// Actions that do not support `async`, because part of their work runs on the controller.
+const ACTIONS_WITHOUT_ASYNC: [&str; 6] = ["copy", "template", "unarchive", "script", "fetch", "raw"];
 
-/// Renders the arguments of a task, carries out its action once (for the task, or for one item of its loop), and redacts secrets in the
-/// result.
+/// Renders a task's arguments, runs its action once (for the task or for one loop item), and
+/// redacts secrets in the result.
 pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
     let called = module_called(ctx, scope)?;
     let name = short_name(&called);
@@ -67,7 +67,7 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
     if let Some(argument) = subject_argument {
         done = done.map(|done| subject::name_if_unknown(ctx, scope, name, &argument, done));
     }
-    // `async_status` passes on the result of a module.
+    // `async_status` forwards a module's result.
     done.iter_mut().for_each(|done| external::register_secrets(ctx, done));
     let is_read = ctx.task.register.is_some() || ctx.task.reads_own_results;
     let done = covered.done(done.map(|done| limit_output_lines(done, is_read)));
@@ -80,7 +80,7 @@ pub(crate) async fn perform(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<
 /// Dispatches rendered arguments to the controller action, action plugin or module named `called`, and returns its result.
 pub(crate) async fn act(ctx: &TaskContext<'_>, scope: &HostScope, called: &str, args: Map) -> Result<ActionResult> {
     let name = short_name(called);
-    if CARRIED_OUT_HERE.contains(&name) && ctx.number(ctx.task.background.as_ref(), "async", scope)?.is_some_and(|s| s > 0.0) {
+    if ACTIONS_WITHOUT_ASYNC.contains(&name) && ctx.number(ctx.task.background.as_ref(), "async", scope)?.is_some_and(|s| s > 0.0) {
         return Ok(ActionResult::failed(format!("This action ({name}) does not support async.")));
     }
     match name {

@@ -1,4 +1,4 @@
-//! One task on one host, with what it can see and ask.
+//! The execution context of one task on one host.
 
 pub(crate) mod handlers;
 pub(crate) mod keywords;
@@ -25,64 +25,69 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use tokio::sync::{Mutex, OnceCell};
 
-/// One task on one host, with what it can see and ask for. All floors above this one work on it.
+/// The execution context of one task on one host. All higher layers operate on it.
 pub(crate) struct TaskContext<'a> {
     pub(crate) run: &'a Arc<Run>,
     pub(crate) batch: &'a Arc<Batch>,
     pub(crate) task: &'a Arc<Task>,
-    /// The task's keywords with everything that it inherits from its play, roles and blocks.
+    /// The task's keywords, including those inherited from its play, roles and blocks.
     pub(crate) inherited: &'a Arc<Context>,
     pub(crate) host: &'a str,
     pub(crate) scope: HostScope,
     pub(crate) name: Arc<TaskName>,
-    /// Its number among the handlers of the play, if it is a handler.
+    /// The index among the play's handlers, if the task is a handler.
     pub(crate) handler: Option<usize>,
-    /// True for a handler of which a plan cannot tell whether anything notifies it.
+    /// True if this is a handler and it is unknown at plan time whether it is notified.
     pub(crate) may_not_be_notified: bool,
-    /// The included file or role that it stands in, if a plan cannot tell whether that is included.
+    /// The enclosing included file or role, if it is unknown at plan time whether the include
+    /// happens.
     pub(crate) uncertain_include: Option<Arc<UncertainInclude>>,
     pub(crate) slot: &'a QueueSlot,
     pub(crate) snapshot: &'a Snapshot,
-    /// True if the task may be prepared before the earlier steps of its host are over, and may let later ones do the same.
+    /// True if the task may be prepared before the host's earlier steps have finished, and may let
+    /// later steps do the same.
     pub(crate) may_speculate: bool,
-    /// Set when all earlier steps are over: true if the task then still stands, false if it is rolled back.
+    /// Set once all earlier steps have finished: true if the task is still valid, false if it is
+    /// rolled back.
     pub(crate) started: OnceCell<bool>,
-    /// How many items of its loop have not been sent to the host yet.
+    /// The number of loop items not yet sent to the host.
     pub(crate) items_to_send: AtomicUsize,
-    /// The results of the items that are over, for a task whose expressions read them.
+    /// The results of finished items, if the task's expressions read them.
     pub(crate) finished_items: Arc<std::sync::Mutex<Vec<Value>>>,
-    /// The scope of the last item, in which the expressions of `register` are evaluated in the end.
+    /// The scope of the last item, used to evaluate the `register` expressions when the task ends.
     pub(crate) last_item: std::sync::Mutex<Option<HostScope>>,
-    /// The arguments of the last attempt, if a `rescue` may ask for them.
+    /// The arguments of the last attempt, kept if a `rescue` may need them.
     pub(crate) rendered_arguments: std::sync::Mutex<Option<Map>>,
-    /// Held while an item is sent, so that the host gets them in order.
+    /// Held while sending an item, so that the host receives items in order.
     pub(crate) sending: Mutex<()>,
-    /// True once an item turned out to need the results of the items before it: from then on they run one by one.
+    /// True once an item has needed the results of earlier items. The remaining items then run one
+    /// at a time.
     pub(crate) items_run_singly: AtomicBool,
-    /// True if the host has refused to start the task.
+    /// True if the host refused to start the task.
     pub(crate) was_refused: AtomicBool,
-    /// The read-only requests that the task has sent before its turn.
+    /// The read-only requests that the task sent before its turn.
     pub(crate) probes: Probes,
 }
 
-/// The step was prepared too early: its result is void, and nothing has happened on the host.
+/// The step was prepared too early. Its result is discarded, and nothing happened on the host.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct RolledBack {
-    /// True if it has read something of other hosts that may not have reached this point of the play.
+    /// True if the step read state from other hosts that may not have reached this point in the
+    /// play.
     pub(crate) depends_on_pending_hosts: bool,
 }
 
-/// A file or role of which a plan cannot tell whether it is included.
+/// A file or role whose inclusion is unknown at plan time.
 pub(crate) struct UncertainInclude {
-    /// What messages call it.
+    /// The name used in messages.
     pub(crate) name: String,
-    /// What tells it from other files and roles.
+    /// Uniquely identifies the file or role.
     pub(crate) key: String,
-    /// The uncertain include around this one.
+    /// The enclosing uncertain include.
     pub(crate) parent: Option<Arc<UncertainInclude>>,
 }
 
-/// The variables that a step sees on a host.
+/// Returns the variable scope of a step on a host.
 pub(crate) fn scope_of(run: &Run, batch: &Batch, step: &Step, host: &str, snapshot: &Snapshot) -> HostScope {
     let scope = HostScope::of_host(&run.fleet, host).in_play(batch.instance.clone()).in_context(step.context.clone());
     let scope = scope.for_module(step.module());
@@ -92,7 +97,7 @@ pub(crate) fn scope_of(run: &Run, batch: &Batch, step: &Step, host: &str, snapsh
 }
 
 impl<'a> TaskContext<'a> {
-    /// The context of a step's task on a host, before anything has started.
+    /// Creates the context for a step's task on a host, before the task has started.
     pub(crate) fn new(
         (run, batch): (&'a Arc<Run>, &'a Arc<Batch>),
         (step, task): (&'a Step, &'a Arc<Task>),
@@ -128,8 +133,9 @@ impl<'a> TaskContext<'a> {
 }
 
 impl TaskContext<'_> {
-    /// Waits until all earlier steps are over, then commits to the task and reports its start, once. Returns false if it was
-    /// prepared speculatively on assumptions that did not hold, and has to be prepared again.
+    /// Waits for all earlier steps to finish, then commits to the task and reports its start
+    /// exactly once. Returns false if the task was prepared speculatively on assumptions that did
+    /// not hold, and must be prepared again.
     pub(crate) async fn start(&self) -> bool {
         let start = async || {
             self.slot.wait_for_earlier().await;
@@ -166,19 +172,20 @@ impl TaskContext<'_> {
         !is_final || !may_count || self.was_refused.load(Ordering::Relaxed)
     }
 
-    /// Returns true if a request must not change anything yet. The items of a loop keep their order, so after one probe, all are probes
-    /// until the task has started.
+    /// Returns true if a request must not change anything yet. Loop items keep their order, so
+    /// after one probe, every request is a probe until the task has started.
     pub(crate) fn may_only_probe(&self) -> bool {
         self.started.get() != Some(&true) && (self.probes.any_sent() || self.slot.is_before_turn())
     }
 
-    /// The place of the task's requests in the queue of its host, by which the agent refuses what was sent before a failure.
+    /// Returns the position of the task's requests in the host's queue. The agent uses it to refuse
+    /// requests sent before a failure.
     pub(crate) fn queue_position(&self) -> wire::QueuePosition {
         let is_speculative = !self.snapshot.is_next && self.started.get().is_none();
         wire::QueuePosition { number: self.slot.number(), failures: self.snapshot.failures, ahead: is_speculative }
     }
 
-    /// Remembers that the host has refused to start the task.
+    /// Records that the host refused to start the task.
     pub(crate) fn set_refused(&self) {
         self.was_refused.store(true, Ordering::Relaxed);
     }

@@ -10,7 +10,8 @@ use crate::event::{Event, TaskName, TaskResult};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
-/// Builds the name under which events show a task from a ledger. Its ID leaves the host out, so that equal tasks are shown together.
+/// Builds the event name for a task recorded in a ledger. The ID excludes the host, so that
+/// identical tasks are grouped in the output.
 fn recorded_task_name(name: &str, module: &str, place: &str, identity: &str, only_checks: bool) -> Arc<TaskName> {
     let mut hasher = DefaultHasher::new();
     (name, module, place, identity).hash(&mut hasher);

@@ -1,4 +1,5 @@
-//! Modules on hosts: completes their arguments, sends them, and turns the response into the result of the task.
+//! Runs modules on hosts: completes the arguments, sends the request, and converts the response to
+//! the task's result.
 
 pub(crate) mod arguments;
 pub(crate) mod background;
@@ -32,43 +33,44 @@ use modules::wire::{Request, Status as WireStatus};
 use request::send;
 use target::{here, target};
 
-/// The argument that marks texts with gaps, for values that a plan does not know. It names what these depend on.
+/// The internal argument that marks content as having placeholders for values unknown at plan time.
+/// Its value names what they depend on.
 pub(crate) const GAPS: &str = "_gaps";
-/// The argument that holds what may be shown of a text with secrets.
+/// The internal argument that holds the redacted form of content with secrets.
 pub(crate) const COVERED: &str = "_covered";
 
-/// Arguments whose text ends up in a file unchanged.
-const TEXTS: [&str; 4] = ["content", "line", "block", "value"];
+/// Arguments whose value is written to a file unchanged.
+const CONTENT_ARGUMENTS: [&str; 4] = ["content", "line", "block", "value"];
 
 /// Arguments that name accounts. A plan can show what a task creates without knowing its owner.
-const ACCOUNTS: [&str; 2] = ["owner", "group"];
+const ACCOUNT_ARGUMENTS: [&str; 2] = ["owner", "group"];
 
-/// Arguments that hold passwords, of modules that show a new account or database without them.
+/// Password arguments of the modules that can plan a new account or database without them.
 const PASSWORDS: [&str; 2] = ["password", "login_password"];
 
-/// Returns true if a module shows what it makes whatever the password is.
-fn shows_without_password(module: &str) -> bool {
+/// Returns true if a module can plan what it creates without knowing the password.
+fn plans_without_password(module: &str) -> bool {
     ["mysql_", "postgresql_", "mongodb_user", "rabbitmq_user", "user"].iter().any(|name| module.starts_with(name))
 }
 
-/// Arguments in which marks stand for unknown values.
-struct Sketch {
+/// Arguments with placeholders for unknown values.
+struct PartialArguments {
     args: Map,
-    /// Whether a secret stands beside an unknown value.
+    /// True if an argument with an unknown value also contains a secret.
     secret: bool,
 }
 
-/// In a plan, puts placeholders for the unknown parts of content, owner and password arguments. Returns `None` if other arguments are
-/// unknown too, during apply, and under `no_log`.
-fn with_gaps(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Option<Sketch> {
-    let passwords = if shows_without_password(short_name(&ctx.task.action.module)) { &PASSWORDS[..] } else { &[] };
-    let known = || with_gaps_for(ctx, scope, args, &[&TEXTS[..], &ACCOUNTS, passwords].concat());
+/// In a plan, substitutes placeholders for the unknown parts of content, owner and password
+/// arguments. Returns `None` if other arguments are also unknown, during apply, or under `no_log`.
+fn with_placeholders(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Option<PartialArguments> {
+    let passwords = if plans_without_password(short_name(&ctx.task.action.module)) { &PASSWORDS[..] } else { &[] };
+    let known = || with_placeholders_for(ctx, scope, args, &[&CONTENT_ARGUMENTS[..], &ACCOUNT_ARGUMENTS, passwords].concat());
     if ctx.run.live || scope.hidden { None } else { known() }
 }
 
-/// Puts placeholders for the unknown parts of the arguments in `names`. Returns `None` if another argument is unknown, or one cannot be
-/// rendered in part.
-fn with_gaps_for(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, names: &[&str]) -> Option<Sketch> {
+/// Substitutes placeholders for the unknown parts of the arguments in `names`. Returns `None` if
+/// another argument is unknown, or if one of them cannot be partially rendered.
+fn with_placeholders_for(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, names: &[&str]) -> Option<PartialArguments> {
     let (mut args, mut secret) = (args.clone(), false);
     for (name, value) in args.iter_mut().filter(|(_, value)| value.first_unknown().is_some()) {
         let name = name.as_str().filter(|name| names.contains(name))?;
@@ -80,7 +82,7 @@ fn with_gaps_for(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, names: &[
         secret |= value.has_secret() || text.contains(REDACTED);
         *value = text.into();
     }
-    Some(Sketch { args, secret })
+    Some(PartialArguments { args, secret })
 }
 
 /// Runs a module on the task's host with rendered arguments.
@@ -90,9 +92,9 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
     };
     let mut gaps = args.shift_remove(GAPS);
     let covered = args.shift_remove(COVERED);
-    let given = ACCOUNTS.iter().any(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some())).then(|| args.clone());
+    let given = ACCOUNT_ARGUMENTS.iter().any(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some())).then(|| args.clone());
     if let Some(what) = args.values().find_map(Value::first_unknown) {
-        let Some(known) = with_gaps(ctx, scope, &args) else { return Ok(depends_on_unknown(ctx, scope, module, &args, what).await) };
+        let Some(known) = with_placeholders(ctx, scope, &args) else { return Ok(depends_on_unknown(ctx, scope, module, &args, what).await) };
         let what = Value::from(what);
         gaps = Some(if known.secret { what.into_secret() } else { what });
         args = known.args;
@@ -106,7 +108,7 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
         return Ok(done);
     }
     let target = if known.effects == Effects::Controller { here() } else { target(ctx, scope)? };
-    // Even a GET request may trigger something.
+    // Even a GET request may have side effects.
     if known.name == "uri" && must_not_execute() {
         return Ok(ActionResult::unknown(NOT_IN_CHECK_MODE));
     }
@@ -114,18 +116,19 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
     if let Some(how) = job.filter(|_| ctx.run.live && ctx.only().is_none()) {
         return Box::pin(background::run(ctx, scope, &target, known.name, args, how)).await;
     }
-    // Files decide this, so that even a plan knows for sure whether the command would run.
+    // These depend only on files, so even a plan can determine whether the command would run.
     let decided = matches!(known.name, "command" | "shell") && ["creates", "removes"].iter().any(|name| args.contains_key(*name));
-    // External modules report by themselves which of their arguments are secret.
-    let invocation = (tells_invocation(ctx, scope) && known.name != "foreign").then(|| invocation::invocation(known, &args));
+    // External modules report their own secret arguments.
+    let invocation = (includes_invocation(ctx, scope) && known.name != "foreign").then(|| invocation::invocation(known, &args));
     args.extend(gaps.map(|what| (GAPS.into(), what)));
     args.extend(covered.map(|text| (COVERED.into(), text)));
     let asked = packages::names(&args);
     let mut response = send(ctx, scope, &target, known.name, args).await.map_err(|error| not_in_inventory(ctx, &target, error))?;
     packages::mark(&mut response.changes, &asked);
-    // With an unknown owner, nobody can tell whether an existing file belongs to somebody else.
+    // If the owner is unknown, there is no way to tell whether an existing file has a different
+    // one.
     let may_be_others = |change: &Change| {
-        change.action == ChangeAction::Update && change.fields.iter().any(|field| ACCOUNTS.contains(&field.name.as_str()))
+        change.action == ChangeAction::Update && change.fields.iter().any(|field| ACCOUNT_ARGUMENTS.contains(&field.name.as_str()))
     };
     if let Some(args) = given.filter(|_| response.changes.iter().any(may_be_others))
         && let Some(what) = args.values().find_map(Value::first_unknown)
@@ -138,8 +141,8 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
     let left_out = matches!(known.name, "script" | "unarchive" | "foreign") && matches!(response.status, WireStatus::Skipped);
     let mut done = performed(response, target.delegate);
     done.returns.extend(invocation.map(|told| ("invocation".into(), told)));
-    if done.returns.contains_key("invocation") && !tells_invocation(ctx, scope) {
-        // Ansible's library for modules adds it.
+    if done.returns.contains_key("invocation") && !includes_invocation(ctx, scope) {
+        // Ansible's module library adds it.
         done.returns.shift_remove("invocation");
     }
     if let Some((_, poll)) = job.filter(|_| ctx.run.fleet.prediction.is_some() && done.status == Status::Ok) {
@@ -156,7 +159,7 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
         returns.insert("msg".into(), msg.into());
         return Ok(match decided {
             true => ActionResult { returns, ..done },
-            // A command cannot be checked, so it is skipped.
+            // Commands do not support check mode, so the task is skipped.
             false => ActionResult { status: Status::Skipped, ..ActionResult::ok(returns) },
         });
     }
@@ -166,7 +169,7 @@ pub(crate) async fn on_host(ctx: &TaskContext<'_>, scope: &HostScope, module: &s
     Ok(done)
 }
 
-/// Runs a module on another host than the task's own.
+/// Runs a module on a host other than the task's own.
 pub(crate) async fn on_target(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, module: &str, args: Map) -> Result<ActionResult> {
     if let Some(what) = args.values().find_map(Value::first_unknown) {
         return Ok(depends_on_unknown(ctx, scope, module, &args, what).await);
@@ -195,8 +198,9 @@ fn not_in_inventory(ctx: &TaskContext<'_>, target: &Target, error: Box<Diagnosti
     }
 }
 
-/// In a plan, marks what a task may change as unknown for later tasks: the path that it names, or else whatever the host expects of the
-/// module. With unknown arguments that can be anything.
+/// In a plan, marks what a task may change as unknown for later tasks: the path in its arguments,
+/// or otherwise whatever the host predicts for the module. With unknown arguments, that can be
+/// anything.
 pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map, why: &str) {
     if !ctx.start().await {
         return;
@@ -205,7 +209,7 @@ pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &
     let removes_unknown_path = path.is_none()
         && args.get("state").and_then(Value::as_str) == Some("absent")
         && ["path", "dest"].iter().any(|name| args.contains_key(*name));
-    // Later tasks are only told what may appear, and a removal creates nothing.
+    // Later tasks only need to know which files may appear, and a removal creates nothing.
     if removes_unknown_path {
         return;
     }
@@ -213,12 +217,13 @@ pub(crate) async fn leave_open(ctx: &TaskContext<'_>, scope: &HostScope, args: &
         controller_files::leave_open(&target, path.as_deref(), why);
         let (connection, user, what) = (&target.connection, target.user.as_ref(), why.to_owned());
         let known = modules::registry::find(&ctx.task.action.module).filter(|_| path.is_none());
-        // The known words of a command mostly tell what it writes, and the known part of a name which units may be stopped.
+        // The known words of a command usually show what it writes, and the known part of a name
+        // shows which units may be stopped.
         let stops_unit = known.is_some_and(|known| modules::registry::stops_unit(known.name, args));
         let partly_known: &[&str] = if stops_unit { &["name"] } else { &["_raw_params", "cmd"] };
-        let args = without_executing(|| with_gaps_for(ctx, scope, args, partly_known)).map(|sketch| sketch.args);
+        let args = without_executing(|| with_placeholders_for(ctx, scope, args, partly_known)).map(|sketch| sketch.args);
         let args = args.filter(|args| known.is_some_and(|known| (known.check)(args).is_ok()));
-        // If the host cannot be reached, the task itself reports it.
+        // If the host is unreachable, the task itself reports that.
         let _ = match known.zip(args) {
             Some((known, args)) => {
                 let args = args.into_iter().map(|(name, value)| (name, value.revealed())).collect();
@@ -237,7 +242,8 @@ fn known_directory(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Opti
     directory.starts_with('/').then(|| format!("{directory}/"))
 }
 
-/// The result of a task in a plan that does not know its arguments: the task may change what they name.
+/// Returns the result of a task whose arguments are unknown at plan time, and marks what the task
+/// may change as unknown.
 pub(crate) async fn depends_on_unknown(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map, what: &str) -> ActionResult {
     if !ctx.run.live && !modules::registry::only_reads(module) {
         leave_open(ctx, scope, args, &format!("the task `{}`", ctx.name.name)).await;
@@ -245,8 +251,9 @@ pub(crate) async fn depends_on_unknown(ctx: &TaskContext<'_>, scope: &HostScope,
     ActionResult::unknown(format!("depends on {what}"))
 }
 
-/// Returns true if results are to include `invocation`: by `ansible_inject_invocation`, by the setting, or from `-vvv` on.
-fn tells_invocation(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
+/// Returns true if results should include `invocation`, as enabled by `ansible_inject_invocation`,
+/// the setting, or `-vvv` and above.
+fn includes_invocation(ctx: &TaskContext<'_>, scope: &HostScope) -> bool {
     let given = match scope.lookup("ansible_inject_invocation") {
         Some(Binding::Value(value)) => Some(value),
         Some(Binding::Source(node)) => ctx.run.templates.value(&node, &scope.shared()).ok(),

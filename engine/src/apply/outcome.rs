@@ -1,4 +1,4 @@
-//! The result of a task: the value that it registers, and what the program needs to know beside it.
+//! The outcome of a task: the value that it registers, and the engine's metadata about it.
 
 pub(crate) mod action_result;
 pub(crate) mod diff;
@@ -16,21 +16,22 @@ use modules::value::{Map, Value, python_lines};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The value that stands for a hidden result. Playbooks and people know this text.
+/// The placeholder for a hidden result. Playbooks and users rely on this exact text.
 pub(crate) const CENSORED: &str = "the output has been hidden due to the fact that 'no_log: true' was specified for this result";
 
-/// The message that stands for a hidden one.
-const HIDDEN: &str = "(hidden: `no_log: true`)";
+/// The placeholder for a hidden message.
+const HIDDEN_MESSAGE: &str = "(hidden: `no_log: true`)";
 
-/// The result of a task, or of one item of its loop, after `changed_when` and `failed_when`.
+/// The result of a task or loop item, after `changed_when` and `failed_when` have been applied.
 #[derive(Debug, Clone)]
 pub(crate) struct TaskOutcome {
     pub(crate) status: Status,
     pub(crate) changed: Changed,
     pub(crate) ignored: bool,
-    /// True if it combines the results of all items of a loop.
+    /// True if this combines the results of all items of a loop.
     pub(crate) looped: bool,
-    /// True if the task itself is wrong, for instance a template or an argument. `failed_when` does not override that.
+    /// True if the task itself has an error, such as a bad template or argument. `failed_when`
+    /// cannot override this.
     pub(crate) broken: bool,
     pub(crate) value: Value,
     pub(crate) facts: Option<Map>,
@@ -39,22 +40,22 @@ pub(crate) struct TaskOutcome {
     /// Variables that the task may have set, each with its origin as a clause: `which … may set`.
     pub(crate) may_set: Vec<(UncertainNames, String)>,
     pub(crate) changes: Vec<Change>,
-    /// What the task does without reporting a change.
+    /// Actions that the task performs without reporting a change.
     pub(crate) unreported: Vec<Unreported>,
-    /// False if a plan cannot tell whether the task runs at all.
+    /// False if it is unknown at plan time whether the task runs.
     pub(crate) runs: bool,
     pub(crate) warnings: Vec<String>,
     pub(crate) message: Option<String>,
     pub(crate) hint: Option<String>,
     pub(crate) delegate: Option<String>,
     pub(crate) problem: Option<Arc<Diagnostic>>,
-    /// The handlers that the items of a loop notify, with the places of their names.
+    /// The handlers notified by the loop's items, with the source nodes of their names.
     pub(crate) notifies: Option<Vec<(String, Node)>>,
-    /// True if reports should say little about it.
+    /// True if the output should be brief.
     pub(crate) quiet: bool,
     /// True if the result is hidden, by `no_log` or by the action itself.
     pub(crate) hidden: bool,
-    /// True if the run that this one resumes had already done it, so that nothing happened now.
+    /// True if the task was not run again because the interrupted run had already completed it.
     pub(crate) earlier: bool,
 }
 
@@ -62,14 +63,14 @@ pub(crate) struct TaskOutcome {
 #[derive(Debug, Clone)]
 pub(crate) struct Unreported {
     pub(crate) change: Change,
-    /// True if only the apply will know whether the task runs, or with which arguments.
+    /// True if whether the task runs, or its arguments, are known only after apply.
     pub(crate) unknown: bool,
 }
 
-/// The return value by which an action says that a plan does not even know which keys its result has.
+/// The return key that an action sets if even the keys of its result are unknown at plan time.
 pub(crate) const UNKNOWN_RESULT: &str = "_unknown_result";
 
-/// The return value by which an action asks reports to say little about it.
+/// The return key that an action sets to request brief output.
 pub(crate) const QUIET: &str = "_quiet";
 
 impl TaskOutcome {
@@ -101,14 +102,14 @@ impl TaskOutcome {
         }
     }
 
-    /// The result of a task whose condition does not hold.
+    /// Returns the outcome of a task whose condition is false.
     pub(crate) fn skipped(condition: Option<String>) -> TaskOutcome {
         let mut value = Map::default();
         value.insert("changed".into(), Value::Bool(false));
         value.insert("skipped".into(), Value::Bool(true));
         value.insert("skip_reason".into(), "Conditional result was False".into());
         if let Some(condition) = &condition {
-            // A condition that is written as `false` is shown as a boolean.
+            // A literal `false` condition is shown as a boolean.
             let shown = if condition == "False" { Value::Bool(false) } else { condition.as_str().into() };
             value.insert("false_condition".into(), shown);
         }
@@ -116,7 +117,7 @@ impl TaskOutcome {
         TaskOutcome { message: condition, ..TaskOutcome::plain(Status::Skipped, value.into()) }
     }
 
-    /// The result of a task that only apply will know.
+    /// Returns an outcome that is known only after apply.
     pub(crate) fn unknown(register: &str, why: String) -> TaskOutcome {
         TaskOutcome { changed: Changed::Unknown, message: Some(why), ..TaskOutcome::plain(Status::Unknown, Value::unknown(register)) }
     }
@@ -127,12 +128,13 @@ impl TaskOutcome {
         TaskOutcome::of(ActionResult::broken(error), "")
     }
 
-    /// The result of an include whose file or role is missing or wrong. Playbooks find the reason under `reason`.
+    /// Returns the outcome of an include whose file or role is missing or invalid. The error is
+    /// registered as `reason`.
     pub(crate) fn include_failed(error: &Diagnostic) -> TaskOutcome {
         let mut outcome = TaskOutcome::broken(error);
         if outcome.status == Status::Failed {
             outcome.set_value("reason", error.words().into());
-            // Only what goes wrong in a template is told as a failure of the task.
+            // Only template errors are worded as a task failure.
             if !matches!(error.kind, Kind::Undefined | Kind::Template) {
                 outcome.set_value("msg", error.words().into());
             }
@@ -140,8 +142,9 @@ impl TaskOutcome {
         outcome
     }
 
-    /// Turns the result into a failure because a condition on it cannot be evaluated. The return values of the module stay, and so does its
-    /// message: as in Ansible, `changed_when_result` and its like tell what is wrong with the condition.
+    /// Fails the task because a condition on its result cannot be evaluated. The module's return
+    /// values and message are kept. As in Ansible, the error is registered as `changed_when_result`
+    /// or the equivalent for `keyword`.
     pub(crate) fn fail_condition(&mut self, keyword: &str, error: &Diagnostic) {
         let failed_before = self.status == Status::Failed;
         let broken = ActionResult::broken(error);
@@ -151,9 +154,9 @@ impl TaskOutcome {
         }
         let kind = if failed_before { "Module" } else { "Action" };
         let message = format!("Task failed: {kind} failed: A '{keyword}' expression failed: {}", error.words());
-        // The item itself is over by the time that its loop may end.
+        // `break_when` is evaluated after the item has finished.
         if keyword != "break_when" {
-            self.say_unless_said(&message);
+            self.set_default_message(&message);
         }
         self.set_value(&format!("{keyword}_result"), error.words().into());
         self.set_value("failed", Value::Bool(true));
@@ -161,16 +164,17 @@ impl TaskOutcome {
         (self.message, self.hint, self.problem) = (Some(message), broken.hint, broken.problem);
     }
 
-    /// Sets the message of the registered result if the module left none.
-    fn say_unless_said(&mut self, message: &str) {
-        // A message that begins so was made of an exception: the module itself has not said anything.
+    /// Sets `msg` in the registered result unless the module has set it.
+    fn set_default_message(&mut self, message: &str) {
+        // A message with this prefix was generated from an exception, not by the module.
         let is_said = |said: &Value| said.truthy() && !said.as_str().is_some_and(|text| text.starts_with("Task failed: "));
         if !self.value.get("msg").is_some_and(is_said) {
             self.set_value("msg", message.into());
         }
     }
 
-    /// Turns the result into a failure because something that belongs to it cannot be evaluated. The return values of the module stay.
+    /// Fails the task because a value that belongs to its result cannot be evaluated. The module's
+    /// return values are kept.
     pub(crate) fn fail_evaluation(&mut self, entry: &str, error: &Diagnostic) {
         let broken = ActionResult::broken(error);
         self.status = Status::Failed;
@@ -182,7 +186,7 @@ impl TaskOutcome {
         (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
     }
 
-    /// Turns the result into a failure because the label of an item cannot be rendered.
+    /// Fails the task because an item's label cannot be rendered.
     pub(crate) fn fail_label(&mut self, error: &Diagnostic) {
         let broken = ActionResult::broken(error);
         self.status = Status::Failed;
@@ -258,7 +262,7 @@ impl TaskOutcome {
             returns.insert("unreachable".into(), Value::Bool(true));
         }
         if status == Status::Failed && !returns.contains_key("exception") {
-            // Ansible's results have a Python traceback here. This program has none.
+            // Ansible puts a Python traceback here. The engine has none.
             returns.insert("exception".into(), "(traceback unavailable)".into());
         }
         if let Some(message) = &message
@@ -300,7 +304,7 @@ impl TaskOutcome {
         self.message.is_none() && self.hint.is_none() && self.problem.is_none() && self.delegate.is_none() && self.warnings.is_empty()
     }
 
-    /// Removes secrets from all messages.
+    /// Redacts secrets in all messages.
     pub(crate) fn covered(mut self, cover: &Cover) -> TaskOutcome {
         let text = |text: Option<String>| text.map(|text| cover.text(&text));
         self.message = text(self.message);
@@ -330,7 +334,7 @@ impl TaskOutcome {
         }
     }
 
-    /// Adds a warning, also to the registered result.
+    /// Adds a warning to both the outcome and the registered result.
     pub(crate) fn warn(&mut self, warning: String) {
         self.warnings.push(warning);
         self.set_value("warnings", Value::list(self.warnings.iter().map(Value::str)));
@@ -347,9 +351,10 @@ impl TaskOutcome {
         }
     }
 
-    /// Turns the result into a failure because an expression of `register` cannot be evaluated. The return values of the module stay.
+    /// Fails the task because a `register` expression cannot be evaluated. The module's return
+    /// values are kept.
     pub(crate) fn fail_register(&mut self, error: &Diagnostic) {
-        // What went wrong before comes first.
+        // An earlier failure takes precedence.
         if matches!(self.status, Status::Failed | Status::Unreachable) {
             return;
         }
@@ -359,7 +364,7 @@ impl TaskOutcome {
         (self.message, self.hint, self.problem) = (broken.message, broken.hint, broken.problem);
     }
 
-    /// Applies the verdict of `changed_when`, and registers it as `changed_when_result`.
+    /// Applies the result of `changed_when`, and registers it as `changed_when_result`.
     pub(crate) fn judge_changed(&mut self, changed: Changed) {
         self.set_changed(changed);
         if let Some(verdict) = self.value.get("changed").cloned() {
@@ -382,13 +387,13 @@ impl TaskOutcome {
         );
     }
 
-    /// Stops reporting the task's changes, because its author says that it changes nothing.
+    /// Stops reporting the task's changes, because the playbook declares that it changes nothing.
     pub(crate) fn unreport_changes(&mut self) {
         let unknown = self.status == Status::Unknown;
         self.unreported.extend(self.changes.drain(..).map(|change| Unreported { change, unknown }));
     }
 
-    /// Returns the unreported actions as observers get them, without secrets.
+    /// Returns the unreported actions for observers, with secrets redacted.
     pub(crate) fn redacted_unreported(&self) -> impl Iterator<Item = Unreported> {
         self.unreported.iter().map(|Unreported { change, unknown }| {
             let change = Change::new(change.action, &change.kind, &change.name);
@@ -396,14 +401,14 @@ impl TaskOutcome {
         })
     }
 
-    /// Applies the verdict of `failed_when`.
+    /// Applies the result of `failed_when`.
     pub(crate) fn set_failed(&mut self, failed: bool, condition: &str) {
         self.set_value("failed", Value::Bool(failed));
         self.set_value("failed_when_result", Value::Bool(failed));
         if failed && self.status != Status::Failed {
             self.status = Status::Failed;
             self.message.get_or_insert_with(|| format!("`failed_when` holds: {condition}"));
-            self.say_unless_said(&format!("Task failed: Action failed: {FAILED_WHEN}"));
+            self.set_default_message(&format!("Task failed: Action failed: {FAILED_WHEN}"));
         } else if !failed && self.status == Status::Failed {
             self.status = Status::Ok;
             self.message = None;
@@ -416,7 +421,8 @@ impl TaskOutcome {
         }
     }
 
-    /// Hides the details of an item with `no_log`, so that the result of the whole loop does not show them.
+    /// Hides the details of a `no_log` item, so that the loop's combined result does not reveal
+    /// them.
     pub(crate) fn hide(&mut self) {
         if !self.hidden {
             return;
@@ -424,12 +430,12 @@ impl TaskOutcome {
         self.value = std::mem::take(&mut self.value).into_secret();
         self.changes.iter_mut().for_each(|change| *change = covered(change, Value::into_secret));
         self.unreported = self.redacted_unreported().collect();
-        self.message = self.message.take().map(|_| HIDDEN.into());
+        self.message = self.message.take().map(|_| HIDDEN_MESSAGE.into());
         (self.hint, self.problem) = (None, None);
         self.warnings.clear();
     }
 
-    /// The result as observers get it, without secrets.
+    /// Builds the result for observers, with secrets redacted.
     pub(crate) fn report(&self, elapsed: Duration, item: Option<String>) -> TaskResult {
         let hidden = self.hidden;
         if hidden {
@@ -447,7 +453,7 @@ impl TaskOutcome {
             changes: if hidden { changes() } else { self.changes.iter().map(seen).collect() },
             seals: Vec::new(),
             value: if hidden { censored() } else { self.value.redacted() },
-            message: if hidden { self.message.as_ref().map(|_| HIDDEN.into()) } else { self.message.as_deref().map(hidden_names::covered) },
+            message: if hidden { self.message.as_ref().map(|_| HIDDEN_MESSAGE.into()) } else { self.message.as_deref().map(hidden_names::covered) },
             hint: if hidden { None } else { self.hint.clone() },
             problem: if hidden { None } else { self.problem.clone() },
             warnings: if hidden { Vec::new() } else { self.warnings.clone() },
@@ -462,13 +468,13 @@ impl TaskOutcome {
     }
 }
 
-/// Hides the values of a change, and its name if that is a command line.
+/// Hides a change's values, and also its name if that is a command line.
 fn covered(change: &Change, hide: fn(Value) -> Value) -> Change {
     let mut change = change.clone();
     for field in &mut change.fields {
         (field.before, field.after) = (hide(std::mem::take(&mut field.before)), hide(std::mem::take(&mut field.after)));
     }
-    // The name of a command is its whole command line.
+    // A command's name is its whole command line.
     let is_path = change.name.starts_with('/') && !change.name.contains(char::is_whitespace);
     if change.kind == "command" || change.action == Action::Run && !is_path {
         change.name = COVER.into();

@@ -1,4 +1,4 @@
-//! One play: selects its hosts, splits them into batches, and walks the graph of each batch.
+//! Runs one play: selects its hosts, splits them into batches, and walks the graph of each batch.
 
 pub(crate) mod handlers;
 pub(crate) mod hosts;
@@ -62,7 +62,7 @@ fn prepare(run: &Run, used: &PlayUse, dir: &Path) -> Result<SelectedPlay> {
     Ok(SelectedPlay { name, pattern, vars, hosts, scope })
 }
 
-/// The graph of a play before it runs. Includes and handlers are single nodes.
+/// Builds a play's graph without running it. Includes and handlers are single nodes.
 pub(crate) fn graph(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(String, Dag), Vec<Diagnostic>> {
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
     hosts.iter().try_for_each(|host| run.fleet.require_variables(host))?;
@@ -76,7 +76,7 @@ pub(crate) fn graph(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<(Strin
     Ok((name, dag))
 }
 
-/// What a play would do, as far as that is known before it runs.
+/// Lists a play's hosts, tags and tasks, as far as they are known before it runs.
 pub(crate) fn listing(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<Listing, Vec<Diagnostic>> {
     let SelectedPlay { name, vars, hosts, scope, .. } = prepare(run, used, dir)?;
     let instance = instance(run, used, dir, name.clone(), vars, hosts.clone(), hosts.clone())?;
@@ -142,13 +142,13 @@ pub(crate) async fn run(run: &Arc<Run>, used: &PlayUse, dir: &Path) -> Result<()
     Ok(())
 }
 
-/// Renders a keyword of a play. Returns `None` if it is absent, null or `omit`.
+/// Renders a play keyword. Returns `None` if it is absent, null or `omit`.
 pub(crate) fn keyword(run: &Run, node: Option<&Node>, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
     let value = node.map(|n| run.templates.value(n, scope)).transpose()?;
     Ok(value.filter(|v| !matches!(v, Value::Null) && v.as_str() != Some(crate::template::OMIT)))
 }
 
-/// Returns the play's `max_fail_percentage`, or `None` if it is unset or no number.
+/// Returns the play's `max_fail_percentage`, or `None` if it is unset or not a number.
 fn most_failed(run: &Run, used: &PlayUse, scope: &Arc<dyn Scope>) -> Result<Option<f64>> {
     let value = keyword(run, used.play.max_fail_percentage.as_ref(), scope)?;
     Ok(value.and_then(|value| f64::from_value(&value).ok()))
@@ -156,7 +156,7 @@ fn most_failed(run: &Run, used: &PlayUse, scope: &Arc<dyn Scope>) -> Result<Opti
 
 /// Walks the graph of one batch. Returns how many of its hosts failed, and whether the play has ended.
 async fn walk_batch(run: &Arc<Run>, batch: Arc<Batch>, steps: Vec<Arc<Step>>) -> (usize, bool) {
-    let steps = started(run, steps);
+    let steps = skip_to_start_task(run, steps);
     if !run.live {
         run.package_tasks.begin_batch(&batch.instance, &steps);
     }
@@ -173,9 +173,9 @@ fn count_failed(run: &Run, hosts: &[String]) -> usize {
 
 async fn walk_steps(run: &Arc<Run>, batch: &Arc<Batch>, steps: Steps, hosts: dag::Hosts) {
     let (shared, inside) = (run.clone(), batch.clone());
-    // Steps that act on the controller for several hosts run in the order of these hosts as far as possible.
+    // Steps that act on the controller for several hosts run in host order as far as possible.
     let spread = !is_here(run, batch);
-    // The walk runs on a worker thread itself, so that no step has to wake another thread.
+    // Run the walk itself on a worker thread, so that steps do not have to wake another thread.
     let mut walking = JoinSet::new();
     walking.spawn(async move {
         let mut dag = Dag::new();
@@ -189,7 +189,8 @@ async fn walk_steps(run: &Arc<Run>, batch: &Arc<Batch>, steps: Steps, hosts: dag
     }
 }
 
-/// Runs handlers of a batch that is over. `notified` has the names for each host, and `flush` is the batch's last step.
+/// Runs the handlers of a finished batch. `notified` holds the handler names for each host, and
+/// `flush` is the batch's last step.
 pub(crate) async fn run_handlers(run: &Arc<Run>, batch: &Arc<Batch>, flush: &Arc<Step>, notified: &IndexMap<String, IndexSet<String>>) {
     let hosts: Vec<String> = notified.keys().cloned().collect();
     let (play, free) = (batch.instance.name.clone(), batch.strategy == Strategy::Free);
@@ -212,7 +213,7 @@ pub(crate) async fn run_handlers(run: &Arc<Run>, batch: &Arc<Batch>, flush: &Arc
 /// The steps of a batch, in order.
 type Steps = Vec<Arc<Step>>;
 
-/// Makes the batch of a play, and the steps that its hosts go through.
+/// Creates a play's batch and the steps that its hosts run.
 fn compile(
     run: &Arc<Run>,
     used: &PlayUse,
@@ -264,9 +265,10 @@ fn compile(
     Ok((batch, unfolded.steps))
 }
 
-/// Drops the steps before the task that `--start-at-task` names, or all of them if it is not in this play. In the play that has it, the
-/// opening steps stay: they gather facts and check variables.
-fn started(run: &Run, steps: Vec<Arc<Step>>) -> Vec<Arc<Step>> {
+/// Drops the steps before the `--start-at-task` task, or all steps if that task is not in this
+/// play. In the play that contains it, the implicit first steps, which gather facts and validate
+/// variables, are kept.
+fn skip_to_start_task(run: &Run, steps: Vec<Arc<Step>>) -> Vec<Arc<Step>> {
     let mut wanted = lock(&run.start_at);
     let Some(name) = wanted.as_ref() else { return steps };
     let is_named = |step: &Arc<Step>| {

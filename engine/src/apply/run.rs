@@ -1,4 +1,4 @@
-//! One run over playbooks: the state that all of its plays, tasks and hosts share.
+//! A run of playbooks: the state shared by all its plays, tasks and hosts.
 
 pub(crate) mod access;
 pub(crate) mod batch;
@@ -49,14 +49,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use tokio::sync::Semaphore;
 
-/// How many action plugins in Python may run at a time. Each is a process of the controller.
-const MOST_SCRIPTS: usize = 20;
+/// The maximum number of concurrent Python action plugins. Each is a process on the controller.
+const MAX_PYTHON_ACTIONS: usize = 20;
 
-/// One run over playbooks.
+/// A run of one or more playbooks.
 pub struct Run {
     /// The inventory, and the variables of all hosts.
     pub fleet: Arc<Fleet>,
-    /// Turns plays into steps.
+    /// Compiles plays into steps.
     pub compiler: Compiler,
     /// Renders templates.
     pub templates: Arc<Templates>,
@@ -64,70 +64,72 @@ pub struct Run {
     pub remotes: Remotes,
     /// Receives all events.
     pub observer: Arc<dyn Observer>,
-    /// True if hosts are changed, false for a plan.
+    /// True for an apply, false for a plan.
     pub live: bool,
     /// Options.
     pub settings: Settings,
     this: Weak<Run>,
-    /// Further options.
+    /// Additional options.
     pub(crate) more: MoreSettings,
     /// The state of each host: failures, notified handlers, counts.
     pub progress: Progress,
     /// The steps of each host that are in flight.
     pub(crate) queues: HostQueues,
-    /// The tasks of a plan that install system packages.
+    /// In a plan, the tasks that install system packages.
     pub(crate) package_tasks: PackageTasks,
-    /// The ID of the run and the time of its start.
+    /// The run's ID and start time.
     pub(crate) started: RunStart,
-    /// The steps that hosts write down, so that the run can be resumed.
+    /// The steps that hosts record so that the run can be resumed.
     pub(crate) journal: Journal,
-    /// What says on the bus that the run goes on.
+    /// Announces on the bus that the run is still active.
     pub(crate) kept: tokio::sync::Mutex<Option<KeptRun>>,
-    /// Earlier names of hosts and of the project in the ledgers of hosts.
+    /// Former host and project names found in the hosts' ledgers.
     pub(crate) former_names: FormerNames,
     /// Where tasks have declared resources.
     pub(crate) ledger_use: LedgerUse,
     /// The git commit of the playbooks.
     pub(crate) commit: CommitProbe,
-    /// True once more hosts of a batch have failed than `max_fail_percentage` allows.
+    /// True once more hosts in a batch have failed than `max_fail_percentage` allows.
     pub(crate) exceeded_max_failures: AtomicBool,
     /// With `--prune`, the batches that have run, each with the step that flushes its handlers.
     pub(crate) finished_batches: Mutex<Vec<(Arc<Batch>, Arc<Step>)>>,
-    /// The saved plan that is applied: nothing but its changes is made.
+    /// The saved plan being applied. Only its changes are allowed.
     pub(crate) held_to: OnceLock<Arc<Guard>>,
-    /// Connections over which the run has changed who can log in.
+    /// Connections over which the run has changed login access.
     pub(crate) access_changes: AccessChanges,
-    /// The resources of `--target` for which a task was found.
+    /// The `--target` resources that matched a task.
     pub(crate) matched_targets: MatchedTargets,
-    /// The sources of the inventory, which `meta: refresh_inventory` reads again.
+    /// The inventory sources, which `meta: refresh_inventory` reloads.
     pub(crate) inventory_sources: Vec<String>,
-    /// What tasks have added to the inventory, in order. It is added again after a refresh.
+    /// The hosts and groups that tasks have added to the inventory, in order. They are added again
+    /// after a refresh.
     pub(crate) added_to_inventory: Mutex<Vec<InventoryAddition>>,
     pub(crate) forks: Arc<Semaphore>,
-    /// Limits how many action plugins in Python run at a time.
+    /// Limits the number of concurrent Python action plugins.
     pub(crate) python_actions: Semaphore,
     pub(crate) throttles: Mutex<HashMap<u32, Arc<Semaphore>>>,
     pub(crate) host_secrets: HostSecrets,
     pub(crate) requests: AtomicU64,
-    /// What the variables of the inventory read, with the generation of the inventory that this holds for.
+    /// The cached dependencies of inventory variables, with the inventory generation they are valid
+    /// for.
     dependencies: Mutex<Option<(u64, Arc<Dependencies>)>>,
-    /// The statistics of `set_stats`, by host or for the whole run.
+    /// The `set_stats` statistics, per host or for the whole run.
     pub stats: Mutex<indexmap::IndexMap<Option<String>, modules::value::Map>>,
-    /// The secrets of background jobs, by the ID of the job.
+    /// The secrets of background jobs, by job ID.
     pub(crate) background_secrets: Mutex<HashMap<String, Arc<Redactor>>>,
     pub(crate) stopped: AtomicBool,
     pub(crate) became: AtomicBool,
-    /// The task to start at, until it was found.
+    /// The task to start at. Cleared once it is found.
     pub(crate) start_at: Mutex<Option<String>>,
     pub(crate) errors: Mutex<Vec<Diagnostic>>,
 }
 
-/// What a task has added to the inventory.
+/// An addition that a task has made to the inventory.
 #[derive(Debug, Clone)]
 pub(crate) enum InventoryAddition {
     /// `add_host`: the host, its groups and variables.
     Host(String, Vec<String>, crate::inventory::Vars),
-    /// `group_by`: the host, the group, the groups around it.
+    /// `group_by`: the host, the group and its parent groups.
     Group(String, String, Vec<String>),
 }
 
@@ -138,16 +140,16 @@ pub struct PlayUse {
     pub play: Arc<Play>,
     /// The keywords of the imports, outermost first.
     pub imports: Vec<Arc<Keywords>>,
-    /// The number of the play in the run's input, from 1; 0 where it does not matter.
+    /// The play's position in the run's input, starting at 1, or 0 if it is irrelevant.
     pub number: usize,
 }
 
-/// What `--list-tasks` and the like show of a play.
+/// The summary of a play printed by `--list-tasks` and similar options.
 #[derive(Debug, Clone)]
 pub struct Listing {
-    /// Its rendered name.
+    /// The rendered name.
     pub name: String,
-    /// Hosts it selects.
+    /// The hosts that the play selects.
     pub hosts: Vec<String>,
     /// Tags of the play itself.
     pub tags: Vec<String>,
@@ -155,31 +157,31 @@ pub struct Listing {
     pub tasks: Vec<(String, Vec<String>)>,
 }
 
-/// Everything that a run is made of.
+/// The components needed to create a run.
 pub struct Setup {
     /// The inventory, and the variables of all hosts.
     pub fleet: Arc<Fleet>,
-    /// Turns plays into steps.
+    /// Compiles plays into steps.
     pub compiler: Compiler,
     /// Connects to hosts.
     pub remotes: Remotes,
     /// Receives all events.
     pub observer: Arc<dyn Observer>,
-    /// True if hosts are changed, false for a plan.
+    /// True for an apply, false for a plan.
     pub live: bool,
     /// Options.
     pub settings: Settings,
-    /// The sources of the inventory.
+    /// The inventory sources.
     pub inventory_sources: Vec<String>,
 }
 
 impl Run {
-    /// Prepares a run. Nothing starts yet.
+    /// Creates a run without starting it.
     pub fn new(setup: Setup) -> Arc<Run> {
         Run::with(setup, MoreSettings::default())
     }
 
-    /// Prepares a run as `new` does, with further options.
+    /// Like `new`, with additional options.
     pub fn with(setup: Setup, more: MoreSettings) -> Arc<Run> {
         crate::source::planned::forget();
         crate::transport::make_room(crate::vars::read(&setup.fleet.inventory).hosts.len());
@@ -195,7 +197,7 @@ impl Run {
             finished_batches: Mutex::default(),
             templates: setup.compiler.templates.clone(),
             forks: Arc::new(Semaphore::new(setup.settings.forks.max(1))),
-            python_actions: Semaphore::new(setup.settings.forks.clamp(1, MOST_SCRIPTS)),
+            python_actions: Semaphore::new(setup.settings.forks.clamp(1, MAX_PYTHON_ACTIONS)),
             fleet: setup.fleet,
             compiler: setup.compiler,
             remotes: setup.remotes,
@@ -228,12 +230,12 @@ impl Run {
         })
     }
 
-    /// Returns the shared handle on this run, for released methods that take `&self`.
+    /// Returns the shared handle to this run, for public API methods that take `&self`.
     pub(crate) fn shared(&self) -> Option<Arc<Run>> {
         self.this.upgrade()
     }
 
-    /// Ends the agents on all hosts.
+    /// Shuts down the agents on all hosts.
     pub async fn close(&self) {
         let hosts = self.progress.counts();
         let became = hosts.iter().any(|(host, ..)| self.remotes.ways(host).iter().any(|(_, user)| user.is_some()));
@@ -246,18 +248,18 @@ impl Run {
         self.became.load(Ordering::Relaxed)
     }
 
-    /// Keeps the run to the changes of a saved plan.
+    /// Restricts the run to the changes in a saved plan.
     pub(crate) fn hold_to(&self, plan: Arc<Guard>) {
         // A run applies one plan, so this is set once.
         let _ = self.held_to.set(plan);
     }
 
-    /// Returns true if the run is to start nothing more.
+    /// Returns true if the run has been stopped and must not start new work.
     pub fn stopped(&self) -> bool {
         self.stopped.load(Ordering::Relaxed)
     }
 
-    /// Keeps the run from starting anything more. What already runs is finished.
+    /// Stops the run from starting new work. Work in progress is allowed to finish.
     pub fn stop(&self) {
         if !self.stopped.swap(true, Ordering::Relaxed) {
             let remotes = self.remotes.clone();
@@ -272,7 +274,7 @@ impl Run {
         new
     }
 
-    /// Reads the inventory again, and adds what tasks have added.
+    /// Reloads the inventory and reapplies the additions made by tasks.
     pub(crate) fn refresh_inventory(&self) -> Result<()> {
         let reading = crate::inventory::Reading { fresh: true, ..crate::vars::read(&self.fleet.inventory).reading.clone() };
         let read = crate::inventory::Inventory::read_deferring(&self.inventory_sources, &reading);
@@ -302,7 +304,7 @@ impl Run {
         found
     }
 
-    /// A unique ID for a background job, in the format of Ansible's.
+    /// Returns a unique ID for a background job, in Ansible's format.
     pub(crate) fn job_name(&self) -> String {
         let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
         format!("j{}{:03}.{}", now.as_micros(), self.request_id() % 1000, std::process::id())
@@ -323,7 +325,7 @@ impl Run {
         self.templates.take_warnings().into_iter().for_each(|warning| self.warn(warning));
     }
 
-    /// Ends the run because of a mistake in its input that was only found now.
+    /// Stops the run because of an input error that was found at runtime.
     pub(crate) fn reject(&self, error: Diagnostic) {
         crate::vars::lock(&self.errors).push(error);
         self.stop();
@@ -345,7 +347,7 @@ impl InventoryAddition {
     }
 }
 
-/// The variables of the imports and of the play, weakest first.
+/// Returns the variables of the imports and the play, lowest precedence first.
 pub(crate) fn variables_of(used: &PlayUse) -> Vars {
     used.imports.iter().chain([&used.play.keywords]).rev().flat_map(|k| k.vars.iter().cloned()).collect()
 }

@@ -12,7 +12,7 @@ use modules::args::FromValue;
 use modules::value::{Map, Value};
 use std::collections::BTreeSet;
 
-/// Checks the arguments that the task provides, or else the variables that the spec names.
+/// Validates the arguments provided by the task, falling back to the variables named in the spec.
 pub(crate) fn validate(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<ActionResult> {
     let place = &ctx.task.action.place;
     let Some(spec) = args.get("argument_spec") else {
@@ -36,7 +36,7 @@ pub(crate) fn validate(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> 
     }
     let mut errors = Vec::new();
     Level { options, path: &[] }.check(&mut provided, &mut errors);
-    // Messages quote the values, also those that are too short to be redacted from other output.
+    // Error messages quote values, including secrets too short to be redacted from other output.
     let redact = |error: String| secrets.texts().fold(error, |error, secret| error.replace(secret, crate::vault::REDACTED));
     let errors: Vec<String> = errors.into_iter().map(redact).collect();
     let mut returns = Map::default();
@@ -51,7 +51,7 @@ pub(crate) fn validate(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> 
     Ok(ActionResult { returns, ..ActionResult::failed(message) })
 }
 
-/// The variables that the options and their aliases name, as far as they are defined.
+/// Returns the defined variables that match an option name or alias.
 fn variables(ctx: &TaskContext<'_>, scope: &HostScope, options: &Map) -> Result<Map> {
     let mut found = Map::default();
     for (name, option) in options {
@@ -76,10 +76,10 @@ fn flag(option: &Value, name: &str) -> bool {
     option.get(name).is_some_and(|v| bool::from_value(v).unwrap_or(false))
 }
 
-/// The options of a spec, or the suboptions of one of them.
+/// One nesting level of a spec: its top-level options, or the suboptions of one option.
 struct Level<'a> {
     options: &'a Map,
-    /// The names of the options around these.
+    /// The names of the parent options.
     path: &'a [String],
 }
 
@@ -89,14 +89,14 @@ impl Level<'_> {
         if self.path.is_empty() { String::new() } else { format!(" found in {}", self.path.join(" -> ")) }
     }
 
-    /// Checks the given values, and adds an error for each that is wrong.
+    /// Validates the given values and adds an error for each invalid one.
     fn check(&self, given: &mut Map, errors: &mut Vec<String>) {
         let mut unsupported = BTreeSet::new();
         self.check_all(given, errors, &mut unsupported);
         if !unsupported.is_empty() {
             let mut supported: BTreeSet<String> = BTreeSet::new();
             let mut others: BTreeSet<String> = BTreeSet::new();
-            let options = self.deepest(&unsupported);
+            let options = self.options_at_last_path(&unsupported);
             for (name, option) in &options {
                 supported.insert(name.to_string());
                 others.extend(aliases(option));
@@ -111,7 +111,7 @@ impl Level<'_> {
     }
 
     /// Returns the spec of the options at the nesting level of the last of these dotted paths, to list what is supported there.
-    fn deepest(&self, paths: &BTreeSet<String>) -> Map {
+    fn options_at_last_path(&self, paths: &BTreeSet<String>) -> Map {
         let mut options = self.options.clone();
         let path = paths.iter().next_back().cloned().unwrap_or_default();
         let mut names: Vec<&str> = path.split('.').collect();
@@ -147,7 +147,7 @@ impl Level<'_> {
         }
         self.check_types(given, errors);
         self.check_choices(given, errors);
-        self.check_inner(given, errors, unsupported);
+        self.check_suboptions(given, errors, unsupported);
     }
 
     /// Copies each value given under an alias to the option's own name. The alias entry stays.
@@ -236,7 +236,7 @@ impl Level<'_> {
     }
 
     /// Checks suboptions, in dictionaries and in lists of dictionaries.
-    fn check_inner(&self, given: &mut Map, errors: &mut Vec<String>, unsupported: &mut BTreeSet<String>) {
+    fn check_suboptions(&self, given: &mut Map, errors: &mut Vec<String>, unsupported: &mut BTreeSet<String>) {
         for (name, option) in self.options {
             let wanted = option.get("type").map(Value::to_string).unwrap_or_default();
             let Some(inner) = option.get("options").and_then(Value::as_map) else { continue };

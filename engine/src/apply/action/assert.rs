@@ -1,4 +1,4 @@
-//! `assert`: fails unless all conditions hold.
+//! `assert`: fails unless all conditions are true.
 
 use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::defaults::defaults;
@@ -16,12 +16,12 @@ use modules::value::{Map, Value};
 
 const ARGUMENTS: [&str; 5] = ["that", "fail_msg", "msg", "success_msg", "quiet"];
 
-/// Checks the conditions in `that`, up to the first that does not hold.
+/// Evaluates the conditions in `that`, stopping at the first false one.
 pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
     let given = defaults(ctx, scope, &ctx.task.action.module)?;
     let mut args = arguments_as_nodes(scope, &given, &ctx.task.action.place)?;
     for template in &ctx.task.action.templates {
-        args.extend(in_one_template(ctx, template, scope)?);
+        args.extend(arguments_from_template(ctx, template, scope)?);
     }
     args.extend(ctx.task.action.args.iter().cloned());
     let written = |name: &str| args.iter().rev().find(|(key, _)| key == name).map(|(_, node)| node);
@@ -63,7 +63,7 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
     let mut returns = quiet;
     let is_template = |node: &Node| node.as_str().is_some_and(|text| lone(text).is_some());
     if conditions.iter().any(is_template) {
-        // Playbooks look for these words of Ansible's.
+        // Playbooks match on Ansible's exact wording.
         let msg = "Conditionals should not be surrounded by templating delimiters such as {{ }} or {% %}.";
         returns.insert("deprecations".into(), Value::list([Value::map([("msg", Value::str(msg)), ("version", Value::Null)])]));
     }
@@ -71,8 +71,8 @@ pub(crate) fn assert(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionR
     Ok(ActionResult::ok(returns))
 }
 
-/// The conditions of `that`: a list, a variable that holds one, or a template that yields one. An empty item is the empty condition, which
-/// does not hold.
+/// Returns the conditions in `that`, which may be a list, a list variable, or a template that
+/// yields a list. An empty item is an empty condition, which is false.
 fn conditions(ctx: &TaskContext<'_>, that: &Node, scope: &HostScope) -> Result<Vec<Node>> {
     let said = |node: &Node| if node.is_null() { Node::new(node.place().clone(), Data::Str("".into())) } else { node.clone() };
     if let Some(items) = that.as_list() {
@@ -82,7 +82,7 @@ fn conditions(ctx: &TaskContext<'_>, that: &Node, scope: &HostScope) -> Result<V
     if let Some(Binding::Source(node)) = scope.lookup(name) {
         return Ok(node.as_list().map_or_else(|| vec![that.clone()], |items| items.iter().map(said).collect()));
     }
-    // A mistake in it shows when it is evaluated as a condition.
+    // Any error is reported later, when `that` is evaluated as a condition.
     match ctx.run.templates.value(that, &scope.shared()) {
         Ok(value) if value.as_list().is_some() => {
             value.as_list().unwrap_or_default().iter().map(|item| condition(scope, item, that.place())).collect()
@@ -92,7 +92,7 @@ fn conditions(ctx: &TaskContext<'_>, that: &Node, scope: &HostScope) -> Result<V
 }
 
 /// Returns the arguments that are given as a single template, e.g. `assert: "{{ checks }}"`.
-fn in_one_template(ctx: &TaskContext<'_>, template: &Node, scope: &HostScope) -> Result<Vars> {
+fn arguments_from_template(ctx: &TaskContext<'_>, template: &Node, scope: &HostScope) -> Result<Vars> {
     let named = |node: &Node| -> Vars {
         node.as_map().unwrap_or_default().iter().map(|(key, value)| (key.raw().to_string(), value.clone())).collect()
     };
@@ -106,7 +106,8 @@ fn in_one_template(ctx: &TaskContext<'_>, template: &Node, scope: &HostScope) ->
     arguments_as_nodes(scope, pairs, template.place())
 }
 
-/// Turns arguments that are rendered already back into YAML nodes. Fails if `that` holds text that the user did not write.
+/// Converts already rendered arguments back to YAML nodes. Fails if `that` contains a string that
+/// the user did not write.
 fn arguments_as_nodes(scope: &HostScope, pairs: &Map, place: &Place) -> Result<Vars> {
     let argument = |(name, value): (&Value, &Value)| match name.as_str() {
         Some("that") => Ok((name.to_string(), condition(scope, value, place)?)),
@@ -115,7 +116,8 @@ fn arguments_as_nodes(scope: &HostScope, pairs: &Map, place: &Place) -> Result<V
     pairs.iter().map(argument).collect()
 }
 
-/// Makes a condition of a computed value. Text counts as a condition only if the user wrote it: data is never code.
+/// Converts a computed value to a condition. A string is accepted only if the user wrote it, so
+/// that data is never evaluated as code.
 fn condition(scope: &HostScope, value: &Value, place: &Place) -> Result<Node> {
     match value.reveal() {
         Value::List(items) => {

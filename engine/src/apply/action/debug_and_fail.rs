@@ -9,7 +9,7 @@ use crate::vars::HostScope;
 use crate::yaml::{Data, Node};
 use modules::value::{Map, Value};
 
-/// An argument of the task as the user wrote it.
+/// Returns a task argument in its unrendered form.
 fn written<'a>(args: &'a Vars, name: &str) -> Option<&'a Node> {
     args.iter().rev().find(|(k, _)| k == name).map(|(_, v)| v)
 }
@@ -21,7 +21,7 @@ pub(crate) fn fail(args: &Map) -> Result<ActionResult> {
     Ok(ActionResult { returns: Map::from_iter([("msg".into(), message)]), ..ActionResult::failed(shown) })
 }
 
-/// `debug`: shows a message or a variable.
+/// `debug`: prints a message or a variable.
 pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<ActionResult> {
     let verbosity = args.get("verbosity").and_then(Value::as_int).unwrap_or(0);
     if verbosity > i64::from(ctx.run.fleet.options.verbosity) {
@@ -43,7 +43,7 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
             }
             let name = var.reveal().to_string();
             let node = written(&ctx.task.action.args, "var");
-            if let Some(why) = distrusted(scope, node, &name) {
+            if let Some(why) = untrusted_reason(scope, node, &name) {
                 let error = Diagnostic::new(Kind::Template, why).at(node.map_or(&ctx.task.action.place, Node::place));
                 let error =
                     error.said("Encountered untrusted template or expression.").said_while("Error while resolving `var` expression");
@@ -70,13 +70,14 @@ pub(crate) fn debug(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Res
             returns.insert("msg".into(), message);
         }
     }
-    // What it shows may be called `ansible_facts`: nothing is learned from that.
+    // The printed variable may be named `ansible_facts`, which must not set facts.
     Ok(ActionResult { learner: FactOwner::Nobody, ..ActionResult::ok(returns) })
 }
 
-/// Returns why the text of `var` must not be evaluated as an expression, or `None` if it may be: it may come from a host, and data is never
-/// code. Without `written`, the text comes from `module_defaults` or out of a dictionary.
-fn distrusted(scope: &HostScope, written: Option<&Node>, text: &str) -> Option<&'static str> {
+/// Returns the reason why `var` must not be evaluated as an expression, or `None` if it is trusted.
+/// The string may come from a host, and data must never be evaluated as code. `written` is `None`
+/// if the string comes from `module_defaults` or from a dictionary.
+fn untrusted_reason(scope: &HostScope, written: Option<&Node>, text: &str) -> Option<&'static str> {
     const COMPUTED: &str = "a text that was computed is not taken as an expression";
     let Some(written) = written else { return (!scope.is_written(text) && text != OMIT).then_some(COMPUTED) };
     match written.data() {

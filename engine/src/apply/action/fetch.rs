@@ -1,4 +1,4 @@
-//! `fetch`: copies a file of the host into a folder of the controller.
+//! `fetch`: copies a file from the host to a directory on the controller.
 
 use crate::apply::context::TaskContext;
 use crate::apply::module::arguments::content::flag;
@@ -23,8 +23,8 @@ use std::io::{Read, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path, PathBuf};
 
-/// How many bytes one request asks for.
-const PIECE: u64 = 8 << 20;
+/// The number of bytes to read per request.
+const CHUNK_BYTES: u64 = 8 << 20;
 
 /// Runs `fetch`: copies a file from the host to the controller in chunks, unless the local copy has the same checksum. A plan writes
 /// nothing.
@@ -51,10 +51,10 @@ pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
     let (source, dest) = (source.reveal().to_string(), dest.reveal().to_string());
     let target = target(ctx, scope)?;
     let ask = async |from: u64, packs: bool| {
-        let part = [("_from", Value::Int(from as i64)), ("_most", Value::Int(PIECE as i64)), ("_packs", Value::Bool(packs))];
+        let part = [("_from", Value::Int(from as i64)), ("_most", Value::Int(CHUNK_BYTES as i64)), ("_packs", Value::Bool(packs))];
         let asked = [("src", Value::str(&source))].into_iter().chain(part);
         let asked = asked.map(|(name, value)| (name.into(), value)).collect();
-        // This is no step of the journal: a run that resumes this one looks at the file again.
+        // Not journaled: a resumed run checks the file again.
         let answer = send_as(ctx, scope, &target, "slurp", asked, None).await?;
         Ok::<_, Box<Diagnostic>>(performed(answer, target.delegate.clone()))
     };
@@ -92,11 +92,11 @@ pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
         }
         let refused =
             |e: io::Error| Box::new(Diagnostic::new(Kind::System, format!("cannot write `{}`", path.display())).note(e.to_string()));
-        // A symbolic link is kept, and the file behind it is written.
+        // Keep a symlink and write to its target.
         let place = path.canonicalize().unwrap_or_else(|_| path.clone());
         let mut file = temp_file_beside(&place).map_err(refused)?;
-        // What follows is likely of the same kind.
-        let (mut written, packs) = (0, is_packed(&first));
+        // The remaining chunks probably compress as well as the first.
+        let (mut written, packs) = (0, is_compressed(&first));
         loop {
             file.write_all(&piece).map_err(refused)?;
             written += piece.len() as u64;
@@ -107,14 +107,14 @@ pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
             let Some(more) = decoded_content(&next) else { return Ok(next) };
             piece = more;
         }
-        // The file has to be as it was at the first look, even if it has changed since.
+        // The download must match the initial checksum, even if the remote file has changed since.
         let arrived = digests(file.path()).await.filter(|(sha1, _)| sha1 == checksum);
         let Some((_, md5)) = arrived else {
             return Ok(ActionResult::failed(format!("{source} changed while it was fetched, or did not arrive whole")));
         };
         file.persist(&place).map_err(|e| refused(e.error))?;
         returns.insert("md5sum".into(), md5.into());
-    } else if size <= PIECE {
+    } else if size <= CHUNK_BYTES {
         returns.insert("md5sum".into(), digest::hex("md5", &piece).into());
         planned::file(&path, piece, scope.hidden);
     } else {
@@ -124,22 +124,23 @@ pub(crate) async fn fetch(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) 
 }
 
 /// Returns true if the content in a response is compressed.
-fn is_packed(answer: &ActionResult) -> bool {
+fn is_compressed(answer: &ActionResult) -> bool {
     answer.returns.get("packed").is_some_and(|packed| *packed == Value::Bool(true))
 }
 
 /// Returns the base64-decoded `content` of a `slurp` response. Compressed content is inflated, up to the size of one chunk.
 fn decoded_content(answer: &ActionResult) -> Option<Vec<u8>> {
     let content = answer.returns.get("content").and_then(Value::as_str).and_then(|text| STANDARD.decode(text).ok())?;
-    if !is_packed(answer) {
+    if !is_compressed(answer) {
         return Some(content);
     }
     let mut unpacked = Vec::new();
-    ZlibDecoder::new(&*content).take(PIECE).read_to_end(&mut unpacked).ok()?;
+    ZlibDecoder::new(&*content).take(CHUNK_BYTES).read_to_end(&mut unpacked).ok()?;
     Some(unpacked)
 }
 
-/// Creates a temporary file in the folder of `path`, and that folder if need be. It gets the permissions of `path`, or those of a new file.
+/// Creates a temporary file in the directory of `path`, creating the directory if needed. The file
+/// gets the permissions of `path` if that exists, and default permissions otherwise.
 fn temp_file_beside(path: &Path) -> io::Result<tempfile::NamedTempFile> {
     let folder = path.parent().unwrap_or(Path::new("."));
     std::fs::create_dir_all(folder)?;
@@ -151,7 +152,7 @@ fn temp_file_beside(path: &Path) -> io::Result<tempfile::NamedTempFile> {
     Ok(file)
 }
 
-/// The SHA-1 and MD5 of a file of the controller, or nothing if it cannot be read.
+/// Returns the SHA-1 and MD5 of a file on the controller, or `None` if it cannot be read.
 async fn digests(path: &Path) -> Option<(String, String)> {
     let path = path.to_owned();
     let read = move || digest::side_by_side(File::open(path)?, &["sha1", "md5"]);
@@ -159,14 +160,14 @@ async fn digests(path: &Path) -> Option<(String, String)> {
     Some(found.into())
 }
 
-/// Returns the path on the controller that a fetched file is written to, or a message if it is a directory or lies outside the host's
-/// folder.
+/// Returns the controller path for a fetched file. Fails if the path is a directory or is outside
+/// the per-host directory.
 fn destination(ctx: &TaskContext<'_>, args: &Map, source: &str, dest: &str) -> std::result::Result<PathBuf, String> {
     let base = ctx.batch.instance.dir.join(dest);
     if !flag(args, "flat", false) {
         let led_out = || format!("{source} would be written outside of {}: a host does not choose files of this machine", base.display());
-        let own = within(&base, ctx.host).filter(|own| *own != base).ok_or_else(led_out)?;
-        return within(&own, source).filter(|path| stays(&own, path)).ok_or_else(led_out);
+        let own = join_within(&base, ctx.host).filter(|own| *own != base).ok_or_else(led_out)?;
+        return join_within(&own, source).filter(|path| stays(&own, path)).ok_or_else(led_out);
     }
     if !dest.ends_with('/') {
         let why = "dest is an existing directory, use a trailing slash if you want to fetch src into that directory";
@@ -180,8 +181,8 @@ fn destination(ctx: &TaskContext<'_>, args: &Map, source: &str, dest: &str) -> s
     Ok(path)
 }
 
-/// Joins a path to a folder, or returns nothing if `..` leads out of it.
-fn within(folder: &Path, path: &str) -> Option<PathBuf> {
+/// Joins `path` to `folder`. Returns `None` if `..` would escape `folder`.
+fn join_within(folder: &Path, path: &str) -> Option<PathBuf> {
     let mut all = folder.to_path_buf();
     for part in Path::new(path).components() {
         match part {
@@ -194,7 +195,7 @@ fn within(folder: &Path, path: &str) -> Option<PathBuf> {
     Some(all)
 }
 
-/// Returns true if no symbolic link on the way to a path leads out of the folder.
+/// Returns true if no symlink in `path` leads outside `folder`.
 fn stays(folder: &Path, path: &Path) -> bool {
     let Ok(real) = folder.canonicalize() else { return true };
     path.ancestors().find_map(|part| part.canonicalize().ok()).is_none_or(|part| part.starts_with(real))
@@ -236,7 +237,7 @@ mod tests {
             ("/a/../../x", None),
             ("/a/../../web/x", None),
         ] {
-            assert_eq!(within(&own, path), expected.map(|path| own.join(path)), "{path}");
+            assert_eq!(join_within(&own, path), expected.map(|path| own.join(path)), "{path}");
         }
         std::fs::create_dir_all(own.join("etc")).expect("made");
         std::os::unix::fs::symlink("/etc", own.join("out")).expect("made");

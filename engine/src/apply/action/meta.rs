@@ -9,14 +9,14 @@ use crate::playbook::controller_actions::META;
 use crate::vars::HostScope;
 use modules::value::Map;
 
-/// Carries out `meta` for one host.
+/// Runs `meta` for one host.
 pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<ActionResult> {
     let node = ctx.task.action.free_form.as_ref();
     let what = node.map(|n| ctx.run.templates.value(n, &scope.shared()).map(|v| v.to_string())).transpose()?.unwrap_or_default();
     let progress: &Progress = &ctx.run.progress;
     let said = match what.as_str() {
         "noop" | "role_complete" => "noop".to_string(),
-        // Handlers run in a step of their own. Here only the message is made.
+        // Handlers run in a separate step, so this only builds the message.
         "flush_handlers" => format!("triggered running handlers for {}", ctx.host),
         "refresh_inventory" => {
             ctx.run.refresh_inventory()?;
@@ -57,7 +57,7 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
         }
         "reset_connection" => {
             let target = target(ctx, scope)?;
-            // A plan changes nothing for which one would have to log in anew, and is remembered over there.
+            // A plan changes nothing that requires a new login, and its state is kept on the host.
             if ctx.run.live {
                 ctx.run.remotes.reset(&target.connection).await;
             }
@@ -72,7 +72,8 @@ pub(crate) async fn meta(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Act
     Ok(ActionResult { message: Some(said), ..ActionResult::ok(Map::default()) })
 }
 
-/// The result of a `meta` task whose condition does not hold, or nothing for those that ignore conditions.
+/// Returns the result of a `meta` task whose condition is false, or `None` if the action ignores
+/// conditions.
 pub(crate) fn skipped(ctx: &TaskContext<'_>) -> Option<Map> {
     let what = ctx.task.action.free_form.as_ref().and_then(crate::yaml::Node::as_str).unwrap_or_default();
     let host = ctx.host;

@@ -1,4 +1,4 @@
-//! `pause`: waits for a time, or until somebody presses Enter.
+//! `pause`: waits for a given time, or until the user presses Enter.
 
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;

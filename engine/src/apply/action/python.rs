@@ -1,4 +1,5 @@
-//! Action plugins in Python. They run on the controller, and this program does their work on hosts.
+//! Python action plugins. They run on the controller, and the engine performs their operations on
+//! hosts.
 
 use super::act;
 use crate::apply::context::TaskContext;
@@ -21,31 +22,32 @@ use modules::value::{Map, Value};
 use std::sync::mpsc;
 use tokio::sync::mpsc::unbounded_channel;
 
-/// Modules that read a file of the host, while the action of the same name sends one of the controller.
-const SENT_BEFORE: [&str; 2] = ["copy", "unarchive"];
+/// Modules whose `src` is a file on the host, whereas the action of the same name uploads it from
+/// the controller.
+const REMOTE_SRC_MODULES: [&str; 2] = ["copy", "unarchive"];
 
-/// What an action plugin has done on hosts so far.
+/// State accumulated while an action plugin runs.
 #[derive(Default)]
-struct Parts {
+struct PluginState {
     changes: Vec<Change>,
-    /// Secret values that the plugin was given.
+    /// Secret values passed to the plugin.
     secrets: Vec<Value>,
-    /// The reason why a plan cannot tell the result.
+    /// Why the result is unknown at plan time.
     open: Option<String>,
 }
 
-/// Runs the plugin as soon as one of the processes for plugins is free.
+/// Runs the plugin once a plugin process is available.
 pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, plugin: Plugin, args: Map) -> Result<ActionResult> {
     let module = &ctx.task.action.module;
     if args.contains_key("_raw_params") && !known_module(module) && !library::takes_free_text(module, &ctx.inherited.collections()) {
         return Err(Box::new(crate::graph::check::stray_text(ctx.task)));
     }
     let _place = ctx.run.python_actions.acquire().await;
-    carry_out(ctx, scope, plugin, args).await
+    run_plugin(ctx, scope, plugin, args).await
 }
 
-/// Runs the plugin and answers its requests.
-async fn carry_out(ctx: &TaskContext<'_>, scope: &HostScope, plugin: Plugin, args: Map) -> Result<ActionResult> {
+/// Runs the plugin and handles its requests.
+async fn run_plugin(ctx: &TaskContext<'_>, scope: &HostScope, plugin: Plugin, args: Map) -> Result<ActionResult> {
     let name = plugin.name.clone();
     if let Some(what) = args.values().find_map(Value::first_unknown) {
         let change = Change::new(Action::Run, "action", name);
@@ -64,9 +66,9 @@ async fn carry_out(ctx: &TaskContext<'_>, scope: &HostScope, plugin: Plugin, arg
             answered.recv().map_err(|_| over())?
         })
     });
-    let mut parts = Parts::default();
+    let mut parts = PluginState::default();
     while let Some((question, answer)) = asked.recv().await {
-        // A plugin that has ended meanwhile reports that itself.
+        // If the plugin has exited in the meantime, its own result reports that.
         let _ = answer.send(Box::pin(parts.answer(ctx, scope, question)).await);
     }
     let result = talk.await.unwrap_or_else(|e| Err(Box::new(crate::error::Diagnostic::new(crate::error::Kind::System, e.to_string()))));
@@ -74,7 +76,8 @@ async fn carry_out(ctx: &TaskContext<'_>, scope: &HostScope, plugin: Plugin, arg
     covered.done(parts.end(ctx, scope, &name, result))
 }
 
-/// Builds the `task` and `play` dictionaries that tell a Python action plugin its arguments, connection and `become` settings.
+/// Builds the `task` and `play` dictionaries that give a Python action plugin its arguments,
+/// connection and `become` settings.
 fn told(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, args: Map) -> Result<Vec<(String, Value)>> {
     let (target, checks) = (target(ctx, scope)?, !changes_host(ctx, scope)?);
     let background = ctx.number(ctx.task.background.as_ref(), "async", scope)?.unwrap_or(0.0);
@@ -112,13 +115,13 @@ fn told(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, args: Map) -> Resu
     Ok(vec![("task".into(), Value::map(task)), ("play".into(), Value::map(play))])
 }
 
-impl Parts {
+impl PluginState {
     /// Answers a request of the plugin: a query to the templating engine, or an action, module or command to run, whose changes it records.
     /// Fails if the answer is known only after apply.
     async fn answer(&mut self, ctx: &TaskContext<'_>, scope: &HostScope, question: Question) -> Result<Option<Value>, String> {
         let Question::Work(work, args) = question else {
             let answer = ctx.run.templates.answer(question, &scope.shared()).map_err(|error| error.words().to_owned())?;
-            return self.known(answer);
+            return self.require_known(answer);
         };
         let done = self.work(ctx, scope, work, args).await.unwrap_or_else(|error| ActionResult::broken(&error));
         if done.status == Status::Unknown {
@@ -127,16 +130,16 @@ impl Parts {
             return Err("known only after apply".into());
         }
         let outcome = TaskOutcome::of(done, "result");
-        // Values that a plan does not know are left out, and the plugin goes on without them.
+        // Omit values that are unknown at plan time. The plugin continues without them.
         let entries = outcome.value.as_map().into_iter().flatten().filter(|(_, value)| value.first_unknown().is_none());
         let value = Value::from(entries.map(|(name, value)| (name.clone(), value.clone())).collect::<Map>());
         self.changes.extend(outcome.changes);
-        self.known(Some(value))
+        self.require_known(Some(value))
     }
 
     /// Returns the value for the plugin and remembers it for redaction if it holds secrets. If it is known only after apply, marks the
     /// task's result as unknown and fails.
-    fn known(&mut self, value: Option<Value>) -> Result<Option<Value>, String> {
+    fn require_known(&mut self, value: Option<Value>) -> Result<Option<Value>, String> {
         let Some(value) = value else { return Ok(None) };
         if let Some(what) = value.first_unknown() {
             self.open.get_or_insert_with(|| format!("depends on {what}"));
@@ -150,7 +153,7 @@ impl Parts {
     async fn work(&mut self, ctx: &TaskContext<'_>, scope: &HostScope, work: Work, mut args: Map) -> Result<ActionResult> {
         match work {
             Work::Action(name) => match library::action_among(&name, &ctx.inherited.collections()).filter(|_| !known_module(&name)) {
-                Some(plugin) => Box::pin(carry_out(ctx, scope, plugin, args)).await,
+                Some(plugin) => Box::pin(run_plugin(ctx, scope, plugin, args)).await,
                 None => act(ctx, scope, &name, args).await,
             },
             Work::Module(name) => {
@@ -159,7 +162,7 @@ impl Parts {
                     let path = external::find(ctx, scope, &name).ok_or_else(unknown)?;
                     return external::run(ctx, scope, short_name(&name), &path, args).await;
                 }
-                if SENT_BEFORE.contains(&short_name(&name)) && args.contains_key("src") {
+                if REMOTE_SRC_MODULES.contains(&short_name(&name)) && args.contains_key("src") {
                     args.insert("remote_src".into(), true.into());
                 }
                 act(ctx, scope, &name, args).await
@@ -183,7 +186,7 @@ impl Parts {
             return Ok(if ctx.run.live && !changes_host(ctx, scope)? { without_unknown(done) } else { done });
         }
         let mut returns = result?.as_map().cloned().unwrap_or_default();
-        // As for modules, an exit code other than 0 is a failure unless the plugin says otherwise.
+        // As with modules, a non-zero exit code is a failure unless the plugin sets `failed`.
         let fails = !returns.contains_key("failed") && returns.get("rc").and_then(Value::as_int).is_some_and(|code| code != 0);
         let mut says = |entry: &str| returns.shift_remove(entry).is_some_and(|value| bool::from_value(&value).unwrap_or(false));
         let (changed, failed, skipped, unreachable) = (says("changed"), fails || says("failed"), says("skipped"), says("unreachable"));

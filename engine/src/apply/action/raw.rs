@@ -1,4 +1,4 @@
-//! `raw` and `wait_for_connection`: they need no agent on the host.
+//! `raw` and `wait_for_connection`, which work without an agent on the host.
 
 use crate::apply::context::TaskContext;
 use crate::apply::module::check_mode::{changes_host, checks};
@@ -14,7 +14,7 @@ use modules::change::{Action, Change};
 use modules::value::{Map, Value};
 use std::time::{Duration, Instant};
 
-/// `raw`: sends a line to the shell of the host as it is.
+/// `raw`: passes a command line unchanged to the host's shell.
 pub(crate) async fn raw(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<ActionResult> {
     let Some(line) = args.get("_raw_params") else {
         return Err(Box::new(Diagnostic::input("`raw` needs a command line").at(&ctx.task.action.place)));
@@ -41,11 +41,11 @@ pub(crate) async fn raw(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) ->
     }
     let target = target(ctx, scope)?;
     let line = match args.get("executable").map(|v| v.reveal().to_string()).filter(|e| !e.is_empty()) {
-        Some(shell) => format!("{shell} -c {}", quoted(&line)),
+        Some(shell) => format!("{shell} -c {}", shell_quote(&line)),
         None => line,
     };
     let line = match folder(ctx, &target) {
-        Some(folder) => format!("cd {} 2>/dev/null; {line}", quoted(&folder.display().to_string())),
+        Some(folder) => format!("cd {} 2>/dev/null; {line}", shell_quote(&folder.display().to_string())),
         None => line,
     };
     let _slot = ctx.run.forks.acquire().await;
@@ -69,12 +69,12 @@ pub(crate) async fn raw(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) ->
     })
 }
 
-/// Quotes a text as one word of a POSIX shell.
-fn quoted(text: &str) -> String {
+/// Quotes a string as a single POSIX shell word.
+fn shell_quote(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
-/// `wait_for_connection`: waits until the host can be reached.
+/// `wait_for_connection`: waits until the host is reachable.
 pub(crate) async fn wait_for_connection(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<ActionResult> {
     const OPTIONS: [&str; 4] = ["timeout", "delay", "sleep", "connect_timeout"];
     let strange: Vec<String> = args.keys().map(ToString::to_string).filter(|name| !OPTIONS.contains(&name.as_str())).collect();

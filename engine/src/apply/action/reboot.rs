@@ -15,13 +15,13 @@ use modules::change::{Action, Change};
 use modules::value::{Map, Value};
 use std::time::{Duration, Instant};
 
-const BOOT_ID: &str = "cat /proc/sys/kernel/random/boot_id";
-const SEARCH: [&str; 5] = ["/sbin", "/bin", "/usr/sbin", "/usr/bin", "/usr/local/sbin"];
-/// The pause between two attempts to reach the host.
-const PAUSE: Duration = Duration::from_secs(1);
+const BOOT_ID_COMMAND: &str = "cat /proc/sys/kernel/random/boot_id";
+const DEFAULT_SEARCH_PATHS: [&str; 5] = ["/sbin", "/bin", "/usr/sbin", "/usr/bin", "/usr/local/sbin"];
+/// The delay between connection attempts.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The arguments of the task.
-struct Wanted {
+/// The task's arguments.
+struct RebootArgs {
     boot_id: String,
     test: String,
     command: Option<String>,
@@ -29,26 +29,26 @@ struct Wanted {
     search: Vec<String>,
     before: u64,
     after: u64,
-    /// The time limit of one attempt to connect, if the task gives one.
+    /// The timeout for each connection attempt, if set.
     connect: Option<Duration>,
     limit: Duration,
 }
 
-impl Wanted {
+impl RebootArgs {
     /// Reads the arguments of `reboot`, with defaults for those that are missing.
-    fn of(args: &Map) -> Wanted {
+    fn of(args: &Map) -> RebootArgs {
         let text = |name: &str| args.get(name).filter(|v| !matches!(v, Value::Null)).map(|v| v.reveal().to_string());
         let seconds = |names: [&str; 2]| {
             let given = names.iter().find_map(|name| args.get(*name).and_then(|v| i64::from_value(v).ok()));
             given.map(|n| n.max(0).unsigned_abs())
         };
         let search = args.get("search_paths").and_then(|v| Vec::<String>::from_value(v).ok()).filter(|paths| !paths.is_empty());
-        Wanted {
-            boot_id: text("boot_time_command").unwrap_or_else(|| BOOT_ID.to_string()),
+        RebootArgs {
+            boot_id: text("boot_time_command").unwrap_or_else(|| BOOT_ID_COMMAND.to_string()),
             test: text("test_command").unwrap_or_else(|| "whoami".to_string()),
             command: text("reboot_command"),
             message: text("msg").unwrap_or_else(|| "Reboot initiated by engine".to_string()),
-            search: search.unwrap_or_else(|| SEARCH.map(String::from).to_vec()),
+            search: search.unwrap_or_else(|| DEFAULT_SEARCH_PATHS.map(String::from).to_vec()),
             before: seconds(["pre_reboot_delay", "pre_reboot_delay_sec"]).unwrap_or(0),
             after: seconds(["post_reboot_delay", "post_reboot_delay_sec"]).unwrap_or(0),
             connect: seconds(["connect_timeout", "connect_timeout_sec"]).map(Duration::from_secs),
@@ -65,14 +65,15 @@ impl Wanted {
         way
     }
 
-    /// The shell line that reboots the host. It prints nothing, and exits with 127 if there is no program for it.
+    /// Returns the shell command that reboots the host. It prints nothing, and exits with 127 if
+    /// `shutdown` is not found.
     fn line(&self) -> String {
         let quoted = modules::host::command::quoted;
         if let Some(command) = &self.command {
             return command.clone();
         }
         let folders: Vec<String> = self.search.iter().map(|p| quoted(p)).collect();
-        // The host shuts down a moment later, so that the response to this line still arrives.
+        // The shutdown is slightly delayed, so the response to this command still arrives.
         format!(
             "for d in {}; do if [ -x \"$d/shutdown\" ]; then exec \"$d/shutdown\" -r +{} {}; fi; done; exit 127",
             folders.join(" "),
@@ -84,7 +85,7 @@ impl Wanted {
 
 /// Reboots the task's host.
 pub(crate) async fn reboot(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<ActionResult> {
-    let wanted = Wanted::of(args);
+    let wanted = RebootArgs::of(args);
     let change = Change::new(Action::Run, "host", "reboot");
     let (target, step) = (target(ctx, scope)?, journal::step(ctx, scope, "reboot", args)?);
     if let Some(response) = journal::resumed_result(ctx, &target, step.as_deref()).await {
@@ -115,7 +116,8 @@ pub(crate) async fn reboot(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map)
         let said = format!("{}{}", first.text(), first.errors());
         return Ok(failed(&format!("reboot: failed to get host boot time info, rc: {}, {}", first.code, said.trim()), Some(started)));
     }
-    // The connection may end before the response arrives. The boot ID tells whether the host has rebooted.
+    // The connection may drop before the response arrives. The boot ID shows whether the host has
+    // rebooted.
     if let Ok(output) = ctx.run.remotes.raw(&target.connection, target.user.as_ref(), &wanted.line()).await {
         if output.code == 127 && wanted.command.is_none() {
             let message = format!("Unable to find command \"shutdown\" in search paths: {:?}", wanted.search);
@@ -131,11 +133,11 @@ pub(crate) async fn reboot(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map)
     let way = wanted.way(&target.connection);
     let before = first.text().trim().to_string();
     let anew = |said: &str| said.trim() != before;
-    if !answers(ctx, &target, &way, &wanted, &wanted.boot_id, anew).await {
+    if !poll_until_success(ctx, &target, &way, &wanted, &wanted.boot_id, anew).await {
         let message = format!("Timed out waiting for last boot time check (timeout={})", wanted.limit.as_secs());
         return Ok(failed(&message, Some(started)));
     }
-    if !answers(ctx, &target, &way, &wanted, &wanted.test, |_| true).await {
+    if !poll_until_success(ctx, &target, &way, &wanted, &wanted.test, |_| true).await {
         let message = format!("Timed out waiting for post-reboot test command (timeout={})", wanted.limit.as_secs());
         return Ok(failed(&message, Some(started)));
     }
@@ -151,11 +153,11 @@ pub(crate) async fn reboot(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map)
 }
 
 /// Reconnects and runs `line` until it succeeds with stdout that `good` accepts. Returns false once `reboot_timeout` has passed.
-async fn answers(
+async fn poll_until_success(
     ctx: &TaskContext<'_>,
     target: &Target,
     way: &Connection,
-    wanted: &Wanted,
+    wanted: &RebootArgs,
     line: &str,
     good: impl Fn(&str) -> bool,
 ) -> bool {
@@ -169,7 +171,7 @@ async fn answers(
         {
             return true;
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
     false
 }
@@ -189,8 +191,8 @@ fn failed(message: &str, started: Option<Instant>) -> ActionResult {
 mod tests {
     use super::*;
 
-    fn wanted(json: serde_json::Value) -> Wanted {
-        Wanted::of(Value::from_json(&json).as_map().expect("a dictionary"))
+    fn wanted(json: serde_json::Value) -> RebootArgs {
+        RebootArgs::of(Value::from_json(&json).as_map().expect("a dictionary"))
     }
 
     #[test]
@@ -206,7 +208,7 @@ mod tests {
     #[test]
     fn defaults_are_as_documented() {
         let usual = wanted(serde_json::json!({}));
-        assert_eq!((usual.limit, usual.test.as_str(), usual.boot_id.as_str()), (Duration::from_secs(600), "whoami", BOOT_ID));
+        assert_eq!((usual.limit, usual.test.as_str(), usual.boot_id.as_str()), (Duration::from_secs(600), "whoami", BOOT_ID_COMMAND));
     }
 
     #[test]

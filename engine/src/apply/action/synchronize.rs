@@ -1,4 +1,5 @@
-//! `synchronize`: runs rsync on the controller, or on the host that the task is delegated to, and connects it with the task's host.
+//! `synchronize`: runs rsync on the controller, or on the delegate, and connects it to the task's
+//! host.
 
 use crate::apply::context::TaskContext;
 use crate::apply::module::on_target;
@@ -15,7 +16,8 @@ use modules::change::{Action, Change};
 use modules::value::{Map, Value};
 use std::path::Path;
 
-/// Adds the connection to the task's host to the arguments, and runs the module on the other end.
+/// Adds the connection details of the task's host to the arguments, and runs the module on the
+/// controller or delegate.
 pub(crate) async fn synchronize(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ActionResult> {
     args.retain(|name, _| !name.to_string().starts_with('_'));
     let reach = ConnectionOptions::new(ctx.run, scope, scope, ctx.inherited);
@@ -25,7 +27,7 @@ pub(crate) async fn synchronize(ctx: &TaskContext<'_>, scope: &HostScope, mut ar
         None => here(),
     };
     let text = |args: &Map, name: &str| args.get(name).filter(|v| !matches!(v, Value::Null)).map(|v| v.reveal().to_string());
-    // Quotes around a path are not part of it.
+    // Strip quotes around a path.
     for name in ["src", "dest"] {
         let bare = text(&args, name).and_then(|path| Some(path.strip_prefix('\'')?.strip_suffix('\'')?.to_string()));
         bare.map(|path| args.insert(name.into(), Value::from(path)));
@@ -55,7 +57,7 @@ pub(crate) async fn synchronize(ctx: &TaskContext<'_>, scope: &HostScope, mut ar
             ssh.user = None;
         }
         if here {
-            // This opens the connection of the run, which rsync then shares.
+            // Open the run's SSH connection so that rsync can share it.
             ctx.run.remotes.raw(&far, None, "true").await?;
         }
         let address = if ssh.address.contains(':') { format!("[{}]", ssh.address) } else { ssh.address.clone() };
@@ -98,7 +100,8 @@ async fn allow_for_planned_destination(
     Ok(())
 }
 
-/// Tells the plan of the receiving host what rsync writes, because the module may have run on another host.
+/// Marks the paths that rsync writes as unknown in the receiving host's plan, because the module
+/// may have run on another host.
 async fn leave_destination_open(ctx: &TaskContext<'_>, receiver: &Target, dest: &str, done: &ActionResult) -> Result<()> {
     if done.changes.is_empty() && done.status != Status::Unknown {
         return Ok(());
@@ -121,8 +124,8 @@ fn escalated(user: &Become) -> Option<String> {
     }
 }
 
-/// Makes a path on the controller absolute. As for `copy`, the files of the role and of the playbook are searched first, unless the path is
-/// a destination (`written`).
+/// Makes a controller path absolute. As with `copy`, the `files` directories of the role and
+/// playbook are searched first, unless the path is a destination (`written`).
 fn controller_path(scope: &HostScope, path: &str, written: bool) -> String {
     let home = path.strip_prefix("~/").and_then(|rest| Some(Path::new(&std::env::var_os("HOME")?).join(rest)));
     if let Some(home) = home {
@@ -137,7 +140,8 @@ fn controller_path(scope: &HostScope, path: &str, written: bool) -> String {
     full.map_or_else(|| path.to_string(), |full| keep_slash(path, &full))
 }
 
-/// Returns `full` with a trailing slash if `written` has one, which to rsync means the content of the folder.
+/// Returns `full` with a trailing slash if `written` has one. To rsync, a trailing slash means the
+/// directory's contents.
 fn keep_slash(written: &str, full: &Path) -> String {
     let full = full.display().to_string();
     if written.ends_with('/') && !full.ends_with('/') { full + "/" } else { full }

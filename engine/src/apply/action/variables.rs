@@ -1,4 +1,4 @@
-//! Actions that change what later tasks know, and no host.
+//! Actions that set variables or update the inventory without changing any host.
 
 pub(crate) mod add_host;
 pub(crate) mod facts;

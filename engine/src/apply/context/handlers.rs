@@ -12,11 +12,11 @@ impl TaskContext<'_> {
         self.task.notify.is_some() || !self.inherited.notify.is_empty()
     }
 
-    /// The names that the task notifies, evaluated for the task or for one item of its loop. A name that is only known once the task has
-    /// run is left out.
+    /// Returns the handler names that the task notifies, evaluated for the task or for one loop
+    /// item. Names that are unknown until the task has run are omitted.
     pub(crate) fn notified(&self, scope: &HostScope) -> Result<Vec<(String, Node)>> {
         let mut names = Vec::new();
-        // Like most keywords, `notify` overrides that of the blocks around it.
+        // Like most keywords, a task's `notify` overrides that of the enclosing blocks.
         if let Some(node) = self.task.notify.as_ref().or(self.inherited.notify.last()) {
             let value = self.run.templates.value(node, &scope.shared())?;
             match value.as_list() {
@@ -28,20 +28,22 @@ impl TaskContext<'_> {
         Ok(names)
     }
 
-    /// Returns true if all handlers exist that the task may notify.
+    /// Returns true if every handler that the task may notify exists.
     pub(crate) fn handlers_exist(&self) -> bool {
         let found = |names: Vec<(String, Node)>| names.iter().all(|(name, _)| !self.batch.handlers_called(self.run, name).is_empty());
         !self.may_notify() || self.notified(&self.scope).is_ok_and(found)
     }
 
-    /// Returns the handlers that the host must record as pending before this task changes it, so that they still run if the connection
-    /// breaks. `is_written` says that the host also records the task's step in its journal.
+    /// Returns the handlers that the host must record as pending before this task changes it, so
+    /// that they still run if the connection drops. `is_written` is true if the host also records
+    /// the step in its journal.
     pub(crate) fn owed_handlers(&self, scope: &HostScope, is_written: bool) -> Vec<PendingHandler> {
         let changes_nothing = self.task.changed_when.as_ref().is_some_and(|node| matches!(node.data(), Data::Bool(false)));
         if !self.run.live || !self.run.settings.remembers || changes_nothing {
             return Vec::new();
         }
-        // A name that is not known yet is added when the task has run. If the run breaks off before that, its handler is lost.
+        // A name that is still unknown is added after the task has run. If the run is interrupted
+        // before then, that notification is lost.
         let names = self.notified(scope).unwrap_or_default().into_iter().map(|(name, _)| name);
         let run = if is_written { self.run.written_run() } else { "" };
         let owed =

@@ -1,4 +1,4 @@
-//! Keywords of a task, evaluated: `when`, `no_log`, `timeout`, `ignore_errors` and the like.
+//! Evaluates task keywords such as `when`, `no_log`, `timeout` and `ignore_errors`.
 
 use super::TaskContext;
 use crate::error::{Diagnostic, Kind, Result};
@@ -10,17 +10,18 @@ use modules::value::{Value, python_quoted};
 use std::time::Duration;
 
 impl TaskContext<'_> {
-    /// The value of a boolean keyword, or false if it is not given.
+    /// Returns the value of a boolean keyword, or false if it is unset.
     pub(crate) fn flag(&self, keyword: &str) -> Result<bool> {
         self.flag_or(keyword, false)
     }
 
-    /// Returns the value of a boolean keyword in `scope`, such as that of a loop item, or false if it is not given.
+    /// Returns the value of a boolean keyword in `scope`, such as a loop item's scope, or false if
+    /// it is unset.
     pub(crate) fn flag_in(&self, scope: &HostScope, keyword: &str) -> Result<bool> {
         self.flag_within(scope, keyword, false)
     }
 
-    /// The value of a boolean keyword, or that of a setting if it is not given.
+    /// Returns the value of a boolean keyword, or `setting` if it is unset.
     pub(crate) fn flag_or(&self, keyword: &str, setting: bool) -> Result<bool> {
         self.flag_within(&self.scope, keyword, setting)
     }
@@ -29,7 +30,7 @@ impl TaskContext<'_> {
     /// they are known only after apply.
     fn flag_within(&self, scope: &HostScope, keyword: &str, setting: bool) -> Result<bool> {
         let given = match self.given(keyword, scope) {
-            // What a plan cannot know fails nothing.
+            // A value that is unknown at plan time must not cause a failure.
             Err(error) if error.kind == Kind::Unknown && matches!(keyword, "ignore_errors" | "ignore_unreachable") => return Ok(true),
             given => given?,
         };
@@ -37,16 +38,17 @@ impl TaskContext<'_> {
         bool::from_value(&value).map_err(|why| Box::new(unconvertible(keyword, "bool", &value, &why).at(node.place())))
     }
 
-    /// The value of `no_log`, for one item of a loop. A value that cannot be evaluated hides the result.
+    /// Evaluates `no_log` for one loop item. If it cannot be evaluated, the result is hidden.
     pub(crate) fn hides(&self, scope: &HostScope) -> bool {
         match self.given("no_log", scope) {
             Ok(None) => self.run.settings.no_log,
             Ok(Some((value, _))) => bool::from_value(&value).unwrap_or(true),
             Err(error) => {
-                // What was evaluated too early is evaluated again, and what only apply will know is no mistake of the user's.
+                // Do not warn about a speculative evaluation, which will be repeated, or about a
+                // value known only after apply.
                 let is_wrong = error.kind != Kind::Unknown && scope.pending.as_ref().is_none_or(|pending| pending.is_valid());
                 if let Some(node) = self.inherited.nearest("no_log").filter(|_| is_wrong) {
-                    // The error may quote what is to be hidden.
+                    // Omit the error, because it may quote the data that should be hidden.
                     let warning = Diagnostic::input("`no_log` cannot be evaluated here, so all that comes of the task is hidden");
                     self.run.compiler.loader.warn(warning.at(node.place()));
                 }
@@ -55,7 +57,7 @@ impl TaskContext<'_> {
         }
     }
 
-    /// The value of `no_log` for errors of the loop itself, when no item is known yet.
+    /// Evaluates `no_log` for errors in the loop expression itself, before there is any item.
     pub(crate) fn no_log_of_loop(&self) -> bool {
         self.given("no_log", &self.scope).is_ok_and(|given| match given {
             Some((value, _)) => bool::from_value(&value).unwrap_or(true),
@@ -75,7 +77,8 @@ impl TaskContext<'_> {
         Ok(None)
     }
 
-    /// The rendered value of a keyword. It is an error of the kind `Unknown` if only apply will know it.
+    /// Renders a keyword. Returns an error of kind `Unknown` if the value is known only after
+    /// apply.
     pub(crate) fn keyword(&self, node: &Node, name: &str, scope: &HostScope) -> Result<Value> {
         let value = self.run.templates.value(node, &scope.shared())?;
         match value.first_unknown() {
@@ -91,8 +94,8 @@ impl TaskContext<'_> {
         f64::from_value(&value).map(Some).map_err(|why| Box::new(unconvertible(name, "float", &value, &why).at(node.place())))
     }
 
-    /// Evaluates conditions that must all hold. Returns `False` with the text of the first false one, else `Unknown` with the text of the
-    /// first unknown one, else `True`.
+    /// Evaluates conditions that must all be true. Returns `False` with the source of the first
+    /// false one, otherwise `Unknown` with the source of the first unknown one, otherwise `True`.
     pub(crate) fn holds(&self, conditions: &[Node], scope: &HostScope) -> Result<(Condition, Option<String>)> {
         let shared = scope.shared();
         let mut open = None;
@@ -101,7 +104,7 @@ impl TaskContext<'_> {
                 Ok(Condition::True) => {}
                 Ok(Condition::False) => return Ok((Condition::False, Some(written(node)))),
                 Ok(unknown) => _ = open.get_or_insert_with(|| (unknown, Some(written(node)))),
-                // An apply may not reach this condition.
+                // The apply may never reach this condition.
                 Err(_) if open.is_some() => {}
                 Err(error) => return Err(error),
             }
@@ -122,12 +125,13 @@ impl TaskContext<'_> {
     }
 }
 
-/// The conditions of a keyword that takes one or a list.
+/// Returns the conditions of a keyword that accepts a single condition or a list.
 pub(crate) fn conditions_of(node: &Node) -> Vec<Node> {
     node.as_list().map_or_else(|| vec![node.clone()], <[Node]>::to_vec)
 }
 
-/// The error for a keyword whose value is of the wrong type; `kind` is Python's name of the right one.
+/// Builds the error for a keyword value of the wrong type. `kind` is the Python name of the
+/// expected type.
 pub(crate) fn unconvertible(keyword: &str, kind: &str, value: &Value, why: &impl std::fmt::Display) -> Diagnostic {
     let shown = match value {
         Value::Str(text) => python_quoted(text),
@@ -137,7 +141,7 @@ pub(crate) fn unconvertible(keyword: &str, kind: &str, value: &Value, why: &impl
     error.said(format!("Error processing keyword '{keyword}': The value {shown} could not be converted to '{kind}'."))
 }
 
-/// A condition as the user wrote it, for messages.
+/// Returns a condition's source text, for messages.
 pub(crate) fn written(node: &Node) -> String {
     node.raw().to_string()
 }

@@ -1,4 +1,4 @@
-//! What a task contributes to the ledger and to the lockout guard, beyond its request.
+//! Information that a task provides to the ledger and the lockout guard in addition to its request.
 
 use super::TaskContext;
 use crate::apply::run::access::ALLOW_LOCKOUT;
@@ -10,21 +10,22 @@ use modules::args::FromValue;
 use modules::value::Value;
 
 impl TaskContext<'_> {
-    /// Notes that the run proves nothing about this task's resources.
+    /// Records that this run provides no information about the task's resources.
     pub(crate) fn note_unevaluated(&self) {
         if self.run.tracks_skipped_tasks() && !self.name.handler {
             self.run.progress.pass(self.host, self.task, &self.name.name, &self.name.place);
         }
     }
 
-    /// Notes an item that the task's loop has skipped, while it ran others.
+    /// Records a loop item that was skipped while other items ran.
     pub(crate) fn note_skipped_item(&self, item: &Value) {
         if self.run.tracks_skipped_tasks() && !self.name.handler {
             self.run.progress.pass_item(self.host, self.task, &self.name, &item.redacted().to_string());
         }
     }
 
-    /// Returns the ID under which the host keeps what it needs to undo a lockout, or `None` if the task is not guarded.
+    /// Returns the ID under which the host stores the data needed to undo a lockout, or `None` if
+    /// the task is not guarded.
     pub(crate) fn access(&self, scope: &HostScope, connection: &Connection) -> Result<Option<String>> {
         let Some(id) = self.run.access(connection) else { return Ok(None) };
         let value = match scope.lookup(ALLOW_LOCKOUT) {

@@ -1,4 +1,4 @@
-//! The names of tasks in events.
+//! Builds the task names used in events.
 
 use crate::apply::run::Run;
 use crate::event::TaskName;
@@ -9,10 +9,10 @@ use crate::yaml::Node;
 use modules::value::Value;
 use std::sync::Arc;
 
-/// The name of a step's task on a host. It is made only once if it is the same on all hosts.
+/// Returns the name of a step's task on a host. The name is cached if it is the same on all hosts.
 pub(crate) fn task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) -> Arc<TaskName> {
     let is_plain = |name: &Node| name.as_str().is_some_and(|text| !text.is_empty() && !text.contains('{'));
-    // The name, `check_mode` and the module may be templates, which differ from host to host.
+    // The name, `check_mode` and the module may be templates, which can differ between hosts.
     let is_same_for_all = task.name.as_ref().is_some_and(is_plain)
         && step.context.nearest("check_mode").is_none()
         && step.task().is_some_and(|own| Arc::ptr_eq(own, task));
@@ -22,8 +22,8 @@ pub(crate) fn task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostSc
     }
 }
 
-/// Builds the description of a task that events carry: its rendered name (the module's if it has none) behind the role's, its location and
-/// its check mode.
+/// Builds the task description for events: the rendered name (or the module name if there is none)
+/// prefixed with the role name, the source location and the check mode.
 fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) -> Arc<TaskName> {
     let written = task.name.as_ref().map(|node| {
         let rendered = run.templates.value(node, &scope.shared()).ok().filter(|v| v.first_unknown().is_none());
@@ -40,7 +40,7 @@ fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) 
     };
     let own = written.filter(|n| !n.is_empty());
     let name = match (&step.context.role, own.is_none().then(called).flatten()) {
-        // It already names the role.
+        // This already includes the role name.
         (_, Some(called)) => called,
         (Some(role), None) => format!("{} : {}", role.name, own.as_ref().unwrap_or(&task.action.module)),
         (None, None) => own.unwrap_or_else(|| task.action.module.clone()),
@@ -59,7 +59,7 @@ fn build_task_name(run: &Run, step: &Step, task: &Arc<Task>, scope: &HostScope) 
     })
 }
 
-/// Returns true if `no_log` is certainly off for a step.
+/// Returns true if `no_log` is definitely off for a step.
 fn is_loggable(run: &Run, step: &Step) -> bool {
     match step.context.nearest("no_log") {
         Some(node) => matches!(node.data(), crate::yaml::Data::Bool(false)),

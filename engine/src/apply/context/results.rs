@@ -1,4 +1,4 @@
-//! What a task registers, and what its own expressions see of its results.
+//! A task's registered variables, and the results visible to its own expressions.
 
 use super::TaskContext;
 use crate::apply::outcome::TaskOutcome;
@@ -16,12 +16,13 @@ impl TaskContext<'_> {
         if outcome.hidden { value.into_secret() } else { value }
     }
 
-    /// The name of the registered result, or that of the task.
+    /// Returns the `register` name, or the task name if there is none.
     pub(crate) fn register_name(&self) -> &str {
         self.task.register.as_deref().unwrap_or(&self.name.name)
     }
 
-    /// The scope of `until`, `changed_when` and `failed_when`: they see the result as `_task.result`, and under its registered name.
+    /// Returns the scope for `until`, `changed_when` and `failed_when`, in which the result is
+    /// available as `_task.result` and under its registered name.
     pub(crate) fn seeing(&self, scope: &HostScope, outcome: &TaskOutcome) -> HostScope {
         let mut locals = Map::default();
         if let Some(register) = &self.task.register {
@@ -30,7 +31,7 @@ impl TaskContext<'_> {
         scope.with_locals(locals).with_results(self.own_results(Some(outcome.value.clone()), None))
     }
 
-    /// The scope of the condition of an item, which sees what came of the items before it.
+    /// Returns the scope for a loop item's condition, which includes the results of earlier items.
     pub(crate) fn seeing_earlier_items(&self, scope: &HostScope) -> HostScope {
         if self.task.looped.is_some() { scope.with_results(self.own_results(None, None)) } else { scope.clone() }
     }
@@ -42,7 +43,7 @@ impl TaskContext<'_> {
         self.task.reads_own_results.then(results)
     }
 
-    /// Keeps the result of an item that is over, for the expressions that read it.
+    /// Stores a finished item's result for the expressions that read it.
     pub(crate) fn finish_item(&self, scope: &HostScope, outcome: &TaskOutcome) {
         if self.task.reads_own_results {
             lock(&self.finished_items).push(outcome.value.clone());
@@ -50,7 +51,8 @@ impl TaskContext<'_> {
         }
     }
 
-    /// The variables that the task registers. An expression that cannot be evaluated fails the task, and its variable stays undefined.
+    /// Returns the variables that the task registers. An expression that cannot be evaluated fails
+    /// the task and leaves its variable undefined.
     pub(crate) fn registers(&self, outcome: &mut TaskOutcome) -> Vec<(String, Value)> {
         let mut registered: Vec<_> = self.task.register.iter().map(|name| (name.clone(), self.registered(outcome, name))).collect();
         if self.task.projections.is_empty() {

@@ -1,4 +1,4 @@
-//! Holds the attempts of a task to the reviewed plan.
+//! Enforces the reviewed plan on each attempt of a task.
 
 use super::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
@@ -9,12 +9,14 @@ use crate::vars::HostScope;
 use modules::change::Change;
 use std::sync::Arc;
 
-/// What applies to every request that one attempt of a task sends, however many actions and plugins lie in between.
+/// State shared by every request that one attempt of a task sends, including requests from nested
+/// actions and plugins.
 #[derive(Clone)]
 pub(crate) struct Attempt {
     /// What the attempt acts on: a path, a name or a command line.
     pub(crate) subject: String,
-    /// True if the plan shows the task as known after apply for this subject, so that it may do whatever its arguments say.
+    /// True if the plan shows the task as known after apply for this subject, so its changes are
+    /// not restricted.
     is_unrestricted: bool,
     /// Redacts the secrets in the task's arguments.
     redactor: Arc<Redactor>,
@@ -25,7 +27,7 @@ tokio::task_local! {
 }
 
 impl Attempt {
-    /// Returns the attempt that the calling future belongs to, if the run is held to a plan.
+    /// Returns the attempt that the calling future belongs to, if the run enforces a plan.
     pub(crate) fn current() -> Option<Attempt> {
         ATTEMPT.try_with(Attempt::clone).ok()
     }

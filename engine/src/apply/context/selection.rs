@@ -1,4 +1,4 @@
-//! What `--target` means for a task: only the resources that it names are changed.
+//! Applies `--target` to a task, so that only the targeted resources are changed.
 
 use super::TaskContext;
 use crate::apply::outcome::TaskOutcome;
@@ -13,7 +13,7 @@ use modules::wire::Response;
 impl TaskContext<'_> {
     /// Returns the resources of the task's host that `--target` limits the run to, or `None` if there is no limit, as for every handler.
     pub(crate) fn only(&self) -> Option<Vec<Named>> {
-        // A handler reacts to a change that was asked for, so it always runs.
+        // A handler reacts to a requested change, so it always runs.
         if self.name.handler { None } else { only(self.run, self.host) }
     }
 

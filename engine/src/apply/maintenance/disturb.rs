@@ -1,4 +1,5 @@
-//! Changes on purpose what a project manages on hosts, so that `engine test` can check that an apply repairs it.
+//! Deliberately changes a project's managed resources, so that `engine test` can check that an
+//! apply repairs them.
 
 use super::ledgers::UserLedger;
 use crate::apply::outcome::action_result::performed;
@@ -8,19 +9,20 @@ use modules::change::Change;
 use modules::value::{Map, Value};
 use modules::wire::{Request, Undo};
 
-/// What was changed on a host.
+/// The deliberate changes made to one host.
 #[derive(Debug, Clone)]
 pub struct Disturbed {
     /// The host.
     pub host: String,
     /// The changes.
     pub changes: Vec<Change>,
-    /// What could not be changed, and why.
+    /// The resources that could not be changed, each with the reason.
     pub troubles: Vec<String>,
 }
 
 impl Run {
-    /// Changes, stops or removes what a project manages on hosts, as far as its own tasks can repair it.
+    /// Modifies, stops or removes a project's managed resources on hosts, limited to what its own
+    /// tasks can repair.
     pub async fn disturb(&self, hosts: &[String]) -> Vec<Disturbed> {
         let ledgers = self.read_ledgers(hosts).await;
         let mut all = Vec::new();
@@ -30,7 +32,7 @@ impl Run {
                 let is_own = |task: &&modules::ledger::Task| {
                     task.host == host && task.dropped.is_none() && self.settings.project.as_ref() == Some(&task.project)
                 };
-                // The newest comes first, so that what it depends on still exists.
+                // Process the newest task first, so that its dependencies still exist.
                 for task in kept.ledger.tasks.iter().filter(is_own).rev() {
                     let args: Map = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned()).unwrap_or_default();
                     let undo = Undo { task: task.clone(), files: Vec::new(), packages: false, others: Vec::new(), disturbs: true };

@@ -1,4 +1,5 @@
-//! Drift: asks each host to compare itself with the state that its ledgers have recorded. Nothing changes, and no playbook is needed.
+//! Drift detection: each host compares itself with the state recorded in its ledgers. This changes
+//! nothing and needs no playbook.
 
 use super::ledgers::HostLedgers;
 use super::{recorded_task_name, report_result};
@@ -14,10 +15,10 @@ use modules::wire::PendingHandler;
 use serde::Serialize;
 use std::sync::Arc;
 
-/// The kind of the change that represents a pending handler.
+/// The change kind that represents a pending handler.
 pub(crate) const PENDING_HANDLER: &str = "handler";
 
-/// A host of which nobody knows whether it has drifted.
+/// A host whose drift status is unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnknownDrift {
     /// The host.
@@ -26,14 +27,14 @@ pub struct UnknownDrift {
     pub why: UnknownDriftReason,
 }
 
-/// Why it is not known whether a host has drifted.
+/// Why a host's drift status is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UnknownDriftReason {
     /// No ledger mentions the host.
     NothingApplied,
-    /// The ledger of root was not read.
+    /// Root's ledger was not read.
     Unread,
-    /// The host could not be asked, or its ledger is damaged. This is also reported as a failure.
+    /// The host could not be queried, or its ledger is corrupt. This is also reported as a failure.
     Failed,
 }
 
@@ -46,31 +47,31 @@ pub(crate) struct Unchecked {
     pub(crate) reason: String,
 }
 
-/// What a drift check could not find out.
+/// The tasks and hosts that a drift check could not cover.
 #[derive(Default)]
 pub(crate) struct DriftGaps {
     pub(crate) unchecked: Vec<Unchecked>,
     pub(crate) unknown_hosts: Vec<UnknownDrift>,
 }
 
-/// The answers of one host's ledgers.
+/// The drift reports from one host's ledgers.
 #[derive(Default)]
 struct HostDrift {
     reports: Vec<DriftReport>,
-    /// The users that tasks became, and for whom there is no record.
+    /// The `become` users of recorded tasks for whom no record was found.
     unrecorded_users: Vec<String>,
     lacks_root: bool,
 }
 
 impl Run {
-    /// Reports as events of a plan what has drifted on each host, except for ignored resources. Returns how many tasks could not be
-    /// compared, and the hosts of which nothing is known.
+    /// Reports each host's drift as plan events, except for ignored resources. Returns the number
+    /// of tasks that could not be compared, and the hosts whose drift status is unknown.
     pub async fn drift(&self, hosts: &[String], project: Option<&str>, ignored: &[Named]) -> (usize, Vec<UnknownDrift>) {
         let gaps = self.check_drift(hosts, project, ignored).await;
         (gaps.unchecked.len(), gaps.unknown_hosts)
     }
 
-    /// Like `drift`, but names the tasks that were not compared.
+    /// Like `drift`, but lists the tasks that were not compared.
     pub(crate) async fn check_drift(&self, hosts: &[String], project: Option<&str>, ignored: &[Named]) -> DriftGaps {
         let ask = async |(host, ledgers): (String, Result<HostLedgers>)| match ledgers {
             Ok(ledgers) => (host, self.drift_of(ledgers, project).await),
@@ -118,7 +119,7 @@ impl Run {
         Ok(drift)
     }
 
-    /// Emits the events for one host, and returns what was not checked there.
+    /// Emits the events for one host and returns the tasks that were not checked.
     fn report_drift(&self, host: &str, drift: HostDrift, ignored: &[Named], warnings: &GroupedWarnings) -> Vec<Unchecked> {
         let is_reported = |change: &Change| !ignored.iter().any(|rule| rule.covers(&change.kind, &change.name));
         let unchecked = |task: String, reason: String| Unchecked { host: host.to_owned(), task, reason };

@@ -1,4 +1,4 @@
-//! Reads the ledgers of hosts, as each user that has one.
+//! Reads the ledgers on hosts, one per user.
 
 use crate::apply::run::Run;
 use crate::apply::run::records::former_names::recognised;
@@ -19,9 +19,9 @@ pub(crate) struct UserLedger {
 /// The ledgers of one host.
 pub(crate) struct HostLedgers {
     pub(crate) users: Vec<UserLedger>,
-    /// The name that the ledgers have for the host, which the inventory may have changed since.
+    /// The host's name in the ledgers. The host may have been renamed in the inventory since.
     pub(super) recorded_name: String,
-    /// The users that tasks became, and whose ledgers could not be read.
+    /// The `become` users of recorded tasks whose ledgers could not be read.
     pub(super) unread_users: Vec<String>,
 }
 
@@ -32,14 +32,14 @@ impl HostLedgers {
 }
 
 impl Run {
-    /// Returns the ledgers of hosts, or the reason why they cannot be read.
+    /// Returns each host's ledgers, or the error that prevented reading them.
     pub async fn ledgers(&self, hosts: &[String]) -> Vec<(String, Result<Vec<HostLedger>>)> {
         let contents = |ledgers: HostLedgers| ledgers.users.into_iter().map(|user| user.content).collect();
         self.read_ledgers(hosts).await.into_iter().map(|(host, ledgers)| (host, ledgers.map(contents))).collect()
     }
 
-    /// Reads the ledgers of hosts concurrently. Entries under a host's former name count as its own. Warns about those, and if root's
-    /// ledger was not read.
+    /// Reads the ledgers of hosts concurrently. Entries under a host's former name are treated as
+    /// its own. Warns about such entries, and if root's ledger was not read.
     pub(crate) async fn read_ledgers(&self, hosts: &[String]) -> Vec<(String, Result<HostLedgers>)> {
         let mut all = futures::future::join_all(hosts.iter().map(async |host| (host.clone(), self.ledgers_of(host).await))).await;
         for (host, ledgers) in all.iter_mut().filter_map(|(host, ledgers)| Some((host, ledgers.as_mut().ok()?))) {
@@ -60,8 +60,9 @@ impl Run {
         all
     }
 
-    /// Reads the ledgers of the login user, the `become` user and the users that recorded tasks became. Only the first is required, and
-    /// the second if `become` was requested.
+    /// Reads the ledgers of the login user, the `become` user and the `become` users of recorded
+    /// tasks. The login user's ledger is required, and so is the `become` user's if `become` was
+    /// requested.
     async fn ledgers_of(&self, host: &str) -> Result<HostLedgers> {
         let (connection, requested) = self.way(host)?;
         let mut ledgers = HostLedgers { users: Vec::new(), recorded_name: host.to_owned(), unread_users: Vec::new() };

@@ -26,20 +26,21 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Without `--prune-max`, a host loses at most `MAX_REMOVALS` resources, and beyond `ALWAYS_ALLOWED` at most a third of them.
+/// Without `--prune-max`, at most `MAX_REMOVALS` resources are removed from a host. Above
+/// `ALWAYS_ALLOWED`, the limit is also one third of its managed resources.
 const MAX_REMOVALS: usize = 10;
 const ALWAYS_ALLOWED: usize = 3;
-/// How many resources a warning names, unless `-v` is given.
+/// The number of resources that a warning lists, unless `-v` is given.
 const MAX_NAMED: usize = 10;
 
-/// The pruning of one host.
+/// The state of pruning one host.
 struct HostPrune<'a> {
     run: &'a Run,
     options: &'a Prune,
     host: &'a str,
     notifications: &'a Notifications,
     warnings: &'a GroupedWarnings,
-    /// The resources that stay, by reason.
+    /// The resources that are kept, grouped by reason.
     kept: IndexMap<String, Vec<String>>,
 }
 
@@ -89,7 +90,8 @@ impl HostPrune<'_> {
         }
     }
 
-    /// Fails the host if it would lose so much that the inventory or playbook may be the wrong one.
+    /// Fails the host if there are so many removals that the wrong inventory or playbook may be in
+    /// use.
     fn is_within_limit(&self, ledgers: &[LedgerOrphans]) -> bool {
         let counts =
             |orphan: &&Orphan| orphan.retention.is_none() && !orphan.is_companion && (self.options.packages || !orphan.is_package());
@@ -125,7 +127,7 @@ impl HostPrune<'_> {
     /// Removes the orphans of one ledger. Returns false if the host cannot continue.
     async fn remove_from(&mut self, ledger: &LedgerOrphans) -> bool {
         let orphans = self.selected(ledger);
-        // A request that removes a user ends that user's agents first, so it must not be shared.
+        // A request that removes a user first stops that user's agents, so it cannot be batched.
         let batches: Vec<&[Orphan]> = orphans.chunk_by(|a, b| a.task == b.task && a.user().is_none() && b.user().is_none()).collect();
         let mut tasks: HashMap<&TaskSummary, TaskRemovals> = HashMap::default();
         for task in batches.iter().map(|batch| &batch[0].task) {
@@ -166,7 +168,7 @@ impl HostPrune<'_> {
         request.owes = self.notifications.pending(run, self.host, orphans);
         request.access = run.access(connection);
         if let Some(account) = orphans.iter().find_map(|orphan| orphan.user().filter(|_| orphan.retention.is_none())) {
-            // These arguments identify the agents that have to end first.
+            // These arguments identify the agents that must be stopped first.
             request.module = "user".into();
             request.args.extend([("name".into(), account.into()), ("state".into(), "absent".into())]);
         }
@@ -178,7 +180,7 @@ impl HostPrune<'_> {
     }
 
     fn result_of(&mut self, ledger: &LedgerOrphans, orphans: &[Orphan], mut response: Response) -> TaskResult {
-        // The response of a failed request reports the failure instead.
+        // If the request failed, the response reports the failure instead.
         let kept: Vec<KeptResource> = Query::answer(&response).unwrap_or_default();
         kept.iter().for_each(|kept| self.keep(&ledger.redactor, &orphans[kept.index], &kept.reason));
         if response.access {
@@ -212,7 +214,8 @@ impl HostPrune<'_> {
         }
     }
 
-    /// Counts a result and emits its events, with the fingerprints of its changes if the run makes any.
+    /// Counts a result and emits its events, including change fingerprints if the run computes
+    /// them.
     fn report(&self, name: Arc<TaskName>, mut result: TaskResult) {
         result.seals = self.run.settings.sealer.as_ref().map(|sealer| sealer.seals(&result.changes, false)).unwrap_or_default();
         statistics::count(self.run, self.host, &name.module, &result);

@@ -18,7 +18,7 @@ use defaults::defaults;
 use modules::args::ArgumentError;
 use modules::value::{Map, Value};
 
-/// The name of the module, which a template may give: `action: "{{ … }}"`.
+/// Returns the module name, which may be a template: `action: "{{ … }}"`.
 pub(crate) fn module_called(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<String> {
     let written = &ctx.task.action.module;
     if !written.contains("{{") {
@@ -50,7 +50,7 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
         }
     }
     let render = |name: &str, node: &Node| {
-        let explained = |error| Box::new(unresolved(before_2_19::explain(ctx, scope, node, error), &action.module, name));
+        let explained = |error| Box::new(argument_error(before_2_19::explain(ctx, scope, node, error), &action.module, name));
         run.templates.value(node, &shared).map_err(|error| explained(*error))
     };
     for (name, node) in &action.args {
@@ -66,29 +66,30 @@ pub(crate) fn arguments(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Map>
     }
     before_2_19::convert_arguments(ctx, scope, module, &mut args);
     let mut args = defaults::complete(ctx, scope, module, without_omitted(args))?;
-    // In a plan, the program that would validate the content may not be installed yet. The content can be planned without it.
+    // In a plan, the validation program may not be installed yet. The content can be planned
+    // without it.
     if !run.live && args.get("validate").is_some_and(|line| line.first_unknown().is_some()) {
         args.shift_remove("validate");
     }
     Ok(args)
 }
 
-/// The error for a template that should yield a dictionary of arguments and does not.
+/// Builds the error for an arguments template that does not yield a dictionary.
 pub(crate) fn not_a_dictionary(value: &Value, place: &Place, module: &str) -> Box<Diagnostic> {
     let summary = format!("the arguments must be a dictionary, not {}", crate::error::with_article(value.type_name()));
     let said = format!("Task args must resolve to a 'dict' not '{}'.", value.python_type());
-    Box::new(unfinished(Diagnostic::input(summary).at(place).said(said), module))
+    Box::new(task_args_error(Diagnostic::input(summary).at(place).said(said), module))
 }
 
-/// Adds Ansible's words to an error in the arguments of a task.
-fn unfinished(error: Diagnostic, module: &str) -> Diagnostic {
+/// Adds Ansible's wording to an error in a task's arguments.
+fn task_args_error(error: Diagnostic, module: &str) -> Diagnostic {
     let module = if module.contains('.') { module.to_owned() } else { format!("ansible.builtin.{module}") };
     error.said_while(&format!("Finalization of task args for '{module}' failed"))
 }
 
-/// Adds Ansible's words to an error in one argument.
-fn unresolved(error: Diagnostic, module: &str, argument: &str) -> Diagnostic {
-    unfinished(error.said_while(&format!("Error while resolving value for '{argument}'")), module)
+/// Adds Ansible's wording to an error in one argument.
+fn argument_error(error: Diagnostic, module: &str, argument: &str) -> Diagnostic {
+    task_args_error(error.said_while(&format!("Error while resolving value for '{argument}'")), module)
 }
 
 /// Converts an argument error to a diagnostic that points at that argument in the playbook, or else at the action.

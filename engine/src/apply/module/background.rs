@@ -1,4 +1,5 @@
-//! `async`: runs tasks in the background of the host. They are polled until they end, or left to `async_status`.
+//! `async`: runs tasks in the background on the host. They are either polled until they finish or
+//! left for `async_status`.
 
 use super::arguments::at_argument;
 use super::environment::environment;
@@ -19,8 +20,8 @@ use modules::wire::{Response, Step};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// How often a background task is polled unless `poll` says otherwise, in seconds.
-const POLL: f64 = 15.0;
+/// The polling interval in seconds if `poll` is not set.
+const DEFAULT_POLL_SECONDS: f64 = 15.0;
 
 /// Returns the task's `async` timeout and `poll` interval, both in seconds, or `None` if it does not run in the background.
 pub(crate) fn wanted(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<(u64, f64)>> {
@@ -28,7 +29,7 @@ pub(crate) fn wanted(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<
     if seconds <= 0.0 {
         return Ok(None);
     }
-    let poll = ctx.number(ctx.task.poll.as_ref(), "poll", scope)?.unwrap_or(ctx.run.settings.poll.unwrap_or(POLL));
+    let poll = ctx.number(ctx.task.poll.as_ref(), "poll", scope)?.unwrap_or(ctx.run.settings.poll.unwrap_or(DEFAULT_POLL_SECONDS));
     Ok(Some((seconds.ceil() as u64, poll.max(0.0))))
 }
 
@@ -49,12 +50,12 @@ pub(crate) async fn run(
     let id = ctx.run.job_name();
     let mut order = Map::default();
     order.insert("jid".into(), id.as_str().into());
-    order.insert("folder".into(), folder(ctx, scope)?.into());
+    order.insert("folder".into(), async_dir(ctx, scope)?.into());
     order.insert("seconds".into(), Value::Int(seconds.cast_signed()));
     order.insert("module".into(), module.into());
     order.insert("args".into(), args.into_iter().map(|(k, v)| (k, v.revealed())).collect::<Map>().into());
     let started = performed(send(ctx, scope, target, STARTER, order).await?, target.delegate.clone());
-    // A run that resumes another goes on with the job that this one had started.
+    // A resumed run continues with the job that the interrupted run started.
     let id = started.returns.get("ansible_job_id").and_then(Value::as_str).map_or(id, str::to_owned);
     crate::vars::lock(&ctx.run.background_secrets).insert(id.clone(), covered);
     if poll == 0.0 || started.status != Status::Ok {
@@ -64,7 +65,7 @@ pub(crate) async fn run(
     }
     let mut done = wait(ctx, scope, target, (&id, end), (seconds, poll)).await?;
     if done.returns.get("finished").is_some_and(Value::truthy) {
-        // A failure does no harm: it leaves one file behind.
+        // A failed cleanup is harmless: it only leaves one file behind.
         let _ = query_job(ctx, scope, target, (&id, None), "cleanup").await;
     }
     report_job(ctx, &id, Some(done.status));
@@ -72,7 +73,7 @@ pub(crate) async fn run(
     Ok(done)
 }
 
-/// Adds what the apply of a background task returns to the planned result of its module.
+/// Extends a module's planned result with the values that a background task returns during apply.
 pub(crate) fn predict_result(planned: &mut ActionResult, poll: f64) {
     if poll == 0.0 {
         planned.returns.clear();
@@ -82,7 +83,7 @@ pub(crate) fn predict_result(planned: &mut ActionResult, poll: f64) {
     planned.returns.extend([("started".into(), true.into()), ("finished".into(), (poll > 0.0).into())]);
 }
 
-/// Polls a job until it ends or its time is over, even if the connection breaks.
+/// Polls a job until it finishes or times out, reconnecting if the connection drops.
 async fn wait(
     ctx: &TaskContext<'_>,
     scope: &HostScope,
@@ -127,7 +128,7 @@ async fn query_job(
     (id, end): (&str, Option<Box<Step>>),
     mode: &str,
 ) -> Result<Response> {
-    let args = [("jid", id.to_string()), ("mode", mode.to_string()), ("_async_dir", folder(ctx, scope)?)];
+    let args = [("jid", id.to_string()), ("mode", mode.to_string()), ("_async_dir", async_dir(ctx, scope)?)];
     let args = args.into_iter().map(|(name, value)| (Value::from(name), Value::from(value))).collect();
     let end = end.map(|step| Box::new(Step { resumes: false, ..*step }));
     let mut response = send_as(ctx, scope, target, "async_status", args, end).await?;
@@ -136,7 +137,7 @@ async fn query_job(
     Ok(response)
 }
 
-/// `async_status`: the state of a background job of this or another run.
+/// `async_status`: returns the state of a background job started by this or another run.
 pub(crate) async fn status(ctx: &TaskContext<'_>, scope: &HostScope, args: Map) -> Result<ActionResult> {
     if let Some(what) = args.values().find_map(Value::first_unknown) {
         return Ok(ActionResult::unknown(format!("asks for a task in the background that depends on {what}")));
@@ -149,13 +150,14 @@ pub(crate) async fn status(ctx: &TaskContext<'_>, scope: &HostScope, args: Map) 
     Ok(performed(query_job(ctx, scope, &target, (&id, None), &mode).await?, target.delegate))
 }
 
-/// The folder of the host that holds the results of jobs.
-fn folder(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<String> {
+/// Returns the directory on the host that holds job results.
+fn async_dir(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<String> {
     let named = variable(ctx.run, scope, "ansible_async_dir")?;
     Ok(named.map_or_else(|| FOLDER.to_string(), |v| v.reveal().to_string()))
 }
 
-/// Notifies callbacks and the output of `ansible-playbook` of a job's final `status`, or with `None` that it still runs.
+/// Notifies callbacks and the `ansible-playbook` output of a job's final `status`. `None` means
+/// that the job is still running.
 fn report_job(ctx: &TaskContext<'_>, job: &str, status: Option<Status>) {
     ctx.run.observer.notice(&Notice::Background { task: ctx.name.clone(), host: ctx.host.to_string(), job: job.to_owned(), status });
 }

@@ -1,4 +1,4 @@
-//! Check mode: what tasks return that are only checked. Later tasks rely on it.
+//! The results of tasks that run in check mode. Later tasks depend on these values.
 
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
@@ -9,7 +9,7 @@ use crate::vars::prediction::must_not_execute;
 use modules::args::FromValue;
 use modules::value::{Map, Value};
 
-/// Why a plan does not know the result of a task that would execute something.
+/// The reason shown when a plan does not execute a task, leaving its result unknown.
 pub(crate) const NOT_IN_CHECK_MODE: &str = "not run in a plan, because it depends on ansible_check_mode";
 
 /// Returns true if the task runs in Ansible's check mode, where results must hold no unknown values: it does not change its host, and the
@@ -33,7 +33,8 @@ pub(crate) fn without_output(returns: Map) -> Map {
     returns.into_iter().map(known).collect()
 }
 
-/// The result of a task with `check_mode: true` in an apply. Unknown values are removed, because they would keep later tasks from running.
+/// Adjusts the result of a `check_mode: true` task during apply. Removes unknown values, because
+/// they would prevent later tasks from running.
 pub(crate) fn without_unknown(mut done: ActionResult) -> ActionResult {
     done.returns.retain(|_, value| value.first_unknown().is_none());
     if done.changed == Changed::Unknown {

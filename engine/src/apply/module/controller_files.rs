@@ -1,4 +1,5 @@
-//! In a plan, keeps track of files that tasks would write on the controller, so that later lookups and templates see them.
+//! In a plan, tracks the files that tasks would write on the controller, so that later lookups and
+//! templates see them.
 
 use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options::Target;
@@ -13,33 +14,35 @@ use modules::wire::{Request, Response, Status};
 use std::io;
 use std::path::Path;
 
-/// So many files of a task are kept one by one. What further ones hold counts as unknown.
-const FILES: usize = 1000;
+/// The maximum number of files per task whose content is tracked. The content of any further files
+/// is unknown.
+const MAX_TRACKED_FILES: usize = 1000;
 
-/// The size up to which the content of a planned file is kept. Larger content counts as unknown.
-const MOST: i64 = 8 << 20;
+/// The maximum size of a planned file whose content is tracked. Larger content is unknown.
+const MAX_CONTENT_BYTES: i64 = 8 << 20;
 
-fn is_here(target: &Target) -> bool {
+fn is_controller(target: &Target) -> bool {
     matches!(target.connection.kind, ConnectionKind::Local)
 }
 
-/// Marks the content of a path of the controller as unknown to the plan, or that of any path if none is given. Does nothing unless `target`
-/// is the controller.
+/// Marks the content of a controller path as unknown in the plan, or of any path if `path` is
+/// `None`. Does nothing unless `target` is the controller.
 pub(crate) fn leave_open(target: &Target, path: Option<&str>, what: &str) {
     match path {
-        _ if !is_here(target) => {}
+        _ if !is_controller(target) => {}
         Some(path) => planned::leave_open(Path::new(path), what),
         None => planned::may_make(what, ""),
     }
 }
 
-/// The arguments of a task that may write files. They often contain the names of these files.
+/// The arguments of a task that may write files. They often contain the names of those files.
 pub(crate) struct CommandWords(String);
 
 impl CommandWords {
-    /// The arguments of a module, or nothing for a command that writes no files, and for a task that does not run on the controller.
+    /// Returns a module's arguments, or `None` if the task does not run on the controller or is a
+    /// command that writes no files.
     pub(crate) fn of(target: &Target, module: &str, args: &Map) -> Option<CommandWords> {
-        if !is_here(target) {
+        if !is_controller(target) {
             return None;
         }
         let is_command = matches!(module, "command" | "shell" | "raw");
@@ -51,7 +54,7 @@ impl CommandWords {
 /// Records in the plan's overlay which files a task would change on the controller, so that later lookups and templates see them. Does
 /// nothing for other targets.
 pub(crate) async fn heed(ctx: &TaskContext<'_>, target: &Target, words: Option<CommandWords>, secret: bool, response: &Response) {
-    if !is_here(target) {
+    if !is_controller(target) {
         return;
     }
     let name = format!("the task `{}`", ctx.name.name);
@@ -62,10 +65,10 @@ pub(crate) async fn heed(ctx: &TaskContext<'_>, target: &Target, words: Option<C
         match (change.kind.as_str(), change.action) {
             ("file" | "directory" | "link", Action::Delete) => planned::gone(path),
             ("directory", _) => planned::folder(path),
-            // Only its attributes change.
+            // Only the file's attributes change.
             ("file", Action::Update) if !change.fields.iter().any(|field| field.name == "content") => {}
-            ("file" | "link", _) if files > FILES => planned::leave_open(path, &name),
-            ("file", _) if let Some(hash) = sent_from_here(ctx, change, words.as_ref()) => {
+            ("file" | "link", _) if files > MAX_TRACKED_FILES => planned::leave_open(path, &name),
+            ("file", _) if let Some(hash) = local_content_hash(ctx, change, words.as_ref()) => {
                 let contents = ctx.run.remotes.contents().clone();
                 planned::file_from(path, move || contents.bytes(&hash).map_err(|error| io::Error::other(error.summary)), secret);
             }
@@ -73,7 +76,7 @@ pub(crate) async fn heed(ctx: &TaskContext<'_>, target: &Target, words: Option<C
                 Some(content) => planned::file(path, content, secret),
                 None => planned::leave_open(path, &name),
             },
-            _ if makes_files(change) => words.iter().for_each(|words| planned::may_make(&name, &words.0)),
+            _ if may_create_files(change) => words.iter().for_each(|words| planned::may_make(&name, &words.0)),
             _ => {}
         }
     }
@@ -82,25 +85,26 @@ pub(crate) async fn heed(ctx: &TaskContext<'_>, target: &Target, words: Option<C
     }
 }
 
-/// Returns true if a change that is not about files may still create some.
-fn makes_files(change: &Change) -> bool {
+/// Returns true if a change to some other kind of resource may also create files.
+fn may_create_files(change: &Change) -> bool {
     change.action == Action::Run || change.starts() || matches!(change.kind.as_str(), "package" | "archive")
 }
 
-/// Returns the hash of a file's planned content if the run has that content itself, so that it need not come back from each agent.
-fn sent_from_here(ctx: &TaskContext<'_>, change: &Change, words: Option<&CommandWords>) -> Option<String> {
+/// Returns the hash of a file's planned content if the controller already has that content, which
+/// avoids fetching it from each agent.
+fn local_content_hash(ctx: &TaskContext<'_>, change: &Change, words: Option<&CommandWords>) -> Option<String> {
     let after = &change.fields.iter().find(|field| field.name == "content")?.after;
     let (hash, size) = parse_shown_digest(after.as_str().filter(|_| !after.has_secret())?)?;
-    // Of a file that is there, a change may show only the part that differs.
+    // For an existing file, a change may show only the part that differs.
     let is_whole = change.action == Action::Create || words.is_some_and(|words| words.0.contains(hash));
-    (is_whole && size <= MOST.unsigned_abs() && ctx.run.remotes.contents().has(hash)).then(|| hash.to_owned())
+    (is_whole && size <= MAX_CONTENT_BYTES.unsigned_abs() && ctx.run.remotes.contents().has(hash)).then(|| hash.to_owned())
 }
 
-/// Reads a file's planned content from the agent's overlay. Returns `None` if it is unknown, unreadable or larger than `MOST`.
+/// Reads a file's planned content from the agent's overlay. Returns `None` if it is unknown, unreadable or larger than `MAX_CONTENT_BYTES`.
 async fn content(ctx: &TaskContext<'_>, target: &Target, path: &Path) -> Option<Vec<u8>> {
-    let args = Map::from_iter([("src".into(), Value::str(path.to_str()?)), ("_most".into(), Value::Int(MOST + 1))]);
+    let args = Map::from_iter([("src".into(), Value::str(path.to_str()?)), ("_most".into(), Value::Int(MAX_CONTENT_BYTES + 1))]);
     let request = Request { id: ctx.run.request_id(), module: "slurp".into(), args, ..Request::default() };
     let response = ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await.ok()?;
     let content = STANDARD.decode(response.returns.get("content")?.as_str()?).ok()?;
-    (content.len() as i64 <= MOST).then_some(content)
+    (content.len() as i64 <= MAX_CONTENT_BYTES).then_some(content)
 }

@@ -9,9 +9,10 @@ use crate::vars::HostScope;
 use crate::yaml::Node;
 use modules::value::{GAP, Value};
 
-/// In a plan, renders an `environment` dictionary with a placeholder for each value that is known only after apply. Returns `None` if
-/// `node` is no literal dictionary or a value fails to render.
-fn partly_known(ctx: &TaskContext<'_>, scope: &HostScope, node: &Node) -> Option<Value> {
+/// In a plan, renders an `environment` dictionary with a placeholder for each value that is known
+/// only after apply. Returns `None` if `node` is not a literal dictionary or a value fails to
+/// render.
+fn render_with_placeholders(ctx: &TaskContext<'_>, scope: &HostScope, node: &Node) -> Option<Value> {
     let pair = |(name, value): &(Node, Node)| {
         let value = ctx.run.templates.value(value, &scope.shared()).ok()?;
         Some((name.raw().to_string(), if value.first_unknown().is_some() { GAP.into() } else { value }))
@@ -22,11 +23,11 @@ fn partly_known(ctx: &TaskContext<'_>, scope: &HostScope, node: &Node) -> Option
 /// Environment variables with their values.
 pub(crate) type Variables = Vec<(String, String)>;
 
-/// The `environment` of the play, its blocks and the task: dictionaries or lists of them, of which the innermost wins. Also returns the
-/// secret values in it.
+/// Merges the `environment` of the play, the enclosing blocks and the task. Each is a dictionary or
+/// a list of dictionaries, and the innermost value wins. Also returns the secret values.
 pub(crate) fn environment(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<(Variables, Vec<Value>)> {
     let (mut all, mut hidden) = (indexmap::IndexMap::new(), Vec::new());
-    // The environment may be made of facts, so these are gathered without it.
+    // The environment may refer to facts, so undefined entries are skipped while gathering facts.
     let gathers = controller_actions::has(short_name(&ctx.task.action.module), Trait::GathersFacts);
     for node in ctx.inherited.others.get("environment").into_iter().flatten() {
         if gathers && let Some(pairs) = node.as_map() {
@@ -43,7 +44,7 @@ pub(crate) fn environment(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<(V
             continue;
         }
         let value = match ctx.keyword(node, "environment", scope) {
-            Err(error) if error.kind == Kind::Unknown && !may_change(ctx, scope)? => partly_known(ctx, scope, node).ok_or(error)?,
+            Err(error) if error.kind == Kind::Unknown && !may_change(ctx, scope)? => render_with_placeholders(ctx, scope, node).ok_or(error)?,
             value => value?,
         };
         let value = super::arguments::before_2_19::convert_string(ctx, "environment", &value, node.place()).unwrap_or(value);

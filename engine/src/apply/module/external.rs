@@ -1,4 +1,5 @@
-//! Modules that do not belong to this program, in any language. They are read here, sent to the host and run there.
+//! External modules, written in any language. They are read on the controller, sent to the host and
+//! run there.
 
 use super::check_mode::changes_host;
 use super::on_host;
@@ -21,7 +22,7 @@ use std::collections::BTreeMap;
 use std::io::{Cursor, Write};
 use std::path::{Path, PathBuf};
 
-/// The file of an external module.
+/// Finds the source file of an external module.
 pub(crate) fn find(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Option<PathBuf> {
     let folders: Vec<PathBuf> = scope.search_path("library").into_iter().filter(|folder| folder.ends_with("library")).collect();
     library::find_among(name, &folders, &ctx.task.path, &ctx.inherited.collections())
@@ -45,7 +46,7 @@ fn kind(source: &[u8]) -> &'static str {
     }
 }
 
-/// Runs the module in this file on the task's host.
+/// Runs the module at `path` on the task's host.
 pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, path: &Path, args: Map) -> Result<ActionResult> {
     let source = crate::source::inputs::read(path).map_err(|e| unreadable(path, &e))?;
     let kind = kind(&source);
@@ -53,7 +54,7 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, pa
     let aware = (kind == "packed" || String::from_utf8_lossy(&source).contains("check_mode")) && !must_not_execute();
     let mut arguments = args;
     if kind != "pairs" {
-        arguments.extend(internal(ctx, scope, name)?);
+        arguments.extend(internal_arguments(ctx, scope, name)?);
     }
     let contents = ctx.run.remotes.contents();
     let mut call = Map::default();
@@ -61,7 +62,7 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, pa
     call.insert("arguments".into(), arguments.into());
     call.insert("_kind".into(), kind.into());
     call.insert("_aware".into(), Value::Bool(aware));
-    // With the options of `ansible-playbook`, such a module is reported as skipped.
+    // With `ansible-playbook` options, a module without check mode support is reported as skipped.
     call.insert("_plans".into(), Value::Bool(!ctx.run.live && !ctx.run.settings.lockstep));
     if kind == "packed" {
         let archive = pack(library::installed().map(|ansible| ansible.package.as_path()), path, &String::from_utf8_lossy(&source))
@@ -102,16 +103,18 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, pa
     Ok(done)
 }
 
-/// Takes from a result the secrets that the module has registered with `module_utils.secrets`. Since ansible-core 2.22 these include the
-/// values of its `no_log` options, which it no longer masks itself.
+/// Removes from a result the secrets that the module registered with `module_utils.secrets`, and
+/// registers them for redaction. Since ansible-core 2.22 they include the values of its `no_log`
+/// options, which the module no longer masks itself.
 pub(crate) fn register_secrets(ctx: &TaskContext<'_>, done: &mut ActionResult) {
     if let Some(secrets) = done.returns.shift_remove("_ansible_new_secrets") {
         ctx.run.host_secrets.register(ctx.host, &Redactor::of([&secrets.into_secret()], ctx.run.templates.vault()));
     }
 }
 
-/// Returns the change that stands for one call of an external module, given the arguments of the module `foreign`. Only the module knows
-/// which of its arguments are secret, so a plan holds just their fingerprint.
+/// Returns the change that represents one call of an external module, given the arguments of the
+/// `foreign` module. Only the module can tell which of its arguments are secret, so a plan stores
+/// only their fingerprint.
 pub(crate) fn call(args: &Map) -> Change {
     let module = args.get("module").map(ToString::to_string).unwrap_or_default();
     let mut arguments = args.get("arguments").and_then(Value::as_map).cloned().unwrap_or_default();
@@ -120,7 +123,7 @@ pub(crate) fn call(args: &Map) -> Change {
     Change::new(Action::Run, "module", module).field(ARGUMENTS_FIELD, Value::Null, text.into_secret())
 }
 
-/// A variable of the host as text.
+/// Returns a host variable as a string.
 fn text(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Option<String>> {
     Ok(match scope.lookup(name) {
         Some(Binding::Value(value)) => Some(value),
@@ -131,9 +134,10 @@ fn text(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Option<S
     .map(|value| value.reveal().to_string()))
 }
 
-/// The internal arguments that Ansible gives every module.
-fn internal(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Map> {
-    // Modules create files in this folder and then move them, so it has to be on a disk, where files keep their attributes.
+/// Returns the internal arguments that Ansible passes to every module.
+fn internal_arguments(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Map> {
+    // Modules create files in this directory and then move them, so it must be on a disk filesystem
+    // that preserves file attributes.
     let temporary = text(ctx, scope, "ansible_remote_tmp")?.unwrap_or_else(|| "/var/tmp".into());
     let known: [(&str, Value); 10] = [
         ("_ansible_remote_tmp", temporary.into()),
@@ -150,11 +154,12 @@ fn internal(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Result<Map>
     Ok(known.into_iter().map(|(key, value)| (Value::str(key), value)).collect())
 }
 
-/// The content of files by their names in an archive.
+/// File contents, keyed by archive path.
 type Files = BTreeMap<PathBuf, Vec<u8>>;
 
-/// A ZIP archive of Ansible's library for modules, with the `module_utils` beside the module and those of the collections that it imports.
-/// Without an installed Ansible, replacements stand in for the library.
+/// Builds a ZIP archive of Ansible's module library, the `module_utils` next to the module, and
+/// those of the collections that it imports. If Ansible is not installed, built-in replacements are
+/// used for the library.
 fn pack(package: Option<&Path>, module: &Path, source: &str) -> std::io::Result<Vec<u8>> {
     let mut files = Files::new();
     match package {
@@ -173,7 +178,7 @@ fn pack(package: Option<&Path>, module: &Path, source: &str) -> std::io::Result<
         add_python_files(&beside, Path::new("ansible/module_utils"), &mut files)?;
     }
     let roots = library::collections(module);
-    let mut pending = named_collections(source);
+    let mut pending = imported_collections(source);
     pending.extend(own_collection(module));
     let mut done: Vec<PathBuf> = Vec::new();
     while let Some(collection) = pending.pop().filter(|_| done.len() < 20) {
@@ -186,7 +191,7 @@ fn pack(package: Option<&Path>, module: &Path, source: &str) -> std::io::Result<
             add_python_files(&root.join(&inner), &inner, &mut files)?;
             if files.len() > before {
                 let texts = files.iter().filter(|(name, _)| name.starts_with(&inner)).map(|(_, text)| String::from_utf8_lossy(text));
-                pending.extend(texts.flat_map(|text| named_collections(&text)));
+                pending.extend(texts.flat_map(|text| imported_collections(&text)));
             }
         }
         done.push(collection);
@@ -194,8 +199,8 @@ fn pack(package: Option<&Path>, module: &Path, source: &str) -> std::io::Result<
     archive(&files)
 }
 
-/// `namespace/name` of the collections that a source imports.
-fn named_collections(text: &str) -> Vec<PathBuf> {
+/// Returns the `namespace/name` of each collection that the source imports.
+fn imported_collections(text: &str) -> Vec<PathBuf> {
     let names = text.split("ansible_collections.").skip(1).filter_map(|rest| {
         let mut parts = rest.split(|c: char| c != '_' && !c.is_ascii_alphanumeric());
         Some(Path::new(parts.next()?).join(parts.next()?))
@@ -203,12 +208,12 @@ fn named_collections(text: &str) -> Vec<PathBuf> {
     names.collect()
 }
 
-/// `namespace/name` of the collection that a module's file lies in.
+/// Returns the `namespace/name` of the collection that contains a module's file.
 fn own_collection(module: &Path) -> Option<PathBuf> {
     crate::playbook::library::collection_of(module).map(|(namespace, name)| Path::new(&namespace).join(name))
 }
 
-/// Reads all `.py` files below `folder` into `files`, under the archive path `inner`.
+/// Reads all `.py` files under `folder` into `files`, under the archive path `inner`.
 fn add_python_files(folder: &Path, inner: &Path, files: &mut Files) -> std::io::Result<()> {
     for entry in std::fs::read_dir(folder)? {
         let path = entry?.path();
@@ -222,9 +227,11 @@ fn add_python_files(folder: &Path, inner: &Path, files: &mut Files) -> std::io::
     Ok(())
 }
 
-/// Returns a reproducible ZIP archive of the files, with an empty `__init__.py` in every folder that lacks one.
+/// Returns a reproducible ZIP archive of the files, with an empty `__init__.py` in every directory
+/// that lacks one.
 fn archive(files: &Files) -> std::io::Result<Vec<u8>> {
-    // The same files have to give the same bytes, so that each host gets them only once.
+    // The same files must produce the same bytes, so that each host downloads the archive only
+    // once.
     let options = zip::write::SimpleFileOptions::default().last_modified_time(zip::DateTime::default());
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
     let mut folders: Vec<PathBuf> = files.keys().flat_map(|name| name.ancestors().skip(1).map(Path::to_path_buf)).collect();
@@ -261,7 +268,7 @@ mod tests {
     #[test]
     fn names_collections() {
         let text = "from ansible_collections.community.general.plugins.module_utils.x import y\nimport ansible_collections.a.b_c";
-        assert_eq!(named_collections(text), [Path::new("community/general"), Path::new("a/b_c")]);
+        assert_eq!(imported_collections(text), [Path::new("community/general"), Path::new("a/b_c")]);
         let module = Path::new("/c/ansible_collections/ns/col/plugins/modules/m.py");
         assert_eq!(own_collection(module), Some("ns/col".into()));
     }

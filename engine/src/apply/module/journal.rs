@@ -1,4 +1,4 @@
-//! What the host writes down of a task: which step of the run it is, and what it declares.
+//! What the host records about a task: its step in the run's journal, and its entry in the ledger.
 
 use super::environment::environment;
 use crate::apply::context::TaskContext;
@@ -14,27 +14,27 @@ use serde::{Serialize, Serializer};
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;
 
-/// Modules that only wait or look. A resumed run does them again.
-const NOT_KEPT: [&str; 2] = ["async_status", "wait_for"];
+/// Modules that only wait or read. A resumed run repeats them.
+const UNJOURNALLED_MODULES: [&str; 2] = ["async_status", "wait_for"];
 
 /// Builds the journal entry that identifies a module call for `--resume`, by a digest of the call and how often it has occurred. Returns
 /// `None` for calls that are not journalled.
 pub(crate) fn step(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map) -> Result<Option<Box<Step>>> {
     let (steps, resumed) = (&ctx.run.journal, ctx.run.journal.resumed.get());
     let Some(project) = ctx.run.settings.project.clone().filter(|_| ctx.run.live || resumed.is_some()) else { return Ok(None) };
-    // What only looks is not part of the journal.
-    if NOT_KEPT.contains(&module) || ctx.flag("check_mode")? || ctx.only().is_some() {
+    // Read-only calls are not journalled.
+    if UNJOURNALLED_MODULES.contains(&module) || ctx.flag("check_mode")? || ctx.only().is_some() {
         return Ok(None);
     }
     let (environment, hidden) = environment(ctx, scope)?;
     let secret = scope.hidden || !hidden.is_empty() || args.values().any(Value::has_secret);
     let mut args = args.clone();
     if module == STARTER {
-        // The name of a job differs each time.
+        // The job ID differs on every run.
         args.shift_remove("jid");
     }
     let said = format!("{}\n{module}\n{}\n{environment:?}", ctx.name.name, Value::from(args).revealed().to_json());
-    // The digest of a secret could be used to guess it, so it is made with a key of the user.
+    // A plain digest could be used to guess a secret, so use an HMAC with the user's key.
     let own = if secret { modules::host::own_key() } else { None };
     if secret && own.is_none() {
         return Ok(None);
@@ -52,34 +52,36 @@ pub(crate) fn step(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args:
     Ok(Some(Box::new(Step { run, project, host: ctx.host.to_owned(), id, resumes: resumed.is_some() && !beyond, asks: false, key })))
 }
 
-/// Asks the host's journal for the result of a step that the resumed run had finished, or returns `None`. Nothing changes on the host.
+/// Queries the host's journal for the result of a step that the interrupted run finished. Returns
+/// `None` if there is none. Changes nothing on the host.
 pub(crate) async fn resumed_result(ctx: &TaskContext<'_>, target: &Target, step: Option<&Step>) -> Option<Response> {
     let step = Some(Box::new(Step { asks: true, ..step.filter(|step| step.resumes)?.clone() }));
     let request = Request { id: ctx.run.request_id(), module: "ping".into(), step, ..Request::default() };
-    // If the host cannot be reached, the step itself will report it.
+    // If the host is unreachable, the step itself reports that.
     let response = ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await.ok()?;
     response.earlier.map(|_| response)
 }
 
-/// Records in the host's journal a step whose work the controller has done. Errors are ignored.
+/// Records a step that ran on the controller in the host's journal. Errors are ignored.
 pub(crate) async fn write_down(ctx: &TaskContext<'_>, target: &Target, step: Option<Box<Step>>) {
     let Some(step) = step else { return };
     let step = Box::new(Step { resumes: false, ..*step });
     let request = Request { id: ctx.run.request_id(), module: "ping".into(), live: true, step: Some(step.clone()), ..Request::default() };
-    // A step that is missing in the journal is repeated when the run is resumed.
+    // A step missing from the journal is repeated when the run is resumed.
     if let Ok(response) = ctx.run.remotes.run(&target.connection, target.user.as_ref(), request).await {
         ctx.run.journal.heed(step, target, "", &response);
     }
 }
 
-/// Returns the HMAC-SHA256 of a text.
+/// Returns the HMAC-SHA256 of a string.
 fn hmac_sha256(key: &[u8], text: &str) -> Vec<u8> {
     let mut mac = <Hmac<Sha256> as Mac>::new_from_slice(key).unwrap_or_else(|_| unreachable!("HMAC takes keys of any length"));
     mac.update(text.as_bytes());
     mac.finalize().into_bytes().to_vec()
 }
 
-/// The ledger entry of a task. Handlers have none, because they react to changes and declare nothing.
+/// Builds a task's ledger entry. Handlers have none, because they react to changes and declare
+/// nothing.
 pub(crate) fn record(ctx: &TaskContext<'_>, module: &str, args: &Map, is_secret: bool) -> Option<Record> {
     let project = ctx.run.settings.project.clone().filter(|_| !ctx.name.handler)?;
     let secret = is_secret || args.values().any(Value::has_secret);
@@ -87,25 +89,27 @@ pub(crate) fn record(ctx: &TaskContext<'_>, module: &str, args: &Map, is_secret:
     Some(Record { project, host: ctx.host.to_string(), name: ctx.name.name.clone(), place: ctx.name.place.clone(), identity, secret })
 }
 
-/// The digest by which ledgers know a task: of its module, and of its arguments as JSON without secrets.
+/// Returns the digest that identifies a task in ledgers. It covers the module and its arguments as
+/// JSON, with secrets redacted.
 fn identity(module: &str, args: &Map) -> String {
     let mut said = Vec::with_capacity(512);
     said.extend(module.as_bytes());
     said.push(b' ');
-    // Writing into memory cannot fail.
-    let _ = serde_json::Serializer::new(&mut said).collect_map(args.iter().map(|(name, value)| (text_of(name), Redacted(value))));
+    // Writing to memory cannot fail.
+    let _ = serde_json::Serializer::new(&mut said).collect_map(args.iter().map(|(name, value)| (redacted_name(name), Redacted(value))));
     format!("{:.32x}", Sha256::digest(said))
 }
 
-/// The name of an argument, unless it is secret.
-fn text_of(name: &Value) -> Cow<'_, str> {
+/// Returns an argument name, redacted if it is secret.
+fn redacted_name(name: &Value) -> Cow<'_, str> {
     match name {
         Value::Str(text) => Cow::Borrowed(text),
         other => Cow::Owned(other.redacted().to_string()),
     }
 }
 
-/// A value as JSON without its secrets. Texts, which most arguments are, are not copied for that.
+/// Serializes a value as JSON with secrets redacted. Avoids copying strings, which most arguments
+/// are.
 struct Redacted<'a>(&'a Value);
 
 impl Serialize for Redacted<'_> {
@@ -121,15 +125,16 @@ impl Serialize for Redacted<'_> {
 mod tests {
     use super::*;
 
-    /// Ledgers on hosts hold these digests. This one is the beginning of what `sha256sum` says of
-    /// `copy {"dest":"/a","content":"(sensitive)"}`.
+    /// These digests are stored in ledgers on hosts. The expected value is a prefix of the
+    /// `sha256sum` of `copy {"dest":"/a","content":"(sensitive)"}`.
     #[test]
     fn a_task_keeps_its_identity() {
         let args = Map::from_iter([("dest".into(), Value::str("/a")), ("content".into(), Value::str("x").into_secret())]);
         assert_eq!(identity("copy", &args), "7ea96873c16419b7dac97b8e688449ca");
     }
 
-    /// Of `apt {"name":["a","(sensitive)"],"line":"\"é\n","force":true}`.
+    /// The expected digest is that of `apt
+    /// {"name":["a","(sensitive)"],"line":"\"é\n","force":true}`.
     #[test]
     fn lists_and_escapes_keep_theirs() {
         let names = Value::list([Value::str("a"), Value::str("x").into_secret()]);

@@ -1,4 +1,4 @@
-//! One request to a host: what it contains, when it may be sent, and what becomes of the response.
+//! Builds a request to a host, sends it when allowed, and processes the response.
 
 use super::check_mode::may_change;
 use super::environment::environment;
@@ -28,11 +28,11 @@ use modules::wire::{Request, Response, Status, Step};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Returns the playbook's folder as the working directory if the task runs on the controller. Elsewhere returns `None`, for that of the
-/// login.
+/// Returns the playbook directory as the working directory if the task runs on the controller.
+/// Otherwise returns `None`, which means the login directory.
 pub(crate) fn folder(ctx: &TaskContext<'_>, target: &Target) -> Option<PathBuf> {
     let is_local = matches!(target.connection.kind, ConnectionKind::Local);
-    // The folder is empty if the playbook was named without one.
+    // The directory is empty if the playbook was given as a bare file name.
     is_local.then(|| std::path::absolute(Path::new(".").join(&ctx.batch.instance.dir)).ok()).flatten()
 }
 
@@ -53,8 +53,9 @@ pub(crate) async fn send(ctx: &TaskContext<'_>, scope: &HostScope, target: &Targ
     }
 }
 
-/// In these modules' paths, `~` is the home folder of the user whom the task runs as, whatever its `environment` says.
-const HOME_OF_USER: [&str; 5] = ["assemble", "copy", "fetch", "template", "unarchive"];
+/// In these modules' paths, `~` is the home directory of the user that the task runs as, regardless
+/// of its `environment`.
+const MODULES_IGNORING_HOME: [&str; 5] = ["assemble", "copy", "fetch", "template", "unarchive"];
 
 /// Sends a module call with the given journal entry (`None` for none), and returns the response with secrets redacted.
 pub(crate) async fn send_as(
@@ -70,19 +71,21 @@ pub(crate) async fn send_as(
     let has_secret_gaps = gaps.as_ref().is_some_and(Value::has_secret);
     let gaps = gaps.map(|what| what.reveal().to_string());
     let mut step = ctx.run.journal.met(step);
-    tell_escalation(ctx, target)?;
+    report_escalation(ctx, target)?;
     let timeout = ctx.time_limit(scope)?.map_or(0, |limit| limit.as_secs());
-    // An external module learns from its arguments whether it may change anything.
+    // An external module's arguments determine whether it may change anything.
     let only = ctx.selected_on(target).map(|only| if module == "foreign" { Vec::new() } else { only });
     // Rendered first, because a plan does not execute a task whose environment depends on `ansible_check_mode`.
     let (mut environment, hidden) = environment(ctx, scope)?;
-    // Despite `check_mode: false`, a plan gains nothing by running these for real, and would miss what earlier tasks change.
+    // Even with `check_mode: false`, a plan gains nothing from running these for real, and they
+    // would miss the changes of earlier tasks.
     let is_simulated = ctx.run.fleet.prediction.is_some() && (module == "tempfile" || reads_own_host(module));
     let live = may_change(ctx, scope)? && !(module == "foreign" && only.is_some()) && !is_simulated;
-    if HOME_OF_USER.contains(&module) {
+    if MODULES_IGNORING_HOME.contains(&module) {
         environment.retain(|(name, _)| name != "HOME");
     }
-    // To find orphans and conflicts with other projects, even a plan has to record what is declared.
+    // Even a plan must record declarations, in order to find orphans and conflicts with other
+    // projects.
     let recorded = if ctx.run.live { live } else { !ctx.run.settings.forgetful && ctx.flag("check_mode").is_ok_and(|checks| !checks) };
     let record = if recorded { journal::record(ctx, module, &args, scope.hidden || !hidden.is_empty()) } else { None };
     let covered = Arc::new(Redactor::of_task(&args, &hidden, ctx.run.templates.vault()));
@@ -117,7 +120,7 @@ pub(crate) async fn send_as(
         secret,
         unseen: ctx.task.register.is_none() && !ctx.task.reads_own_results && !ctx.run.observer.is_curious(),
         only,
-        // A task with `revert_after` is guarded by that.
+        // A task with `revert_after` already has its own guard.
         access: if (live || !ctx.run.live) && guard.is_none() { ctx.access(scope, &target.connection)? } else { None },
         guard,
         step: step.step(),
@@ -153,15 +156,17 @@ pub(crate) async fn send_as(
             drop(step.take());
             ctx.run.check_lost(&target.connection.host, error);
         }
-        // It was sent too early, and will be sent again.
+        // The request was sent too early and will be sent again.
         _ => {}
     }
-    // The host records nothing for a task that fails, runs in check mode or in the background, even if the run continues.
+    // The host records nothing for a task that fails, runs in check mode or runs in the background,
+    // even if the run continues.
     let has_failed = match &sent {
         Ok(response) => matches!(response.status, Status::Failed(_) | Status::Unknown(_)),
         Err(error) => error.kind != Kind::Unknown,
     };
-    // A delegate may be this very machine, whose ledger then has the task although the host's own agent has not run it.
+    // The delegate may be the same machine. Its ledger then contains the task although the host's
+    // own agent did not run it.
     if may_declare && (has_failed || !is_recorded || target.connection.host != ctx.host) {
         ctx.note_unevaluated();
     }
@@ -176,14 +181,15 @@ pub(crate) async fn send_as(
         ctx.run.access_changes.note(&target.connection, target.user.as_ref());
     }
     covered.cover(&mut response);
-    // The text of a task with `no_log` may stand elsewhere for good reasons.
+    // The values of a `no_log` task may legitimately appear elsewhere.
     if !scope.hidden && !response.changes.is_empty() {
         ctx.run.host_secrets.keep(ctx.host, &covered);
     }
     Ok(response)
 }
 
-/// Marks a change that a task with `check_mode: false` has really made during the plan. The apply may find nothing left to do.
+/// Marks a change that a `check_mode: false` task actually made during the plan. The apply may find
+/// nothing left to do.
 fn mark_as_made_by_plan(change: &mut Change) {
     const BY: &str = "the plan itself (`check_mode: false`)";
     change.fields.iter_mut().for_each(|field| field.before = Value::unknown(BY));
@@ -196,7 +202,7 @@ fn reads_own_host(module: &str) -> bool {
     modules::registry::only_reads(module) && modules::registry::find(module).is_some_and(is_local)
 }
 
-/// Returns the reviewer that a live request is restricted by, or `None` if the request needs no approval.
+/// Returns the reviewer that restricts a live request, or `None` if the request needs no approval.
 fn reviewer<'a>(ctx: &'a TaskContext<'_>, scope: &HostScope, module: &str, args: &Map, redactor: &Arc<Redactor>) -> Option<Reviewer<'a>> {
     if modules::registry::only_reads(module) || module == "async_status" {
         return None;
@@ -215,7 +221,8 @@ fn reviewer<'a>(ctx: &'a TaskContext<'_>, scope: &HostScope, module: &str, args:
     Some(reviewer)
 }
 
-/// Sends the request as soon as that is allowed, and takes the response once all earlier steps are over.
+/// Sends the request as soon as allowed, and accepts the response once all earlier steps have
+/// finished.
 async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut request: Box<Request>) -> Result<Response> {
     let too_early = || Box::new(Diagnostic::new(Kind::Unknown, "what comes before is not over"));
     if let Some(guard) = request.guard.clone().filter(|_| request.live) {
@@ -232,7 +239,8 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
     let asking = ctx.sending.lock().await;
     ctx.slot.wait_for_route(&target.connection, target.user.as_ref(), &request).await;
     let permit = ctx.slot.permit(&ctx.run.forks).await;
-    // Decided before `may_send`: once the turn is open, that takes every earlier change into account.
+    // Decide this before calling `may_send`, which accounts for every earlier change once the turn
+    // is open.
     let is_probe = request.live && ctx.may_only_probe();
     if !ctx.may_send(scope) {
         return Err(too_early());
@@ -245,7 +253,8 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
     if is_live && request.step.as_ref().is_some_and(|step| step.resumes) && ctx.slot.earlier_changes() > 0 {
         request.args.insert(OUTDATED_PROBES_ARGUMENT.into(), Value::Bool(true));
     }
-    // Without a position, the agent neither resolves packages ahead nor reuses the answers to earlier questions.
+    // Without a queue position, the agent neither resolves packages ahead of time nor reuses cached
+    // query results.
     request.turn = (target.delegate.is_none() && !ctx.run.more.lockstep).then(|| ctx.queue_position());
     let asked = ctx.run.remotes.ask(&target.connection, target.user.as_ref(), request).await;
     if let Ok(asked) = &asked {
@@ -259,7 +268,8 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
             Ok(asked) => asked.answer().await,
             Err(error) => Err(error),
         };
-        // Released before the step commits, or else hosts that wait for their turn would keep the others from reaching it.
+        // Release the permit before the step commits. Otherwise hosts waiting for their turn would
+        // stop the others from reaching it.
         drop(permit);
         probe.into_iter().filter(|_| !matches!(response, Ok(Response { status: Status::Refused, .. }))).for_each(Probe::pass);
         response
@@ -280,8 +290,8 @@ async fn exchange(ctx: &TaskContext<'_>, scope: &HostScope, target: &Target, mut
     response
 }
 
-/// With `-vvv`, prints the command that becomes another user.
-fn tell_escalation(ctx: &TaskContext<'_>, target: &Target) -> Result<()> {
+/// With `-vvv`, prints the privilege escalation command.
+fn report_escalation(ctx: &TaskContext<'_>, target: &Target) -> Result<()> {
     if let Some(user) = target.user.as_ref().filter(|_| ctx.run.fleet.options.verbosity > 2) {
         let line = crate::remote::escalation::Escalation::new(ctx.host, user)?.line();
         let text = format!("<{}> EXEC {line}", ctx.host);
@@ -290,7 +300,7 @@ fn tell_escalation(ctx: &TaskContext<'_>, target: &Target) -> Result<()> {
     Ok(())
 }
 
-/// The semaphore for `throttle`, which limits on how many hosts the task runs at a time.
+/// Returns the semaphore for `throttle`, which limits how many hosts run the task at once.
 pub(crate) fn throttle(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<Arc<tokio::sync::Semaphore>>> {
     let Some(node) = ctx.inherited.nearest("throttle") else { return Ok(None) };
     let value = ctx.keyword(node, "throttle", scope).map_err(|e| {

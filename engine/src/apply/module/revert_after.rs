@@ -1,5 +1,5 @@
-//! `revert_after`: protects against changes that lock `engine` out. The host prepares to undo the change. It does so unless `engine` logs
-//! in again over a new connection and cancels it.
+//! `revert_after`: protects against changes that lock `engine` out. The host schedules a rollback
+//! of the change, which runs unless `engine` logs in over a new connection and cancels it.
 
 use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options::Target;
@@ -11,15 +11,15 @@ use modules::host::RollbackState;
 use modules::wire::{Request, Response, RollbackTimer};
 use std::time::{Duration, Instant};
 
-/// The pause between two attempts to reach the host.
-const PAUSE: Duration = Duration::from_secs(1);
-/// The time limit of one attempt.
-const TRY: Duration = Duration::from_secs(20);
-/// How long the program waits for a host that undoes the change.
-const RETURN: Duration = Duration::from_secs(60);
+/// The delay between connection attempts.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// The timeout for each attempt.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long to wait for a host to become reachable after its rollback is due.
+const ROLLBACK_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Returns the rollback timer of a task: from its own `revert_after`, from that of a block around it, or from the task that notified a
-/// handler. Returns `None` if it needs none.
+/// Returns a task's rollback timer, from its own `revert_after`, an enclosing block's, or for a
+/// handler the notifying task's. Returns `None` if it needs none.
 pub(crate) fn wanted(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<RollbackTimer>> {
     let Some((value, node)) = ctx.given("revert_after", scope)? else {
         let guard = ctx.handler.and_then(|number| ctx.run.progress.guard_of(ctx.host, number));
@@ -61,8 +61,8 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, target: &Target, request: Request
     let patience = Duration::from_secs(guard.seconds);
     let anew = target.connection.anew();
     let look = async |disarm: bool| {
-        let found = tokio::time::timeout(TRY, remotes.look_at_guard(&anew, user, &guard.id, disarm)).await;
-        // Each look needs a new connection, except to the controller itself.
+        let found = tokio::time::timeout(ATTEMPT_TIMEOUT, remotes.look_at_guard(&anew, user, &guard.id, disarm)).await;
+        // Each check needs a new connection, unless the host is the controller.
         if anew != target.connection {
             remotes.reset(&anew).await;
         }
@@ -70,13 +70,13 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, target: &Target, request: Request
     };
     let mut running = Box::pin(remotes.run(&target.connection, user, request));
     let answer = loop {
-        // If the change has cut the connection, no response and no error may ever arrive.
+        // If the change has cut the connection, neither a response nor an error may ever arrive.
         match tokio::time::timeout(patience, &mut running).await {
             Ok(Ok(response)) if !response.guarded => return Ok(response),
             Ok(Ok(response)) => break Some(response),
             Ok(Err(error)) if error.kind != Kind::Unreachable => return Err(error),
             Ok(Err(_)) => break None,
-            // Who gets in anew only has to wait for a slow change.
+            // If a new connection succeeds, the change is just slow, so keep waiting.
             Err(_) => match look(false).await {
                 Some(RollbackState::PutBack(what)) => return Err(rolled_back_error(ctx, guard, &what)),
                 Some(_) => {}
@@ -91,18 +91,18 @@ pub(crate) async fn run(ctx: &TaskContext<'_>, target: &Target, request: Request
             match look(true).await {
                 Some(RollbackState::PutBack(what)) => return Err(rolled_back_error(ctx, guard, &what)),
                 Some(_) => return Ok(response),
-                None => tokio::time::sleep(PAUSE).await,
+                None => tokio::time::sleep(RETRY_INTERVAL).await,
             }
         }
     }
     let text = format!("does not answer since the change; it puts back what was there after {} s", guard.seconds);
     ctx.run.observer.observe(&Event::Message { host: ctx.host.to_string(), text });
     // The old connection may hang.
-    let _ = tokio::time::timeout(TRY, remotes.reset(&target.connection)).await;
-    while began.elapsed() < patience + RETURN {
+    let _ = tokio::time::timeout(ATTEMPT_TIMEOUT, remotes.reset(&target.connection)).await;
+    while began.elapsed() < patience + ROLLBACK_TIMEOUT {
         match look(false).await {
             Some(RollbackState::PutBack(what)) => return Err(rolled_back_error(ctx, guard, &what)),
-            _ => tokio::time::sleep(PAUSE).await,
+            _ => tokio::time::sleep(RETRY_INTERVAL).await,
         }
     }
     let error = Diagnostic::new(Kind::Unreachable, format!("{} cannot be reached since the change", ctx.host));

@@ -54,7 +54,7 @@ pub(crate) fn change(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, arg
     Change::new(Action::Run, module, of(ctx, scope, args))
 }
 
-/// Returns true if tasks with this module may change a host.
+/// Returns true if tasks that use this module may change a host.
 pub(crate) fn may_change_host(module: &str) -> bool {
     !modules::registry::only_reads(module) && !controller_actions::has(module, Trait::ChangesNoHost)
 }
@@ -63,7 +63,8 @@ pub(crate) fn may_change_host(module: &str) -> bool {
 pub(crate) fn name_if_unknown(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &Map, mut done: ActionResult) -> ActionResult {
     if done.status == Status::Unknown && may_change_host(module) {
         let subject = change(ctx, scope, module, args);
-        // The subject stands for an action plugin's name, and for a command line that is only quoted differently.
+        // The subject replaces an action plugin's name, and a command line that differs only in
+        // quoting.
         done.changes.retain(|change| change.kind != "action" && (change.kind != "command" || subject.name.is_empty()));
         if !done.changes.iter().any(|change| change.name == subject.name) {
             done.changes.push(subject);

@@ -1,4 +1,4 @@
-//! The host that does the work of a task, and the user that it is done as. `delegate_to` chooses another host.
+//! Resolves the host and user that a task runs as. `delegate_to` selects another host.
 
 use crate::apply::context::TaskContext;
 use crate::apply::run::connection_options;
@@ -27,16 +27,16 @@ pub(crate) fn here() -> Target {
     Target { connection: Connection { host: "localhost".into(), kind: ConnectionKind::Local }, user: None, delegate: None }
 }
 
-/// Variables that say how the host is reached that a task is delegated to.
-const REACHED_BY: [&str; 7] =
+/// The variables that describe the connection to a delegate.
+const DELEGATE_VARIABLES: [&str; 7] =
     ["inventory_hostname", "ansible_host", "ansible_user", "ansible_port", "ansible_connection", "ansible_ssh_host", "ansible_ssh_port"];
 
-/// Adds `ansible_delegated_vars`, which describes the connection to the other host.
+/// Adds `ansible_delegated_vars`, which describes the connection to the delegate.
 pub(crate) fn with_delegated_vars(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<HostScope> {
     let Some(name) = delegate(ctx, scope)? else { return Ok(scope.clone()) };
     let other = scope.elsewhere(&name);
     let mut vars = Map::default();
-    for variable in REACHED_BY {
+    for variable in DELEGATE_VARIABLES {
         // An error in one of these variables only matters if it is used.
         if let Ok(Some(value)) = connection_options::variable(ctx.run, &other, variable) {
             vars.insert(variable.into(), value);
@@ -47,7 +47,7 @@ pub(crate) fn with_delegated_vars(ctx: &TaskContext<'_>, scope: &HostScope) -> R
     Ok(scope.with_locals(locals))
 }
 
-/// The host that a task is delegated to, if it is.
+/// Returns the host that the task is delegated to, if any.
 pub(crate) fn delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<String>> {
     match ctx.inherited.nearest("delegate_to") {
         _ if ctx.task.action.local => Ok(Some("localhost".to_string())),
@@ -59,12 +59,13 @@ pub(crate) fn delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Optio
     }
 }
 
-/// The host that gets the task's facts, if `delegate_facts` gives them to another.
+/// Returns the delegate if `delegate_facts` assigns the task's facts to it.
 pub(crate) fn facts_owner(ctx: &TaskContext<'_>, scope: &HostScope) -> Result<Option<String>> {
     if ctx.flag("delegate_facts")? { delegate(ctx, scope) } else { Ok(None) }
 }
 
-/// The error for a `delegate_to` whose template is empty. It comes before the condition is evaluated.
+/// Returns an error if the `delegate_to` template renders as empty. This is checked before the
+/// task's condition is evaluated.
 pub(crate) fn empty_delegate(ctx: &TaskContext<'_>, scope: &HostScope) -> Option<Diagnostic> {
     let node = ctx.inherited.nearest("delegate_to").filter(|node| has_template(node))?;
     let value = ctx.run.templates.value(node, &scope.shared()).ok()?;

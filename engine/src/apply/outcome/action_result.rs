@@ -1,4 +1,4 @@
-//! What an action or module did, before `changed_when` and `failed_when` have their say.
+//! The result of an action or module, before `changed_when` and `failed_when` are applied.
 
 use crate::error::{Diagnostic, Kind};
 use crate::event::{Changed, Status};
@@ -10,11 +10,11 @@ use std::sync::Arc;
 /// The host that the facts in a result belong to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum FactOwner {
-    /// The host of the task.
+    /// The task's host.
     Own,
     /// The host that the task is delegated to (`delegate_facts`).
     Delegate(String),
-    /// No host: they are already set as variables.
+    /// No host, because the values are already set as variables.
     Nobody,
 }
 
@@ -32,9 +32,9 @@ pub(crate) struct ActionResult {
     pub(crate) set: Vec<(String, Value)>,
     pub(crate) delegate: Option<String>,
     pub(crate) broken: bool,
-    /// The error behind a failure, if there is more to say than the message.
+    /// The error that caused a failure, if it has more detail than the message.
     pub(crate) problem: Option<Arc<Diagnostic>>,
-    /// Set if the run that this one resumes had already done it.
+    /// Set if the interrupted run that is being resumed had already completed the step.
     pub(crate) earlier: Option<Earlier>,
 }
 
@@ -92,7 +92,7 @@ impl ActionResult {
         ActionResult { message: Some(message), ..self }
     }
 
-    /// The host could not be reached.
+    /// Returns the result for an unreachable host.
     pub(crate) fn unreachable(error: &Diagnostic) -> ActionResult {
         ActionResult { status: Status::Unreachable, message: Some(error_message(error)), ..ActionResult::broken(error) }
     }
@@ -121,7 +121,8 @@ pub(crate) fn performed(response: Response, delegate: Option<String>) -> ActionR
         WireStatus::Failed(failure) => {
             let mut returns = done.returns;
             returns.extend(failure.returns);
-            // A module may give its message in Ansible's words too, because playbooks look for them.
+            // Keep the module's own `msg`, which may use Ansible's wording because playbooks match
+            // on it.
             returns.entry("msg".into()).or_insert_with(|| failure.message.as_str().into());
             let message = match returns.get("rc").and_then(Value::as_int) {
                 Some(code) if failure.message.contains("non-zero return code") => format!("the command exited with code {code}"),

@@ -1,12 +1,12 @@
-//! The entry `diff` of results: texts before and after a change, as Ansible shows them.
+//! The `diff` key of results: the content before and after a change, in Ansible's format.
 
 use modules::change::{Action as ChangeAction, Change};
 use modules::value::Value;
 
 /// Modules whose `diff` is always a list, because they show content and attributes separately. For others, a single change is a dictionary.
-const LISTED: [&str; 3] = ["copy", "template", "lineinfile"];
+const LIST_DIFF_MODULES: [&str; 3] = ["copy", "template", "lineinfile"];
 
-/// The changes as texts before and after.
+/// Converts changes to `before` and `after` entries.
 pub(crate) fn diff(module: &str, changes: &[Change]) -> Value {
     let entry = |change: &Change| {
         let text = |pick: fn(&modules::change::Field) -> &Value| -> Value {
@@ -22,7 +22,7 @@ pub(crate) fn diff(module: &str, changes: &[Change]) -> Value {
         Value::map(others.into_iter().chain(before))
     };
     match changes {
-        [change] if !LISTED.contains(&module) => entry(change),
+        [change] if !LIST_DIFF_MODULES.contains(&module) => entry(change),
         changes => Value::list(changes.iter().map(entry)),
     }
 }

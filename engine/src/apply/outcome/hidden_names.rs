@@ -1,4 +1,5 @@
-//! Commands and resources that `no_log` hides. A host may mention them again when a later task of a plan depends on them.
+//! Commands and resources hidden by `no_log`. A host may mention them again when a later task in a
+//! plan depends on them.
 
 use crate::vars::lock;
 use crate::vault::COVER;
@@ -6,20 +7,20 @@ use modules::change::{Action, Change};
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 
-/// Kept for the whole process: what is hidden once stays hidden.
-static LINES: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+/// Global to the process, so that a name stays hidden once it has been hidden.
+static HIDDEN_NAMES: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Registers a change's command line, or its resource as messages name it (`the package nginx`), for redaction in all later messages.
 pub(crate) fn hide(change: &Change) {
     if !change.name.is_empty() && change.name != COVER {
         let line = if change.action == Action::Run { change.name.clone() } else { format!("the {} {}", change.kind, change.name) };
-        lock(&LINES).insert(line);
+        lock(&HIDDEN_NAMES).insert(line);
     }
 }
 
-/// Removes all hidden names from a text.
+/// Redacts all hidden names in a string.
 pub(crate) fn covered(text: &str) -> String {
-    lock(&LINES).iter().rev().fold(text.to_owned(), |text, line| text.replace(line.as_str(), COVER))
+    lock(&HIDDEN_NAMES).iter().rev().fold(text.to_owned(), |text, line| text.replace(line.as_str(), COVER))
 }
 
 #[cfg(test)]

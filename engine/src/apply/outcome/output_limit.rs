@@ -6,7 +6,8 @@ use modules::value::Value;
 
 const MAX_LINES: usize = 2_000_000;
 
-/// Leaves the list of lines empty for a stream that has too many. If the playbook can read the result (`is_read`), the task also fails.
+/// Leaves the line list empty for a stream with too many lines. If the playbook can read the result
+/// (`is_read`), the task also fails.
 pub(crate) fn limit_output_lines(mut result: ActionResult, is_read: bool) -> ActionResult {
     for stream in ["stdout", "stderr"] {
         let text = result.returns.get(stream).and_then(|value| value.reveal().as_str()).filter(|text| text.len() > MAX_LINES);

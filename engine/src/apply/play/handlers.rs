@@ -1,4 +1,4 @@
-//! Flushes handlers: adds those that were notified to the graph.
+//! Flushes handlers by adding the notified ones to the graph.
 
 use super::order::grow;
 use super::steps::takes_part;
@@ -25,7 +25,8 @@ impl Batch {
         if hosts.is_empty() {
             return None;
         }
-        // The blocks around the flush rescue a failing handler, and not those around the handler itself.
+        // A failing handler is rescued by the blocks around the flush, not by those around the
+        // handler's definition.
         let here = |own: &Arc<Step>| match step.context.sections.is_empty() {
             true => own.clone(),
             false => {

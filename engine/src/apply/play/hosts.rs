@@ -33,7 +33,8 @@ pub(crate) fn select(run: &Run, pattern: &str, node: &Node) -> Result<Vec<String
     Ok(hosts)
 }
 
-/// Refuses a pattern that matches nothing, if the configuration wants that. Only when a play begins: one before it may make its groups.
+/// Fails on a pattern that matches nothing, if so configured. Call this only when the play starts,
+/// because an earlier play may create its groups.
 pub(crate) fn refuse_unmatched(run: &Run, pattern: &str, node: &Node) -> Result<()> {
     let inventory = read(&run.fleet.inventory);
     match inventory.warnings_for(pattern).into_iter().next().filter(|_| inventory.reading.unmatched == Unmatched::Refused) {
@@ -42,7 +43,7 @@ pub(crate) fn refuse_unmatched(run: &Run, pattern: &str, node: &Node) -> Result<
     }
 }
 
-/// The warning for a play without hosts.
+/// Builds the warning for a play without hosts.
 pub(crate) fn empty(run: &Run, name: &str, pattern: &str, node: &Node) -> Diagnostic {
     let inventory = read(&run.fleet.inventory);
     let warning = Diagnostic::input(format!("play `{name}` has no hosts")).at(node.place());
@@ -60,7 +61,7 @@ pub(crate) fn empty(run: &Run, name: &str, pattern: &str, node: &Node) -> Diagno
     reasons.into_iter().flat_map(|reason| reason.hints).fold(warning.label(label), Diagnostic::hint)
 }
 
-/// Sorts or shuffles the hosts in place as the play's `order` keyword, `node`, says.
+/// Sorts or shuffles the hosts in place according to `node`, the play's `order` keyword.
 pub(crate) fn order(hosts: &mut [String], node: Option<&Node>, run: &Run, scope: &Arc<dyn Scope>) -> Result<()> {
     let Some(node) = node else { return Ok(()) };
     match run.templates.value(node, scope)?.to_string().as_str() {
@@ -90,7 +91,8 @@ pub(crate) fn order(hosts: &mut [String], node: Option<&Node>, run: &Run, scope:
     Ok(())
 }
 
-/// Splits hosts by `serial`: numbers or percentages, of which the last one is repeated.
+/// Splits hosts into batches by `serial`, which holds numbers or percentages. The last value is
+/// repeated.
 pub(crate) fn batches(run: &Run, serial: Option<&Node>, hosts: &[String], scope: &Arc<dyn Scope>) -> Result<Vec<Vec<String>>> {
     let (Some(node), Some(value)) = (serial, keyword(run, serial, scope)?) else { return Ok(vec![hosts.to_vec()]) };
     let sizes: Vec<Value> = value.as_list().map_or_else(|| vec![value.clone()], <[Value]>::to_vec);
@@ -105,7 +107,8 @@ pub(crate) fn batches(run: &Run, serial: Option<&Node>, hosts: &[String], scope:
     Ok(out)
 }
 
-/// Parses one `serial` value: a number, or a percentage of `hosts` that gives at least 1. A result of 0 stands for all remaining hosts.
+/// Parses one `serial` value: a number, or a percentage of `hosts` (at least 1 host). A result of 0
+/// means all remaining hosts.
 pub(crate) fn batch_size(value: &Value, hosts: usize, node: &Node) -> Result<usize> {
     let text = value.reveal().to_string();
     let size = match text.trim().strip_suffix('%') {

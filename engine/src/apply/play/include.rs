@@ -9,7 +9,7 @@ use crate::graph::dag::{Edge, Fragment, Hosts, Vertex};
 use crate::graph::scheduler::Growth;
 use std::sync::Arc;
 
-/// Adds the steps that the hosts asked for. Hosts that include the same go through it together.
+/// Adds the steps that the hosts requested. Hosts with the same include run it together.
 pub(crate) fn unfold(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, hosts: &Hosts) -> Growth<Vertex, Edge> {
     let mut requests = batch.take_requests(step.id, hosts);
     requests.retain(|host, _| run.progress.active(host, &step.context.sections) || step.context.handler && batch.is_forced(run, host));
@@ -45,7 +45,7 @@ pub(crate) fn unfold(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, hosts
     if !run.live {
         run.package_tasks.include(&batch.instance, fragments.iter().map(|(steps, hosts)| (&steps[..], &hosts[..])));
     }
-    // Hosts that have left the play wait for nobody, and nobody waits for them.
+    // Hosts that have left the play take no part in synchronization.
     let all = hosts.iter().filter(|host| run.progress.gone(host).is_none()).cloned().collect();
     grow(run, batch, fragments, all)
 }

@@ -1,4 +1,4 @@
-//! How the graph of a play grows while it runs, and where its hosts wait for each other.
+//! Extends a play's graph at runtime, and decides where its hosts wait for each other.
 
 use crate::apply::context::pipelining::turn_rule;
 use crate::apply::run::Run;
@@ -19,7 +19,8 @@ pub(crate) fn grow(run: &Arc<Run>, batch: &Arc<Batch>, fragments: Vec<Fragment>,
     Some(Box::new(move |dag, at| {
         let order = waiting_rules(&run, &batch);
         let after = dag::successors(dag, at);
-        // If only some hosts get new steps, the others wait for them, unless these steps concern nobody else.
+        // If only some hosts get new steps, the others wait for them, unless those steps affect no
+        // other host.
         let meets = |step: &Arc<Step>| step.is_include() || dag::observes(step, &order) || (order.once)(step) || (order.meets)(step);
         let parted = |(_, hosts): &Fragment| hosts.len() < all.len();
         let together = batch.strategy == Strategy::Linear && fragments.iter().any(|f| parted(f) && f.0.iter().any(meets));
@@ -29,7 +30,8 @@ pub(crate) fn grow(run: &Arc<Run>, batch: &Arc<Batch>, fragments: Vec<Fragment>,
     }))
 }
 
-/// Applies the growth of the graph at an include or a flush, and gives the new steps their turns. They come right after `parent`.
+/// Wraps the graph extension of an include or flush so that the new steps get turns directly after
+/// `parent`.
 pub(crate) fn with_turns(run: Arc<Run>, batch: Arc<Batch>, parent: Option<Ticket>, growth: Growth<Vertex, Edge>) -> Growth<Vertex, Edge> {
     let grow = growth?;
     Some(Box::new(move |dag, at| {
@@ -39,7 +41,7 @@ pub(crate) fn with_turns(run: Arc<Run>, batch: Arc<Batch>, parent: Option<Ticket
     }))
 }
 
-/// Gives turns to the nodes from index `first` on.
+/// Assigns turns to the nodes from index `first` onwards.
 pub(crate) fn add_turns(run: &Run, batch: &Batch, dag: &Dag, first: usize, parent: Option<&Ticket>) {
     if let Some(turns) = &batch.turns {
         turns.add(dag, first, parent, |step, previous| turn_rule(run, step, previous));
@@ -51,7 +53,7 @@ pub(crate) fn is_here(run: &Run, batch: &Batch) -> bool {
     lock(&batch.outlook).here || run.settings.connection.as_deref() == Some("local")
 }
 
-/// The rules for where the hosts of a batch wait for each other.
+/// Returns the rules that decide where the hosts of a batch wait for each other.
 pub(crate) fn waiting_rules<'a>(run: &'a Arc<Run>, batch: &'a Arc<Batch>) -> Order<'a> {
     let once = |step: &Step| {
         if step.is_for_all() {

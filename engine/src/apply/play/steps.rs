@@ -15,8 +15,8 @@ use crate::graph::{Part, Step, StepKind};
 use crate::vars::{ExpectedEffects, read};
 use std::sync::Arc;
 
-/// Executes one node of a play's graph: a step, a barrier, an include or a flush of handlers. Returns the nodes to add to the graph, if
-/// any. `way` lets the host's next step start early.
+/// Executes one node of a play's graph: a step, a barrier, an include or a handler flush. Returns
+/// the nodes to add to the graph, if any. `way` lets the host's next step start early.
 pub(crate) async fn visit(run: Arc<Run>, batch: Arc<Batch>, vertex: Vertex, way: Continuation) -> Growth<Vertex, Edge> {
     let is_barrier = matches!(vertex, Vertex::Gate | Vertex::Barrier { .. });
     let ticket = batch.turns.as_ref().filter(|_| !is_barrier).and_then(|turns| turns.ticket(way.node()));
@@ -70,7 +70,8 @@ pub(crate) async fn visit(run: Arc<Run>, batch: Arc<Batch>, vertex: Vertex, way:
 }
 
 impl Batch {
-    /// Returns true if a host is among those that a step with `run_once` runs for. For a handler, these are the hosts that notified it.
+    /// Returns true if a `run_once` step applies to this host. For a handler, that means the host
+    /// notified it.
     fn may_run_once(&self, run: &Run, step: &Step, host: &str) -> bool {
         let is_notified = if let StepKind::Handler(_, number) = step.kind { run.progress.is_notified(host, number) } else { true };
         is_notified && (takes_part(run, step, host) || step.context.handler && self.is_forced(run, host))
@@ -81,8 +82,9 @@ impl Batch {
         match &step.kind {
             StepKind::Flush(_) => {}
             StepKind::BlockEnd(block) => {
-                // The next step must not start early. The block may pass on a failure here, and the agent would not refuse later requests,
-                // since it has run `always` after that failure or has never seen it (`assert`, `failed_when`).
+                // The next step must not start early. The block may propagate a failure here, and
+                // the agent would not refuse later requests, because it has either run `always`
+                // since that failure or never saw it (`assert`, `failed_when`).
                 slot.wait_for_earlier().await;
                 run.progress.end_block(host, block, &step.context.sections);
                 self.note_gone(run, host);
@@ -124,7 +126,7 @@ impl Batch {
                         self.skip_step(run, step, host, slot, &snapshot, runs).await;
                         return;
                     } else if run.live || !unknown::rescues(step) {
-                        // A failure of an earlier step may still bring the host here.
+                        // The host may still reach this step if an earlier step fails.
                         slot.release_next(ExpectedEffects::default());
                     }
                     may_begin = false;
@@ -133,7 +135,7 @@ impl Batch {
         }
     }
 
-    /// Returns true unless the user was asked about the step, and does not want it.
+    /// Returns true unless the user was prompted for the step and declined it.
     async fn is_wanted(self: &Arc<Batch>, run: &Run, step: &Arc<Step>) -> bool {
         match &run.more.steps {
             Some(steps) => steps.allows(self, step).await,
@@ -141,7 +143,7 @@ impl Batch {
         }
     }
 
-    /// Handles a step that the host does not run, once all earlier steps are over.
+    /// Handles a step that the host does not run, once all earlier steps have finished.
     async fn skip_step(
         self: &Arc<Batch>,
         run: &Arc<Run>,
@@ -162,14 +164,16 @@ impl Batch {
     }
 }
 
-/// Returns true if a play need not gather the facts of this host, because `gathering` is `smart` and they are known.
+/// Returns true if fact gathering can be skipped for this host, because `gathering` is `smart` and
+/// its facts are known.
 pub(crate) fn knows_facts(run: &Run, task: &crate::playbook::Task, host: &str) -> bool {
     let gathers = task.own && task.action.module == "ansible.builtin.setup";
     let smart = run.fleet.options.gathering == crate::vars::Gathering::Smart;
     gathers && smart && read(&run.fleet.memory(host).facts).contains_key("module_setup")
 }
 
-/// Returns true if a host runs a step now: it is still in the play, no block around the step has failed, and the role has not ended.
+/// Returns true if a host should run a step now: it is still in the play, no enclosing block has
+/// failed, and the role has not ended.
 pub(crate) fn takes_part(run: &Run, step: &Step, host: &str) -> bool {
     let role = step.context.role.as_ref();
     let done = matches!(step.kind, StepKind::Task(_) | StepKind::Flush(Some(_)))
@@ -177,7 +181,7 @@ pub(crate) fn takes_part(run: &Run, step: &Step, host: &str) -> bool {
     !done && run.progress.active(host, &step.context.sections)
 }
 
-/// Remembers a task that hosts do not reach, so that the user is told what is left to do.
+/// Records a task that hosts did not reach, so that the remaining work can be reported.
 fn leave_undone(run: &Run, step: &Step, hosts: &[Arc<str>]) {
     let StepKind::Task(task) = &step.kind else { return };
     if step.module() == "meta" || step.context.sections.iter().any(|section| section.part == Part::Rescue) {

@@ -1,5 +1,6 @@
-//! Checks that `engine` can still log in to hosts, before a run ends that may have changed that: firewalls, sshd, keys or accounts. It
-//! takes a new connection, because an existing one survives such changes.
+//! Checks that `engine` can still log in to hosts before the end of a run that may have changed
+//! firewalls, sshd, keys or accounts. The check uses a new connection, because an existing one
+//! survives such changes.
 
 mod other_accounts;
 
@@ -15,29 +16,32 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 
-/// How long the program tries to log in before a host counts as locked. Its sshd may just be restarting.
-const PATIENCE: Duration = Duration::from_secs(10);
-/// The time limit of one attempt, and of each request over the existing connection.
+/// How long to retry logging in before a host is considered locked out. Its sshd may just be
+/// restarting.
+const LOGIN_RETRY_TIMEOUT: Duration = Duration::from_secs(10);
+/// The timeout for each login attempt, and for each request over the existing connection.
 const TRY: Duration = Duration::from_secs(40);
-/// The pause between two attempts.
-const PAUSE: Duration = Duration::from_secs(1);
+/// The delay between attempts.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Prints the ports that sshd listens on.
-const PORTS: &str = "PATH=$PATH:/usr/sbin:/sbin; sshd -T 2>/dev/null | sed -n 's/^port //p'";
+const LIST_SSH_PORTS: &str = "PATH=$PATH:/usr/sbin:/sbin; sshd -T 2>/dev/null | sed -n 's/^port //p'";
 
-/// The variable that turns the guard off for a host.
+/// The variable that disables the lockout guard for a host.
 pub(crate) const ALLOW_LOCKOUT: &str = "engine_allow_lockout";
 
-/// What became of a login that was tried while the run went on, if a host has put back what the run had changed.
+/// A login check started while the run continues. Yields an error if the host has rolled back the
+/// run's changes.
 type EarlyCheck = JoinHandle<Option<Diagnostic>>;
 
-/// The logins over which a change was made that may lock others out.
+/// The logins used to make changes that may cause a lockout.
 #[derive(Default)]
 pub(crate) struct AccessChanges {
     unchecked: Mutex<Vec<Login>>,
     early: Mutex<Vec<EarlyCheck>>,
-    /// The hosts on which a task had `ALLOW_LOCKOUT`.
+    /// The hosts on which a task had `ALLOW_LOCKOUT` set.
     allowed: Mutex<HashSet<String>>,
-    /// The lockouts that checks have found. It is locked during a check, because a signal can start a second one.
+    /// The lockouts found so far. Held locked during a check, because a signal can start a second
+    /// check.
     lockouts: tokio::sync::Mutex<Vec<Diagnostic>>,
 }
 
@@ -92,11 +96,11 @@ impl Run {
         format!("{} access", self.started.id())
     }
 
-    /// Checks over a new connection that each host whose access the run may have changed still accepts logins. A host that does not rolls
-    /// those changes back.
+    /// For each host whose login access the run may have changed, checks that it still accepts a
+    /// new connection. A host that does not rolls those changes back.
     ///
     /// # Errors
-    /// The hosts that this run has locked, or would have locked.
+    /// Returns an error for each host that the run has locked out, or would have locked out.
     pub async fn see_to_access(&self) -> Result<(), Vec<Diagnostic>> {
         self.check_access(true).await
     }
@@ -121,8 +125,9 @@ impl Run {
         if lockouts.is_empty() { Ok(()) } else { Err(lockouts.clone()) }
     }
 
-    /// If the error means a lost connection during apply, starts a login check of that host in the background; a new login cancels a rollback
-    /// that the host may have scheduled. The run may continue for hours elsewhere, so this does not wait for its end.
+    /// If the error means a lost connection during apply, starts a background login check for that
+    /// host. A new login cancels any rollback that the host has scheduled. The run may continue for
+    /// hours on other hosts, so the check cannot wait until the end.
     pub(crate) fn check_lost(self: &Arc<Self>, host: &str, error: &Diagnostic) {
         if !self.live || error.kind != Kind::Unreachable {
             return;
@@ -137,7 +142,7 @@ impl Run {
                 Ok(kept) if kept.is_empty() => None,
                 Ok(kept) => Some(run.shut(&host, &kept, None)),
                 Err(_) => {
-                    // It may be starting anew. The end of the run tries again.
+                    // The host may be rebooting. Check again at the end of the run.
                     ways.iter().for_each(|(connection, user)| run.access_changes.note(connection, user.as_ref()));
                     None
                 }
@@ -146,11 +151,11 @@ impl Run {
         lock(&self.access_changes.early).push(tokio::spawn(check));
     }
 
-    /// At the end of a plan, warns of hosts whose firewall would refuse new logins.
+    /// At the end of a plan, warns about hosts whose firewall would refuse new logins.
     pub async fn foresee_access(&self) {
         let hosts = self.access_changes.take();
         let ask = async |ways: &[Login]| {
-            // The agent that planned last knows all planned changes.
+            // The agent that planned last has seen all planned changes.
             let (connection, user) = ways.last()?;
             tokio::time::timeout(TRY, self.remotes.would_shut(connection, user.as_ref())).await.ok()?.ok()?
         };
@@ -163,8 +168,9 @@ impl Run {
         }
     }
 
-    /// Checks that a host still accepts new logins. If not, tries opening its firewall for SSH, then sshd's other ports, then rolls the
-    /// changes back. Returns an error if it was locked out, or `None`, perhaps with a warning.
+    /// Checks that a host still accepts new logins. If not, tries opening its firewall for SSH,
+    /// then sshd's other ports, then rolls the changes back. Returns an error if the host was
+    /// locked out, and otherwise `None`, possibly after a warning.
     async fn check_logins(&self, host: &str, ways: &[Login], may_open_port: bool) -> Option<Diagnostic> {
         if lock(&self.access_changes.allowed).contains(host) {
             let restored = self.keep_changes(ways).await;
@@ -172,11 +178,12 @@ impl Run {
         }
         let why = match self.enter(ways, None).await {
             Ok(kept) if kept.is_empty() => return None,
-            // The host itself has noticed that it was cut off, and has undone the changes.
+            // The host detected that it was cut off and has already rolled back the changes.
             Ok(kept) => return Some(self.shut(host, &kept, None)),
             Err(why) => why,
         };
-        // A host that does not answer at all is down or rebooting. That does not mean that the changes have locked it.
+        // A host that does not respond at all is down or rebooting, which does not mean that the
+        // changes locked it out.
         let standing = self.remotes.ways(host);
         let ways: Vec<Login> = ways.iter().filter(|way| standing.iter().any(|(connection, _)| *connection == way.0)).cloned().collect();
         if ways.is_empty() {
@@ -193,7 +200,7 @@ impl Run {
             self.warn(warning.hint("add a task that opens it before the firewall is turned on"));
             return None;
         }
-        // sshd listens on these ports, but does not let this user in, or the user cannot become root.
+        // sshd listens on these ports but rejects this user, or the user cannot become root.
         let mut refusing_ports: Vec<Option<u16>> = is_refusal(&why).then_some(None).into_iter().collect();
         for port in self.other_ssh_ports(ways).await {
             match self.enter(ways, Some(port)).await {
@@ -228,8 +235,9 @@ impl Run {
         Some(self.shut(host, &kept, self.enter(ways, None).await.err().map(|_| why.summary.as_str())))
     }
 
-    /// Logs in over a new connection, on `port` if given, as every user who made a change, retrying for up to `PATIENCE`. Returns what the
-    /// host has rolled back meanwhile, or why it refuses.
+    /// Logs in over a new connection, on `port` if given, as every user who made a change, retrying
+    /// for up to `LOGIN_RETRY_TIMEOUT`. Returns what the host has rolled back in the meantime, or the login
+    /// error.
     async fn enter(&self, ways: &[Login], port: Option<u16>) -> Result<Vec<String>, Box<Diagnostic>> {
         let mut connections: Vec<Connection> = Vec::new();
         // The run itself may have switched to another port or user.
@@ -255,12 +263,12 @@ impl Run {
                     Err(why) => refused = refused.or(Some(why)),
                 }
             }
-            // If sshd refuses a login once, it will again, and it blocks clients that try too often.
+            // A denied login will be denied again, and sshd blocks clients that retry too often.
             let is_final = refused.as_ref().is_none_or(|why| is_denied(why));
-            if is_final || began.elapsed() >= PATIENCE {
+            if is_final || began.elapsed() >= LOGIN_RETRY_TIMEOUT {
                 return Err(refused.unwrap_or_else(|| Box::new(Diagnostic::new(Kind::Unreachable, "no way is known"))));
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }
 
@@ -289,7 +297,7 @@ impl Run {
         restored
     }
 
-    /// Opens the firewall for SSH. Returns which port of which firewall was opened.
+    /// Opens the firewall for SSH. Returns a description of the port and firewall.
     async fn let_in(&self, ways: &[Login]) -> Option<String> {
         let name = self.access_name();
         for (connection, user) in ways {
@@ -301,12 +309,12 @@ impl Run {
         None
     }
 
-    /// The ports that sshd listens on now, except for the one that was tried.
+    /// Returns the ports that sshd now listens on, except the one already tried.
     async fn other_ssh_ports(&self, ways: &[Login]) -> Vec<u16> {
         let mut ports = Vec::new();
         for (connection, user) in ways {
             let Some(ssh) = connection.kind.ssh() else { continue };
-            let Ok(Ok(output)) = tokio::time::timeout(TRY, self.remotes.raw(connection, user.as_ref(), PORTS)).await else { continue };
+            let Ok(Ok(output)) = tokio::time::timeout(TRY, self.remotes.raw(connection, user.as_ref(), LIST_SSH_PORTS)).await else { continue };
             let text = output.text();
             ports.extend(text.lines().filter_map(|line| line.trim().parse::<u16>().ok()).filter(|port| *port != ssh.port.unwrap_or(22)));
         }
@@ -315,8 +323,8 @@ impl Run {
         ports
     }
 
-    /// Marks a host that refused new logins as failed, and returns the error. `kept` lists what was rolled back; `still` is the reason if
-    /// it refuses even so.
+    /// Marks a host that refused new logins as failed, and returns the error. `kept` lists what was
+    /// rolled back. `still` is the login error if logins fail even after the rollback.
     fn shut(&self, host: &str, kept: &[String], still: Option<&str>) -> Diagnostic {
         self.progress.count(host, |counts| counts.failed += 1);
         self.progress.leave(host, HostExit::Failed);
@@ -339,7 +347,8 @@ fn is_denied(error: &Diagnostic) -> bool {
     error.notes.iter().any(|line| line.contains("Permission denied"))
 }
 
-/// Returns true if sshd responded, so that another account may get in. An account without a shell, or an expired one, ends the session.
+/// Returns true if sshd responded, in which case another account may be able to log in. For an
+/// account that is expired or has no shell, sshd closes the session.
 fn is_refusal(error: &Diagnostic) -> bool {
     let is_network_error = |line: &String| ["timed out", "Connection refused", "No route"].iter().any(|words| line.contains(words));
     is_denied(error) || !error.notes.iter().any(is_network_error)

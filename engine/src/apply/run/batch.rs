@@ -1,4 +1,4 @@
-//! A batch of a play while it runs: its hosts, its handlers and its rules for failures.
+//! The runtime state of a play's batch: its hosts, handlers and failure rules.
 
 pub(crate) mod handler_table;
 pub(crate) mod handlers;
@@ -21,24 +21,26 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
-/// A batch of hosts that go through a play together.
+/// A batch of hosts that run a play together.
 pub(crate) struct Batch {
     pub(crate) instance: Arc<PlayInstance>,
-    /// The hosts that `serial` has put into the batch, but that take no part because they failed in an earlier play.
+    /// Hosts that `serial` assigned to this batch but that are excluded because they failed in an
+    /// earlier play.
     pub(crate) failed_earlier: Vec<String>,
     pub(crate) handlers: Mutex<HandlerTable>,
-    /// The files and roles that hosts want to include, by step, until all hosts have reached the include.
+    /// The files and roles that hosts have requested, by step. Kept until all hosts have reached
+    /// the include.
     pub(crate) requests: Mutex<HashMap<u32, IncludeRequests>>,
     /// The steps whose failure ends the play for all hosts (`any_errors_fatal`).
     pub(crate) fatal: Mutex<BTreeSet<u32>>,
-    /// Knows which steps read variables of other hosts.
+    /// Tracks which steps read other hosts' variables.
     pub(crate) outlook: Mutex<Dependencies>,
     pub(crate) strategy: Strategy,
-    /// `None` if hosts never wait for each other: under the `free` strategy, or if there is only one.
+    /// `None` if hosts never wait for each other: under the `free` strategy, or with a single host.
     pub(crate) turns: Option<Arc<Turns>>,
     pub(crate) force_handlers: bool,
     pub(crate) max_fail_percentage: Option<f64>,
-    /// True if `meta: end_play` ends the later batches too.
+    /// True after `meta: end_play`, which also ends the later batches.
     pub(crate) play_ended: AtomicBool,
 }
 
@@ -51,7 +53,8 @@ impl Batch {
         self.instance.batch.iter().map(|h| Arc::from(h.as_str())).collect()
     }
 
-    /// Fails all hosts because of this step: at once if hosts do not wait for each other, or else where they meet.
+    /// Fails all hosts because of this step: immediately if hosts do not wait for each other, and
+    /// otherwise at the next synchronization point.
     pub(crate) fn fail_all(&self, run: &Run, step: &Step) {
         lock(&self.fatal).insert(step.id);
         if self.strategy == Strategy::Free {
@@ -59,11 +62,13 @@ impl Batch {
         }
     }
 
-    /// Passes a failure to the blocks around `sections`, or takes the host out of the play. Returns true if a `rescue` follows.
+    /// Propagates a failure to the enclosing blocks in `sections`, or removes the host from the
+    /// play. Returns true if a `rescue` follows.
     pub(crate) fn fail_host(&self, run: &Run, host: &str, sections: &[Section], failure: Map) -> bool {
         let is_rescued = run.progress.fail(host, sections, failure);
         if !is_rescued {
-            // The host leaves `ansible_play_hosts` at once, even if it has yet to run an `always`.
+            // The host leaves `ansible_play_hosts` immediately, even if it still has an `always`
+            // section to run.
             write(&self.instance.gone).insert(host.to_string());
         }
         is_rescued
@@ -72,7 +77,8 @@ impl Batch {
     /// Applies `any_errors_fatal` and `max_fail_percentage` after a step.
     pub(crate) fn check_failures(&self, run: &Run, step: &Step) {
         if lock(&self.fatal).remove(&step.id) {
-            // This includes hosts that wait behind the step's `rescue`, since they did not need it.
+            // This includes hosts that are waiting after the step's `rescue` because they did not
+            // need it.
             for host in self.instance.batch.iter().filter(|host| !run.progress.has_failed_in(host, &step.context.sections)) {
                 self.fail_host(run, host, &step.context.sections, Map::default());
             }
@@ -92,7 +98,7 @@ impl Batch {
         self.strategy == Strategy::Linear
     }
 
-    /// Takes all hosts out of the play.
+    /// Removes all hosts from the play.
     fn end_all(&self, run: &Run) {
         for host in &self.instance.batch {
             if run.progress.gone(host).is_none() {
@@ -101,13 +107,13 @@ impl Batch {
         }
     }
 
-    /// Takes a host out of the play.
+    /// Removes a host from the play.
     pub(crate) fn leave(&self, run: &Run, host: &str, why: HostExit) {
         run.progress.leave(host, why);
         write(&self.instance.gone).insert(host.to_string());
     }
 
-    /// Ends the play before its later batches.
+    /// Ends the play, skipping its later batches.
     pub(crate) fn end_play(&self) {
         self.play_ended.store(true, Ordering::Relaxed);
     }
@@ -119,7 +125,8 @@ impl Batch {
         }
     }
 
-    /// Takes what these hosts want to include at a step. Other hosts may still be on their way.
+    /// Removes and returns these hosts' include requests for a step. Other hosts may not have
+    /// reached the step yet.
     pub(crate) fn take_requests(&self, step: u32, hosts: &[Arc<str>]) -> IncludeRequests {
         let mut requests = lock(&self.requests);
         let Some(all) = requests.get_mut(&step) else { return HashMap::new() };

@@ -36,7 +36,7 @@ fn collect(options: &Map, provided: &Map, secrets: &mut Vec<Value>) {
                 None => secrets.push(value.clone().into_secret()),
                 Some(suboptions) => {
                     let entries = value.as_list().unwrap_or(std::slice::from_ref(value));
-                    // What is no dictionary has no suboptions; the validation reports it.
+                    // Only dictionaries have suboptions. Validation reports any other type.
                     for entry in entries.iter().filter_map(|entry| types::convert("dict", entry).ok()) {
                         entry.as_map().into_iter().for_each(|entry| collect(suboptions, entry, secrets));
                     }

@@ -1,9 +1,9 @@
-//! The types of argument specs, and how values are converted to them. The rules are those of Ansible's modules.
+//! Type conversion for argument specs, following the rules of Ansible's modules.
 
 use modules::args::FromValue;
 use modules::value::{Map, Value};
 
-/// The type of a value as Ansible's messages write it.
+/// Returns a value's type name as it appears in Ansible's messages.
 pub(crate) fn class_of(value: &Value) -> String {
     let tagged = match value.reveal() {
         Value::Null => return "<class 'NoneType'>".into(),
@@ -17,7 +17,7 @@ pub(crate) fn class_of(value: &Value) -> String {
     format!("<class 'ansible.module_utils._internal._datatag._AnsibleTagged{tagged}'>")
 }
 
-/// Converts a value to a type, or says why that is impossible.
+/// Converts a value to the given type, or returns an error message.
 pub(crate) fn convert(wanted: &str, value: &Value) -> Result<Value, String> {
     let cannot = |what: &str| format!("{} cannot be converted to {what}", class_of(value));
     match wanted {
@@ -93,7 +93,7 @@ fn list(value: &Value) -> Option<Value> {
     }
 }
 
-/// Converts a dictionary, its JSON text, or `key=value` words.
+/// Converts a dictionary, a JSON string or `key=value` pairs to a dictionary.
 fn dict(value: &Value, cannot: &str) -> Result<Value, String> {
     let unreadable = || "dictionary requested, could not parse JSON or key=value".to_owned();
     match value.reveal() {

@@ -19,7 +19,7 @@ pub(crate) fn add_host(ctx: &TaskContext<'_>, mut args: Map) -> Result<ActionRes
         return Err(Box::new(Diagnostic::input("`add_host` needs the argument `name`").at(&ctx.task.action.place)));
     };
     crate::transport::refuse_option_like(&name).map_err(|e| e.at(&ctx.task.action.place))?;
-    // `group` is also kept as a variable of the host.
+    // `group` is also kept as a host variable.
     let groups = ["groups", "groupname"].iter().find_map(|n| args.shift_remove(*n)).or_else(|| args.get("group").cloned());
     let groups = groups.map(|g| Vec::<String>::from_value(&g)).transpose();
     let groups = groups.map_err(|why| Diagnostic::input(format!("`groups` of `add_host` {why}")).at(&ctx.task.action.place))?;
@@ -39,7 +39,8 @@ pub(crate) fn add_host(ctx: &TaskContext<'_>, mut args: Map) -> Result<ActionRes
     Ok(ActionResult { changed: if new { Changed::Yes } else { Changed::No }, ..ActionResult::ok(returns) })
 }
 
-/// Splits the port off a name: `host:22`, `[::1]:22`. The last part of a bare IPv6 address is no port.
+/// Splits the port from a name such as `host:22` or `[::1]:22`. The last segment of a bare IPv6
+/// address is not a port.
 fn split_port(written: &str) -> (String, Option<u16>) {
     let split = written.rsplit_once(':').and_then(|(name, port)| Some((name, port.parse::<u16>().ok()?)));
     match split {
@@ -52,7 +53,7 @@ fn split_port(written: &str) -> (String, Option<u16>) {
     }
 }
 
-/// `group_by`: puts the host into a group.
+/// `group_by`: adds the host to a group.
 pub(crate) fn group_by(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResult> {
     if let Some(what) = args.values().find_map(Value::first_unknown) {
         return Ok(ActionResult::unknown(format!("groups by what depends on {what}")));

@@ -12,7 +12,7 @@ use crate::yaml::{Data, Node};
 use modules::args::FromValue;
 use modules::value::{Map, Value};
 
-/// `set_fact`: makes every argument but `cacheable` a variable of the host.
+/// `set_fact`: sets a host variable for every argument except `cacheable`.
 pub(crate) fn set_fact(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ActionResult> {
     let cacheable = args.shift_remove("cacheable").is_some_and(|v| bool::from_value(&v).unwrap_or(false));
     let (owner, learner) = match facts_owner(ctx, scope)? {
@@ -29,7 +29,8 @@ pub(crate) fn set_fact(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) 
     let mut set = Vec::new();
     for (name, value) in &args {
         let name = name.to_string();
-        // Set at once, so that the next item of the loop can use it. Steps that were prepared with the old value are rolled back.
+        // Set immediately so that the next loop item can use it. Steps prepared with the old value
+        // are rolled back.
         if ctx.task.looped.is_some() {
             ctx.run.fleet.remember(&owner, &name, value.clone());
         }
@@ -40,7 +41,8 @@ pub(crate) fn set_fact(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) 
     }
     let mut returns = Map::default();
     returns.insert("ansible_facts".into(), args.into());
-    // The registered result lists the facts under `ansible_facts`, but they are variables of the host and not gathered facts.
+    // The registered result lists these under `ansible_facts`, but they are host variables, not
+    // gathered facts.
     let mut performed = ActionResult::ok(returns);
     performed.set = set;
     performed.learner = learner;
@@ -80,7 +82,7 @@ fn named(ctx: &TaskContext<'_>, scope: &HostScope, args: Map) -> Result<std::res
     Ok(Ok(named))
 }
 
-/// Returns true if a variable can have this name.
+/// Returns true if `text` is a valid variable name.
 pub(crate) fn is_name(text: &str) -> bool {
     let mut letters = text.chars();
     let starts = letters.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_');
@@ -88,10 +90,10 @@ pub(crate) fn is_name(text: &str) -> bool {
     starts && !literal && letters.all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
-/// `setup`: gathers facts of the host. Then the `vars_files` that depend on facts can be read.
+/// `setup`: gathers the host's facts, then loads the `vars_files` that depend on them.
 pub(crate) async fn gather(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ActionResult> {
     if crate::playbook::short_name(&ctx.task.action.module) == "gather_facts" {
-        // A single program reads all facts, so the order does not matter.
+        // A single process gathers all facts, so order does not matter.
         args.shift_remove("parallel");
     }
     let target = target(ctx, scope)?;
@@ -107,7 +109,7 @@ pub(crate) async fn gather(ctx: &TaskContext<'_>, scope: &HostScope, mut args: M
     }
     let other = facts_owner(ctx, scope)?;
     if let Some(facts) = done.returns.get("ansible_facts").and_then(Value::as_map) {
-        // Remembered now, because the names of the files below may depend on them.
+        // Store the facts now, because the `vars_files` paths below may depend on them.
         ctx.run.fleet.hear(other.as_deref().unwrap_or(ctx.host), facts);
     }
     done.learner = other.map_or(FactOwner::Own, FactOwner::Delegate);

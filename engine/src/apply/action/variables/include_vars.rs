@@ -1,4 +1,5 @@
-//! `include_vars`: makes the variables of a file or folder variables of the host. They stay as written until they are used.
+//! `include_vars`: loads host variables from a file or directory. Values are not rendered until
+//! they are used.
 
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::CENSORED;
@@ -18,18 +19,18 @@ use modules::value::{Map, Value};
 use std::path::{Path, PathBuf};
 
 /// Arguments that are only valid with a file.
-const OF_FILE: [&str; 2] = ["file", "_raw_params"];
-/// Arguments that are only valid with a folder.
-const OF_FOLDER: [&str; 6] = ["dir", "depth", "files_matching", "ignore_files", "extensions", "ignore_unknown_extensions"];
+const FILE_ARGUMENTS: [&str; 2] = ["file", "_raw_params"];
+/// Arguments that are only valid with a directory.
+const DIR_ARGUMENTS: [&str; 6] = ["dir", "depth", "files_matching", "ignore_files", "extensions", "ignore_unknown_extensions"];
 /// Arguments that are valid with both.
-const OF_BOTH: [&str; 2] = ["name", "hash_behaviour"];
-/// The depth at which a search of nested folders ends, because links may form a circle.
+const COMMON_ARGUMENTS: [&str; 2] = ["name", "hash_behaviour"];
+/// The maximum directory depth to search, in case symlinks form a cycle.
 const DEPTH_LIMIT: i64 = 64;
 /// The end of Ansible's message for a file that does not exist.
-const NOWHERE: &str =
+const NOT_FOUND_SUFFIX: &str =
     "on the Ansible Controller.\nIf you are using a module and expect the file to exist on the remote, see the remote_src option";
 
-/// Reads the files that the arguments name.
+/// Loads variables from the files specified by the arguments.
 pub(crate) fn include_vars(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<ActionResult> {
     if let Some(what) = args.values().find_map(Value::first_unknown) {
         ctx.run.fleet.add_uncertain(ctx.host, UncertainNames::Any, format!("which may come of `include_vars` of {what}"));
@@ -50,7 +51,7 @@ pub(crate) fn include_vars(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map)
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
     let vars = named(ctx, text("name"), included);
     let vars = if text("hash_behaviour").as_deref() == Some("merge") { merged_with_existing(scope, vars) } else { vars };
-    // A secret file hides the whole result, also the variables of other files.
+    // One secret file hides the whole result, including variables from other files.
     let hidden = vars.values().any(is_secret);
     let shown = vars.iter().map(|(k, v)| (Value::str(k), v.raw())).collect::<Map>().into();
     let shown = if hidden { Value::into_secret(shown) } else { shown };
@@ -64,8 +65,8 @@ pub(crate) fn include_vars(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map)
     Ok(ActionResult { learner: FactOwner::Nobody, ..ActionResult::ok(returns) })
 }
 
-/// Returns the names of the variables that the task would set, for a plan that cannot tell whether it runs. Returns `Any` if these are not
-/// known either.
+/// Returns the names of the variables that the task would set, for use when it is unknown at plan
+/// time whether the task runs. Returns `Any` if the names are unknown too.
 pub(crate) fn names(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec<UncertainNames> {
     let known = args.values().all(|value| value.first_unknown().is_none());
     match known.then(|| read(ctx, scope, args)) {
@@ -77,17 +78,17 @@ pub(crate) fn names(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Vec
     }
 }
 
-/// The files with their variables, or the failure if they cannot be read.
+/// The files and their variables, or the failed result if they cannot be read.
 type Read = std::result::Result<(Vec<PathBuf>, Vars), Box<ActionResult>>;
 
-/// Reads the files that the arguments name, without setting anything.
+/// Reads the files specified by the arguments, without setting any variables.
 fn read(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<Read> {
-    if let Some(why) = refusal(args) {
+    if let Some(why) = argument_error(args) {
         return Ok(Err(Box::new(ActionResult::failed(why))));
     }
     let text = |name: &str| args.get(name).map(|v| v.reveal().to_string());
     let files = match (text("dir"), text("file").or_else(|| text("_raw_params"))) {
-        (Some(dir), _) => match folder(ctx, scope, &dir, args)? {
+        (Some(dir), _) => match files_in_dir(ctx, scope, &dir, args)? {
             Ok(files) => files,
             Err(failed) => return Ok(Err(failed)),
         },
@@ -98,7 +99,7 @@ fn read(ctx: &TaskContext<'_>, scope: &HostScope, args: &Map) -> Result<Read> {
             let file = file.trim();
             match planned::first(scope.search_path("vars").iter().map(|dir| dir.join(file)), true) {
                 Found::There(path) => vec![path],
-                Found::Missing => return Ok(Err(Box::new(missing(ctx, scope, file)))),
+                Found::Missing => return Ok(Err(Box::new(missing_file_result(ctx, scope, file)))),
                 Found::Open(why) => return Err(Box::new(Diagnostic::new(Kind::Unknown, why))),
             }
         }
@@ -126,18 +127,18 @@ fn is_secret(node: &Node) -> bool {
         }
 }
 
-/// The reason why the arguments are refused, if they are.
-fn refusal(args: &Map) -> Option<String> {
+/// Returns an error message if the arguments are invalid.
+fn argument_error(args: &Map) -> Option<String> {
     let given = |names: &[&str]| args.keys().filter_map(Value::as_str).any(|k| names.contains(&k));
-    if given(&OF_FILE) && given(&OF_FOLDER) {
+    if given(&FILE_ARGUMENTS) && given(&DIR_ARGUMENTS) {
         return Some("You are mixing file only and dir only arguments, these are incompatible".into());
     }
-    let known = |k: &&str| OF_FILE.contains(k) || OF_FOLDER.contains(k) || OF_BOTH.contains(k);
+    let known = |k: &&str| FILE_ARGUMENTS.contains(k) || DIR_ARGUMENTS.contains(k) || COMMON_ARGUMENTS.contains(k);
     let wrong = args.keys().filter_map(Value::as_str).find(|k| !known(k))?;
     Some(format!("{wrong} is not a valid option in include_vars"))
 }
 
-/// The variables by name, or all of them in one dictionary if the task gives it a name.
+/// Returns the variables keyed by name, or nested in a single dictionary if the task sets `name`.
 fn named(ctx: &TaskContext<'_>, name: Option<String>, included: Vars) -> IndexMap<String, Node> {
     let Some(name) = name else { return included.into_iter().collect() };
     let all: IndexMap<String, Node> = included.into_iter().collect();
@@ -145,7 +146,8 @@ fn named(ctx: &TaskContext<'_>, name: Option<String>, included: Vars) -> IndexMa
     IndexMap::from_iter([(name, Node::new(ctx.task.action.place.clone(), Data::Map(pairs.collect())))])
 }
 
-/// Merges dictionaries with those that the host already has under the same names (`hash_behaviour: merge`).
+/// Merges dictionaries into the host's existing variables of the same name
+/// (`hash_behaviour: merge`).
 fn merged_with_existing(scope: &HostScope, vars: IndexMap<String, Node>) -> IndexMap<String, Node> {
     let merged = |(name, node): (String, Node)| {
         let below = scope.lookup(&name);
@@ -157,7 +159,7 @@ fn merged_with_existing(scope: &HostScope, vars: IndexMap<String, Node>) -> Inde
     vars.into_iter().map(merged).collect()
 }
 
-/// A failure whose result has the entries that Ansible's has.
+/// Returns a failed result with the same keys as Ansible's.
 fn failed(message: &str, problem: Diagnostic) -> ActionResult {
     let broken = ActionResult::broken(&problem);
     let mut returns = Map::default();
@@ -168,8 +170,9 @@ fn failed(message: &str, problem: Diagnostic) -> ActionResult {
     ActionResult { returns, broken: false, ..broken }
 }
 
-/// Returns the failed result for a variables file that does not exist, with the folders that were searched.
-fn missing(ctx: &TaskContext<'_>, scope: &HostScope, file: &str) -> ActionResult {
+/// Returns the failed result for a missing variables file, listing the directories that were
+/// searched.
+fn missing_file_result(ctx: &TaskContext<'_>, scope: &HostScope, file: &str) -> ActionResult {
     let action = &ctx.task.action;
     let named = action.args.iter().find(|(name, _)| name == "file").map(|(_, node)| node).or(action.free_form.as_ref());
     let folders = scope.search_path("vars");
@@ -177,14 +180,14 @@ fn missing(ctx: &TaskContext<'_>, scope: &HostScope, file: &str) -> ActionResult
     let error = error.note(format!("looked in {}", crate::source::listed(&folders)));
     let searched: String = folders.iter().map(|dir| format!("\n\t{}", dir.join(file).display())).collect();
     let message = match file {
-        "" => format!("Could not find file {NOWHERE}"),
-        _ => format!("Could not find or access '{file}'\nSearched in:{searched} {NOWHERE}"),
+        "" => format!("Could not find file {NOT_FOUND_SUFFIX}"),
+        _ => format!("Could not find or access '{file}'\nSearched in:{searched} {NOT_FOUND_SUFFIX}"),
     };
     failed(&message, error)
 }
 
-/// The sorted files of a folder that `include_vars: dir=` selects, or the failure.
-fn folder(ctx: &TaskContext<'_>, scope: &HostScope, dir: &str, args: &Map) -> Result<Result<Vec<PathBuf>, Box<ActionResult>>> {
+/// Returns the sorted files selected by `include_vars: dir=`, or a failed result.
+fn files_in_dir(ctx: &TaskContext<'_>, scope: &HostScope, dir: &str, args: &Map) -> Result<Result<Vec<PathBuf>, Box<ActionResult>>> {
     let folders = scope.search_path("vars");
     let Some(root) = folders.iter().map(|base| base.join(dir)).find(|p| p.is_dir()) else {
         if let Some(file) = folders.iter().map(|base| base.join(dir)).find(|path| path.is_file()) {
@@ -226,8 +229,8 @@ fn folder(ctx: &TaskContext<'_>, scope: &HostScope, dir: &str, args: &Map) -> Re
     Ok(Ok(files))
 }
 
-/// Adds the sorted files of `dir`, then those of its subfolders, to `into`. `level` is that of `dir`, from 1; a `depth` of 0 means
-/// `DEPTH_LIMIT`.
+/// Appends the sorted files of `dir`, then those of its subdirectories, to `into`. `level` is the
+/// depth of `dir`, starting at 1. A `depth` of 0 means `DEPTH_LIMIT`.
 fn collect_files(dir: &Path, level: i64, depth: i64, into: &mut Vec<PathBuf>) -> Result<()> {
     let entries = std::fs::read_dir(dir).map_err(|e| Diagnostic::input(format!("cannot read {}", dir.display())).note(e.to_string()))?;
     let mut paths: Vec<PathBuf> = entries.flatten().map(|e| e.path()).collect();

@@ -1,4 +1,4 @@
-//! `set_stats`: collects numbers and texts that the run shows at its end.
+//! `set_stats`: collects custom statistics that are printed at the end of the run.
 
 use crate::apply::context::TaskContext;
 use crate::apply::outcome::action_result::ActionResult;
@@ -6,7 +6,7 @@ use crate::error::{Diagnostic, Result};
 use modules::args::FromValue;
 use modules::value::{Map, Value};
 
-/// Adds to the statistics of the run, or with `per_host` to those of the host.
+/// Updates the run's statistics, or the host's if `per_host` is set.
 pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResult> {
     if let Some(what) = args.values().find_map(Value::first_unknown) {
         return Ok(ActionResult::unknown(format!("counts what depends on {what}")));
@@ -14,10 +14,10 @@ pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResul
     let empty = Value::from(Map::default());
     let data = args.get("data").unwrap_or(&empty);
     let Some(data) = data.as_map() else {
-        // Playbooks look for Ansible's words.
+        // Playbooks match on Ansible's exact wording.
         return Ok(ActionResult::failed("The 'data' option needs to be a dictionary/hash"));
     };
-    if let Some(name) = data.keys().map(Value::to_string).find(|name| !is_name(name)) {
+    if let Some(name) = data.keys().map(Value::to_string).find(|name| !is_variable_name(name)) {
         let error = Diagnostic::input(format!("`{name}` cannot be the name of a variable")).at(&ctx.task.action.place);
         return Err(Box::new(error.said(format!("Invalid variable name '{name}'."))));
     }
@@ -29,7 +29,7 @@ pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResul
     for (name, value) in data {
         match kept.get(name).filter(|_| aggregate) {
             Some(old) => {
-                let both = added(old, value);
+                let both = combine(old, value);
                 kept.insert(name.clone(), both);
             }
             None => drop(kept.insert(name.clone(), value.clone())),
@@ -40,14 +40,15 @@ pub(crate) fn set_stats(ctx: &TaskContext<'_>, args: &Map) -> Result<ActionResul
 }
 
 /// Returns true if the text is a valid variable name: ASCII letters, digits and underscores, not starting with a digit.
-fn is_name(name: &str) -> bool {
+fn is_variable_name(name: &str) -> bool {
     let mut letters = name.chars();
     let starts = letters.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_');
     starts && letters.all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
-/// Combines two values: numbers are added, texts and lists joined, dictionaries merged. Otherwise the newer one counts.
-fn added(old: &Value, new: &Value) -> Value {
+/// Combines two values: adds numbers, concatenates strings and lists, and merges dictionaries.
+/// Otherwise the new value wins.
+fn combine(old: &Value, new: &Value) -> Value {
     match (old.reveal(), new.reveal()) {
         (Value::Int(a), Value::Int(b)) => a.checked_add(*b).map_or_else(|| new.clone(), Value::Int),
         (Value::Float(a), Value::Float(b)) => Value::Float(a + b),
@@ -70,7 +71,7 @@ mod tests {
             (Value::list([Value::Int(1)]), Value::list([Value::Int(2)]), Value::list([Value::Int(1), Value::Int(2)])),
             (Value::str("a"), Value::Int(1), Value::Int(1)),
         ] {
-            assert_eq!(added(&old, &new), both);
+            assert_eq!(combine(&old, &new), both);
         }
     }
 }

@@ -1,8 +1,8 @@
-//! Facts that change between a plan and its apply although nobody changes the host.
+//! Facts that change between plan and apply even if nobody modifies the host.
 
 use modules::value::{Map, Value};
 
-/// Paths of volatile facts. `*` stands for every element of a list.
+/// Paths of volatile facts. `*` matches every element of a list.
 const VOLATILE: [&str; 15] = [
     "loadavg",
     "memfree_mb",
@@ -24,7 +24,7 @@ const VOLATILE: [&str; 15] = [
 /// The entries of `date_time` that are not volatile.
 const TIME_ZONE: [&str; 3] = ["tz", "tz_dst", "tz_offset"];
 
-/// Replaces the volatile values among gathered facts with unknown ones.
+/// Replaces volatile facts with unknown values.
 pub(super) fn mark_unknown(facts: &mut Map) {
     for path in VOLATILE {
         let names: Vec<&str> = path.split('.').collect();
@@ -43,7 +43,7 @@ pub(super) fn mark_unknown(facts: &mut Map) {
     }
 }
 
-/// Returns a value with an unknown one, labelled with `fact`, at `path` within it.
+/// Returns `value` with the entry at `path` replaced by an unknown value labelled `fact`.
 fn with_unknown(value: &Value, path: &[&str], fact: &str) -> Value {
     match (path, value) {
         ([], _) => Value::unknown(format!("the fact {fact}")),

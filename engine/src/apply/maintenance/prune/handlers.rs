@@ -33,7 +33,8 @@ impl Notifications {
         Notifications { batches, batches_by_host, notified: Mutex::default() }
     }
 
-    /// Returns the host's batch that has a handler: preferably in the play that notified it, which may have been renamed since.
+    /// Returns the host's batch that defines a handler. Prefers the play that notified it, but that
+    /// play may have been renamed since.
     fn batch_of(&self, run: &Run, host: &str, (play, handler): &(String, String)) -> Option<usize> {
         let own = self.batches_by_host.get(host)?.iter().copied();
         let with_handler = own.filter(|index| !self.batches[*index].0.handlers_called(run, handler).is_empty());
@@ -67,7 +68,7 @@ impl Notifications {
         }
     }
 
-    /// Runs the notified handlers, batch by batch. On a host that has failed they stay pending.
+    /// Runs the notified handlers, batch by batch. On a failed host they stay pending.
     pub(super) async fn run_handlers(self, run: &Run) {
         let Some(run) = run.shared() else { return };
         let notified = std::mem::take(&mut *lock(&self.notified));

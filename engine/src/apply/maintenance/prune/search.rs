@@ -47,9 +47,11 @@ impl Run {
 
     async fn search_ledgers(&self, host: &str, report: &RunReport, warnings: &GroupedWarnings) -> Result<Vec<LedgerOrphans>> {
         let mut ledgers = self.inspect_ledgers(host, report, warnings).await?;
-        // Root comes last, since it may remove the other users and the directories around their files.
+        // Root is last, because it may remove the other users and the directories that contain
+        // their files.
         ledgers.sort_by_key(|(_, inspection)| (inspection.user == "root", inspection.user.clone()));
-        // In a plan, an agent knows only the tasks that it has planned itself, even if it shares its ledger with another.
+        // In a plan, an agent sees only the tasks that it planned itself, even if it shares its
+        // ledger with another agent.
         let read: Vec<Login> = ledgers.iter().map(|(login, _)| login.clone()).collect();
         let is_available =
             |login: &Login| read.contains(login) || self.remotes.ways(host).iter().any(|(connection, _)| *connection == login.0);
@@ -59,7 +61,7 @@ impl Run {
             for other in logins.iter().filter(|other| **other != login) {
                 if !orphans.is_empty() {
                     let needed: HashSet<usize> = self.query(other, &Query::Needed(report.clone(), orphans.clone())).await?;
-                    // An orphan that stays for another reason is still named.
+                    // An orphan that is kept for another reason is still reported.
                     let is_orphan = |(index, orphan): &(usize, Orphan)| {
                         !needed.contains(index) || orphan.retention.as_ref().is_some_and(|kept| !kept.is_final)
                     };
@@ -76,7 +78,8 @@ impl Run {
     async fn inspect_ledgers(&self, host: &str, report: &RunReport, warnings: &GroupedWarnings) -> Result<Vec<(Login, Inspection)>> {
         let (connection, user) = self.way(host)?;
         let mut logins = self.remotes.ways(host);
-        // The login user and the `become` user may have ledgers too, whoever the plays became.
+        // The login user and the `become` user may also have ledgers, regardless of which users the
+        // plays ran as.
         let connection = logins.first().map_or(connection, |(connection, _)| connection.clone());
         logins.extend([None, user].map(|user| (connection.clone(), user)));
         let query = Query::Inspect(report.clone());
@@ -107,7 +110,8 @@ impl Run {
                 }
                 Ok(_) => {}
                 Err(error) if error.kind == Kind::NoUser => {}
-                // This run's own declarations are there, and may protect an orphan of another ledger.
+                // That ledger holds this run's own declarations, which may protect an orphan in
+                // another ledger.
                 Err(error) if report.users.contains(&user) => return Err(error),
                 Err(_) => {
                     warnings.add(host, format!("what was applied as {user} was not read: add `-K` if becoming {user} takes a password"))

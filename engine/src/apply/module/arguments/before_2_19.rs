@@ -1,5 +1,6 @@
-//! Values in playbooks for ansible-core 2.18 and earlier. If the new meaning can only fail, the old one is accepted with a warning.
-//! Otherwise the error explains the change.
+//! Compatibility with playbooks written for ansible-core 2.18 and earlier. If a value could only
+//! fail under the new semantics, the old semantics apply with a warning. Otherwise the error
+//! explains what changed.
 
 use crate::apply::context::TaskContext;
 use crate::error::Diagnostic;
@@ -18,7 +19,8 @@ use modules::value::{Map, Value};
 /// Variables may refer to each other in a cycle.
 const MAX_INDIRECTIONS: usize = 16;
 
-/// Gives the rendered arguments of `module` their old meaning where the new one is of no use.
+/// Applies the old semantics to the rendered arguments of `module` if they are unusable under the
+/// new semantics.
 pub(super) fn convert_arguments(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, args: &mut Map) {
     for (name, node) in &ctx.task.action.args {
         let converted = match args.get(name.as_str()) {
@@ -29,7 +31,7 @@ pub(super) fn convert_arguments(ctx: &TaskContext<'_>, scope: &HostScope, module
                 ctx.run.compiler.loader.warn(warning.at(node.place()).hint(EMPTY_IS_NULL_HINT));
                 Some(Value::str(""))
             }
-            // A module would split it at its commas, with the brackets and quotes in the items.
+            // A module would split this at the commas, leaving brackets and quotes in the items.
             Some(value) if value.as_str().is_some_and(is_quoted_list) && takes_list(module, name) && comes_from_composed(node, scope) => {
                 convert_string(ctx, name, value, node.place())
             }
@@ -39,15 +41,16 @@ pub(super) fn convert_arguments(ctx: &TaskContext<'_>, scope: &HostScope, module
     }
 }
 
-/// Converts a string that spells a list or dictionary, with a warning. `what` names the keyword or argument, which takes no string.
+/// Converts a string containing a list or dictionary literal, with a warning. `what` names the
+/// keyword or argument, which does not accept a string.
 pub(crate) fn convert_string(ctx: &TaskContext<'_>, what: &str, value: &Value, place: &Place) -> Option<Value> {
-    let converted = spelled_collection(value, place)?;
+    let converted = parse_collection_literal(value, place)?;
     let warning = Diagnostic::input(format!("the string in `{what}` is taken as a {}: {STRING_STAYS}", converted.reveal().type_name()));
     ctx.run.compiler.loader.warn(warning.at(place).hint(STRING_STAYS_HINT));
     Some(converted)
 }
 
-/// Adds to the error of rendering `node` the changes of 2.19 that affect the variables in it.
+/// Annotates an error from rendering `node` with the 2.19 changes that affect its variables.
 pub(crate) fn explain(ctx: &TaskContext<'_>, scope: &HostScope, node: &Node, mut error: Diagnostic) -> Diagnostic {
     let Some(text) = node.as_str() else { return error };
     let lacks_diff = |name| matches!(scope.lookup(name), Some(Binding::Value(result)) if result.get("changed").is_some() && result.get("diff").is_none());
@@ -64,7 +67,7 @@ pub(crate) fn explain(ctx: &TaskContext<'_>, scope: &HostScope, node: &Node, mut
         };
         error = match value {
             Ok(Value::Null) => error.note(format!("`{name}` is null: {EMPTY_IS_NULL}")).hint(EMPTY_IS_NULL_HINT),
-            Ok(value) if spelled_collection(&value, node.place()).is_some() => {
+            Ok(value) if parse_collection_literal(&value, node.place()).is_some() => {
                 error.note(format!("`{name}` is a string: {STRING_STAYS}")).hint(STRING_STAYS_HINT)
             }
             _ => error,
@@ -73,8 +76,9 @@ pub(crate) fn explain(ctx: &TaskContext<'_>, scope: &HostScope, node: &Node, mut
     error
 }
 
-/// Returns the list or dictionary that a string spells in Python's syntax. Templates in it stay data, and a secret stays secret.
-fn spelled_collection(value: &Value, place: &Place) -> Option<Value> {
+/// Parses a string as a Python list or dictionary literal. Templates in it are not evaluated, and a
+/// secret stays secret.
+fn parse_collection_literal(value: &Value, place: &Place) -> Option<Value> {
     let text = value.as_str().filter(|text| text.starts_with(['[', '{']))?;
     let parsed = python_literal::value(text.trim_end(), place).raw();
     let is_collection = parsed.as_list().is_some() || parsed.as_map().is_some();

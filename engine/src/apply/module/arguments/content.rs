@@ -1,4 +1,5 @@
-//! Prepares modules that send content of the controller: `copy`, `template`, `unarchive`, `script`, `binary`, `uri`.
+//! Prepares modules that upload content from the controller: `copy`, `template`, `unarchive`,
+//! `script`, `binary`, `uri`.
 
 use super::{at_argument, folder};
 use crate::apply::context::TaskContext;
@@ -17,22 +18,23 @@ use std::io::Read;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-/// The module to call with its arguments, or what a plan would have to know for that.
+/// The module to call and its arguments, or the reason why they are not available.
 pub(crate) enum ModuleCall {
     /// The module and its arguments.
     Ready {
         /// The short name of the module.
         module: String,
-        /// The arguments. Those that begin with `_` are the program's own.
+        /// The arguments. Names that start with `_` are internal.
         args: Map,
     },
-    /// Only apply will know it.
+    /// The call depends on this value, which is known only after apply.
     Unknown(String),
     /// The `src` of `template` does not exist. Unlike other errors in a task, `failed_when` may override this one.
     MissingTemplate(Box<Diagnostic>),
 }
 
-/// Replaces content of the controller by hashes, for which the host asks if it lacks the content.
+/// Replaces controller content with hashes. The host requests the content if it does not already
+/// have it.
 pub(crate) fn prepare(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, mut args: Map) -> Result<ModuleCall> {
     for (key, _) in &args {
         let key = key.to_string();
@@ -42,7 +44,7 @@ pub(crate) fn prepare(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, mut 
             return Err(at_argument(ctx, ArgumentError { argument: Some(key), message, hint, familiar: None }));
         }
     }
-    if let Some((message, familiar)) = contradiction(name, &args) {
+    if let Some((message, familiar)) = check_src_and_dest(name, &args) {
         return Err(Box::new(Diagnostic::input(message).at(&ctx.task.action.place).said(familiar)));
     }
     match name {
@@ -51,8 +53,8 @@ pub(crate) fn prepare(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, mut 
         "assemble" => return assemble(ctx, scope, args),
         "uri" => attach_form_files(ctx, scope, &mut args)?,
         "k8s" | "kubernetes" => {
-            definitions(ctx, scope, &mut args)?;
-            definition_file(ctx, scope, &mut args)?;
+            render_k8s_templates(ctx, scope, &mut args)?;
+            load_k8s_definition(ctx, scope, &mut args)?;
             args = with_content_marked(name, args);
         }
         _ => {}
@@ -78,13 +80,14 @@ pub(crate) fn prepare(ctx: &TaskContext<'_>, scope: &HostScope, name: &str, mut 
     if args.get("content").is_some_and(Value::has_secret) || scope.hidden {
         secret(name, &mut args);
         let node = ctx.task.action.args.iter().find(|(written, _)| written == "content").filter(|_| name == "copy" && !scope.hidden);
-        show_covered(&mut args, node.and_then(|(_, node)| ctx.run.templates.sketch(node, &scope.shared())));
+        add_redacted_content(&mut args, node.and_then(|(_, node)| ctx.run.templates.sketch(node, &scope.shared())));
     }
     Ok(ModuleCall::Ready { module: name.to_string(), args })
 }
 
-/// Returns an error if `src`, `dest` or `content` are missing or conflict, as this program's message and Ansible's.
-fn contradiction(name: &str, args: &Map) -> Option<(String, &'static str)> {
+/// Checks for missing or conflicting `src`, `dest` and `content`. Returns the error as both the
+/// engine's message and Ansible's.
+fn check_src_and_dest(name: &str, args: &Map) -> Option<(String, &'static str)> {
     let given = |key: &str| args.get(key).is_some_and(|v| !matches!(v.reveal(), Value::Null) && v.as_str() != Some(""));
     let content = args.get("content").is_some_and(|v| !matches!(v.reveal(), Value::Null));
     match name {
@@ -105,8 +108,9 @@ fn contradiction(name: &str, args: &Map) -> Option<(String, &'static str)> {
     }
 }
 
-/// Adds the redacted rendering of a text with secrets as the argument `_covered`, if anything in it is redacted.
-fn show_covered(args: &mut Map, sketch: Option<String>) {
+/// Adds the redacted rendering of content with secrets as the `_covered` argument, if anything in
+/// it is redacted.
+fn add_redacted_content(args: &mut Map, sketch: Option<String>) {
     let covered = sketch.filter(|text| text.contains(REDACTED));
     args.extend(covered.map(|text| (COVERED.into(), text.into())));
 }
@@ -118,7 +122,8 @@ fn secret(name: &str, args: &mut Map) {
     }
 }
 
-/// Finds a file of the controller. As in Ansible, the folders of the role, of the task file and of the playbook are searched.
+/// Finds a file on the controller. As in Ansible, the role, task file and playbook directories are
+/// searched.
 fn find(ctx: &TaskContext<'_>, scope: &HostScope, kind: &str, name: &str) -> Result<PathBuf> {
     let home = name.strip_prefix("~/").and_then(|rest| std::env::var_os("HOME").map(|home| Path::new(&home).join(rest)));
     let wanted = home.unwrap_or_else(|| PathBuf::from(name));
@@ -164,13 +169,15 @@ fn attach_form_files(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -
     Ok(())
 }
 
-/// Replaces `src` by the content hash of a controller file, or the listing of a folder. Returns true if any of it was encrypted.
+/// Replaces `src` with the content hash of a controller file, or with a directory listing. Returns
+/// true if any content was encrypted.
 fn attach(ctx: &TaskContext<'_>, args: &mut Map, written: &str, path: &Path) -> Result<bool> {
     let decrypt = args.get("decrypt").is_none_or(|v| bool::from_value(v).unwrap_or(true));
     let mut keep = Uploads { ctx, decrypt, encrypted: false };
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     if path.is_dir() {
-        // As for rsync and Ansible, `dir` copies the folder itself, and `dir/` what is in it.
+        // As in rsync and Ansible, `dir` copies the directory itself and `dir/` copies its
+        // contents.
         let prefix = if written.ends_with('/') { PathBuf::new() } else { PathBuf::from(&name) };
         let follow = flag(args, "local_follow", true);
         args.insert("_listing".into(), folder::listing(&mut keep, path, &prefix, follow)?.into());
@@ -185,7 +192,7 @@ fn attach(ctx: &TaskContext<'_>, args: &mut Map, written: &str, path: &Path) -> 
     Ok(keep.encrypted)
 }
 
-/// The mode, owner and time of a file of the controller.
+/// The mode, owner and modification time of a file on the controller.
 struct FileMetadata {
     mode: u32,
     uid: u32,
@@ -196,7 +203,7 @@ impl FileMetadata {
     fn of(path: &Path) -> Result<FileMetadata> {
         match std::fs::metadata(path) {
             Ok(found) => Ok(FileMetadata { mode: found.permissions().mode() & 0o7777, uid: found.uid(), mtime: found.mtime() }),
-            // A plan would create the file, so it belongs to the user who runs the plan.
+            // The file exists only in the plan. It will be owned by the user who runs the plan.
             Err(_) if matches!(planned::content(path), Ok(Some(_))) => {
                 let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).map_or(0, |d| d.as_secs());
                 Ok(FileMetadata { mode: 0o644, uid: rustix::process::geteuid().as_raw(), mtime: now.cast_signed() })
@@ -206,7 +213,7 @@ impl FileMetadata {
     }
 }
 
-/// Files of the controller that hosts may ask for, decrypted if need be.
+/// Registers controller files for hosts to download, decrypting them if needed.
 pub(super) struct Uploads<'a> {
     ctx: &'a TaskContext<'a>,
     decrypt: bool,
@@ -214,13 +221,14 @@ pub(super) struct Uploads<'a> {
 }
 
 impl Uploads<'_> {
-    /// Makes a file available for hosts to download, decrypted if need be, and returns its content hash.
+    /// Makes a file available for hosts to download, decrypted if needed, and returns its content
+    /// hash.
     fn file(&mut self, path: &Path) -> Result<String> {
         self.sized(path, 0).map(|(hash, _)| hash)
     }
 
-    /// Makes a file available for hosts to download, decrypted if need be. Returns its content hash and length; `size` is the length on
-    /// disk.
+    /// Makes a file available for hosts to download, decrypted if needed. Returns its content hash
+    /// and length. `size` is the length on disk.
     pub(super) fn sized(&mut self, path: &Path, size: u64) -> Result<(String, u64)> {
         let contents = self.ctx.run.remotes.contents();
         if let Ok(Some((content, secret))) = planned::content(path) {
@@ -240,14 +248,15 @@ impl Uploads<'_> {
     }
 }
 
-/// Returns true if a file starts like an encrypted one. Large files are not read for that.
+/// Returns true if a file starts with a vault header. Reads only the first few bytes.
 fn starts_encrypted(path: &Path) -> bool {
     let mut start = Vec::new();
     let read = std::fs::File::open(path).and_then(|file| file.take(32).read_to_end(&mut start));
     read.is_ok() && crate::vault::is_encrypted(&start)
 }
 
-/// Renders the `src` of `template` on the controller and returns the `copy` call that sends the result, or what is unknown to a plan.
+/// Renders the `src` of `template` on the controller. Returns the `copy` call that uploads the
+/// result, or the unknown value that it depends on.
 fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ModuleCall> {
     let Some(source) = args.shift_remove("src") else {
         return Err(Box::new(Diagnostic::input("`template` needs the argument `src`").at(&ctx.task.action.place)));
@@ -269,7 +278,7 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
         args.insert(GAPS.into(), what.into());
         rendered = text.into();
     } else if rendered.has_secret() {
-        show_covered(&mut args, sketch);
+        add_redacted_content(&mut args, sketch);
     }
     if rendered.has_secret() || scope.hidden {
         secret("copy", &mut args);
@@ -288,8 +297,9 @@ fn template(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
     Ok(ModuleCall::Ready { module: "copy".into(), args })
 }
 
-/// Renders the template `source`, which was found at `path`, and removes Jinja's options from `args`. Returns the result and, if that is
-/// unknown or secret and may be shown in part, a text with gaps and redactions.
+/// Renders the template `source`, found at `path`, and removes the Jinja options from `args`.
+/// Returns the result and, if it is unknown or secret but may be shown in part, a version with
+/// placeholders and redactions.
 fn render(ctx: &TaskContext<'_>, scope: &HostScope, source: &str, path: &Path, args: &mut Map) -> Result<(Value, Option<String>)> {
     let text = ctx.run.templates.vault().source(path)?;
     let mut locals = Map::default();
@@ -319,8 +329,9 @@ fn render(ctx: &TaskContext<'_>, scope: &HostScope, source: &str, path: &Path, a
     Ok((if text.is_secret() && !is_unknown { rendered.into_secret() } else { rendered }, sketch))
 }
 
-/// `k8s`: a file in a folder `files` of the role or beside the playbook becomes a definition. Any other `src` is the host's.
-fn definition_file(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
+/// `k8s`: if `src` names a file in the role's or playbook's `files` directory, loads it as the
+/// definition. Any other `src` is a path on the host.
+fn load_k8s_definition(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
     let Some(name) = args.get("src").filter(|name| name.first_unknown().is_none()).and_then(|name| name.reveal().as_str()) else {
         return Ok(());
     };
@@ -340,8 +351,8 @@ fn definition_file(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> 
     Ok(())
 }
 
-/// `k8s`: renders its templates, which become definitions.
-fn definitions(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
+/// `k8s`: renders `template` into definitions.
+fn render_k8s_templates(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()> {
     let Some(templates) = args.shift_remove("template").filter(|given| !matches!(given.reveal(), Value::Null)) else { return Ok(()) };
     let wrong = |message: &str| Box::new(Diagnostic::input(message).at(&ctx.task.action.place));
     if ["resource_definition", "definition", "inline", "src"].iter().any(|name| args.contains_key(*name)) {
@@ -370,7 +381,7 @@ fn text_of(args: &Map, name: &str) -> String {
     args.get(name).map(|v| v.reveal().to_string()).unwrap_or_default()
 }
 
-/// The options of `template` that are options of Jinja.
+/// Removes the Jinja options from the arguments of `template` and returns them.
 fn template_options(ctx: &TaskContext<'_>, args: &mut Map) -> Result<Vec<(&'static str, String)>> {
     let mut options = Vec::new();
     for name in ["trim_blocks", "lstrip_blocks"] {
@@ -414,8 +425,8 @@ fn script(ctx: &TaskContext<'_>, scope: &HostScope, args: &mut Map) -> Result<()
     Ok(())
 }
 
-/// Prepares `assemble`: with `remote_src: false` the fragments are files of the controller, whose content hashes are added to the
-/// arguments.
+/// Prepares `assemble`. With `remote_src: false` the fragments are controller files, and their
+/// content hashes are added to the arguments.
 fn assemble(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<ModuleCall> {
     let remote = args.get("remote_src").is_none_or(|v| bool::from_value(v).unwrap_or(true));
     let Some(source) = args.get("src").filter(|_| !remote) else {
@@ -431,7 +442,7 @@ fn assemble(ctx: &TaskContext<'_>, scope: &HostScope, mut args: Map) -> Result<M
     Ok(ModuleCall::Ready { module: "assemble".into(), args })
 }
 
-/// Returns a boolean argument, or `default` if it is missing or no boolean.
+/// Returns a boolean argument, or `default` if it is missing or not a boolean.
 pub(crate) fn flag(args: &Map, name: &str, default: bool) -> bool {
     args.get(name).map_or(default, |v| bool::from_value(v).unwrap_or(default))
 }

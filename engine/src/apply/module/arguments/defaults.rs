@@ -1,4 +1,5 @@
-//! `module_defaults`. Those of the module that does the work also hold for `package` and `service`, which stand for it.
+//! `module_defaults`. `package` and `service` also receive the defaults of the backend module that
+//! they delegate to.
 
 use crate::apply::context::TaskContext;
 use crate::error::Result;
@@ -11,16 +12,17 @@ use indexmap::IndexMap;
 use modules::value::{Map, Value};
 use std::path::Path;
 
-/// The shell of tasks unless a variable or the configuration names another.
-const SHELL: &str = "/bin/sh";
+/// The shell for tasks, unless a variable or the configuration overrides it.
+const DEFAULT_SHELL: &str = "/bin/sh";
 
-/// Completes the arguments of `shell` with the shell, which a variable or the configuration may choose, and those of `package` and `service` with
-/// the defaults of the module that does the work, which a variable may choose, too.
+/// Completes a module's arguments. For `shell`, adds the shell selected by a variable or the
+/// configuration. For `package` and `service`, adds the defaults of the backend module, which a
+/// variable may also select.
 pub(crate) fn complete(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, mut args: Map) -> Result<Map> {
     if module == "shell" && !args.contains_key("executable") {
-        let shell = variable_value(ctx, scope, "ansible_shell_executable")?.filter(|shell| shell.as_str() != Some(SHELL));
+        let shell = variable_value(ctx, scope, "ansible_shell_executable")?.filter(|shell| shell.as_str() != Some(DEFAULT_SHELL));
         let shell = shell.or_else(|| ctx.run.more.shell.as_deref().map(Value::str));
-        args.extend(shell.filter(|shell| shell.as_str() != Some(SHELL)).map(|shell| ("executable".into(), shell)));
+        args.extend(shell.filter(|shell| shell.as_str() != Some(DEFAULT_SHELL)).map(|shell| ("executable".into(), shell)));
     }
     let (variable, fact) = match module {
         "package" => (Some("ansible_package_use"), "ansible_pkg_mgr"),
@@ -38,15 +40,15 @@ pub(crate) fn complete(ctx: &TaskContext<'_>, scope: &HostScope, module: &str, m
     }
     let Some(backing) = chosen.map_or_else(|| variable_value(ctx, scope, fact), |chosen| Ok(Some(chosen)))? else { return Ok(args) };
     let mut all = Map::default();
-    for name in names(crate::playbook::short_name(&backing.to_string())) {
+    for name in defaults_keys(crate::playbook::short_name(&backing.to_string())) {
         all.extend(defaults(ctx, scope, name)?);
     }
     all.extend(args);
     Ok(all)
 }
 
-/// The names under which the defaults of a module may stand.
-fn names(module: &str) -> Vec<&str> {
+/// Returns the names under which a module's defaults may be listed.
+fn defaults_keys(module: &str) -> Vec<&str> {
     match module {
         "systemd" | "systemd_service" => vec!["systemd", "systemd_service"],
         other => vec![other],
@@ -62,11 +64,11 @@ fn variable_value(ctx: &TaskContext<'_>, scope: &HostScope, name: &str) -> Resul
     }
 }
 
-/// Returns true if `module_defaults` under this name are meant for a module.
-fn are_meant(name: &str, called: &str, near: &Path) -> bool {
+/// Returns true if the `module_defaults` entry `name` applies to the module `called`.
+fn defaults_apply_to(name: &str, called: &str, near: &Path) -> bool {
     let plain = plain_name(called);
     if plain != called {
-        // A user's own stands for the short name, and `ansible.builtin` is what it does not replace.
+        // A user's own module overrides the short name, but not the `ansible.builtin` name.
         return name.strip_prefix("ansible.legacy.").unwrap_or(name) == plain;
     }
     let is_full = |name: &str| name.split('.').count() > 2;
@@ -74,8 +76,8 @@ fn are_meant(name: &str, called: &str, near: &Path) -> bool {
     short_name(name) == short_name(called) && !are_apart || is_same(name, called, near)
 }
 
-/// The `module_defaults` of a module. Those under its own name override those under the names of its groups, and inner ones outer ones; an
-/// empty dictionary takes back what outer ones say.
+/// Returns a module's `module_defaults`. Entries under its own name override those under its
+/// groups, and inner entries override outer ones. An empty dictionary clears the outer entries.
 pub(crate) fn defaults(ctx: &TaskContext<'_>, scope: &HostScope, called: &str) -> Result<Map> {
     let (mut of_groups, mut own) = (IndexMap::<&str, Map>::new(), Map::default());
     let collections = ctx.inherited.collections();
@@ -87,7 +89,7 @@ pub(crate) fn defaults(ctx: &TaskContext<'_>, scope: &HostScope, called: &str) -
             Some(group) if in_group_among(plain_name(called), group, &ctx.task.path, &collections) => {
                 of_groups.entry(group.strip_prefix("ansible.builtin.").unwrap_or(group)).or_default()
             }
-            None if are_meant(name, called, &ctx.task.path) => &mut own,
+            None if defaults_apply_to(name, called, &ctx.task.path) => &mut own,
             _ => continue,
         };
         let rendered = ctx.run.templates.value(value, &scope.shared())?;

@@ -1,4 +1,4 @@
-//! Lists a folder of the controller for the hosts that get it.
+//! Lists a controller directory for upload to hosts.
 
 use super::content::Uploads;
 use crate::error::{Diagnostic, Result};
@@ -8,31 +8,31 @@ use modules::value::Value;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-/// How many files and folders a copied folder may hold.
-const MOST: usize = 1_000_000;
-/// How many bytes their names and digests may take: they travel in one message.
-const MOST_BYTES: usize = 120 << 20;
+/// The maximum number of files and directories in a copied directory.
+const MAX_ENTRIES: usize = 1_000_000;
+/// The maximum total size of their names and digests, which are sent in a single message.
+const MAX_LISTING_BYTES: usize = 120 << 20;
 
-/// Goes through a folder.
+/// The state of a recursive directory walk.
 struct Walk<'a, 'b> {
     uploads: &'a mut Uploads<'b>,
     root: &'a Path,
     follow: bool,
-    /// The folders around the current one: a link to one of them leads into a circle.
+    /// The ancestors of the current directory. A symlink to one of them forms a cycle.
     above: Vec<PathBuf>,
     listing: ListingBuilder,
 }
 
-/// Lists what is in a folder, beneath `prefix`. Links are followed or kept as links. A link that leads nowhere or into a circle is always
-/// kept.
+/// Lists a directory's contents under `prefix`. Symlinks are followed if `follow` is true, and
+/// otherwise kept as links. Dangling and cyclic links are always kept.
 pub(super) fn listing(uploads: &mut Uploads<'_>, folder: &Path, prefix: &Path, follow: bool) -> Result<Listing> {
     let mut walk = Walk { uploads, root: folder, follow, above: Vec::new(), listing: ListingBuilder::default() };
     walk.folder(folder, prefix)?;
     Ok(walk.listing.finish())
 }
 
-/// Makes the files below a folder available to hosts, and returns them as the list of `path` and `blob` (content hash) that `assemble`
-/// takes.
+/// Makes the files under a directory available to hosts, and returns them as the list of `path` and
+/// `blob` (content hash) that `assemble` expects.
 pub(super) fn fragments(uploads: &mut Uploads<'_>, folder: &Path) -> Result<Value> {
     let listing = listing(uploads, folder, Path::new(""), true)?;
     let file = |listed: Listed<'_>| match listed.kind {
@@ -43,7 +43,7 @@ pub(super) fn fragments(uploads: &mut Uploads<'_>, folder: &Path) -> Result<Valu
 }
 
 impl Walk<'_, '_> {
-    /// Adds a folder and everything in it to the listing under the path `beneath`, files first.
+    /// Adds a directory and its contents to the listing under the path `beneath`, files first.
     fn folder(&mut self, folder: &Path, beneath: &Path) -> Result<()> {
         let unread = |e: std::io::Error| unreadable(folder, &e);
         if !beneath.as_os_str().is_empty() {
@@ -57,7 +57,7 @@ impl Walk<'_, '_> {
             let is_folder = if kind.is_symlink() { path.is_dir() } else { kind.is_dir() };
             all.push((is_folder, path, kind.is_symlink()));
         }
-        // As in Ansible, files come before folders.
+        // As in Ansible, files come before directories.
         all.sort();
         for (is_folder, path, is_link) in all {
             let inner = beneath.join(path.file_name().unwrap_or_default());
@@ -88,15 +88,15 @@ impl Walk<'_, '_> {
         is_kept.then_some(target)
     }
 
-    /// Adds an entry to the listing, and fails if that exceeds `MOST` entries or `MOST_BYTES`.
+    /// Adds an entry to the listing, and fails if that exceeds `MAX_ENTRIES` entries or `MAX_LISTING_BYTES`.
     fn add(&mut self, listed: &Listed<'_>) -> Result<()> {
         self.listing.add(listed);
         let (count, bytes) = self.listing.size();
-        if count <= MOST && bytes <= MOST_BYTES {
+        if count <= MAX_ENTRIES && bytes <= MAX_LISTING_BYTES {
             return Ok(());
         }
         let error = Diagnostic::input(format!("the folder `{}` holds too much to be copied file by file", self.root.display()));
-        let most = format!("at most {MOST} files and folders, whose names and digests take no more than {} MiB", MOST_BYTES >> 20);
+        let most = format!("at most {MAX_ENTRIES} files and folders, whose names and digests take no more than {} MiB", MAX_LISTING_BYTES >> 20);
         Err(Box::new(error.note(most).hint("pack it and use `unarchive`, or use `synchronize`")))
     }
 }

@@ -1,23 +1,23 @@
-//! The entry `invocation`, which results have with `-vvv`: the arguments of the module.
+//! The `invocation` key that results have with `-vvv`. It lists the module's arguments.
 
 use crate::apply::run::redaction::PASSWORDS;
 use modules::module::Module;
 use modules::value::{Map, Value};
 
 /// Arguments that hold the content of a whole file, which may be secret.
-const FILES: [(&str, &str); 1] = [("copy", "content")];
-/// What results show instead of a secret value.
-const COVER: &str = "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER";
+const FILE_CONTENT_ARGUMENTS: [(&str, &str); 1] = [("copy", "content")];
+/// The placeholder for secret values in results.
+const NO_LOG_PLACEHOLDER: &str = "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER";
 
 /// Returns `invocation` for a result: each argument of the module as given or by default, with passwords and file content redacted.
 pub(crate) fn invocation(module: &Module, args: &Map) -> Value {
-    // The command line is an argument without a name.
+    // The command line is an unnamed argument.
     let mut told: Map = args.get_key_value("_raw_params").map(|(name, line)| (name.clone(), line.clone())).into_iter().collect();
     for argument in (module.arguments)().iter().filter(|argument| !argument.name.starts_with('_')) {
         let given = std::iter::once(&argument.name).chain(argument.aliases).find_map(|name| args.get(*name));
         let value = match given {
-            Some(_) if PASSWORDS.iter().any(|part| argument.name.contains(part)) => COVER.into(),
-            Some(_) if FILES.contains(&(module.name, argument.name)) => COVER.into(),
+            Some(_) if PASSWORDS.iter().any(|part| argument.name.contains(part)) => NO_LOG_PLACEHOLDER.into(),
+            Some(_) if FILE_CONTENT_ARGUMENTS.contains(&(module.name, argument.name)) => NO_LOG_PLACEHOLDER.into(),
             Some(value) => value.clone(),
             None => argument.default.map_or(Value::Null, written),
         };
@@ -51,9 +51,9 @@ mod tests {
         assert_eq!(told("ping", &[("data", "reachable")]).to_string(), "{'data': 'reachable'}");
         let user = told("user", &[("user", "joe"), ("password", "$6$x")]);
         assert_eq!(user.get("name").unwrap().to_string(), "joe");
-        assert_eq!(user.get("password").unwrap().to_string(), COVER);
+        assert_eq!(user.get("password").unwrap().to_string(), NO_LOG_PLACEHOLDER);
         let copy = told("copy", &[("dest", "/x"), ("_blob", "abc"), ("content", "x")]);
         assert!(copy.get("_blob").is_none());
-        assert_eq!(copy.get("content").unwrap().to_string(), COVER);
+        assert_eq!(copy.get("content").unwrap().to_string(), NO_LOG_PLACEHOLDER);
     }
 }

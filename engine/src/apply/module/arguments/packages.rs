@@ -1,12 +1,12 @@
-//! Tells the packages that a task names from those that are installed because these depend on them.
+//! Distinguishes the packages that a task requests from those installed as dependencies.
 
 use modules::change::{Action, Change, Named};
 use modules::value::{Map, Value};
 
-/// Arguments that hold names of packages.
+/// Arguments that hold package names.
 const ARGUMENTS: [&str; 4] = ["name", "pkg", "package", "deb"];
 
-/// The packages that a task's arguments name.
+/// Returns the package names in a task's arguments.
 pub(crate) fn names(args: &Map) -> Vec<String> {
     let words = |value: &Value| -> Vec<String> {
         let parts = value.as_list().map_or_else(|| vec![value.to_string()], |list| list.iter().map(Value::to_string).collect());
@@ -25,12 +25,13 @@ pub(crate) fn mark(changes: &mut [Change], names: &[String]) {
     }
 }
 
-/// Returns true if a text names a package, perhaps with a version or an architecture, or as the name of a package file.
+/// Returns true if `name` refers to `package`, possibly with a version or architecture, or as a
+/// package file name.
 fn asks_for(name: &str, package: &str) -> bool {
     let package = package.split(':').next().unwrap_or(package);
     let is_version = |rest: &str| rest.strip_prefix('-').is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
     let is_own = |rest: &str| rest.is_empty() || rest.starts_with([':', '=', '<', '>', ' ', '_', '.']) || is_version(rest);
-    // apt also takes patterns.
+    // apt also accepts patterns.
     let is_pattern = name.contains('*') && Named { kind: String::new(), name: name.to_owned() }.is_called(package);
     is_pattern || name.strip_prefix(package).is_some_and(is_own)
 }

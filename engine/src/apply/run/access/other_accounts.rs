@@ -1,7 +1,9 @@
-//! Looks for another account that this run's credentials can log in to, after the host has refused the original login.
+//! Looks for another account that this run's credentials can log in to, after the host has refused
+//! the original login.
 //!
-//! The account must be able to become root, or nobody could administer the host. It must also be one that a task has set up: an account that
-//! merely came with the image, such as `ubuntu`, does not show that the lockout was intended.
+//! The account must be able to become root, or nobody could administer the host. It must also have
+//! been set up by a task: an account that came with the image, such as `ubuntu`, is no evidence
+//! that the lockout was intended.
 
 use super::TRY;
 use crate::apply::run::Run;
@@ -31,7 +33,8 @@ struct Account {
 }
 
 impl Run {
-    /// Returns an administrator's account that accepts a new login, and the first of `ports` on which it does. `None` is the usual port.
+    /// Returns an administrator account that accepts a new login, and the first of `ports` on which
+    /// it does. `None` means the configured port.
     pub(super) async fn other_account(&self, ways: &[Login], ports: &[Option<u16>]) -> Option<(String, Option<u16>)> {
         let (connection, _) = ways.first().filter(|_| !ports.is_empty())?;
         for account in self.accounts(ways).await {
@@ -50,7 +53,7 @@ impl Run {
         None
     }
 
-    /// Lists the candidates over a connection that is still open.
+    /// Lists candidate accounts over a connection that is still open.
     async fn accounts(&self, ways: &[Login]) -> Vec<Account> {
         for (connection, user) in ways {
             let own = connection.kind.ssh().and_then(|ssh| ssh.user.as_deref());

@@ -31,7 +31,7 @@ struct Entry {
     name: Option<String>,
     /// Consecutive handlers of one role or block form a group. A later group overrides an earlier one; within a group, the first wins.
     group: usize,
-    /// Handlers run in ascending order of this.
+    /// The sort key for execution order.
     position: usize,
 }
 
@@ -82,8 +82,8 @@ impl HandlerTable {
         }
     }
 
-    /// Returns the handlers that a name notifies: the last one with that name, and all that listen to it. Of several listening handlers with
-    /// the same name, the last one counts.
+    /// Returns the handlers that a name notifies: the last one with that name, and all that listen
+    /// to it. If several listeners have the same name, the last one wins.
     pub(crate) fn notified_by(&mut self, name: &str, render_name: RenderName<'_>) -> Vec<usize> {
         for number in std::mem::take(&mut self.unnamed) {
             self.index_name(number, render_name);

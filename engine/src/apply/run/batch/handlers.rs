@@ -1,4 +1,4 @@
-//! The handlers of a batch: finds them by name, and keeps account of those that hosts have written down.
+//! Looks up a batch's handlers by name, and maintains the hosts' records of pending handlers.
 
 use super::Batch;
 use crate::apply::run::Run;
@@ -19,8 +19,9 @@ impl Batch {
         if !run.settings.remembers {
             return;
         }
-        // A resumed run repeats the steps up to the first unfinished one, and these notify their handlers again. Later steps start anew:
-        // they may find nothing to change, and notify nobody.
+        // A resumed run replays the steps up to the first unfinished one, and those notify their
+        // handlers again. Later steps run from scratch, so they may find nothing to change and
+        // notify nothing.
         let waiting = run.resumed_run().filter(|_| !run.journal.is_beyond(host));
         for PendingHandler { handler, run: by, .. } in run.remotes.take_owed(host, &self.instance.name, waiting) {
             let found = self.handlers_called(run, &handler);
@@ -52,10 +53,11 @@ impl Batch {
         }
     }
 
-    /// Removes the handlers that have run from one host's record of pending handlers. `whole` says that the play is over for it.
+    /// Removes the handlers that have run from one host's record of pending handlers. `whole` is
+    /// true if the host has finished the play.
     pub(crate) async fn settle_host(&self, run: &Run, host: &str, whole: bool) {
         if run.live && run.settings.remembers {
-            // A host that failed may not have come to all the steps that notified them.
+            // A failed host may not have reached all the steps that notified them.
             let has_failed = run.progress.gone(host).is_some_and(|exit| exit != HostExit::Ended);
             let resumed = run.resumed_run().filter(|_| whole && !has_failed);
             run.remotes.settle(host, &self.instance.name, &run.progress.owed(host), resumed).await;

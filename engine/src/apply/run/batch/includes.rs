@@ -1,4 +1,4 @@
-//! What hosts want to include, kept until all of them have reached the include.
+//! Include requests, kept until all hosts have reached the include.
 
 use super::Batch;
 use crate::apply::run::Run;
@@ -11,27 +11,27 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// What hosts want to include, in order.
+/// Each host's include requests, in order.
 pub(crate) type IncludeRequests = HashMap<Arc<str>, Vec<IncludeRequest>>;
 
-/// A file or role that one host wants to include, for one item of a loop.
+/// One host's request to include a file or role, for one loop item.
 #[derive(Debug, Clone)]
 pub(crate) struct IncludeRequest {
     pub(crate) what: IncludeTarget,
     pub(crate) context: Context,
     pub(crate) key: String,
     pub(crate) place: Place,
-    /// The number of the item, from 0.
+    /// The item's index, starting at 0.
     pub(crate) number: usize,
-    /// `loop_control.label`, if that is given.
+    /// `loop_control.label`, if set.
     pub(crate) label: Option<String>,
     /// True if `no_log` hides the item.
     pub(crate) hidden: bool,
 }
 
 impl IncludeRequest {
-    /// Returns the dictionary `{file, item}` by which results show this include. `item` is the loop label if there is one, and censored
-    /// under `no_log`.
+    /// Returns the `{file, item}` dictionary that represents this include in results. `item` is the
+    /// loop label if there is one, and is censored under `no_log`.
     pub(crate) fn shown(&self) -> Value {
         let item = self.context.locals.get("ansible_loop_var").and_then(|name| self.context.locals.get(name));
         let hidden = Value::str("(censored due to no_log)");
@@ -51,7 +51,7 @@ pub(crate) enum IncludeTarget {
     Role(Box<RoleCall>),
 }
 
-/// The steps of an included file or role. Its handlers are added to the batch.
+/// Compiles the steps of an included file or role, and adds its handlers to the batch.
 pub(crate) fn expand(run: &Arc<Run>, batch: &Arc<Batch>, step: &Step, request: &IncludeRequest) -> Result<Unfolded> {
     let context = &Context { trail: format!("{}[{}]", step.path, request.number).into(), ..request.context.clone() };
     let unfolded = match &request.what {
