@@ -1,4 +1,4 @@
-//! Module `authorized_key`: SSH keys that may log in as a user.
+//! The `authorized_key` module: manages the SSH keys that can log in as a user.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -19,25 +19,26 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The user.
+        /// The user whose authorized keys are managed.
         user: String,
-        /// Public keys, one a line, or the address that the host fetches them from. With `null` there is nothing to do.
+        /// Public keys, one per line, or a URL that the host downloads them from. If `null`, the
+        /// task does nothing.
         key: Nullable,
-        /// Another file than `~/.ssh/authorized_keys`.
+        /// The file to edit instead of `~/.ssh/authorized_keys`.
         path: Option<String>,
-        /// Whether the folder is made, and its owner and permission set.
+        /// If true, create the file's directory and set its owner and permissions.
         manage_dir: bool = true,
-        /// Whether the keys may log in.
+        /// Whether to add or remove the keys.
         state: State = State::Present,
-        /// Options in front of the keys, e.g. `no-port-forwarding,from="10.0.1.1"`.
+        /// Options to put before each key, e.g. `no-port-forwarding,from="10.0.1.1"`.
         key_options: Option<String>,
-        /// Whether all other keys go.
+        /// If true, remove all other keys from the file. This can lock users out.
         exclusive: bool = false,
-        /// Comment behind the keys, in place of their own.
+        /// Replaces the comment after each key.
         comment: Option<String>,
-        /// Whether the certificate of the address that keys come from is checked.
+        /// If false, do not verify the TLS certificate when `key` is a URL (insecure).
         validate_certs: bool = true,
-        /// Whether a link is followed.
+        /// If true, follow a symlink instead of replacing it.
         follow: bool = false,
     }
 }
@@ -46,7 +47,8 @@ module! {
     name: "authorized_key", collection: "ansible.posix", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    doc: "SSH keys that may log in as a user. Other keys and comments of the file stay as they are, unless `exclusive`.",
+    doc: "Manages the SSH keys that can log in as a user. Comments in the file are preserved, and \
+          so are other keys unless `exclusive` is set.",
     examples: [r#"{"user": "root", "key": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIExample me@example.org"}"#],
 }
 
@@ -60,7 +62,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         false => args.key.to_string(),
     };
     let lines = given.lines().map(str::trim).filter(|l| !l.is_empty() && !l.starts_with('#'));
-    let keys = distinct(lines.map(|l| key(l, args)).collect::<Result<_, _>>()?);
+    let keys = deduplicate(lines.map(|l| key(l, args)).collect::<Result<_, _>>()?);
     let user = host.accounts().user(&args.user)?.ok_or_else(|| {
         Failure::new(format!("Failed to lookup user {}: there is no such user on this host", args.user))
             .hint("create it first, with the module `user`")
@@ -73,7 +75,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let before = host.files().read(&file)?;
     let there = Lines::of(before.as_deref().unwrap_or_default());
     let has_none = keys.is_empty() && args.state == State::Present;
-    // Roles say so of users who have no key. An address without one is the wrong one, and nobody is locked out by an empty list.
+    // Roles pass an empty list for users who have no key, so that is allowed. But a URL without
+    // keys is the wrong URL, and an empty list must not lock anyone out.
     if has_none && (is_address || args.exclusive && there.texts().any(|line| Key::parse(line).is_some())) {
         let from = if is_address {
             format!("what is at {} holds", without_password(&args.key))
@@ -108,12 +111,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("follow", args.follow)
         .with("manage_dir", args.manage_dir)
         .with("validate_certs", args.validate_certs);
-    // As of every module with a `path`.
+    // Add the file attributes that every module with a `path` returns.
     if args.path.is_some() { host.describe(&file, outcome) } else { Ok(outcome) }
 }
 
-/// Writes the keys file and, with `manage_dir`, makes its folder. Owner and mode 0600 are set if the file is new (`fresh`) or `manage_dir`
-/// is on.
+/// Writes the keys file and, with `manage_dir`, creates its directory. Sets the owner and mode 0600
+/// if the file is new (`fresh`) or `manage_dir` is on.
 fn write(args: &Args, group: Option<String>, host: &mut Host, file: &Path, fresh: bool, text: Vec<u8>) -> Result<(), ModuleError> {
     let owned = |entry: Entry, mode: u32| Desired {
         entry: Some(entry),
@@ -150,15 +153,15 @@ fn key(line: &str, args: &Args) -> Result<Key, ModuleError> {
     }
     lines::one(&key.options)?;
     lines::one(&key.comment)?;
-    // sshd takes the first that looks like a key, and the rest for its comment.
+    // sshd uses the first thing that looks like a key and treats the rest as its comment.
     match Key::parse(&key.text()).as_ref() == Some(&key) {
         true => Ok(key),
         false => Err(lines::refused(&key.options, "may hold no blank outside of quotes: what follows would count as the key")),
     }
 }
 
-/// Each key once; of several with other comments or options the last.
-fn distinct(mut keys: Vec<Key>) -> Vec<Key> {
+/// Removes duplicate keys. If duplicates differ in comment or options, the last one wins.
+fn deduplicate(mut keys: Vec<Key>) -> Vec<Key> {
     keys.reverse();
     let mut seen = HashSet::new();
     keys.retain(|key| seen.insert(key.content.clone()));
@@ -173,7 +176,7 @@ fn edit(mut lines: Lines, keys: &[Key], present: bool, exclusive: bool) -> Resul
     lines.retain(|line| {
         let Some(known) = Key::parse(line).filter(|_| !line.trim_start().starts_with('#')) else { return true };
         let Some(wanted) = keys.iter().find(|key| key.content == known.content) else { return !(present && exclusive) };
-        // A key that stands there twice stays once; one that changes goes to the end, where new ones are.
+        // Drop duplicates. A changed key moves to the end of the file, like a new one.
         let stays = present && known == *wanted && left.iter().any(|key| key.content == wanted.content);
         left.retain(|key| !stays || key.content != wanted.content);
         stays
@@ -245,7 +248,7 @@ mod tests {
         assert_eq!(edit(FILE, &keys("ssh-ed25519 BBB"), false, false), "# mine\nssh-rsa AAA me@x\n");
         assert_eq!(edit(FILE, &keys("ssh-rsa CCC z"), true, true), "# mine\nssh-rsa CCC z\n");
         assert_eq!(edit("", &keys("ssh-rsa CCC"), true, false), "ssh-rsa CCC\n");
-        assert_eq!(distinct(keys("ssh-rsa A 1\nssh-rsa B 2\nssh-rsa A 3")), keys("ssh-rsa B 2\nssh-rsa A 3"));
+        assert_eq!(deduplicate(keys("ssh-rsa A 1\nssh-rsa B 2\nssh-rsa A 3")), keys("ssh-rsa B 2\nssh-rsa A 3"));
     }
 
     #[test]
@@ -265,7 +268,7 @@ mod tests {
                 assert_eq!(bench.read("k").as_deref(), Some("ssh-rsa AAA me\n"), "{key:?}");
             }
         }
-        // There is nobody to lock out.
+        // A new file cannot lock anyone out.
         let new = serde_json::json!({"user": "root", "path": "/scratch/new", "key": "", "exclusive": true, "manage_dir": false});
         bench.law(&MODULE, new);
         assert_eq!(bench.read("new").as_deref(), Some(""));

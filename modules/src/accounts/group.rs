@@ -1,4 +1,4 @@
-//! Module `group`: groups of users.
+//! The `group` module: manages user groups.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -9,23 +9,23 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The group.
+        /// The group name.
         name: String,
-        /// Whether it exists.
+        /// Whether the group should exist.
         state: State = State::Present,
-        /// Its number.
+        /// The group ID.
         gid: Option<u64>,
-        /// Lowest number the system may choose.
+        /// The lowest GID that the system may assign.
         gid_min: Option<u64>,
-        /// Highest number the system may choose.
+        /// The highest GID that the system may assign.
         gid_max: Option<u64>,
-        /// Whether the number may be another group's too.
+        /// If true, allow a GID that another group already has.
         non_unique: bool = false,
-        /// Whether it is one of the system's own, when it is made.
+        /// If true, create the group as a system group. Has no effect on an existing group.
         system: bool = false,
-        /// Uses the programs that change local files only.
+        /// If true, use the tools that only change local account files.
         local: bool = false,
-        /// With `state: absent`: removes it even if it is a user's primary group.
+        /// If true, `state: absent` removes the group even if it is a user's primary group.
         force: bool = false,
     }
 }
@@ -34,7 +34,7 @@ module! {
     name: "group", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    doc: "Groups of users and their numbers.",
+    doc: "Manages user groups and their GIDs.",
     examples: [r#"{"name": "engine-example", "system": true}"#, r#"{"name": "engine-example", "state": "absent"}"#],
 }
 

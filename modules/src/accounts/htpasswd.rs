@@ -1,4 +1,4 @@
-//! Module `htpasswd`: users and passwords of web servers' files.
+//! The `htpasswd` module: manages users in web server password files.
 
 use crate::files::edit::lineinfile::parents;
 use crate::{arguments, choices, module};
@@ -23,17 +23,17 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The file.
+        /// The password file.
         path ["dest", "destfile"]: PathBuf,
-        /// The user.
+        /// The user name.
         name ["username"]: String,
-        /// The user's password; needed for one that is new.
+        /// The user's password. Required for a new user.
         password: Option<String>,
-        /// How a password is kept.
+        /// The algorithm used to hash the password.
         hash_scheme ["crypt_scheme"]: Scheme = Scheme::Apr,
-        /// Whether the user is in the file.
+        /// Whether to add or remove the user.
         state: State = State::Present,
-        /// Makes the file where there is none.
+        /// If true, create the file if it does not exist.
         create: bool = true,
     } with file attributes
 }
@@ -42,7 +42,8 @@ module! {
     name: "htpasswd", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    doc: "Users and passwords in a file as web servers read it. A password that fits the hash in the file is not hashed anew.",
+    doc: "Manages users in a web server password file. A password that matches the existing hash \
+          is not hashed again.",
     examples: [
         r#"{"path": "/scratch/passwords", "name": "me", "password": "secret", "hash_scheme": "ldap_sha1", "mode": "0640"}"#,
         r#"{"path": "/scratch/passwords", "name": "me", "state": "absent"}"#,
@@ -75,11 +76,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let msg = match (&args.password, &there) {
         (None, None) => return Err(Failure::new("password is required when adding a new user").into()),
         (None, Some(_)) => format!("{} already present", args.name),
-        (Some(password), Some((_, hash))) if fits(one(password)?, hash, host)? => format!("{} already present", args.name),
+        (Some(password), Some((_, hash))) if password_matches(one(password)?, hash, host)? => format!("{} already present", args.name),
         (Some(password), _) => {
-            // Of a plain one, servers read what stands before a colon.
+            // Servers read a plaintext password only up to the first colon.
             let password = if args.hash_scheme == Scheme::Plaintext { field(password, |c| c == ':')? } else { one(password)? };
-            let hash = hashed(args.hash_scheme, password, &salt(&path, &args.name, host)?, host)?;
+            let hash = hash_password(args.hash_scheme, password, &salt(&path, &args.name, host)?, host)?;
             let line = format!("{}:{hash}", args.name);
             match &there {
                 Some((at, _)) => lines.set(*at, &line)?,
@@ -92,7 +93,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !exists {
         parents(host, &path)?;
     }
-    // Hashes are for the server alone.
+    // Keep the password hashes out of plans and diffs.
     host.with_hidden_content("(users with hashes of their passwords)", |host| {
         host.edit(&path, Content::of(lines.bytes()), args.desired(), false, None)
     })?;
@@ -108,7 +109,7 @@ fn salt(path: &Path, name: &str, host: &mut Host) -> Result<String, ModuleError>
     Ok(STANDARD.encode(digest.finalize()).chars().filter(char::is_ascii_alphanumeric).take(8).collect())
 }
 
-fn hashed(scheme: Scheme, password: &str, salt: &str, host: &mut Host) -> Result<String, ModuleError> {
+fn hash_password(scheme: Scheme, password: &str, salt: &str, host: &mut Host) -> Result<String, ModuleError> {
     match scheme {
         Scheme::Plaintext => Ok(password.to_string()),
         Scheme::Sha1 => Ok(format!("{{SHA}}{}", STANDARD.encode(Sha1::digest(password.as_bytes())))),
@@ -129,14 +130,14 @@ fn openssl_passwd(flag: &str, password: &str, salt: &str, host: &mut Host) -> Re
     Ok(host.query(&command)?.require("cannot hash the password")?.text().trim().to_string())
 }
 
-/// Whether a hash of the file is of this password.
-fn fits(password: &str, hash: &str, host: &mut Host) -> Result<bool, ModuleError> {
+/// Returns true if `hash`, taken from the file, matches `password`.
+fn password_matches(password: &str, hash: &str, host: &mut Host) -> Result<bool, ModuleError> {
     if let Some(digest) = hash.strip_prefix("{SHA}") {
         return Ok(digest == STANDARD.encode(Sha1::digest(password.as_bytes())));
     }
     for (prefix, flag) in [("$apr1$", "-apr1"), ("$1$", "-1"), ("$5$", "-5"), ("$6$", "-6")] {
         if let Some(salt) = hash.strip_prefix(prefix).and_then(|rest| rest.split('$').next()) {
-            // With rounds of its own it is none that openssl makes.
+            // openssl cannot produce a hash with a custom number of rounds.
             return Ok(!salt.starts_with("rounds=") && openssl_passwd(flag, password, salt, host)? == hash);
         }
     }

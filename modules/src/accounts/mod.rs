@@ -1,4 +1,4 @@
-//! Users, groups, and what lets them in.
+//! Modules for users, groups and authentication.
 
 pub mod authorized_key;
 pub mod group;

@@ -1,4 +1,4 @@
-//! Module `pam_limits`: limits of what users' sessions may use.
+//! The `pam_limits` module: manages resource limits for user sessions.
 
 use crate::files::edit::lineinfile::parents;
 use crate::{arguments, choices, module};
@@ -19,23 +19,23 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// Whose limit: a user, `@group`, a range of numbers, or `*`.
+        /// Who the limit applies to: a user, `@group`, an ID range, or `*`.
         domain: String,
-        /// Which of the two limits.
+        /// Whether to set the hard limit, the soft limit, or both (`-`).
         limit_type: Kind,
-        /// What is limited.
+        /// The resource to limit.
         limit_item: Item,
-        /// The limit; `unlimited`, `infinity` and -1 are none.
+        /// The limit. `unlimited`, `infinity` and -1 all mean no limit.
         value: String,
-        /// Keeps a higher value that is there.
+        /// If true, keep the existing value if it is higher.
         use_max: bool = false,
-        /// Keeps a lower value that is there.
+        /// If true, keep the existing value if it is lower.
         use_min: bool = false,
-        /// A comment behind the limit.
+        /// A comment to add after the limit.
         comment: String = String::new(),
-        /// The file.
+        /// The limits file to edit.
         dest: PathBuf = PathBuf::from("/etc/security/limits.conf"),
-        /// Keeps the old file aside.
+        /// If true, back up the file before changing it.
         backup: bool = false,
     } with file attributes
 }
@@ -44,7 +44,7 @@ module! {
     name: "pam_limits", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    doc: "Limits of what users' sessions may use, as PAM sets them from a file.",
+    doc: "Manages the resource limits that PAM applies to user sessions.",
     examples: [r#"{"domain": "@app", "limit_type": "soft", "limit_item": "nofile", "value": 65536, "dest": "/scratch/limits.conf"}"#],
 }
 
@@ -98,7 +98,7 @@ fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
                 continue;
             }
         };
-        // Only the first stays; the last one would count.
+        // Remove later duplicates, which would override the first line.
         if said.is_some() {
             lines.remove(at);
             continue;
@@ -112,7 +112,7 @@ fn edit(args: &Args, lines: &mut Lines) -> Result<String, ModuleError> {
     match said {
         Some(said) => Ok(said),
         None => {
-            // Below all that people wrote, comments at the end included: there Ansible puts it too.
+            // Append at the very end, even after trailing comments, as Ansible does.
             let new = line(&args.value);
             lines.push(&new)?;
             Ok(new)

@@ -1,4 +1,4 @@
-//! Module `pamd`: rules of a service of PAM.
+//! The `pamd` module: manages the rules of a PAM service.
 
 use crate::files::edit::lineinfile::{read_text, split};
 use crate::{arguments, choices, module};
@@ -23,27 +23,29 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The service: the name of its file.
+        /// The PAM service, which is also the name of its file.
         name: String,
-        /// The type of the rules that are meant; all three of type, control and module have to match.
+        /// The type of the rules to match. A rule matches only if its type, control and module all
+        /// match.
         kind as "type": Type,
-        /// Their control, e.g. `required` or `[success=1 default=ignore]`.
+        /// The control of the rules to match, e.g. `required` or `[success=1 default=ignore]`.
         control: String,
-        /// Their module, e.g. `pam_unix.so`.
+        /// The module of the rules to match, e.g. `pam_unix.so`.
         module_path: String,
-        /// What becomes of them: changed, removed, or a rule comes before or after each of them.
+        /// What to do with each matching rule: update it, remove it, or insert a rule before or
+        /// after it.
         state: State = State::Updated,
-        /// The type that they get, or of the rule that comes.
+        /// The new type of the matching rules, or the type of the inserted rule.
         new_type: Option<Type>,
-        /// The control that they get, or of the rule that comes.
+        /// The new control of the matching rules, or the control of the inserted rule.
         new_control: Option<String>,
-        /// The module that they get, or of the rule that comes.
+        /// The new module of the matching rules, or the module of the inserted rule.
         new_module_path: Option<String>,
-        /// The module's arguments: those that they get, lose or need.
+        /// The module arguments to set, remove or add, depending on `state`.
         module_arguments: Option<Vec<String>>,
-        /// Where the files of services are.
+        /// The directory that contains the PAM service files.
         path: PathBuf = PathBuf::from("/etc/pam.d"),
-        /// Keeps the old file aside.
+        /// If true, back up the file before changing it.
         backup: bool = false,
     }
 }
@@ -52,14 +54,15 @@ module! {
     name: "pamd", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    doc: "Rules of a service of PAM. Lines of other rules stay as they are, byte by byte, and no time is written into the file.",
+    doc: "Manages the rules of a PAM service. All other lines are preserved byte for byte, and no \
+          timestamp is written to the file.",
     examples: [
         r#"{"name": "system-auth", "type": "auth", "control": "required", "module_path": "pam_faillock.so", "new_control": "sufficient"}"#,
         r#"{"name": "su", "type": "auth", "control": "sufficient", "module_path": "pam_rootok.so", "state": "after", "new_type": "auth", "new_control": "required", "new_module_path": "pam_wheel.so", "module_arguments": "use_uid"}"#,
     ],
 }
 
-/// A rule of a line.
+/// A parsed PAM rule.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Rule {
     kind: String,
@@ -105,7 +108,7 @@ impl Rule {
     }
 }
 
-/// The words of a text; what stands in brackets is one.
+/// Splits `text` into words. A bracketed group counts as one word.
 fn words(text: &str) -> Vec<String> {
     let (mut all, mut word, mut inside) = (Vec::new(), String::new(), false);
     for c in text.replace("\\\r\n", " ").replace("\\\n", " ").chars() {
@@ -147,13 +150,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(before) = read_text(host, &path, &shown, "utf-8")? else {
         return Err(Failure::new(format!("Unable to open/read PAM module file {}: there is no such file", shown.display())).into());
     };
-    let (after, count) = edited(args, &before)?;
+    let (after, count) = edit_rules(args, &before)?;
     let kept = host.edit(&path, Content::of(encoding::restored(&after)), Desired::default(), args.backup, None)?;
     let kept = kept.map_or_else(|| "".into(), |copy| host.copy_name(&copy));
     Ok(Outcome::new().with("change_count", count as i64).with("backupdest", kept))
 }
 
-/// The file's lines, of which one that ends with a backslash goes on in the next.
+/// Splits the file into logical lines, joining lines that end with a backslash.
 fn lines(text: &str) -> Vec<String> {
     let mut all: Vec<String> = Vec::new();
     for line in split(text) {
@@ -165,11 +168,11 @@ fn lines(text: &str) -> Vec<String> {
     all
 }
 
-/// The file as it should be, and how many rules differ.
-fn edited(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
+/// Returns the edited file content and the number of rules changed.
+fn edit_rules(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
     args.module_arguments.iter().flatten().try_for_each(|text| one(text).map(drop))?;
     let given: Vec<String> = args.module_arguments.iter().flatten().flat_map(|text| words(text)).collect();
-    // PAM takes a carriage return for a part of the last word.
+    // Always end lines with LF: PAM treats a carriage return as part of the last word.
     let (lines, end) = (lines(text), "\n");
     let rules: Vec<Option<Rule>> = lines.iter().map(|line| Rule::parse(line)).collect();
     let new = Rule {
@@ -208,7 +211,8 @@ fn edited(args: &Args, text: &str) -> Result<(String, usize), ModuleError> {
     Ok((out, count))
 }
 
-/// Returns a rule as the task's state changes it: with the arguments `given` removed or added, or with its fields replaced.
+/// Returns `rule` with the task's `state` applied: the `given` arguments removed or added, or its
+/// fields replaced.
 fn changed(args: &Args, rule: &Rule, given: &[String]) -> Rule {
     let mut rule = rule.clone();
     match args.state {
@@ -286,7 +290,7 @@ mod tests {
                 &args,
             );
             let (outcome, _) = match args.get("new_control").or(args.get("new_type")) {
-                // The rule is another one then, so that the same task finds none.
+                // The changed rule no longer matches the task, so a second run finds nothing.
                 Some(_) => bench.apply(&MODULE, given),
                 None => bench.law(&MODULE, given),
             };

@@ -1,4 +1,4 @@
-//! Module `sudoers`: who may run what by sudo, a file for each rule.
+//! The `sudoers` module: manages sudo rules, one file per rule.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -12,29 +12,30 @@ choices! { pub enum Validation { Absent = "absent", Detect = "detect", Required 
 
 arguments! {
     pub struct Args {
-        /// The rule, which is also the name of its file.
+        /// The name of the rule, which is also its file name.
         name: String,
-        /// Whether it is there.
+        /// Whether the rule should exist.
         state: State = State::Present,
-        /// Who may run the commands.
+        /// The user who may run the commands.
         user: Option<String>,
-        /// The group whose members may.
+        /// The group whose members may run the commands.
         group: Option<String>,
-        /// The commands, `ALL` for any.
+        /// The allowed commands, or `ALL` for any command.
         commands: Option<Vec<String>>,
-        /// On which host.
+        /// The host that the rule applies to.
         host: String = "ALL".to_string(),
-        /// As whom.
+        /// The user that the commands may run as.
         runas: Option<String>,
-        /// Whether sudo asks for no password.
+        /// If true, sudo does not ask for a password.
         nopassword: bool = true,
-        /// Whether the environment may be kept.
+        /// If true, the user may preserve their environment.
         setenv: bool = false,
-        /// Whether the commands are kept from running others.
+        /// If true, prevent the commands from running other programs.
         noexec: bool = false,
-        /// Where the files are.
+        /// The directory that contains the rule files.
         sudoers_path: PathBuf = PathBuf::from("/etc/sudoers.d"),
-        /// Whether `visudo` looks at the rule before it counts: never, where it is installed, or always.
+        /// When to check the rule with `visudo` before writing it: never (`absent`), if `visudo` is
+        /// installed (`detect`), or always (`required`).
         validation: Validation = Validation::Detect,
     }
 }
@@ -43,7 +44,8 @@ module! {
     name: "sudoers", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    doc: "Who may run what by sudo: each rule is a file of its own. `visudo` checks it before it is written.",
+    doc: "Manages sudo rules, one file per rule. Each rule is checked with `visudo` before it is \
+          written.",
     examples: [
         r#"{"name": "backup", "user": "backup", "commands": "/usr/local/bin/backup", "sudoers_path": "/scratch"}"#,
         r#"{"name": "backup", "state": "absent", "sudoers_path": "/scratch"}"#,
@@ -80,9 +82,9 @@ fn ignored_file_warning(file: &Path) -> String {
     format!("sudo does not read {}: it leaves out files with a dot in their name, or `~` at its end", file.display())
 }
 
-/// The rule as a line of sudoers.
+/// Formats the rule as a sudoers line.
 fn rule(args: &Args) -> Result<String, ModuleError> {
-    // A blank, unless written with a backslash or within a list, would end the field.
+    // Whitespace would end the field, unless it is escaped or follows a comma in a list.
     let plain = |text: &str| -> Result<(), ModuleError> {
         let text = one(text)?.replace("\\\\", "").replace(", ", ",");
         let ends = text.match_indices(|c: char| c.is_whitespace() || matches!(c, '=' | '(' | ')' | '#'));
@@ -111,10 +113,11 @@ fn rule(args: &Args) -> Result<String, ModuleError> {
     Ok(format!("{who} {}={whom}{tags} {}\n", args.host, commands.iter().map(|one| command(one)).collect::<Vec<_>>().join(", ")))
 }
 
-/// A command with a backslash before the signs of its arguments that would end it: what follows a `#` is a comment, `:` begins another rule,
-/// `,` another command (sudoers(5), "Other special characters and reserved words"). Those that a task has written so stay.
+/// Escapes the characters in a command's arguments that would end the command: `#` starts a
+/// comment, `:` another rule and `,` another command (sudoers(5), "Other special characters and
+/// reserved words"). Characters that are already escaped are left alone.
 fn command(text: &str) -> String {
-    // Tags and digests stand before the program, with colons of their own.
+    // Tags and digests precede the program and contain colons that must not be escaped.
     let program = text.find(['/', '^']).or_else(|| text.find("sudoedit")).unwrap_or(text.len());
     let (front, arguments) = text.split_at(text[program..].find(char::is_whitespace).map_or(text.len(), |at| program + at));
     let mut out = front.to_string();

@@ -1,4 +1,4 @@
-//! Module `user`: users, their groups, passwords, home folders and SSH keys.
+//! The `user` module: manages users and their groups, passwords, home directories and SSH keys.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -12,85 +12,89 @@ choices! { pub enum UpdatePassword { Always = "always", OnCreate = "on_create" }
 
 arguments! {
     pub struct Args {
-        /// The user.
+        /// The user name.
         name ["user"]: String,
-        /// Whether it exists.
+        /// Whether the user should exist.
         state: State = State::Present,
-        /// Its number.
+        /// The user ID.
         uid: Option<i64>,
-        /// Lowest number the system may choose.
+        /// The lowest UID that the system may assign.
         uid_min: Option<i64>,
-        /// Highest number the system may choose.
+        /// The highest UID that the system may assign.
         uid_max: Option<i64>,
-        /// Whether the number may be another user's too.
+        /// If true, allow a UID that another user already has.
         non_unique: bool = false,
-        /// Primary group, by name or number.
+        /// The primary group, as a name or GID.
         group: Option<String>,
-        /// The groups whose members it is named among, the primary one too if it stands here; an empty list leaves all of them.
+        /// The groups that list the user as a member, which may include the primary group. An empty
+        /// list removes the user from all of them.
         groups: Option<Vec<String>>,
-        /// Whether it stays in groups beyond `groups`.
+        /// If true, keep the user in groups that are not listed in `groups`.
         append: bool = false,
-        /// Comment, usually the full name.
+        /// The account's comment, usually the user's full name.
         comment: Option<String>,
-        /// Home folder.
+        /// The home directory.
         home: Option<PathBuf>,
-        /// Whether the home folder is made with the user.
+        /// If true, create the home directory along with the user.
         create_home ["createhome"]: bool = true,
-        /// Whether the home folder moves when `home` changes.
+        /// If true, move the existing home directory when `home` changes.
         move_home: bool = false,
-        /// What a new home folder holds at first.
+        /// The directory whose contents are copied into a new home directory.
         skeleton: Option<String>,
-        /// The umask a home folder is made with.
+        /// The umask used to create the home directory.
         umask: Option<String>,
-        /// Login shell.
+        /// The login shell.
         shell: Option<PathBuf>,
-        /// Hash of the password, as /etc/shadow holds it (filter `password_hash` makes one).
+        /// The password hash, as stored in `/etc/shadow`. Use the `password_hash` filter to
+        /// generate one.
         password: Option<String>,
-        /// Whether `password` is set only when the user is made.
+        /// Whether to set `password` always, or only when the user is created.
         update_password: UpdatePassword = UpdatePassword::Always,
-        /// Whether the password is locked. Where there is none, `false` has nothing to unlock.
+        /// If true, lock the password. If false, unlock it; this has no effect if the user has no
+        /// password.
         password_lock: Option<bool>,
-        /// When the account expires, in seconds since 1970; negative for never.
+        /// When the account expires, in seconds since the Unix epoch. A negative value means never.
         expires: Option<f64>,
-        /// Days that must pass between two changes of the password.
+        /// The minimum number of days between password changes.
         password_expire_min: Option<i64>,
-        /// Days after which the password must be changed.
+        /// The number of days after which the password must be changed.
         password_expire_max: Option<i64>,
-        /// Days of warning before the password expires.
+        /// How many days before the password expires the user is warned.
         password_expire_warn: Option<i64>,
-        /// Days after the password expired until the account is disabled.
+        /// How many days after the password expires the account is disabled.
         password_expire_account_disable: Option<i64>,
-        /// Whether it is one of the system's own, when it is made.
+        /// If true, create the user as a system account. Has no effect on an existing user.
         system: bool = false,
-        /// SELinux user.
+        /// The SELinux user.
         seuser: Option<String>,
-        /// Uses the programs that change local files only.
+        /// If true, use the tools that only change local account files.
         local: bool = false,
-        /// With `state: absent`: removes the home folder too.
+        /// If true, `state: absent` also deletes the home directory.
         remove: bool = false,
-        /// With `state: absent`: removes it though it is logged in. With an SSH key: replaces the one that exists.
+        /// If true, `state: absent` removes the user even while logged in, and `generate_ssh_key`
+        /// overwrites an existing key.
         force: bool = false,
-        /// Whether the user has an SSH key.
+        /// If true, generate an SSH key pair for the user.
         generate_ssh_key: bool = false,
-        /// Bits of the key.
+        /// The SSH key size in bits.
         ssh_key_bits: Option<u64>,
-        /// Kind of the key.
+        /// The SSH key type.
         ssh_key_type: String = "rsa".to_string(),
-        /// The key's file, relative to the home folder; `.ssh/id_TYPE` by default.
+        /// The SSH key file, relative to the home directory. Defaults to `.ssh/id_TYPE`.
         ssh_key_file: Option<PathBuf>,
-        /// Comment of the public key.
+        /// The comment for the SSH public key.
         ssh_key_comment: Option<String>,
-        /// Passphrase of the private key.
+        /// The passphrase for the SSH private key.
         ssh_key_passphrase: Option<String>,
-        /// Authorizations, on Solaris alone; accepted.
+        /// Solaris authorizations. Accepted but ignored.
         authorization: Option<String>,
-        /// Profiles, on Solaris alone; accepted.
+        /// Solaris profiles. Accepted but ignored.
         profile: Option<String>,
-        /// Roles, on Solaris alone; accepted.
+        /// Solaris roles. Accepted but ignored.
         role: Option<String>,
-        /// Login class, on BSD alone; accepted.
+        /// The BSD login class. Accepted but ignored.
         login_class: Option<String>,
-        /// Whether the login window hides it, on macOS alone; accepted.
+        /// Hides the user from the macOS login window. Accepted but ignored.
         hidden: Option<bool>,
     }
 }
@@ -99,7 +103,7 @@ module! {
     name: "user", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    doc: "Users: their numbers, groups, shells, home folders, passwords and SSH keys.",
+    doc: "Manages users and their UIDs, groups, shells, home directories, passwords and SSH keys.",
     examples: [
         r#"{"name": "engine-example", "shell": "/bin/bash", "groups": ["adm"], "append": true}"#,
         r#"{"name": "engine-example", "state": "absent", "remove": true}"#,
@@ -120,7 +124,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(if host.changed() { named.with("remove", args.remove).with("force", args.force) } else { named });
     }
     let existed = host.accounts().user(&args.name)?.is_some();
-    // useradd(8) refuses `-Z` there.
+    // useradd(8) rejects `-Z` on hosts without SELinux.
     let unheeded = args.seuser.as_ref().filter(|_| !host.has_selinux());
     let seuser = args.seuser.clone().filter(|_| unheeded.is_none());
     let user = host.accounts().converge_user(&args.name, &DesiredUser { seuser, ..desired(args)? })?;
@@ -164,7 +168,7 @@ fn with_warnings(args: &Args, outcome: Outcome) -> Outcome {
     outcome
 }
 
-/// Whether a password looks like what crypt(5) makes, or like one that lets nobody in.
+/// Returns true if `password` looks like a crypt(5) hash or a marker that disables password login.
 fn is_hash(password: &str) -> bool {
     if matches!(password, "" | "!" | "*" | "*************" | "!!") {
         return true;
@@ -172,7 +176,7 @@ fn is_hash(password: &str) -> bool {
     let hash = password.trim_start_matches('!');
     let allowed = |text: &str| text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '/'));
     match hash.strip_prefix('$') {
-        // The hash itself comes last; salts and parameters may hold more signs.
+        // The digest comes last; salts and parameters may contain other characters.
         Some(parts) => parts.split('$').count() >= 3 && parts.rsplit('$').next().is_some_and(|last| last.len() >= 22 && allowed(last)),
         None => hash.len() == 13 && allowed(hash),
     }
@@ -230,7 +234,8 @@ fn key(args: &Args) -> KeyPair {
     }
 }
 
-/// Adds the user's return values to the outcome `named`; `existed` tells whether the account was there before the task.
+/// Adds the user's return values to the outcome `named`. `existed` is true if the account existed
+/// before the task.
 fn outcome(args: &Args, named: Outcome, user: &User, existed: bool) -> Outcome {
     let outcome =
         named.with("comment", user.entry.comment.as_str()).with("home", user.entry.home.as_str()).with("shell", user.entry.shell.as_str());
@@ -238,7 +243,7 @@ fn outcome(args: &Args, named: Outcome, user: &User, existed: bool) -> Outcome {
         true => outcome.with("append", args.append).with("move_home", args.move_home),
         false => outcome.with("create_home", args.create_home).with("system", args.system),
     };
-    // Those that the account has now, whichever were asked for.
+    // Report the account's actual groups, not the requested ones.
     let outcome = outcome.with("groups", user.groups.join(","));
     let outcome = if args.password.is_some() { outcome.with("password", "NOT_LOGGING_PASSWORD") } else { outcome };
     let number = |planned: bool, name: &str, number: u32| if planned { Value::unknown(name) } else { number.into() };

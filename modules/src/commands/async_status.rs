@@ -1,4 +1,4 @@
-//! Module `async_status`: what a task that goes on in the background has come to.
+//! The `async_status` module: reports the status of a background task.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -10,21 +10,22 @@ choices! {
     /// What to do with a job.
     #[derive(Default)]
     pub enum Mode {
-        /// Ask how far it is.
+        /// Report the job's status.
         #[default]
         Status = "status",
-        /// Remove its result, without waiting for its end.
+        /// Remove the job's result without waiting for the job to finish.
         Cleanup = "cleanup",
     }
 }
 
 arguments! {
     pub struct Args {
-        /// The job's name, as the task that started it returned it in `ansible_job_id`.
+        /// The job ID, as returned in `ansible_job_id` by the task that started the job.
         jid: String,
-        /// Whether to ask for the job's state or to remove what it left.
+        /// Whether to report the job's status or remove its result.
         mode: Mode = Mode::Status,
-        /// Where results stand; by default the variable `ansible_async_dir`, or `~/.ansible_async`.
+        /// The directory that stores job results. Defaults to the `ansible_async_dir` variable, or
+        /// `~/.ansible_async`.
         folder as "_async_dir": Option<String>,
     }
 }
@@ -32,7 +33,8 @@ arguments! {
 module! {
     name: "async_status", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Reads,
-    doc: "What a task in the background (`async` with `poll: 0`) has come to; once it is done, its result.",
+    doc: "Reports the status of a background task (`async` with `poll: 0`), and its result once \
+          it has finished.",
     examples: [r#"{"jid": "j360874038559.4169"}"#, r#"{"jid": "j360874038559.4169", "mode": "cleanup"}"#],
 }
 

@@ -1,4 +1,4 @@
-//! Module `command`: runs a program without a shell.
+//! The `command` module: runs a program without a shell.
 
 use crate::{arguments, module};
 use host::files::encoding;
@@ -14,37 +14,39 @@ use std::time::SystemTime;
 
 arguments! {
     pub struct Args {
-        /// The line as written after the module's name; split into words as a shell would, without expanding.
+        /// The free-form command line after the module name. It is split into words with shell
+        /// quoting rules, but without shell expansion.
         _raw_params: Option<String>,
-        /// The line to run.
+        /// The command line to run.
         cmd: Option<String>,
-        /// The program and its arguments as a list, so that nothing is split.
+        /// The program and its arguments as a list, which avoids word splitting.
         argv: Option<Vec<Value>>,
-        /// Change into this folder first.
+        /// The working directory for the command.
         chdir: Option<String>,
-        /// A path or pattern; when something is there already, nothing runs.
+        /// A path or glob pattern. If it matches anything, the command is skipped.
         creates: Option<String>,
-        /// A path or pattern; when nothing is there, nothing runs.
+        /// A path or glob pattern. If it matches nothing, the command is skipped.
         removes: Option<String>,
-        /// What the program reads on standard input.
+        /// Data to pass to the program on standard input.
         stdin: Option<String>,
-        /// Whether a newline follows `stdin`.
+        /// If true, append a newline to `stdin`.
         stdin_add_newline: bool = true,
-        /// Whether newlines at the end of what it wrote are removed.
+        /// If true, strip trailing newlines from the output.
         strip_empty_ends: bool = true,
-        /// Whether `$NAME` and `~` in the words are expanded.
+        /// If true, expand `$NAME` and `~` in the arguments.
         expand_argument_vars: bool = true,
-        /// Without effect, as there is no shell: a warning says so.
+        /// Ignored with a warning, because no shell is used.
         executable: Option<String>,
-        /// Without effect, as since Ansible 2.14; a warning says so.
+        /// Ignored with a warning. Ansible removed this argument in 2.14.
         warn: Option<Value>,
     }
 }
 
 module! {
     name: "command", collection: "ansible.builtin", aliases: [], effects: World, foresight: Declares,
-    doc: "Runs a program, without a shell: `|`, `>` and `*` have no meaning. What it would do cannot be told before; with \
-          `creates` or `removes` it runs only when needed, in plans as in applies.",
+    doc: "Runs a program without a shell, so `|`, `>` and `*` have no special meaning. A plan \
+          cannot predict the command's effects. With `creates` or `removes`, both plan and apply \
+          skip the command if it is not needed.",
     examples: [
         r#"{"_raw_params": "uname -r"}"#,
         r#"{"argv": ["/usr/bin/loom", "init"], "chdir": "/opt/loom", "creates": "/opt/loom/genesis.json"}"#,
@@ -76,10 +78,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     .map_err(exited)
 }
 
-/// What Ansible says where there is no command.
+/// Ansible's error message for a missing command.
 pub(crate) const NO_COMMAND: &str = "one of the following is required: _raw_params, cmd, argv";
 
-/// What is said of the argument that Ansible took until version 2.13.
+/// The warning for the `warn` argument, which Ansible accepted until version 2.13.
 pub(crate) const WARN: &str = "the argument `warn` has no effect any more: leave it out";
 
 /// Returns the argv to run, from `argv`, `cmd` or the free-form line, and the same as the return value `cmd`.
@@ -114,17 +116,17 @@ impl Args {
     }
 }
 
-/// When a command has nothing to do.
+/// The conditions under which a command is skipped.
 pub(crate) struct Conditions<'a> {
-    /// What it makes.
+    /// A path or pattern that the command creates.
     pub(crate) creates: Option<&'a str>,
-    /// What it removes.
+    /// A path or pattern that the command removes.
     pub(crate) removes: Option<&'a str>,
-    /// Where relative paths start.
+    /// The base directory for relative paths.
     pub(crate) chdir: Option<&'a Path>,
 }
 
-/// Why a command did not run: as `msg`, as `stdout`, and as scripts say it.
+/// Why a command was skipped, worded for `msg`, for `stdout` and for the `script` module.
 pub(crate) struct Reason {
     message: String,
     stdout: String,
@@ -145,7 +147,8 @@ impl Conditions<'_> {
         if let Some(removes) = self.removes
             && !self.exists(host, removes)?
         {
-            // It runs if what comes before brings that, which the change tells.
+            // An earlier task may create the path, so plan to run the command. The change reports
+            // that assumption.
             if host.taken() != guessed {
                 return Ok(None);
             }
@@ -238,8 +241,8 @@ pub(crate) fn skipped(cmd: Value, why: Reason) -> Outcome {
     outcome
 }
 
-/// Rewords a "non-zero return code" failure as ansible-core does since 2.21; `script` and others keep the shorter words. Other errors pass
-/// unchanged.
+/// Rewords a "non-zero return code" failure as ansible-core does since 2.21; `script` and others
+/// keep the shorter message. Other errors pass through unchanged.
 pub(crate) fn exited(halt: ModuleError) -> ModuleError {
     match halt {
         ModuleError::Failed(mut failure) if failure.message == NON_ZERO => {
@@ -321,7 +324,7 @@ pub(crate) fn texts(output: &Output, strip: bool) -> Map {
     returns
 }
 
-/// A duration as Python's `timedelta` prints it: `0:00:01.002003`.
+/// Formats a duration like Python's `timedelta`: `0:00:01.002003`.
 fn delta(d: std::time::Duration) -> String {
     let s = d.as_secs();
     format!("{}:{:02}:{:02}.{:06}", s / 3600, s / 60 % 60, s % 60, d.subsec_micros())

@@ -1,4 +1,4 @@
-//! Module `expect`: runs a program that asks, and answers it.
+//! The `expect` module: runs an interactive program and answers its prompts.
 
 use crate::commands::command::{Conditions, run, skipped};
 use crate::{arguments, module};
@@ -12,27 +12,31 @@ use std::time::Duration;
 
 arguments! {
     pub struct Args {
-        /// The program with its arguments, split as a shell would, without one.
+        /// The program and its arguments. They are split with shell quoting rules, but no shell is
+        /// used.
         command: String,
-        /// What it asks, as regular expressions, with the answer; a list holds one answer for each time it asks.
+        /// Maps regular expressions that match prompts to their answers. A list gives one answer
+        /// for each occurrence of the prompt.
         responses: Map,
-        /// Change into this folder first.
+        /// The working directory for the command.
         chdir: Option<String>,
-        /// A path or pattern; when something is there already, nothing runs.
+        /// A path or glob pattern. If it matches anything, the command is skipped.
         creates: Option<String>,
-        /// A path or pattern; when nothing is there, nothing runs.
+        /// A path or glob pattern. If it matches nothing, the command is skipped.
         removes: Option<String>,
-        /// How many seconds to wait for the next question or the end; below 0: as long as it takes.
+        /// How many seconds to wait for the next prompt or for the program to exit. A negative
+        /// value waits indefinitely.
         timeout: i64 = 30,
-        /// Whether answers show in the output.
+        /// If true, echo the answers in the output.
         echo: bool = false,
     }
 }
 
 module! {
     name: "expect", collection: "ansible.builtin", aliases: [], effects: World,
-    doc: "Runs a program on a terminal of its own and answers what it asks. What it would do cannot be told before; with `creates` or \
-          `removes` it runs only when needed, in plans as in applies.",
+    doc: "Runs a program in a pseudo-terminal and answers its prompts. A plan cannot predict the \
+          command's effects. With `creates` or `removes`, both plan and apply skip the command if \
+          it is not needed.",
     examples: [
         r#"{"command": "passwd app", "responses": {"(?i)password": "MySekretPa$$word"}}"#,
         r#"{"command": "/srv/app/setup", "creates": "/srv/app/done", "responses": {"Question": ["first", "second"]}, "timeout": 60}"#,
@@ -62,7 +66,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         late = ended.as_ref().is_some_and(|ended| ended.late);
         Ok(ended.map(|ended| ended.output))
     });
-    // A terminal has one stream.
+    // A terminal has no separate stderr.
     let alone = |returns: &mut Map| returns.retain(|name, _| !name.as_str().is_some_and(|name| name.starts_with("stderr")));
     match done {
         Ok(mut outcome) => {

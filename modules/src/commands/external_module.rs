@@ -1,4 +1,4 @@
-//! Module `foreign`: runs a module written for Ansible, in any language, that came along from the controller.
+//! The `foreign` module: runs an Ansible module, in any language, sent by the controller.
 
 use host::processes::external_program::Program;
 use host::{Host, Output};
@@ -8,13 +8,13 @@ use protocol::value::{Map, Value};
 
 crate::choices! {
     pub enum Kind {
-        /// Python that imports `ansible.module_utils`, which comes along.
+        /// A Python module that imports `ansible.module_utils`, which is sent with it.
         Packed = "packed",
-        /// It reads a file of JSON.
+        /// Reads its arguments from a JSON file.
         Json = "json",
-        /// The arguments stand in its text.
+        /// Has its arguments substituted into its source.
         Inserted = "inserted",
-        /// It reads a file of `name='value'` words.
+        /// Reads its arguments from a file of `name='value'` pairs.
         Pairs = "pairs",
     }
 }
@@ -23,34 +23,36 @@ crate::arguments! {
     pub struct Args {
         /// The module's name.
         module: String,
-        /// Its arguments.
+        /// The module's arguments.
         arguments: Map = Map::default(),
-        /// The module's file, by SHA-256; set by `engine`.
+        /// The SHA-256 of the module's file. Set by `engine`.
         _blob: Option<String>,
-        /// How it takes its arguments; set by `engine`.
+        /// How the module receives its arguments. Set by `engine`.
         _kind: Kind = Kind::Json,
-        /// The Python library that it imports, by SHA-256; set by `engine`.
+        /// The SHA-256 of the Python library that the module imports. Set by `engine`.
         _support: Option<String>,
-        /// The Python package that it belongs to; set by `engine`.
+        /// The Python package that the module belongs to. Set by `engine`.
         _package: String = "ansible.modules".into(),
-        /// The Python of the host; set by `engine`.
+        /// The host's Python interpreter. Set by `engine`.
         _interpreter: Option<String>,
-        /// Whether it knows of check mode, so that a plan may run it; set by `engine`.
+        /// True if the module supports check mode, so that a plan may run it. Set by `engine`.
         _aware: bool = false,
-        /// Whether the run is a plan, to which a module that skips check mode says nothing; set by `engine`.
+        /// True if the run is a plan, where a module that skips check mode has an unknown result.
+        /// Set by `engine`.
         _plans: bool = false,
     }
 }
 
 crate::module! {
     name: "foreign", collection: "engine", aliases: [], effects: World,
-    doc: "Runs a module that lies in a `library` folder, in a collection or beside an installed ansible-core, whatever it is \
-          written in. Tasks do not call it: they call such a module by its own name.",
+    doc: "Runs a module, written in any language, from a `library` directory, a collection or an \
+          installed ansible-core. Tasks do not use `foreign` directly; they call such a module by \
+          its own name.",
     examples: [r#"{"module": "greet", "arguments": {"name": "you"}}"#],
 }
 
-/// Keys of a result that say how the module ended.
-const ENDING: [&str; 6] = ["changed", "failed", "skipped", "warnings", "diff", "exception"];
+/// Result keys that describe the module's status and are not ordinary return values.
+const STATUS_KEYS: [&str; 6] = ["changed", "failed", "skipped", "warnings", "diff", "exception"];
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Some(blob) = &args._blob else {
@@ -59,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let source = host.content(blob)?.into_vec();
     let support = args._support.as_ref().map(|hash| host.content(hash)).transpose()?;
     let mut arguments = args.arguments.clone();
-    // The controller cannot know that an apply rehearses the module.
+    // The controller cannot know when an apply dry-runs the module, so set check mode here.
     if let Some(check_mode) = arguments.get_mut("_ansible_check_mode").filter(|_| !host.is_live()) {
         *check_mode = Value::Bool(true);
     }
@@ -79,11 +81,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         python: args._interpreter.as_deref(),
     };
     let open = || ["changed", "msg"].iter().fold(Outcome::new(), |outcome, name| outcome.with_unknown(name));
-    // A module with `key=value` arguments is never told about check mode.
+    // A module with `key=value` arguments never receives the check mode flag.
     let supports_check_mode = args._aware && args._kind != Kind::Pairs;
     let Some(output) = host.run_program(&program, supports_check_mode)? else { return Ok(open()) };
     let outcome = parse_result(args, host, &output)?;
-    // "Modules that do not support check mode report nothing and do nothing" there:
+    // A module without check mode support is skipped, which says nothing about what an apply would
+    // do:
     // <https://docs.ansible.com/ansible/latest/playbook_guide/playbooks_checkmode.html>
     if outcome.skipped && args._plans && !host.is_live() {
         host.would_run(&args.module);
@@ -139,7 +142,7 @@ fn parse_result(args: &Args, host: &mut Host, output: &Output) -> Result<Outcome
     }
     let mut returns: Map = result
         .iter()
-        .filter(|(key, _)| !key.as_str().is_some_and(|key| ENDING.contains(&key)))
+        .filter(|(key, _)| !key.as_str().is_some_and(|key| STATUS_KEYS.contains(&key)))
         .map(|(k, v)| (k.clone(), v.clone()))
         .collect();
     if let Some(diff) = result.get("diff") {
@@ -216,7 +219,7 @@ mod tests {
 
     #[test]
     fn what_skips_check_mode_would_run() {
-        // Each on a host of its own: after what would run nothing is certain.
+        // Use a fresh host each time: once a command would run, later state is uncertain.
         let run = |plans: bool| {
             let mut bench = Bench::new();
             let blob = bench.blob(b"#!/bin/sh\n# WANT_JSON\necho '{\"skipped\": true, \"msg\": \"does not support check mode\"}'\n");
@@ -225,7 +228,7 @@ mod tests {
         let planned = run(true);
         assert_eq!((planned.changes[0].action, planned.changes[0].name.as_str()), (protocol::change::Action::Run, "f"));
         assert!(planned.result.is_ok_and(|outcome| !outcome.skipped && outcome.returns["changed"].first_unknown().is_some()));
-        // A task of an apply that only checks is skipped, as in Ansible.
+        // In an apply, a check mode task is skipped, as in Ansible.
         assert!(run(false).result.is_ok_and(|outcome| outcome.skipped));
     }
 

@@ -1,4 +1,4 @@
-//! Module `make`: targets of a Makefile.
+//! The `make` module: builds Makefile targets.
 
 use host::{Command, Host};
 use protocol::outcome::{ModuleError, Outcome};
@@ -6,26 +6,27 @@ use protocol::value::{Map, Value};
 
 crate::arguments! {
     pub struct Args {
-        /// The folder to make in.
+        /// The directory to run `make` in.
         chdir: String,
-        /// The target; that of the file if none is given.
+        /// The target to build. Defaults to the Makefile's default target.
         target: Option<String>,
-        /// Several targets.
+        /// A list of targets to build.
         targets: Option<Vec<String>>,
-        /// Variables of the Makefile to set; one without a value is given by its name alone.
+        /// Makefile variables to set. A variable without a value is passed as a bare name.
         params: Option<Map>,
-        /// The Makefile, if it is called otherwise.
+        /// The Makefile, if it does not have a default name.
         file: Option<String>,
-        /// How many jobs run at the same time.
+        /// The number of parallel jobs.
         jobs: Option<u64>,
-        /// The program `make`, if it is not in PATH or another is meant.
+        /// The `make` executable to use instead of the one in `PATH`.
         make: Option<String>,
     }
 }
 
 crate::module! {
     name: "make", collection: "community.general", aliases: [], effects: World,
-    doc: "Makes targets of a Makefile that are not up to date. Which are not, `make --question` tells, in plans too.",
+    doc: "Builds Makefile targets that are out of date. Both plan and apply check them with \
+          `make --question`.",
     examples: [r#"{"chdir": "/srv/app", "target": "install", "params": {"PREFIX": "/usr/local"}}"#],
 }
 
@@ -94,7 +95,8 @@ mod tests {
     #[test]
     fn makes_what_is_not_up_to_date() {
         let mut bench = Bench::new();
-        // Stands in for make, which test machines may lack: `made` is up to date once it is there.
+        // A fake `make`, which test machines may lack: the target `made` is up to date once it
+        // exists.
         bench.program("make", "#!/bin/sh\ncase \"$1\" in --question) test -e made ;; *) touch made ;; esac\n");
         let (_, changes) = bench.law(&MODULE, json!({"chdir": "/scratch", "make": "/scratch/make", "target": "made"}));
         assert_eq!((changes.len(), bench.read("made").as_deref()), (1, Some("")));

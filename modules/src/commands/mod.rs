@@ -1,4 +1,4 @@
-//! Commands, scripts, and modules written for Ansible.
+//! Modules that run commands, scripts and external Ansible modules.
 
 pub mod async_status;
 pub mod command;

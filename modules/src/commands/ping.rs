@@ -1,11 +1,11 @@
-//! `ping`: answers, which shows that modules run on the host.
+//! The `ping` module: checks that modules can run on the host.
 
 use host::Host;
 use protocol::outcome::{ModuleError, Outcome};
 
 crate::arguments! {
     pub struct Args {
-        /// What to answer; `crash` makes the module fail.
+        /// The value to return as `ping`. `crash` makes the module fail.
         data: String = "pong".to_string(),
     }
 }
@@ -13,7 +13,8 @@ crate::arguments! {
 crate::module! {
     name: "ping", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Reads,
-    doc: "Answers `pong`. It shows that the host can be reached and that modules run there; it has nothing to do with ICMP.",
+    doc: "Returns `pong`, which shows that the host is reachable and can run modules. This is not \
+          an ICMP ping.",
     examples: [r#"{}"#, r#"{"data": "hello"}"#],
 }
 

@@ -1,4 +1,4 @@
-//! Module `script`: runs a script that lies beside the playbook.
+//! The `script` module: runs a script from the playbook's directory on the host.
 
 use crate::commands::command::{Conditions, run, skipped};
 use crate::{arguments, module};
@@ -9,37 +9,38 @@ use protocol::value::Value;
 
 arguments! {
     pub struct Args {
-        /// The script and its arguments, as written after the module's name.
+        /// The script and its arguments, in free form after the module name.
         _raw_params: Option<String>,
         /// The script and its arguments.
         cmd: Option<String>,
-        /// The script's content, by SHA-256; set by `engine`.
+        /// The SHA-256 of the script's content. Set by `engine`.
         _blob: Option<String>,
-        /// The script's file name; set by `engine`.
+        /// The script's file name. Set by `engine`.
         _source_name: Option<String>,
-        /// Change into this folder first.
+        /// The working directory for the script.
         chdir: Option<String>,
-        /// A path or pattern; when something is there already, nothing runs.
+        /// A path or glob pattern. If it matches anything, the script is skipped.
         creates: Option<String>,
-        /// A path or pattern; when nothing is there, nothing runs.
+        /// A path or glob pattern. If it matches nothing, the script is skipped.
         removes: Option<String>,
-        /// The program that runs the script.
+        /// The interpreter that runs the script.
         executable: Option<String>,
-        /// Whether a script that is encrypted by Vault is decrypted on its way.
+        /// If true, decrypt a Vault-encrypted script before sending it to the host.
         decrypt: bool = true,
     }
 }
 
 module! {
     name: "script", collection: "ansible.builtin", aliases: [], effects: World, foresight: Declares,
-    doc: "Runs a script that lies beside the playbook, with arguments. It needs nothing on the host but what the script's first line names.",
+    doc: "Runs a script from the playbook's directory on the host, with arguments. The host only \
+          needs the interpreter named in the script's shebang line.",
     examples: [
         r#"{"_raw_params": "setup.sh --fast", "creates": "/opt/done"}"#,
         r#"{"cmd": "setup.sh", "decrypt": false}"#,
     ],
 }
 
-/// What Ansible says where there is no script.
+/// Ansible's error message for a missing script.
 pub const NO_SCRIPT: &str = "one of the following is required: _raw_params, cmd";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {

@@ -1,4 +1,4 @@
-//! Module `shell`: runs a line in a shell.
+//! The `shell` module: runs a command line in a shell.
 
 use crate::commands::command::{Conditions, NO_COMMAND, WARN, exited, input, run, skipped};
 use crate::{arguments, module};
@@ -8,35 +8,37 @@ use protocol::value::Value;
 
 arguments! {
     pub struct Args {
-        /// The line as written after the module's name.
+        /// The free-form command line after the module name.
         _raw_params: Option<String>,
-        /// The line to run.
+        /// The command line to run.
         cmd: Option<String>,
-        /// Change into this folder first.
+        /// The working directory for the command.
         chdir: Option<String>,
-        /// A path or pattern; when something is there already, nothing runs.
+        /// A path or glob pattern. If it matches anything, the command is skipped.
         creates: Option<String>,
-        /// A path or pattern; when nothing is there, nothing runs.
+        /// A path or glob pattern. If it matches nothing, the command is skipped.
         removes: Option<String>,
-        /// The shell, by absolute path.
+        /// The absolute path of the shell.
         executable: Option<String>,
-        /// What the shell reads on standard input.
+        /// Data to pass to the shell on standard input.
         stdin: Option<String>,
-        /// Whether a newline follows `stdin`.
+        /// If true, append a newline to `stdin`.
         stdin_add_newline: bool = true,
-        /// Whether newlines at the end of what it wrote are removed.
+        /// If true, strip trailing newlines from the output.
         strip_empty_ends: bool = true,
-        /// Refused: a shell expands its line by itself. `command` has it.
+        /// Rejected, because the shell expands variables itself. Only `command` supports this
+        /// argument.
         expand_argument_vars: Option<Value>,
-        /// Without effect, as since Ansible 2.14; a warning says so.
+        /// Ignored with a warning. Ansible removed this argument in 2.14.
         warn: Option<Value>,
     }
 }
 
 module! {
     name: "shell", collection: "ansible.builtin", aliases: [], effects: World, foresight: Declares,
-    doc: "Runs a line in a shell (`/bin/sh -c`). What it would do cannot be told before; with `creates` or `removes` it \
-          runs only when needed, in plans as in applies.",
+    doc: "Runs a command line in a shell (`/bin/sh -c`). A plan cannot predict the command's \
+          effects. With `creates` or `removes`, both plan and apply skip the command if it is not \
+          needed.",
     examples: [r#"{"_raw_params": "dmesg | tail -1 > /tmp/last", "creates": "/tmp/last"}"#],
 }
 

@@ -1,4 +1,4 @@
-//! `wait_for`: a port, a file or a pause.
+//! The `wait_for` module: waits for a port, a file or a fixed time.
 
 use host::Host;
 use host::formats::python_regex::{Flags, Pattern};
@@ -22,30 +22,32 @@ crate::choices! {
 
 crate::arguments! {
     pub struct Args {
-        /// The name or address to connect to.
+        /// The host name or IP address to connect to.
         host: String = "127.0.0.1".to_string(),
-        /// For how many seconds to wait before it is a failure; without `port` and `path`, how long to pause.
+        /// How many seconds to wait before failing. Without `port` and `path`, how long to pause.
         timeout: u64 = 300,
-        /// How many seconds one connection may take.
+        /// The timeout for each connection attempt, in seconds.
         connect_timeout: u64 = 5,
-        /// How many seconds to wait before looking for the first time.
+        /// How many seconds to wait before the first check.
         delay: u64 = 0,
-        /// The TCP port to look at.
+        /// The TCP port to check.
         port: Option<u16>,
-        /// States of connections that keep a port from being drained.
+        /// The TCP connection states that count as active for `drained`.
         active_connection_states: Vec<String> = ["ESTABLISHED", "FIN_WAIT1", "FIN_WAIT2", "SYN_RECV", "SYN_SENT", "TIME_WAIT"].map(String::from).to_vec(),
-        /// What to wait for: the port is open (`started`, `present`), closed (`stopped`, `absent`) or without connections
-        /// (`drained`); the file is there (`present`, `started`) or gone (`absent`, `stopped`).
+        /// The state to wait for. A port can be open (`started`, `present`), closed (`stopped`,
+        /// `absent`) or without connections (`drained`). A file can exist (`present`, `started`) or
+        /// be missing (`absent`).
         state: State = State::Started,
-        /// The file to look at.
+        /// The file to check.
         path: Option<PathBuf>,
-        /// A regular expression that must match in the file, or in what the port says.
+        /// A regular expression that must match the file's content or the data received from the
+        /// port.
         search_regex: Option<String>,
-        /// Addresses or names of hosts whose connections do not count for `drained`.
+        /// Host names or IP addresses whose connections are ignored for `drained`.
         exclude_hosts: Option<Vec<String>>,
-        /// How many seconds lie between two looks.
+        /// How many seconds to wait between checks.
         sleep: u64 = 1,
-        /// The message of the failure.
+        /// The error message to use on timeout.
         msg: Option<String>,
     }
 }
@@ -53,8 +55,9 @@ crate::arguments! {
 crate::module! {
     name: "wait_for", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Reads,
-    doc: "Waits until a port opens, closes or is drained, until a file appears, holds a text or is gone, or for a time. \
-          A plan looks once; what is not so yet is known after apply.",
+    doc: "Waits for a port to open, close or drain, for a file to appear, contain a string or \
+          disappear, or for a fixed time. A plan checks once; if the condition is not met yet, \
+          the result is known after apply.",
     examples: [r#"{"path": "/etc/passwd", "search_regex": "^root:"}"#, r#"{"path": "/scratch/none", "state": "absent", "timeout": 5}"#],
 }
 
@@ -87,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     build_outcome(args, host, &groups.into_inner(), began)
 }
 
-/// What a search found, for the result.
+/// The capture groups of `search_regex`, for the result.
 #[derive(Default)]
 struct Groups {
     listed: Vec<Value>,
@@ -118,7 +121,7 @@ fn describe_condition(args: &Args) -> String {
     }
 }
 
-/// Returns the default failure message for a timeout, in Ansible's words.
+/// Returns the default failure message for a timeout, worded as in Ansible.
 fn timeout_message(args: &Args) -> String {
     match (&args.path, &args.search_regex, args.state) {
         (Some(path), _, State::Absent) => format!("Timeout when waiting for {} to be absent.", path.display()),
@@ -186,7 +189,7 @@ fn connections(args: &Args, host: &mut Host, port: u16) -> Result<usize, ModuleE
     let mut excluded = Vec::new();
     for name in args.exclude_hosts.iter().flatten() {
         match host.addresses_of(name) {
-            // Without it the wait can only take longer, which is no reason to fail.
+            // A missing exclusion can only make the wait longer, so do not fail.
             Err(ModuleError::Failed(failure)) => host.warn(format!("`exclude_hosts`: {}", failure.message)),
             found => excluded.extend(found?),
         }
@@ -317,7 +320,7 @@ mod tests {
         let drained = |excluded: &str| json!({"port": address.port(), "state": "drained", "timeout": 1, "exclude_hosts": [excluded]});
         bench.apply(&MODULE, drained("localhost"));
         assert!(bench.failure(&MODULE, drained("::1")).contains("to drain"));
-        // This name is refused before any server is asked.
+        // This name is rejected without a DNS query.
         assert!(bench.failure(&MODULE, drained("no\0name")).contains("to drain"), "the wait goes on without it");
     }
 }

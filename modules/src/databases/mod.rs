@@ -6,9 +6,10 @@ pub mod mysql;
 pub mod postgresql;
 pub mod rabbitmq;
 
-/// Returns the words of an SQL statement in capitals, with one blank around each, whatever stands between them.
+/// Returns the words of an SQL statement in upper case, with a single space around each in place of
+/// the original separators.
 fn spaced_words(query: &str) -> String {
-    // A keyword may follow a number at once, as in `SELECT 1INTO`.
+    // A keyword may directly follow a number, as in `SELECT 1INTO`.
     let words = query.split(|c: char| !c.is_alphanumeric() && c != '_').map(|word| word.trim_start_matches(|c: char| c.is_ascii_digit()));
     format!(" {} ", words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ").to_uppercase())
 }

@@ -1,4 +1,4 @@
-//! Module `mongodb_user`: users of MongoDB.
+//! The `mongodb_user` module: manages MongoDB users.
 
 use crate::{arguments, choices, module};
 use host::clients::docker::escaped;
@@ -19,68 +19,74 @@ choices! { pub enum Certificates { None = "CERT_NONE", Optional = "CERT_OPTIONAL
 
 arguments! {
     pub struct Args {
-        /// The user.
+        /// The user name.
         name ["user"]: String,
-        /// The database that they belong to.
+        /// The database that the user belongs to.
         database ["db"]: String,
-        /// Their password.
+        /// The user's password.
         password ["pass"]: Option<String>,
-        /// Whether a user who is there gets the password too, where theirs is another one.
+        /// Whether to update an existing user's password if it differs (`always`), or set it only
+        /// for a new user (`on_create`).
         update_password: UpdatePassword = UpdatePassword::Always,
-        /// What they may do: names of roles in `database`, or `db` and `role`. Other roles go; without it roles stay.
+        /// The user's roles: names of roles in `database`, or dictionaries with `db` and `role`.
+        /// All other roles are revoked. If omitted, the roles are left unchanged.
         roles: Option<Vec<Value>>,
-        /// Whether the user is there.
+        /// Whether the user should exist.
         state: State = State::Present,
-        /// Who logs in.
+        /// The user to log in as.
         login_user: Option<String>,
-        /// Their password.
+        /// The password for `login_user`.
         login_password: Option<String>,
-        /// The server.
+        /// The server's host.
         login_host: String = "localhost".to_string(),
-        /// Its port.
+        /// The server's port.
         login_port: u16 = 27017,
-        /// The database that who logs in belongs to.
+        /// The database that `login_user` belongs to.
         login_database: String = "admin".to_string(),
-        /// The replica set, whose primary is found then.
+        /// The name of the replica set. If set, the shell connects to its primary.
         replica_set: Option<String>,
-        /// How the login is checked.
+        /// The authentication mechanism.
         auth_mechanism: Option<Mechanism>,
-        /// More for the connection's address: `KEY=VALUE`, or a dictionary.
+        /// Additional connection URI options, as `KEY=VALUE` strings or dictionaries.
         connection_options: Vec<Value> = Vec::new(),
-        /// Whether the connection is encrypted.
+        /// If true, connect with TLS.
         ssl ["tls"]: bool = false,
-        /// A file with the certificates to trust.
+        /// A file with the CA certificates to trust.
         ssl_ca_certs ["tlsCAFile"]: Option<String>,
-        /// Whether the server's certificate is checked.
+        /// Any value other than `CERT_REQUIRED` disables verification of the server's certificate
+        /// (insecure).
         ssl_cert_reqs ["tlsAllowInvalidCertificates"]: Certificates = Certificates::Required,
-        /// The client's certificate with its key.
+        /// A file with the client certificate and its private key.
         ssl_certfile ["tlsCertificateKeyFile"]: Option<String>,
-        /// What its key is encrypted with.
+        /// Must be empty: encrypted private keys are not supported.
         ssl_pem_passphrase ["tlsCertificateKeyFilePassword"]: Option<String>,
-        /// Accepted if empty: the shell wants the key in `ssl_certfile`.
+        /// Must be empty: the MongoDB shell expects the key in `ssl_certfile`.
         ssl_keyfile: Option<String>,
-        /// Accepted if empty.
+        /// Must be empty: certificate revocation lists are not supported.
         ssl_crlfile: Option<String>,
-        /// A file that says that the first user is there, who is made without a login: where it is, nothing is asked.
+        /// A marker file that is written after the first user is created without a login. If it
+        /// exists and `login_user` is not set, the task does nothing.
         create_for_localhost_exception: Option<PathBuf>,
-        /// Accepted: the address says what MongoDB Atlas needs.
+        /// Accepted but ignored: the connection URI carries what MongoDB Atlas needs.
         atlas_auth: bool = false,
-        /// Accepted: the shell and the server know each other's versions.
+        /// Accepted but ignored: the shell and the server check each other's versions.
         strict_compatibility: bool = true,
     }
 }
 
 module! {
     name: "mongodb_user", collection: "community.mongodb", aliases: [], effects: World,
-    doc: "Users of MongoDB, by its shell `mongosh` or `mongo` on the task's host. The shell gets passwords in a file that only this user can \
-          read. It was tried with a stand-in for the shell, not with a server.",
+    doc: "Manages MongoDB users through the `mongosh` or `mongo` shell on the task's host. \
+          Passwords reach the shell in a file that only the current user can read. Tested against \
+          a mock shell, not a real server.",
     examples: [
         r#"{"database": "shop", "name": "app", "password": "changeme", "roles": "readWrite"}"#,
         r#"{"database": "shop", "name": "app", "state": "absent"}"#,
     ],
 }
 
-/// What the server knows of a user: roles as `ROLE@DATABASE`, and whether the password of the task is theirs.
+/// A user on the server: their roles as `ROLE@DATABASE`, and whether the task's password matches
+/// theirs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct User {
     roles: BTreeSet<String>,
@@ -247,7 +253,7 @@ fn read_user(args: &Args, host: &mut Host) -> Result<Option<User>, ModuleError> 
     let output = shell(args, &script, host, |host, command| host.query(command).map(Some))?.unwrap_or_default();
     let text = output.text() + &output.errors();
     if !output.success() {
-        // The first user is made by somebody who cannot log in yet.
+        // Nobody can log in until the first user exists.
         let closed = args.login_user.is_none() && (text.contains("requires authentication") || text.contains("not authorized"));
         if closed {
             return Ok(None);
@@ -288,7 +294,7 @@ mod tests {
     use crate::tests::bench::{Bench, merged};
     use protocol::arguments::Arguments;
 
-    /// Stands in for the shell: its one user is a file with their roles and password.
+    /// A mock shell that stores its only user's roles and password in a file.
     const SHELL: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 for file; do :; done
@@ -328,7 +334,7 @@ esac
         assert_eq!(run(json!({"password": "two", "update_password": "on_create"})), "");
         assert_eq!(run(json!({"password": "two", "roles": ["readWrite"]})), "password roles");
         assert_eq!(run(json!({"state": "absent"})), "state");
-        // The first user of a server is made once, without a login.
+        // A server's first user is created once, without a login.
         let file = first.display().to_string();
         assert!(run(json!({"password": "one", "create_for_localhost_exception": file})).starts_with("state password roles state"));
         assert_eq!(run(json!({"password": "two", "create_for_localhost_exception": file})), "");

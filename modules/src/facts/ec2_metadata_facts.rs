@@ -1,4 +1,4 @@
-//! Module `ec2_metadata_facts`: what an instance of Amazon EC2 is told about itself.
+//! The `ec2_metadata_facts` module: gathers Amazon EC2 instance metadata.
 //!
 //! Source: <https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/instancedata-data-retrieval.html>.
 
@@ -11,14 +11,14 @@ use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use std::time::Duration;
 
-/// The address at which every instance finds what is about itself.
-const SERVICE: &str = "http://169.254.169.254/latest";
-/// How deep its folders are followed.
-const DEPTH: usize = 10;
+/// The URL of the instance metadata service.
+const METADATA_URL: &str = "http://169.254.169.254/latest";
+/// How many levels of metadata directories to descend.
+const MAX_DEPTH: usize = 10;
 
 arguments! {
     pub struct Args {
-        /// How many seconds the token is valid with which it is asked for, from 1 to 21600.
+        /// The lifetime of the metadata session token in seconds, from 1 to 21600.
         metadata_token_ttl_seconds: u64 = 60,
     }
 }
@@ -26,8 +26,9 @@ arguments! {
 module! {
     name: "ec2_metadata_facts", collection: "amazon.aws", aliases: [], effects: Local, foresight: Reads,
     tells_facts: true,
-    doc: "What an instance of Amazon EC2 is told about itself, as facts `ansible_ec2_…`. The keys of its role are secrets. It was tried with \
-          answers as the service documents them, not on an instance.",
+    doc: "Gathers Amazon EC2 instance metadata as `ansible_ec2_…` facts. The instance role's \
+          credentials are marked as secret. Tested against the documented responses, not on a \
+          real instance.",
     examples: [r#"{}"#],
 }
 
@@ -36,11 +37,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !(1..=21600).contains(&ttl) {
         return Err(ModuleError::failed("The option 'metadata_token_ttl_seconds' must be set between 1 and 21600 seconds."));
     }
-    gather(SERVICE, ttl, host).map(|facts| Outcome::new().with("ansible_facts", facts))
+    gather(METADATA_URL, ttl, host).map(|facts| Outcome::new().with("ansible_facts", facts))
 }
 
-/// What the service tells, by the names of facts.
-struct Told<'a> {
+/// Collects metadata as facts.
+struct Collector<'a> {
     root: &'a str,
     token: String,
     facts: Map,
@@ -56,9 +57,9 @@ fn gather(root: &str, ttl: u64, host: &mut Host) -> Result<Map, ModuleError> {
         let failure = Failure::new(format!("Failed to retrieve metadata token from AWS: {} {}", answer.status.unwrap_or(0), answer.reason));
         return Err(failure.hint("is the host an instance of EC2, and is its metadata service on?").into());
     }
-    let mut told = Told { root, token: String::from_utf8_lossy(&answer.body).into_owned(), facts: Map::default() };
-    told.folder("meta-data/", "", DEPTH, host)?;
-    told.folder("dynamic/", "", DEPTH, host)?;
+    let mut told = Collector { root, token: String::from_utf8_lossy(&answer.body).into_owned(), facts: Map::default() };
+    told.folder("meta-data/", "", MAX_DEPTH, host)?;
+    told.folder("dynamic/", "", MAX_DEPTH, host)?;
     told.keep("user_data", told.read("user-data", host)?.unwrap_or_default());
     if let Some(key) = told.read("meta-data/public-keys/0/openssh-key", host)? {
         told.keep("public_key", key);
@@ -82,7 +83,7 @@ fn request(url: &str) -> Request {
     Request { timeout: Duration::from_secs(5), use_proxy: false, ..Request::get(url) }
 }
 
-impl Told<'_> {
+impl Collector<'_> {
     /// Fetches one metadata path; `None` unless the status is 200.
     fn read(&self, path: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
         let mut request = request(&format!("{}/{path}", self.root));
@@ -91,10 +92,11 @@ impl Told<'_> {
         Ok((answer.status == Some(200)).then(|| String::from_utf8_lossy(&answer.body).into_owned()))
     }
 
-    /// Stores every entry of a metadata folder as a fact prefixed with `name`, recursing up to `depth` levels.
+    /// Stores every entry of a metadata directory as a fact prefixed with `name`, recursing up to
+    /// `depth` levels.
     fn folder(&mut self, path: &str, name: &str, depth: usize, host: &mut Host) -> Result<(), ModuleError> {
         let Some(listing) = self.read(path, host)?.filter(|_| depth > 0) else { return Ok(()) };
-        // Keys are listed as `0=NAME`, and stand elsewhere.
+        // Public keys are listed as `0=NAME`, which is not their path.
         for entry in listing.lines().filter(|entry| !entry.is_empty() && !entry.contains('=')) {
             let (below, fact) =
                 (format!("{path}{}", escaped(entry.trim_end_matches('/'))), format!("{name}{}", entry.trim_end_matches('/')));

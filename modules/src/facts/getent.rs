@@ -1,4 +1,4 @@
-//! Module `getent`: entries of the host's name service.
+//! The `getent` module: queries the host's name service databases.
 
 use crate::{arguments, module};
 use host::overlay::makers::HostObject;
@@ -9,15 +9,15 @@ use std::path::Path;
 
 arguments! {
     pub struct Args {
-        /// Which database: `passwd`, `group`, `hosts`, …
+        /// The database to query, e.g. `passwd`, `group` or `hosts`.
         database: String,
-        /// The entry's key; without, all entries.
+        /// The key to look up. If omitted, all entries are returned.
         key: Option<String>,
-        /// Whether a missing entry is a failure.
+        /// If true, fail if the key is not found.
         fail_key: bool = true,
-        /// The service to ask, e.g. `files`.
+        /// The name service to query, e.g. `files`.
         service: Option<String>,
-        /// What separates the fields; by default `:`, or whitespace where the database has it so.
+        /// The field separator. Defaults to `:` or whitespace, depending on the database.
         split: Option<String>,
     }
 }
@@ -26,7 +26,8 @@ module! {
     name: "getent", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Reads,
     tells_facts: true,
-    doc: "Entries of the host's name service, as facts `getent_DATABASE`.",
+    doc: "Queries one of the host's name service databases and returns the entries as the fact \
+          `getent_DATABASE`.",
     examples: [r#"{"database": "passwd", "key": "root"}"#],
 }
 
@@ -46,7 +47,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut found = entries(&output.text(), &args.database, args.split.as_deref());
     if !host.is_live() && matches!(output.code, 0 | 2) && !predict(args, host, &mut found)? {
         let unknown = || Value::unknown(name.as_str());
-        // With a key, at least that is known.
+        // A lookup by name has a known key, even if its fields are unknown.
         let facts =
             args.key.as_deref().filter(|key| key.parse::<u32>().is_err()).map_or_else(unknown, |key| Value::map([(key, unknown())]));
         return Ok(Outcome::new().with("ansible_facts", Value::map([(name.as_str(), facts)])));
@@ -73,7 +74,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(if code == 2 { outcome.with("msg", MISSING) } else { outcome })
 }
 
-/// Applies a plan's changes to the entries that the host has now. Returns false if only the apply will know them.
+/// Applies a plan's changes to the host's current entries. Returns false if the entries are only
+/// known after apply.
 fn predict(args: &Args, host: &mut Host, found: &mut Map) -> Result<bool, ModuleError> {
     let file = Path::new("/etc").join(if args.database.starts_with("ahosts") { "hosts" } else { &args.database });
     if host.overlay().changed_paths().any(|path| path == file) {

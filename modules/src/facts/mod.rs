@@ -1,4 +1,4 @@
-//! What is told of a host.
+//! Modules that gather facts about a host.
 
 pub mod ec2_metadata_facts;
 pub mod getent;

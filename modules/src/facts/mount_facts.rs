@@ -1,4 +1,4 @@
-//! Module `mount_facts`: mounts by what fstab, the kernel or `mount` say, as facts.
+//! The `mount_facts` module: gathers mounts from fstab, the kernel or `mount`.
 
 use crate::{arguments, choices, module};
 use host::facts::mounted::{sizes_within, uuids};
@@ -15,19 +15,22 @@ choices! { pub enum Late { Error = "error", Warn = "warn", Ignore = "ignore" } }
 
 arguments! {
     pub struct Args {
-        /// Shell patterns, of which the device or the remote file system must match one.
+        /// Glob patterns. Only return mounts whose device or remote file system matches one of
+        /// them.
         devices: Option<Vec<String>>,
-        /// Shell patterns, of which the type of the file system must match one.
+        /// Glob patterns. Only return mounts whose file system type matches one of them.
         fstypes: Option<Vec<String>>,
-        /// Files like fstab, `mount` for the program of `mount_binary`, or `static`, `dynamic`, `all`.
+        /// Where to read mounts from: files in fstab format, `mount` to run `mount_binary`, or the
+        /// groups `static`, `dynamic` and `all`.
         sources: Option<Vec<String>>,
-        /// The program that lists mounts, where a source names it or no file does.
+        /// The program that lists mounts. It runs if `sources` contains `mount` or its name.
         mount_binary: Option<String> = Some("mount".to_string()),
-        /// How many seconds each mount may take to answer.
+        /// How many seconds to wait for each mount to respond.
         timeout: Option<f64>,
-        /// What to do when one takes longer.
+        /// What to do if a mount times out.
         on_timeout: Late = Late::Error,
-        /// Whether `aggregate_mounts` lists all, also several at the same place.
+        /// If true, list all mounts in `aggregate_mounts`, including those that share a mount
+        /// point.
         include_aggregate_mounts: Option<bool>,
     }
 }
@@ -36,16 +39,17 @@ module! {
     name: "mount_facts", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Reads,
     tells_facts: true,
-    doc: "Mounts as the facts `mount_points`, by their place, and `aggregate_mounts`. The first source that knows a place counts.",
+    doc: "Gathers mounts as the facts `mount_points`, keyed by mount point, and \
+          `aggregate_mounts`. If several sources list a mount point, the first one wins.",
     examples: [r#"{"devices": "[!/]*"}"#, r#"{"sources": ["static"], "fstypes": ["nfs", "nfs4"]}"#],
 }
 
 const DYNAMIC: [&str; 2] = ["/etc/mtab", "/proc/mounts"];
 const STATIC: [&str; 1] = ["/etc/fstab"];
 
-/// One line of a source: what it says, and where it stood.
+/// A mount parsed from one line of a source.
 #[derive(Debug, PartialEq)]
-struct Found {
+struct MountEntry {
     fields: Map,
     place: String,
     source: String,
@@ -55,7 +59,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut all = Vec::new();
     let mut read = HashSet::new();
     for source in sources(args)? {
-        // The same file under another name says the same.
+        // Read each file only once, even if it is listed under several names.
         let same = match program(args, &source) {
             Some(program) => PathBuf::from(program),
             None => host.files().followed(Path::new(&source))?,
@@ -64,7 +68,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             all.extend(read_mounts(args, host, &source)?);
         }
     }
-    let fits = |patterns: &Option<Vec<String>>, field: &str, found: &Found| {
+    let fits = |patterns: &Option<Vec<String>>, field: &str, found: &MountEntry| {
         let text = found.fields.get(field).and_then(Value::as_str).unwrap_or_default();
         patterns.as_ref().is_none_or(|patterns| patterns.iter().any(|pattern| matches(pattern, text)))
     };
@@ -121,7 +125,7 @@ fn program<'a>(args: &'a Args, source: &str) -> Option<&'a str> {
 }
 
 /// Returns the mounts that one source, a file or the mount program, lists. A missing file lists none.
-fn read_mounts(args: &Args, host: &mut Host, source: &str) -> Result<Vec<Found>, ModuleError> {
+fn read_mounts(args: &Args, host: &mut Host, source: &str) -> Result<Vec<MountEntry>, ModuleError> {
     let Some(program) = program(args, source) else {
         let Some(bytes) = host.files().read(&PathBuf::from(source))? else { return Ok(Vec::new()) };
         return Ok(String::from_utf8_lossy(&bytes).lines().filter_map(|line| parse_fstab_line(line, source)).collect());
@@ -135,16 +139,16 @@ fn read_mounts(args: &Args, host: &mut Host, source: &str) -> Result<Vec<Found>,
 }
 
 /// Builds a mount's record from device, mount point, type and options, with its source line as `ansible_context`.
-fn found(line: &str, source: &str, fields: [(&str, String); 4]) -> Found {
+fn found(line: &str, source: &str, fields: [(&str, String); 4]) -> MountEntry {
     let place = fields[1].1.clone();
     let mut fields: Map = fields.into_iter().map(|(name, text)| (Value::str(name), Value::from(text))).collect();
     let context = Value::map([("source", Value::str(source)), ("source_data", Value::str(line))]);
     fields.insert(Value::str("ansible_context"), context);
-    Found { fields, place, source: source.to_string() }
+    MountEntry { fields, place, source: source.to_string() }
 }
 
 /// Parses `DEVICE PLACE TYPE OPTIONS [DUMP [PASSNO]]`, as in fstab; `None` for comments and incomplete lines.
-fn parse_fstab_line(line: &str, source: &str) -> Option<Found> {
+fn parse_fstab_line(line: &str, source: &str) -> Option<MountEntry> {
     let line = line.trim();
     if line.starts_with('#') {
         return None;
@@ -160,7 +164,7 @@ fn parse_fstab_line(line: &str, source: &str) -> Option<Found> {
 }
 
 /// Parses `DEVICE on PLACE type TYPE (OPTIONS)`, as `mount` prints it.
-fn parse_mount_line(line: &str, source: &str) -> Option<Found> {
+fn parse_mount_line(line: &str, source: &str) -> Option<MountEntry> {
     let (device, rest) = line.split_once(" on ")?;
     let (place, rest) = rest.rsplit_once(" type ")?;
     let (fstype, options) = rest.split_once(' ')?;
@@ -170,8 +174,8 @@ fn parse_mount_line(line: &str, source: &str) -> Option<Found> {
 }
 
 /// Returns a mount's facts with its UUID and sizes added. If reading the sizes times out, `on_timeout` decides what happens.
-fn describe(args: &Args, host: &mut Host, found: Found, uuids: &HashMap<String, String>) -> Result<Map, ModuleError> {
-    let Found { mut fields, place, source } = found;
+fn describe(args: &Args, host: &mut Host, found: MountEntry, uuids: &HashMap<String, String>) -> Result<Map, ModuleError> {
+    let MountEntry { mut fields, place, source } = found;
     let device = fields.get("device").map(ToString::to_string).unwrap_or_default();
     let uuid = device.strip_prefix("UUID=").or_else(|| uuids.get(&device).map(String::as_str)).map(Value::str);
     fields.insert(Value::str("uuid"), uuid.unwrap_or(Value::Null));

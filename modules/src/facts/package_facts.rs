@@ -1,4 +1,4 @@
-//! Module `package_facts`: which packages are installed, as facts.
+//! The `package_facts` module: gathers the installed packages.
 
 use crate::{arguments, choices, module};
 use host::{Command, Host};
@@ -15,9 +15,9 @@ choices! { pub enum Strategy { First = "first", All = "all" } }
 
 arguments! {
     pub struct Args {
-        /// Which package managers are asked.
+        /// The package managers to query.
         manager: Vec<Manager> = vec![Manager::Auto],
-        /// Whether only the first is asked that is there, or all of them.
+        /// Whether to query only the first available package manager or all of them.
         strategy: Strategy = Strategy::First,
     }
 }
@@ -26,11 +26,12 @@ module! {
     name: "package_facts", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Reads,
     tells_facts: true,
-    doc: "Which packages are installed, as the fact `packages`: for each name a list of its versions.",
+    doc: "Gathers the installed packages as the fact `packages`, which maps each name to a list \
+          of installed versions.",
     examples: [r#"{"manager": "auto"}"#],
 }
 
-/// What `packages` holds: a list of dictionaries by name.
+/// Installed packages, as pairs of name and details.
 type Packages = Vec<(String, Value)>;
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -42,7 +43,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let (mut found, mut any): (Map, bool) = (Map::default(), false);
     for manager in &asked {
-        // A manager without a package is one that the host does not live by.
+        // A manager with no packages is not the one that the host uses.
         let Some(packages) = installed(*manager, host)?.filter(|p| !p.is_empty()) else { continue };
         for (name, package) in packages {
             let mut versions = found.get(name.as_str()).and_then(Value::as_list).map(<[Value]>::to_vec).unwrap_or_default();
@@ -97,7 +98,7 @@ fn installed(manager: Manager, host: &mut Host) -> Result<Option<Packages>, Modu
     if !host.has_program(program) {
         return Ok(None);
     }
-    // A file of the program's name that cannot run is no manager.
+    // A program that cannot be executed does not count as a package manager.
     let Ok(output) = host.query_once(&Command::new(argv.iter().copied())) else { return Ok(None) };
     if !output.success() {
         return Ok(None);

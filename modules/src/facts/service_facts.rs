@@ -1,4 +1,4 @@
-//! Module `service_facts`: services and their states, as facts.
+//! The `service_facts` module: gathers services and their states.
 
 use crate::module;
 use host::{Command, Host};
@@ -8,7 +8,7 @@ use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::{Path, PathBuf};
 
-/// It takes no arguments.
+/// This module takes no arguments.
 pub struct Args;
 
 impl Arguments for Args {
@@ -24,8 +24,8 @@ module! {
     name: "service_facts", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Reads,
     tells_facts: true,
-    doc: "The services of systemd, sysvinit and OpenRC, whether they run and whether they start with the system, as the fact \
-          `services`.",
+    doc: "Gathers systemd, sysvinit and OpenRC services as the fact `services`, including whether \
+          they are running and whether they start at boot.",
     examples: ["{}"],
 }
 
@@ -97,7 +97,7 @@ fn active(host: &mut Host, services: &mut Map) -> Result<(), ModuleError> {
     }
     let argv = ["systemctl", "show", "--property=ActiveState", "--"].map(str::to_owned);
     let said = host.query_once(&Command::new(argv.into_iter().chain(names.iter().cloned())))?.text();
-    // One block a name, in their order.
+    // The output has one block per name, in the same order.
     for (name, block) in names.iter().zip(said.split("\n\n").chain(std::iter::repeat(""))) {
         let state = block.trim().strip_prefix("ActiveState=").unwrap_or("unknown");
         let status = services.get(name.as_str()).and_then(|service| service.get("status")).map(ToString::to_string).unwrap_or_default();
@@ -113,7 +113,7 @@ fn service(name: &str, state: &str, status: &str, source: &str) -> (Value, Value
     (Value::str(name), Value::map(given.map(|(k, v)| (k, Value::str(v)))))
 }
 
-/// Lines ` [ + ]  ssh`: `+` runs, `-` does not, `?` does not say.
+/// Parses lines such as ` [ + ]  ssh`, where `+` means running, `-` stopped and `?` unknown.
 fn parse_sysv(text: &str) -> Map {
     let line = |line: &str| {
         let (mark, name) = line.trim().strip_prefix('[')?.split_once(']')?;
@@ -123,7 +123,7 @@ fn parse_sysv(text: &str) -> Map {
     text.lines().filter_map(line).collect()
 }
 
-/// Lines ` sshd    [  started  ]`.
+/// Parses lines such as ` sshd    [  started  ]`.
 fn parse_openrc(text: &str) -> Map {
     let line = |line: &str| {
         let (name, state) = line.trim().split_once('[')?;
@@ -133,7 +133,7 @@ fn parse_openrc(text: &str) -> Map {
     text.lines().filter_map(line).collect()
 }
 
-/// `UNIT LOAD ACTIVE SUB DESCRIPTION` and `UNIT STATE PRESET`.
+/// Parses `units` (`UNIT LOAD ACTIVE SUB DESCRIPTION`) and unit `files` (`UNIT STATE PRESET`).
 fn parse_systemd(units: &str, files: &str) -> Map {
     let mut found = Map::default();
     let status = |name: &str| {
@@ -147,7 +147,7 @@ fn parse_systemd(units: &str, files: &str) -> Map {
             continue;
         }
         let state = if *sub == "running" { "running" } else { "stopped" };
-        // What is wrong with it counts for more than how it starts.
+        // A missing, masked or failed state takes precedence over the unit file's state.
         let known = match (*load, *active) {
             ("not-found" | "masked", _) => *load,
             (_, "failed") => "failed",
@@ -160,7 +160,8 @@ fn parse_systemd(units: &str, files: &str) -> Map {
         let mut words = line.split_whitespace();
         let (Some(name), Some(status)) = (words.next(), words.next()) else { continue };
         if !found.contains_key(name) {
-            // Of others only the manager knows.
+            // Templates have no state. For other units, leave it empty so that systemd is queried
+            // later.
             let state = if name.contains("@.") { "unknown" } else { "" };
             let (key, value) = service(name, state, status, "systemd");
             found.insert(key, value);

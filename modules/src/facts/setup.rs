@@ -1,4 +1,4 @@
-//! Module `setup`: facts of the host.
+//! The `setup` module: gathers facts about the host.
 
 use crate::{arguments, module};
 use host::Host;
@@ -9,13 +9,14 @@ use protocol::wildcard;
 
 arguments! {
     pub struct Args {
-        /// Which facts: `all`, `min`, `hardware`, `network`, `virtual`, `local`, …; `!x` leaves some out.
+        /// The groups of facts to gather, e.g. `all`, `min`, `hardware`, `network`, `virtual` or
+        /// `local`. Prefix a group with `!` to exclude it.
         gather_subset: Vec<String> = vec!["all".to_string()],
-        /// Only facts whose names fit one of these shell patterns.
+        /// Glob patterns. Only return facts whose names match one of them.
         filter: Option<Vec<String>>,
-        /// Accepted for playbooks that ask for it; facts are read at once.
+        /// Accepted for compatibility but ignored: facts are read immediately.
         gather_timeout: u64 = 10,
-        /// The folder of local facts.
+        /// The directory that contains local facts.
         fact_path: String = "/etc/ansible/facts.d".to_string(),
     }
 }
@@ -24,7 +25,8 @@ module! {
     name: "setup", collection: "ansible.builtin", aliases: ["gather_facts"], effects: Local,
     foresight: Reads,
     tells_facts: true,
-    doc: "Facts of the host by Ansible's names, read natively. Those about Python are left out: there need not be any.",
+    doc: "Gathers facts about the host natively, under Ansible's names. Python facts are omitted, \
+          because the host does not need Python.",
     examples: [r#"{}"#, r#"{"gather_subset": ["!all", "network"], "filter": "ansible_default_ipv4"}"#],
 }
 

@@ -1,4 +1,4 @@
-//! Module `consul_kv`: keys of Consul's store.
+//! The `consul_kv` module: manages keys in Consul's key-value store.
 //!
 //! Source: <https://developer.hashicorp.com/consul/api-docs/kv>.
 
@@ -21,40 +21,42 @@ arguments! {
     pub struct Args {
         /// The key.
         key: String,
-        /// Its value; without one the key is only read.
+        /// The value to store. If omitted, the key is only read.
         value: Option<String>,
-        /// Whether it is there, or locked by a session.
+        /// Whether the key should exist, or whether `session` acquires or releases its lock.
         state: State = State::Present,
-        /// All keys that begin so.
+        /// If true, act on all keys that have `key` as a prefix.
         recurse: bool = false,
-        /// Whether the value is returned.
+        /// If true, return the stored value.
         retrieve: bool = true,
-        /// The session that locks it.
+        /// The session that acquires or releases the lock.
         session: Option<String>,
-        /// Writes only if the key has this index; 0 if it is not there.
+        /// Check-and-set: write only if the key has this index. 0 means that the key must not
+        /// exist.
         cas: Option<String>,
-        /// A number that is kept with it.
+        /// A number to store along with the key.
         flags: Option<String>,
-        /// The datacenter, if it is another.
+        /// The datacenter, if it is not the agent's own.
         datacenter: Option<String>,
-        /// The token of who asks.
+        /// The ACL token to authenticate with.
         token: Option<String>,
         /// The agent's host.
         host: String = "localhost".to_string(),
-        /// Its port.
+        /// The agent's port.
         port: u16 = 8500,
         /// `http` or `https`.
         scheme: String = "http".to_string(),
-        /// Whether the server's certificate is checked.
+        /// If false, do not verify the server's TLS certificate (insecure).
         validate_certs: bool = true,
-        /// Certificates to trust.
+        /// The CA certificates to trust.
         ca_path: Option<PathBuf>,
     }
 }
 
 module! {
     name: "consul_kv", collection: "community.general", aliases: [], effects: World,
-    doc: "Keys of Consul's store, by its HTTP interface. Tested against answers as Consul's documentation shows them.",
+    doc: "Manages keys in Consul's key-value store through its HTTP API. Tested against the \
+          responses shown in Consul's documentation.",
     examples: [r#"{"key": "web/port", "value": "80"}"#, r#"{"key": "web", "state": "absent", "recurse": true}"#],
 }
 
@@ -86,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// is neither a value nor a lock to set.
 fn converge_key(args: &Args, there: &[Json], host: &mut Host, outcome: Outcome) -> Result<Outcome, ModuleError> {
     let now = there.iter().find(|one| one["Key"] == *args.key);
-    // A lock changes hands with the value as it is.
+    // Acquiring or releasing a lock keeps the current value.
     let kept = || (args.state != State::Present).then(|| now.map(text).unwrap_or_default());
     let Some(wanted) = &args.value.clone().or_else(kept) else {
         let data = if args.recurse { Value::list(there.iter().map(told)) } else { there.first().map_or(Value::Null, told) };
@@ -101,7 +103,7 @@ fn converge_key(args: &Args, there: &[Json], host: &mut Host, outcome: Outcome) 
     if args.flags.is_some() && args.flags != flags {
         change = change.field("flags", flags.clone(), args.flags.clone());
     }
-    // Without them, a write makes them 0.
+    // A write without flags resets them to 0, so resend the current ones.
     let flags = args.flags.clone().or(flags.filter(|flags| flags != "0" && flags != "null"));
     let holder = now.and_then(|one| one["Session"].as_str()).map(str::to_string);
     let wanted_holder = match args.state {
@@ -154,7 +156,7 @@ fn request(args: &Args, method: &str, more: &[(&str, Option<&str>)]) -> Request 
 }
 
 /// Builds the failure for an error response from Consul.
-fn refused(answer: &Response, doing: &str, key: &str) -> Failure {
+fn response_failure(answer: &Response, doing: &str, key: &str) -> Failure {
     let words = String::from_utf8_lossy(&answer.body).trim().to_string();
     let failure = Failure::new(format!("Consul cannot {doing} {key}: {} {words}", answer.status.unwrap_or(0)));
     if answer.status == Some(403) { failure.hint("give `token`, of somebody who may") } else { failure }
@@ -166,7 +168,7 @@ fn read(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
     match answer.status {
         Some(404) => Ok(Vec::new()),
         Some(200) => Ok(serde_json::from_slice(&answer.body).unwrap_or_default()),
-        _ => Err(host.premature(refused(&answer, "read", &args.key))),
+        _ => Err(host.premature(response_failure(&answer, "read", &args.key))),
     }
 }
 
@@ -184,7 +186,7 @@ fn write(args: &Args, method: &str, put: Option<(&String, Option<&str>)>, host: 
     match (answer.status, String::from_utf8_lossy(&answer.body).trim()) {
         (Some(200), "false") => Err(Failure::new(format!("Consul did not write {}: somebody else changed or locked it", args.key)).into()),
         (Some(200), _) => Ok(()),
-        _ => Err(refused(&answer, "write", &args.key).into()),
+        _ => Err(response_failure(&answer, "write", &args.key).into()),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Module `etcd3`: keys of etcd's store.
+//! The `etcd3` module: manages keys in etcd.
 //!
 //! Source: <https://etcd.io/docs/v3.4/dev-guide/api_grpc_gateway/>.
 
@@ -20,32 +20,32 @@ arguments! {
     pub struct Args {
         /// The key.
         key: String,
-        /// Its value.
+        /// The value to store.
         value: String,
-        /// Whether it is there.
+        /// Whether the key should exist.
         state: State,
-        /// The member's host.
+        /// The host of the etcd member.
         host: String = "localhost".to_string(),
-        /// Its port.
+        /// The port of the etcd member.
         port: u16 = 2379,
-        /// Who logs in.
+        /// The user to authenticate as.
         user: Option<String>,
-        /// Their password.
+        /// The password for `user`.
         password: Option<String>,
-        /// Certificates to trust; the connection is encrypted then.
+        /// The CA certificates to trust. Enables TLS.
         ca_cert: Option<PathBuf>,
-        /// The client's certificate.
+        /// The client certificate.
         client_cert: Option<PathBuf>,
-        /// Its key.
+        /// The private key for `client_cert`.
         client_key: Option<PathBuf>,
-        /// Seconds that an answer may take.
+        /// The request timeout in seconds.
         timeout: Option<u64>,
     }
 }
 
 module! {
     name: "etcd3", collection: "community.general", aliases: [], effects: World,
-    doc: "Keys of etcd's store, by the HTTP gateway that members of version 3.4 and later have.",
+    doc: "Manages keys in etcd through its HTTP gateway, which requires etcd 3.4 or later.",
     examples: [r#"{"key": "web/port", "value": "80", "state": "present"}"#, r#"{"key": "web/port", "value": "", "state": "absent"}"#],
 }
 
@@ -129,7 +129,7 @@ fn login(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
 fn read(args: &Args, token: Option<&str>, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let answer = host.question(&post(args, token, "kv/range", &json!({"key": STANDARD.encode(&args.key)})))?;
     let json = parse_response(&answer, &format!("etcd cannot read {}", args.key)).map_err(|failure| host.premature(failure))?;
-    // A value that is empty is left out.
+    // etcd omits the `value` field if the value is empty.
     let found = json["kvs"].as_array().and_then(|all| all.first()).map(|one| one["value"].as_str().unwrap_or_default().to_string());
     Ok(found.map(|coded| byte_text::lossless(&STANDARD.decode(coded).unwrap_or_default())))
 }

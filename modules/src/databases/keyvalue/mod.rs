@@ -1,4 +1,4 @@
-//! Stores of keys and values that clusters agree on: Consul, etcd, ZooKeeper.
+//! Distributed key-value stores: Consul, etcd and ZooKeeper.
 pub mod consul;
 pub mod etcd;
 pub mod znode;

@@ -1,4 +1,4 @@
-//! Module `znode`: nodes of a ZooKeeper ensemble.
+//! The `znode` module: manages ZooKeeper nodes.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -16,32 +16,33 @@ choices! { pub enum Scheme { Digest = "digest", Sasl = "sasl" } }
 
 arguments! {
     pub struct Args {
-        /// The servers: `host:port`, with commas between them.
+        /// The servers, as a comma-separated list of `host:port`.
         hosts: String,
         /// The node's path.
         name: String,
-        /// What it holds.
+        /// The value to store in the node.
         value: Option<String>,
-        /// Reads, waits until it is there, or lists what is beneath.
+        /// A read-only operation: `get` the node, `wait` until it exists, or `list` its children.
         op: Option<Operation>,
-        /// Whether it is there.
+        /// Whether the node should exist.
         state: Option<State>,
-        /// How many seconds `wait` and a connection may take.
+        /// The timeout for `wait` and for connecting, in seconds.
         timeout: u64 = 300,
-        /// Removes what is beneath it too.
+        /// If true, `state: absent` also deletes all of the node's descendants.
         recursive: bool = false,
-        /// How `auth_credential` is written.
+        /// The authentication scheme for `auth_credential`. Only `digest` is supported.
         auth_scheme: Scheme = Scheme::Digest,
-        /// Who logs in: `user:password`.
+        /// The credentials, as `user:password`.
         auth_credential: Option<String>,
-        /// Accepted if false: connections are not encrypted.
+        /// Must be false: TLS is not supported.
         use_tls: bool = false,
     }
 }
 
 module! {
     name: "znode", collection: "community.general", aliases: [], effects: World,
-    doc: "Nodes of a ZooKeeper ensemble, by its own protocol: nothing else is needed on the host. Nodes above a new one are made with it.",
+    doc: "Manages ZooKeeper nodes using the native protocol, so the host needs no client. Missing \
+          parent nodes are created.",
     examples: [
         r#"{"hosts": "127.0.0.1:2181", "name": "/app/mode", "value": "on", "state": "present"}"#,
         r#"{"hosts": "a:2181,b:2181", "name": "/app", "op": "list"}"#,
@@ -80,7 +81,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (None, state) => {
             let there = session.read(path)?;
             let now = there.as_ref().map(|node| byte_text::lossless(&node.data));
-            settle(args, path, state == Some(State::Present), now, host, |wanted, there| match (wanted, there) {
+            converge_value(args, path, state == Some(State::Present), now, host, |wanted, there| match (wanted, there) {
                 (None, _) => session.remove(path, args.recursive),
                 (Some(value), false) => session.create(path, &byte_text::restored(value)),
                 (Some(value), true) => session.write(path, &byte_text::restored(value)),
@@ -92,7 +93,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Records and makes the change from the node's value `now` to what the task wants, if they differ. `work` gets the new value (`None` to
 /// delete) and whether the node exists.
-fn settle(
+fn converge_value(
     args: &Args,
     path: &str,
     present: bool,
@@ -114,14 +115,15 @@ fn settle(
     host.make_so(change, wanted.clone().into(), |_| work(wanted.as_deref(), there))
 }
 
-/// Handles the task without asking ZooKeeper, for a node that an earlier task of this plan changes to `known`.
+/// Handles the task without querying ZooKeeper, for a node that an earlier task of this plan
+/// changes to `known`.
 fn converge_planned(args: &Args, path: &str, known: &Value, host: &mut Host, outcome: Outcome) -> Result<Outcome, ModuleError> {
     let now = known.as_str().map(str::to_string);
     match (args.op, args.state) {
         (Some(Operation::Get | Operation::Wait), _) if now.is_some() => Ok(outcome.with("value", now).with_unknown("stat")),
         (Some(_), _) => Err(ModuleError::Unknown(format!("what ZooKeeper has at {path}"))),
         (None, state) => {
-            settle(args, path, state == Some(State::Present), now, host, |_, _| Ok(()))?;
+            converge_value(args, path, state == Some(State::Present), now, host, |_, _| Ok(()))?;
             Ok(outcome)
         }
     }

@@ -1,32 +1,32 @@
-//! An account of the server as `SHOW CREATE USER` and `SHOW GRANTS` tell it.
+//! A MySQL account, parsed from `SHOW CREATE USER` and `SHOW GRANTS`.
 
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Privileges by what they are on, e.g. `app.*`: `SELECT`, `INSERT`, `GRANT`, …
+/// Maps each object, e.g. `app.*`, to its privileges: `SELECT`, `INSERT`, `GRANT`, …
 pub type Grants = BTreeMap<String, BTreeSet<String>>;
 
-/// An account.
+/// A MySQL or MariaDB account.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Account {
-    /// How it is authenticated.
+    /// The authentication plugin.
     pub plugin: Option<String>,
-    /// What it is authenticated by, e.g. the hash of its password.
+    /// The stored credential, e.g. the password hash.
     pub secret: Option<String>,
-    /// Further ways to log in, any of which will do: plugins, and what they keep.
+    /// Alternative authentication methods, as pairs of plugin and stored credential.
     #[serde(default)]
     pub others: Vec<(String, Option<String>)>,
-    /// What it asks of connections, e.g. `SSL`.
+    /// The requirements for connections, e.g. `SSL`.
     pub require: BTreeMap<String, String>,
-    /// Limits of what it may use.
+    /// The resource limits.
     pub limits: BTreeMap<String, i64>,
-    /// Whether nobody can log in with it.
+    /// Whether the account is locked.
     pub locked: bool,
-    /// When its password expires: `now`, `never`, `default` or a number of days.
+    /// When the password expires: `now`, `never`, `default` or a number of days.
     pub expires: String,
-    /// What it may do.
+    /// The granted privileges.
     pub grants: Grants,
 }
 
@@ -272,7 +272,7 @@ pub fn asked(priv_: &Value, case_sensitive: bool) -> Result<Grants, ModuleError>
             }
         }
     }
-    // An account always has this, if only with no privilege there.
+    // Every account implicitly has `USAGE`, which means no privileges, so it is not recorded.
     Ok(out)
 }
 

@@ -1,4 +1,4 @@
-//! Module `mysql_db`: databases, made, removed, kept in files and read from them.
+//! The `mysql_db` module: creates, drops, dumps and imports databases.
 
 use super::{PLAIN_MODE, Table, identifier, literal};
 use crate::{arguments, choices, module};
@@ -14,47 +14,47 @@ choices! { pub enum State { Present = "present", Absent = "absent", Dump = "dump
 
 arguments! {
     pub struct Args {
-        /// The databases; `all` for a dump or an import.
+        /// The database names. A dump or import also accepts `all`.
         name ["db"]: Vec<String>,
-        /// Whether they are there, or kept in `target`, or read from it.
+        /// Whether the databases should exist, or be dumped to or imported from `target`.
         state: State = State::Present,
-        /// How a new database sorts.
+        /// The collation of a new database.
         collation: String = String::new(),
-        /// How a new database, a dump or an import writes text.
+        /// The character set of a new database, a dump or an import.
         encoding: String = String::new(),
-        /// The file; compressed if it ends with `.gz`, `.bz2`, `.xz` or `.zst`.
+        /// The dump file. It is compressed if its name ends with `.gz`, `.bz2`, `.xz` or `.zst`.
         target: Option<PathBuf>,
-        /// The folder in which an import runs.
+        /// The working directory for an import.
         chdir: Option<PathBuf>,
-        /// Goes on after an error.
+        /// If true, continue a dump or import after SQL errors.
         force: bool = false,
-        /// Dumps in one transaction.
+        /// If true, dump in a single transaction.
         single_transaction: bool = false,
-        /// Dumps rows as they come.
+        /// If true, stream rows to the dump instead of buffering them.
         quick: bool = true,
-        /// Dumps without locking.
+        /// If true, dump without locking tables.
         skip_lock_tables: bool = false,
-        /// Dumps binary columns as digits.
+        /// If true, dump binary columns in hexadecimal.
         hex_blob: bool = false,
-        /// Tables that are not dumped: `database.table`.
+        /// Tables to leave out of the dump, as `database.table`.
         ignore_tables: Vec<String> = Vec::new(),
-        /// Whether a dump says where its server's log stands: 0, 1, or 2 as a comment.
+        /// Whether the dump records the binary log position: 0 for no, 1 for yes, 2 for a comment.
         master_data: u16 = 0,
-        /// More options for a dump.
+        /// Additional command-line options for the dump program.
         dump_extra_args: Option<String>,
-        /// Accepted: a failing dump always fails.
+        /// Accepted but ignored: a failed dump always fails the task.
         pipefail: bool = false,
-        /// Accepted: files are never read through a shell of the task's words.
+        /// Accepted but ignored: task arguments are never interpreted by a shell.
         use_shell: bool = false,
-        /// Accepted: the password never stands on a command line.
+        /// Accepted but ignored: the password never appears on a command line.
         unsafe_login_password: bool = false,
-        /// Accepted: only `config_file` is read.
+        /// Accepted but ignored: only `config_file` is ever read.
         restrict_config_file: bool = false,
-        /// Accepted: what the task gives wins.
+        /// Accepted but ignored: the task's arguments always take precedence.
         config_overrides_defaults: bool = false,
-        /// Whether the binary log has it.
+        /// If false, do not write the changes to the binary log.
         sql_log_bin: bool = true,
-        /// Tries root without a password first.
+        /// If true, first try to log in as root without a password.
         check_implicit_admin: bool = false,
     } with mysql login
 }
@@ -62,7 +62,8 @@ arguments! {
 module! {
     name: "mysql_db", collection: "community.mysql", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Databases of MySQL and MariaDB. Dumps and imports run each time; a plan shows that they will.",
+    doc: "Manages MySQL and MariaDB databases. Dumps and imports run every time, and plans show \
+          that they will run.",
     examples: [
         r#"{"name": "app", "encoding": "utf8mb4", "login_unix_socket": "/run/mysqld/mysqld.sock"}"#,
         r#"{"name": "app", "state": "import", "target": "/srv/app.sql.gz"}"#,
@@ -180,7 +181,7 @@ fn import(
         }
         program.extend(["--one-database".to_string(), name.to_string()]);
     }
-    // Standard input is the file, or what unpacks it: only a shell joins two programs.
+    // Standard input is the file or a decompressor's output. The pipe needs a shell.
     let script = match packer(target) {
         Some((_, unpack)) => format!("{unpack} -- \"$0\" | \"$@\""),
         None => "exec \"$@\" <\"$0\"".to_string(),
@@ -218,7 +219,8 @@ fn dump(
     match all {
         true => program.push("--all-databases".into()),
         false => {
-            // With it a dump names its database, and could not be read into another one.
+            // With `--databases` the dump names its database and could not be imported into another
+            // one.
             program.extend((args.name.len() > 1).then(|| "--databases".to_string()));
             program.extend(args.name.iter().cloned());
         }
@@ -246,7 +248,7 @@ fn run_dump_or_import(
     let place = args.chdir.as_ref().map_or(target.to_path_buf(), |folder| folder.join(target));
     let place = if host.is_live() { host.resolve(&place)? } else { place };
     if host.is_live() && args.state == State::Import {
-        // The server takes nothing back of what came before the end is missed.
+        // The server would not roll back the statements that ran before a truncated dump ends.
         host.require_whole_dump(&place, packer(target).map(|(_, unpack)| unpack))?;
     }
     let done = client.with(host, |host, file| {

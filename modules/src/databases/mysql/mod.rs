@@ -1,4 +1,5 @@
-//! MySQL and MariaDB: accounts, databases, queries and variables, through the server's own client program.
+//! Modules for MySQL and MariaDB accounts, databases, queries and variables. They use the server's
+//! own command-line client.
 
 pub mod account;
 pub mod db;
@@ -16,55 +17,56 @@ use protocol::value::GAP;
 use std::path::{Path, PathBuf};
 pub(crate) use xml::{Table, tables};
 
-/// How a task logs in.
+/// A task's connection settings.
 #[derive(Debug, Clone, Default)]
 pub struct Login {
-    /// User.
+    /// The user name.
     pub user: Option<String>,
-    /// Password.
+    /// The password.
     pub password: Option<String>,
-    /// Server.
+    /// The server's host.
     pub host: String,
-    /// Its port.
+    /// The server's port.
     pub port: u16,
-    /// Its socket.
+    /// The server's Unix socket.
     pub socket: Option<String>,
-    /// Configuration of the client.
+    /// The client option file.
     pub config: String,
-    /// Seconds.
+    /// The connection timeout in seconds.
     pub timeout: u64,
-    /// Certificates.
+    /// The CA certificates to trust.
     pub ca: Option<PathBuf>,
-    /// Client's certificate.
+    /// The client certificate.
     pub cert: Option<PathBuf>,
-    /// Its key.
+    /// The private key for the client certificate.
     pub key: Option<PathBuf>,
-    /// Whether the server's name is checked.
+    /// Whether to verify the server's host name.
     pub check_hostname: Option<bool>,
-    /// Whether root without a password is tried first.
+    /// Whether to first try root without a password.
     pub implicit_admin: bool,
-    /// Statements that come first in each session.
+    /// Statements to run at the start of each session.
     pub first: String,
 }
 
-/// A client that can log in.
+/// A client with a tested login.
 #[derive(Debug, Clone)]
 pub(crate) struct Client {
     program: &'static str,
     options: String,
     first: String,
-    /// What the server calls itself, e.g. `10.11.18-MariaDB`.
+    /// The server's version string, e.g. `10.11.18-MariaDB`.
     pub(crate) version: String,
-    /// Whether the server is still to come, so that it has nothing yet.
+    /// True if the plan assumes a server that does not exist yet and is therefore empty.
     is_awaited: bool,
 }
 
 impl Login {
-    /// Finds the client program and tests the login. A plan that assumes a server yet to come gets a client that answers every query with
-    /// nothing.
+    /// Finds the client program and tests the login. If a plan assumes a server that does not exist
+    /// yet, the client returns an empty result for every query.
     ///
     /// # Errors
-    /// Without a client, and when the server refuses; in a plan both may come by what stands before.
+    /// Fails if no client is installed or the server rejects the login. In a plan, an earlier task
+    /// may still fix either.
     pub(crate) fn open(&self, host: &mut Host) -> Result<Client, ModuleError> {
         let Some(program) = ["mariadb", "mysql"].into_iter().find(|program| host.has_program(program)) else {
             return Err(host.missing_program("mysql", "install the client: the package `mariadb-client` or `mysql-client`"));
@@ -133,7 +135,7 @@ impl Login {
         if self.check_hostname == Some(true) {
             set("ssl-verify-server-cert", "1");
         }
-        // The program that dumps does not know it.
+        // The dump program does not support this option, so keep it out of `[client]`.
         text + &format!("[mysql]\nconnect-timeout={}\n", self.timeout)
     }
 }
@@ -172,7 +174,7 @@ impl Client {
         Ok(tables(&output.text()))
     }
 
-    /// Runs statements as part of a change that is recorded; `None` in a plan.
+    /// Runs statements as part of a recorded change. Returns `None` in a plan.
     pub(crate) fn tell(&self, sql: &str, database: Option<&str>, host: &mut Host) -> Result<Option<Output>, ModuleError> {
         host.with_private_file("client.cnf", self.options.as_bytes(), |host, file| host.perform(&self.command(file, sql, database)))
     }
@@ -182,7 +184,7 @@ impl Client {
         host.with_private_file("client.cnf", self.options.as_bytes(), work)
     }
 
-    /// Whether the server has this version or a later one.
+    /// Returns true if the server is at least this version.
     pub(crate) fn is_at_least(&self, major: u32, minor: u32) -> bool {
         let mut numbers = self.version.split(|c: char| !c.is_ascii_digit()).map(|number| number.parse::<u32>().unwrap_or(0));
         (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)) >= (major, minor)
@@ -194,7 +196,7 @@ impl Client {
         if self.ask("SELECT 1", None, host)?.success() {
             return Ok(self.clone());
         }
-        // Of an option that is there twice the last one counts.
+        // If an option appears twice, the last value wins.
         let options = format!("{}[client]\nuser={}\npassword={}\n", self.options, option(user), option(password));
         Ok(Client { options, ..self.clone() })
     }
@@ -223,7 +225,7 @@ pub(crate) fn identifier(name: &str) -> String {
     format!("`{}`", name.replace('`', "``"))
 }
 
-/// A session whose statements are read as they are meant, whatever the server's mode.
+/// Resets the session's `sql_mode`, so that statements parse the same on every server.
 pub(crate) const PLAIN_MODE: &str = "SET SESSION sql_mode='';\n";
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! What a password, or what a plugin keeps of one, has to become.
+//! Computes the changes to an account's password and authentication plugin.
 
 pub(crate) mod caching_sha2;
 
@@ -13,16 +13,16 @@ use sha1::{Digest, Sha1};
 
 const NATIVE: &str = "mysql_native_password";
 const SHA2: &str = "caching_sha2_password";
-/// Ways to log in without a password that the server keeps: another password is none of their business.
-const OTHER_WAYS: [&str; 5] = ["unix_socket", "auth_socket", "pam", "gssapi", "named_pipe"];
+/// Authentication plugins that store no password, and so are unaffected by a password change.
+const PASSWORDLESS_PLUGINS: [&str; 5] = ["unix_socket", "auth_socket", "pam", "gssapi", "named_pipe"];
 
-/// A plugin, and what it keeps.
-type Way = (String, Option<String>);
+/// An authentication plugin and its stored credential.
+type AuthMethod = (String, Option<String>);
 
-/// How an account is to be authenticated: the clause of the statement, and the ways to log in that there are then.
-struct Wanted {
+/// An account's desired authentication: the `IDENTIFIED` clause and the resulting methods.
+struct DesiredAuth {
     clause: String,
-    ways: Vec<Way>,
+    ways: Vec<AuthMethod>,
 }
 
 /// Adds to `steps` the `CREATE USER` for a new account, or the `ALTER USER` if an existing one's password or plugin has to change.
@@ -37,14 +37,14 @@ pub(super) fn password(
     if there.is_some() && args.update_password != UpdatePassword::Always {
         return Ok(());
     }
-    let now: Vec<Way> = there.map(Account::ways).unwrap_or_default();
+    let now: Vec<AuthMethod> = there.map(Account::ways).unwrap_or_default();
     let wanted = match (&args.plugin, &args.password) {
-        (Some(plugin), _) => Some(by_plugin(args, plugin, client)),
-        (None, Some(password)) if client.is_mariadb() => Some(of_mariadb(args, password, &now, client)),
-        (None, Some(password)) => Some(of_mysql(args, password, &now, client, host)?),
+        (Some(plugin), _) => Some(plugin_auth(args, plugin, client)),
+        (None, Some(password)) if client.is_mariadb() => Some(mariadb_auth(args, password, &now, client)),
+        (None, Some(password)) => Some(mysql_auth(args, password, &now, client, host)?),
         (None, None) => None,
     };
-    let secret = |way: Option<&Way>| Value::from(way.and_then(|(_, kept)| kept.clone())).into_secret();
+    let secret = |way: Option<&AuthMethod>| Value::from(way.and_then(|(_, kept)| kept.clone())).into_secret();
     if there.is_none() {
         let clause = wanted.as_ref().map_or("", |wanted| &wanted.clause);
         steps.sql += &format!("CREATE USER {who}{clause};\n");
@@ -55,14 +55,14 @@ pub(super) fn password(
     if there.is_none() {
         steps.fields.push(("password", Value::Null, secret(wanted.ways.first())));
     } else {
-        if is_met(args, &now, &wanted) {
+        if is_up_to_date(args, &now, &wanted) {
             return Ok(());
         }
         steps.sql += &format!("ALTER USER {who}{};\n", wanted.clause);
         steps.fields.push(("password", secret(now.first()), secret(wanted.ways.first())));
-        let names = |ways: &[Way]| ways.iter().map(|(plugin, _)| plugin.clone()).collect::<Vec<_>>();
+        let names = |ways: &[AuthMethod]| ways.iter().map(|(plugin, _)| plugin.clone()).collect::<Vec<_>>();
         let (before, after) = (names(&now), names(&wanted.ways));
-        // Who logs in by it has to know that it ends.
+        // Show when an authentication method is removed, because someone may depend on it.
         if before.iter().any(|plugin| !after.contains(plugin)) {
             steps.fields.push(("plugin", Value::from(before.join(" or ")), Value::from(after.join(" or "))));
         }
@@ -71,11 +71,11 @@ pub(super) fn password(
     Ok(())
 }
 
-/// Whether an account is authenticated as wanted already.
-fn is_met(args: &Args, now: &[Way], wanted: &Wanted) -> bool {
-    let kept = |way: &Way| way.1.clone().unwrap_or_default();
+/// Returns true if the account already has the desired authentication.
+fn is_up_to_date(args: &Args, now: &[AuthMethod], wanted: &DesiredAuth) -> bool {
+    let kept = |way: &AuthMethod| way.1.clone().unwrap_or_default();
     if let (None, Some(password)) = (&args.plugin, &args.password) {
-        let fits = |way: &Way| match way.0.as_str() {
+        let fits = |way: &AuthMethod| match way.0.as_str() {
             SHA2 => !args.encrypted && caching_sha2::is_of(password, &kept(way)),
             NATIVE => kept(way) == native(args, password),
             _ => false,
@@ -83,7 +83,7 @@ fn is_met(args: &Args, now: &[Way], wanted: &Wanted) -> bool {
         return now.iter().any(fits);
     }
     match (now.first(), wanted.ways.first()) {
-        // Only the plugin can tell whether what it keeps was made of this.
+        // Without the expected stored credential, only the plugin could check for a match.
         (Some(now), Some(wanted)) => {
             now.0 == wanted.0 && wanted.1.as_ref().is_some_and(|kept| now.1.as_deref().unwrap_or_default() == kept)
         }
@@ -92,7 +92,7 @@ fn is_met(args: &Args, now: &[Way], wanted: &Wanted) -> bool {
 }
 
 /// Returns the `IDENTIFIED` clause and resulting authentication method for a task that names a `plugin`.
-fn by_plugin(args: &Args, plugin: &str, client: &Client) -> Wanted {
+fn plugin_auth(args: &Args, plugin: &str, client: &Client) -> DesiredAuth {
     let name = identifier(plugin);
     let (clause, kept) = match (&args.plugin_hash_string, &args.plugin_auth_string) {
         (Some(hash), _) => (format!(" IDENTIFIED WITH {name} AS {}", literal(hash)), Some(hash.clone())),
@@ -105,15 +105,15 @@ fn by_plugin(args: &Args, plugin: &str, client: &Client) -> Wanted {
         (None, Some(text)) => (format!(" IDENTIFIED WITH {name} BY {}", literal(text)), None),
         (None, None) => (format!(" IDENTIFIED WITH {name}"), Some(String::new())),
     };
-    Wanted { clause, ways: vec![(plugin.to_string(), kept)] }
+    DesiredAuth { clause, ways: vec![(plugin.to_string(), kept)] }
 }
 
 /// Returns the `IDENTIFIED` clause and resulting methods for setting a password on MariaDB. From 10.4 on, methods without a password stay,
 /// as the host's root and the package's scripts log in by socket.
-fn of_mariadb(args: &Args, password: &str, now: &[Way], client: &Client) -> Wanted {
+fn mariadb_auth(args: &Args, password: &str, now: &[AuthMethod], client: &Client) -> DesiredAuth {
     let own = (NATIVE.to_string(), Some(native(args, password)));
-    let keeps = |way: &Way| OTHER_WAYS.contains(&way.0.as_str()) && client.is_at_least(10, 4);
-    let mut ways: Vec<Way> = Vec::new();
+    let keeps = |way: &AuthMethod| PASSWORDLESS_PLUGINS.contains(&way.0.as_str()) && client.is_at_least(10, 4);
+    let mut ways: Vec<AuthMethod> = Vec::new();
     for way in now {
         if keeps(way) {
             ways.push(way.clone());
@@ -124,7 +124,7 @@ fn of_mariadb(args: &Args, password: &str, now: &[Way], client: &Client) -> Want
     if !ways.contains(&own) {
         ways.push(own);
     }
-    let one = |(plugin, kept): &Way| {
+    let one = |(plugin, kept): &AuthMethod| {
         let using = kept.as_ref().filter(|kept| !kept.is_empty()).map_or(String::new(), |kept| format!(" USING {}", literal(kept)));
         format!("{plugin}{using}")
     };
@@ -132,12 +132,14 @@ fn of_mariadb(args: &Args, password: &str, now: &[Way], client: &Client) -> Want
         [(_, kept)] => format!(" IDENTIFIED BY PASSWORD {}", literal(kept.as_deref().unwrap_or_default())),
         ways => format!(" IDENTIFIED VIA {}", ways.iter().map(one).collect::<Vec<_>>().join(" OR ")),
     };
-    Wanted { clause, ways }
+    DesiredAuth { clause, ways }
 }
 
-/// Returns the `IDENTIFIED` clause and resulting method for setting a password on MySQL: `mysql_native_password` where available (not in 9;
-/// in 8.4 only if enabled), otherwise `caching_sha2_password`, which an account that has it keeps unless `encrypted` is set.
-fn of_mysql(args: &Args, password: &str, now: &[Way], client: &Client, host: &mut Host) -> Result<Wanted, ModuleError> {
+/// Returns the `IDENTIFIED` clause and resulting method for setting a password on MySQL. Uses
+/// `mysql_native_password` if available (never in 9, and in 8.4 only if enabled), otherwise
+/// `caching_sha2_password`. An account that already uses the latter keeps it unless `encrypted` is
+/// set.
+fn mysql_auth(args: &Args, password: &str, now: &[AuthMethod], client: &Client, host: &mut Host) -> Result<DesiredAuth, ModuleError> {
     let is_newer = now.first().is_some_and(|(plugin, _)| plugin == SHA2);
     if args.encrypted || !is_newer && has_native(client, host)? {
         if !has_native(client, host)? {
@@ -146,10 +148,10 @@ fn of_mysql(args: &Args, password: &str, now: &[Way], client: &Client, host: &mu
                 .into());
         }
         let hash = native(args, password);
-        return Ok(Wanted { clause: format!(" IDENTIFIED WITH {NATIVE} AS {}", literal(&hash)), ways: vec![(NATIVE.into(), Some(hash))] });
+        return Ok(DesiredAuth { clause: format!(" IDENTIFIED WITH {NATIVE} AS {}", literal(&hash)), ways: vec![(NATIVE.into(), Some(hash))] });
     }
     let clause = format!(" IDENTIFIED WITH {SHA2} BY {}", literal(password));
-    Ok(Wanted { clause, ways: vec![(SHA2.into(), Some(caching_sha2::kept(password)))] })
+    Ok(DesiredAuth { clause, ways: vec![(SHA2.into(), Some(caching_sha2::kept(password)))] })
 }
 
 /// Returns true if the server has the plugin `mysql_native_password` active.

@@ -1,4 +1,4 @@
-//! Module `mysql_query`: statements for a server.
+//! The `mysql_query` module: runs SQL statements.
 
 use super::{Table, literal, tables};
 use crate::databases::spaced_words;
@@ -9,30 +9,31 @@ use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::time::Instant;
 
-/// What ends the answer to each statement.
-const MARK: &str = "SELECT ROW_COUNT() AS engine_rows";
+/// Runs after each statement to delimit its output and fetch its row count.
+const ROW_COUNT_QUERY: &str = "SELECT ROW_COUNT() AS engine_rows";
 
 arguments! {
     pub struct Args {
-        /// The statement, or a list of them.
+        /// An SQL statement, or a list of statements.
         query: Value,
-        /// Values for `%s` in them.
+        /// Values for the `%s` placeholders.
         positional_args: Option<Vec<Value>>,
-        /// Values for `%(name)s` in them.
+        /// Values for the `%(name)s` placeholders.
         named_args: Option<Map>,
-        /// The database they are for.
+        /// The database to run the statements in.
         login_db: Option<String>,
-        /// Runs all of them or none.
+        /// If true, run all statements in a single transaction.
         single_transaction: bool = false,
-        /// Variables of the session.
+        /// Session variables to set.
         session_vars: Option<Map>,
     } with mysql login
 }
 
 module! {
     name: "mysql_query", collection: "community.mysql", aliases: [], effects: World,
-    doc: "Statements for a MySQL or MariaDB server. Those that only ask are asked in plans too, in a transaction that cannot write; of \
-          others a plan shows that they will run. Whole numbers are returned as numbers, other values as text.",
+    doc: "Runs SQL statements on a MySQL or MariaDB server. Read-only statements also run during \
+          a plan, in a read-only transaction; for all others, the plan shows that they will run. \
+          Integers are returned as numbers and all other values as strings.",
     examples: [r#"{"login_db": "app", "query": "SELECT * FROM users WHERE id = %s", "positional_args": [1]}"#],
 }
 
@@ -50,14 +51,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         first += &format!("SET SESSION {}={};\n", super::identifier(&name.to_string()), quoted(value));
     }
     let client = args.login(first, false).open(host)?;
-    let mut reads = queries.iter().all(|query| only_asks(query));
+    let mut reads = queries.iter().all(|query| is_read_only(query));
     let started = Instant::now();
     let database = args.login_db.as_deref();
     let change = || Change::new(Action::Run, "query", queries.join("; "));
     let mut output = None;
     if reads {
         let asked = client.ask(&script(args, &queries, true), database, host)?;
-        // A function in it may write: then it has to run.
+        // The query may call a function that writes. If so, run it as a write.
         reads = asked.success() || !asked.errors().contains("READ ONLY transaction");
         output = Some(asked).filter(|_| reads);
     }
@@ -72,11 +73,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !output.success() {
         let message =
             format!("Cannot execute SQL '{}' args [{}]: {}", queries.join("; "), redacted_arguments(args), output.errors().trim());
-        // In a plan, what it asks for may come by what stands before.
+        // In a plan, an earlier task may still create what the query reads.
         return Err(if reads { host.premature(Failure::new(message)) } else { Failure::new(message).into() });
     }
     let answers = answers(&tables(&output.text()));
-    let changed = queries.iter().zip(&answers).any(|(query, (_, rows))| !only_asks(query) && (is_ddl(query) || *rows > 0));
+    let changed = queries.iter().zip(&answers).any(|(query, (_, rows))| !is_read_only(query) && (is_ddl(query) || *rows > 0));
     if changed {
         host.unpredicted(change());
     }
@@ -95,7 +96,7 @@ fn script(args: &Args, queries: &[String], reads: bool) -> String {
         (false, true) => ("START TRANSACTION;\n", "COMMIT;\n"),
         (false, false) => ("", ""),
     };
-    let body: String = queries.iter().map(|query| format!("{};\n{MARK};\n", query.trim().trim_end_matches(';'))).collect();
+    let body: String = queries.iter().map(|query| format!("{};\n{ROW_COUNT_QUERY};\n", query.trim().trim_end_matches(';'))).collect();
     format!("{begin}{body}{end}")
 }
 
@@ -112,7 +113,7 @@ fn answers(tables: &[Table]) -> Vec<(Rows, i64)> {
     let mut out = Vec::new();
     let mut rows: Option<Rows> = None;
     for table in tables {
-        if table.statement.trim() == MARK {
+        if table.statement.trim() == ROW_COUNT_QUERY {
             let count = table.single().and_then(|n| n.parse().ok()).unwrap_or(0);
             let count = rows.as_ref().map_or(std::cmp::max(count, 0), |rows| rows.len() as i64);
             out.push((rows.take().unwrap_or_default(), count));
@@ -136,8 +137,8 @@ fn typed(text: &str) -> Value {
     }
 }
 
-/// Whether a statement cannot change anything.
-fn only_asks(query: &str) -> bool {
+/// Returns true if the statement cannot change anything.
+fn is_read_only(query: &str) -> bool {
     let (upper, words) = (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
     let one = !query.trim().trim_end_matches(';').contains(';');
@@ -229,7 +230,7 @@ mod tests {
             ("UPDATE x SET a=1", false),
             ("WITH x AS (SELECT 1) DELETE FROM y", false),
         ] {
-            assert_eq!(only_asks(query), asks, "{query}");
+            assert_eq!(is_read_only(query), asks, "{query}");
         }
         assert!(is_ddl("create table x (a int)") && !is_ddl("insert into x values (1)"));
         assert_eq!((typed("12"), typed("012"), typed("x")), (Value::Int(12), Value::str("012"), Value::str("x")));

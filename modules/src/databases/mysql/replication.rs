@@ -1,4 +1,4 @@
-//! Module `mysql_replication`: a server that follows another one.
+//! The `mysql_replication` module: manages MySQL and MariaDB replication.
 
 use super::{Client, PLAIN_MODE, Table, literal};
 use crate::{arguments, choices, module};
@@ -22,66 +22,69 @@ choices! { pub enum Gtid { Current = "current_pos", Replica = "replica_pos", Dis
 
 arguments! {
     pub struct Args {
-        /// What is done or told.
+        /// The action to perform or the status to return.
         mode: Mode = Mode::GetReplica,
-        /// The server that it follows.
+        /// The host of the primary.
         primary_host ["master_host"]: Option<String>,
-        /// Who it logs in there as.
+        /// The user that the replica logs in to the primary as.
         primary_user ["master_user"]: Option<String>,
-        /// Their password.
+        /// The password for `primary_user`.
         primary_password ["master_password"]: Option<String>,
-        /// The port there.
+        /// The port of the primary.
         primary_port ["master_port"]: Option<u64>,
-        /// How many seconds it waits before it tries again.
+        /// How many seconds the replica waits between connection attempts.
         primary_connect_retry ["master_connect_retry"]: Option<u64>,
-        /// The log that it begins with.
+        /// The primary's binary log file to start from.
         primary_log_file ["master_log_file"]: Option<String>,
-        /// Where it begins in that.
+        /// The position in `primary_log_file` to start from.
         primary_log_pos ["master_log_pos"]: Option<u64>,
-        /// Its own log to go on from.
+        /// The relay log file to resume from.
         relay_log_file: Option<String>,
-        /// Where it goes on in that.
+        /// The position in `relay_log_file` to resume from.
         relay_log_pos: Option<u64>,
-        /// How many seconds it stays behind.
+        /// How many seconds the replica lags behind the primary.
         primary_delay ["master_delay"]: Option<u64>,
-        /// Whether it finds by GTID where it is.
+        /// If true, use GTIDs to find the replication position.
         primary_auto_position ["master_auto_position"]: bool = false,
-        /// How MariaDB uses GTID.
+        /// How MariaDB uses GTIDs.
         primary_use_gtid ["master_use_gtid"]: Option<Gtid>,
-        /// Whether the connection is encrypted.
+        /// If true, connect to the primary with TLS.
         primary_ssl ["master_ssl"]: Option<bool>,
-        /// A file with the certificates to trust.
+        /// A file with the CA certificates to trust.
         primary_ssl_ca ["master_ssl_ca"]: Option<String>,
-        /// A folder with those.
+        /// A directory with the CA certificates to trust.
         primary_ssl_capath ["master_ssl_capath"]: Option<String>,
-        /// Its own certificate.
+        /// The replica's client certificate.
         primary_ssl_cert ["master_ssl_cert"]: Option<String>,
-        /// The key of that.
+        /// The private key for `primary_ssl_cert`.
         primary_ssl_key ["master_ssl_key"]: Option<String>,
-        /// The ciphers that are allowed.
+        /// The allowed TLS ciphers.
         primary_ssl_cipher ["master_ssl_cipher"]: Option<String>,
-        /// Whether the certificate has to have the server's name.
+        /// If true, the primary's certificate must match its host name.
         primary_ssl_verify_server_cert: Option<bool>,
-        /// Which of several servers that it follows, in MySQL.
+        /// The MySQL replication channel, for a replica with several primaries.
         channel: Option<String>,
-        /// The same in MariaDB.
+        /// The MariaDB connection name, for a replica with several primaries.
         connection_name: Option<String>,
-        /// Fails where a replica cannot be started, stopped or reset, instead of saying so.
+        /// If true, fail if the replica cannot be started, stopped or reset, instead of returning a
+        /// message.
         fail_on_error: bool = false,
     } with mysql login
 }
 
 module! {
     name: "mysql_replication", collection: "community.mysql", aliases: [], effects: World,
-    doc: "Replication of MySQL and MariaDB. Of a replica that follows the server of the task already only what differs is set, so it goes on \
-          from where it is. While it runs, its place in the logs and its password are left alone; of one that is stopped they are set. Its \
-          password is known where the server keeps it: MySQL in a table, MariaDB in a file of this host that root may read. Elsewhere it \
-          is set each time.",
+    doc: "Manages MySQL and MariaDB replication. If the replica already follows the given \
+          primary, only the settings that differ are changed, so it continues from its current \
+          position. The log position and password are set on a stopped replica but left alone on \
+          a running one. The current password is read from a table on MySQL, and on MariaDB from \
+          a root-readable file on the task's host. If it cannot be read, it is set every time.",
     examples: [r#"{"mode": "getreplica"}"#, r#"{"mode": "changeprimary", "primary_host": "192.0.2.1", "primary_user": "replica"}"#],
 }
 
-/// The words of a server for the same things: MySQL has others since 8.0.23, and forgot the old ones since.
-struct Words {
+/// Replication keywords, which depend on the server. MySQL renamed them in 8.0.23 and later dropped
+/// the old ones.
+struct Keywords {
     replica: &'static str,
     change: &'static str,
     prefix: &'static str,
@@ -89,9 +92,9 @@ struct Words {
     reset_primary: &'static str,
 }
 
-impl Words {
+impl Keywords {
     /// Returns the replication keywords for this server's flavour and version.
-    fn of(client: &Client) -> Words {
+    fn of(client: &Client) -> Keywords {
         let number = |at: usize| client.version.split(['.', '-']).nth(at).and_then(|text| text.parse::<u32>().ok()).unwrap_or(0);
         let version = (number(0), number(1), number(2));
         let logs = if !client.is_mariadb() && version >= (8, 4, 0) {
@@ -100,7 +103,7 @@ impl Words {
             ("SHOW MASTER STATUS", "RESET MASTER")
         };
         let new = !client.is_mariadb() && version >= (8, 0, 23);
-        Words {
+        Keywords {
             replica: if new { "REPLICA" } else { "SLAVE" },
             change: if new { "CHANGE REPLICATION SOURCE" } else { "CHANGE MASTER" },
             prefix: if new { "SOURCE" } else { "MASTER" },
@@ -112,14 +115,15 @@ impl Words {
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let client = args.login(PLAIN_MODE.to_string(), false).open(host)?;
-    let words = Words::of(&client);
-    // MariaDB names the connection in the middle of its statements, MySQL the channel at their end.
+    let words = Keywords::of(&client);
+    // MariaDB puts the connection name in the middle of a statement; MySQL puts the channel at the
+    // end.
     let connection = args.connection_name.as_ref().map(|name| format!(" {}", literal(name))).unwrap_or_default();
     let channel = args.channel.as_ref().map(|name| format!(" FOR CHANNEL {}", literal(name))).unwrap_or_default();
     let name = args.connection_name.as_ref().or(args.channel.as_ref()).map_or("default", String::as_str);
     let status = |host: &mut Host| match host.remembered(KIND, name) {
         Some(planned) => Ok(planned.as_map().cloned().unwrap_or_default()),
-        // One that is named and does not exist yet is an error to the server.
+        // The server returns an error for a named connection or channel that does not exist yet.
         None => match row(&client, &format!("SHOW {}{connection} STATUS{channel}", words.replica), host) {
             Err(ModuleError::Failed(failure)) if ["ERROR 1617 ", "ERROR 3074 "].iter().any(|code| failure.message.contains(code)) => {
                 Ok(Map::default())
@@ -133,7 +137,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         host.make_so(change, becomes.into(), |host| {
             let mut output = client.tell(&format!("{sql};"), None, host)?.unwrap_or_default();
             if let Some(password) = &args.primary_password {
-                // The client repeats the statement that failed.
+                // The client echoes the failed statement, so redact the password.
                 output.stderr = output.errors().replace(&literal(password), "'********'").into_bytes();
             }
             output.require("the server refuses it").map(drop)
@@ -228,7 +232,8 @@ fn row(client: &Client, sql: &str, host: &mut Host) -> Result<Map, ModuleError> 
     Ok(row.into_iter().map(|(name, text)| (Value::from(name), value(text))).collect())
 }
 
-/// The password that a replica has for its primary, where the server keeps it in a place that can be read.
+/// Returns the replica's current password for its primary, if the server stores it somewhere
+/// readable.
 fn password(args: &Args, client: &Client, status: &Map, host: &mut Host) -> Option<String> {
     if !client.is_mariadb() {
         let channel = literal(args.channel.as_deref().unwrap_or_default());
@@ -243,7 +248,7 @@ fn password(args: &Args, client: &Client, status: &Map, host: &mut Host) -> Opti
         None => "master.info".to_string(),
     };
     let text = host.files().read(&Path::new(&folder).join(file)).ok()??;
-    kept(&String::from_utf8_lossy(&text), status).map(str::to_string)
+    password_from_master_info(&String::from_utf8_lossy(&text), status).map(str::to_string)
 }
 
 /// Runs a read-only query and returns its first value; `None` if there is none or the query fails.
@@ -252,33 +257,34 @@ fn single(client: &Client, sql: &str, host: &mut Host) -> Option<String> {
 }
 
 /// Returns the password in the text of MariaDB's `master.info`, if the host and user there match the replica's status.
-fn kept<'a>(info: &'a str, status: &Map) -> Option<&'a str> {
+fn password_from_master_info<'a>(info: &'a str, status: &Map) -> Option<&'a str> {
     let mut lines = info.lines().skip(3);
     let is = |column: &str, line: &str| status.get(column).is_some_and(|value| value.to_string() == line);
     let same = is("Master_Host", lines.next()?) && is("Master_User", lines.next()?);
     lines.next().filter(|_| same)
 }
 
-/// Returns a status row as return values, with `flag` saying whether there is one; if not, `msg` is `otherwise`.
+/// Returns a status row as return values. `flag` is true if there is a row; if not, `msg` is
+/// `otherwise`.
 fn told(status: Map, flag: &str, otherwise: &str) -> Outcome {
     let there = !status.is_empty();
     let outcome = Outcome { returns: status, ..Outcome::new() }.with(flag, there).with("queries", Value::list([]));
     if there { outcome } else { outcome.with("msg", otherwise) }
 }
 
-/// Something that a replica is told of its primary.
+/// One option of `CHANGE MASTER`.
 struct Setting {
-    /// Its name without `MASTER_` or `SOURCE_`.
+    /// The option name without `MASTER_` or `SOURCE_`.
     name: &'static str,
-    /// Its value as SQL.
+    /// The value as an SQL literal.
     value: String,
-    /// The same as the status shows it, and in which column; no status has the password.
+    /// The value as it appears in `column` of the replica status. The password has no column.
     shown: String,
     column: Option<&'static str>,
 }
 
-/// Returns the settings to send in `CHANGE MASTER`. Naming the primary resets the replica's log position, so that is left out if it follows
-/// that one already.
+/// Returns the settings to send in `CHANGE MASTER`. Naming the primary resets the replica's log
+/// position, so the primary is omitted if it has not changed.
 fn differing<'a>(settings: &'a [Setting], status: &Map, password: Option<&str>) -> Vec<&'a Setting> {
     let threads = ["Slave_IO_Running", "Slave_SQL_Running", "Replica_IO_Running", "Replica_SQL_Running"];
     let runs = threads.iter().filter_map(|column| status.get(*column)).any(|value| value.as_str() != Some("No"));
@@ -286,7 +292,8 @@ fn differing<'a>(settings: &'a [Setting], status: &Map, password: Option<&str>) 
     let differs = |setting: &&Setting| setting.differs(status) && !is_known(setting) && !(runs && setting.moves());
     let told: Vec<&Setting> = settings.iter().filter(differs).collect();
     let is_new = status.is_empty() || told.iter().any(|setting| matches!(setting.name, "HOST" | "PORT"));
-    // Of a place only told in part the server would make up the rest. What else moves a running replica it refuses itself.
+    // Send a log position in full, or the server would fill in the missing part. The server itself
+    // rejects other attempts to move a running replica.
     if is_new || runs && settings.iter().all(Setting::moves) {
         return settings.iter().collect();
     }
@@ -386,9 +393,9 @@ mod tests {
         assert_eq!(told(&given, status("No", "a", "u", 4)), "PASSWORD");
         assert_eq!(told(&given, status("No", "a", "u", 99)), "PASSWORD LOG_FILE LOG_POS");
         assert_eq!(told(&json!({"primary_password": "p"}), status("Yes", "a", "u", 4)), "PASSWORD");
-        // As MariaDB 10.11 writes it.
+        // The format that MariaDB 10.11 writes.
         let info = "33\nl.2\n4\na\nu\np\n3306\n60\n0\n\n\n";
-        let with = |status: Map| told_with(&given, status.clone(), kept(info, &status));
+        let with = |status: Map| told_with(&given, status.clone(), password_from_master_info(info, &status));
         assert_eq!(with(status("No", "a", "u", 4)), "");
         assert_eq!(with(status("No", "a", "other", 4)), "USER PASSWORD");
         assert_eq!(with(status("No", "b", "u", 4)), all);

@@ -1,4 +1,4 @@
-//! What makes an account of MySQL as a task wants it: statements, and what differs.
+//! Computes the SQL statements and the diff that bring a MySQL account to its desired state.
 
 use super::account::{Account, Grants, amount_to_all, asked, merge_columns, quoted_object};
 use super::user::{Args, Expire};
@@ -9,7 +9,7 @@ use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What makes the account as the task wants it.
+/// The statements that update an account, the fields that they change, and the resulting account.
 pub(super) struct Steps {
     pub(super) sql: String,
     pub(super) fields: Vec<(&'static str, Value, Value)>,
@@ -130,7 +130,7 @@ fn grants(args: &Args, given: &Value, who: &str, there: Option<&Account>, client
             set.retain(|p| p == "GRANT");
             set.insert("ALL".into());
         }
-        // All of them are shown one by one by newer servers.
+        // Newer servers list `ALL` as its individual privileges.
         if wanted.contains("ALL") && !args.subtract_privs && is.len() > 25 && (is.contains("GRANT") || !wanted.contains("GRANT")) {
             *set = is.clone();
         }
@@ -152,7 +152,7 @@ fn grants(args: &Args, given: &Value, who: &str, there: Option<&Account>, client
         let object = quoted_object(on);
         let gone = list(&mut is.difference(set));
         if !gone.is_empty() {
-            // Not together: the one cannot be taken away with the other.
+            // `GRANT OPTION` cannot be revoked in the same statement as `ALL`.
             if is.difference(set).any(|p| p == "GRANT") {
                 steps.sql += &format!("REVOKE GRANT OPTION ON {object} FROM {who};\n");
             }
@@ -161,7 +161,7 @@ fn grants(args: &Args, given: &Value, who: &str, there: Option<&Account>, client
                 steps.sql += &format!("REVOKE {rest} ON {object} FROM {who};\n");
             }
         }
-        // What remains beside `ALL` that goes has to be granted anew.
+        // After `ALL` is revoked, the privileges to keep must be granted again.
         let fresh: BTreeSet<String> =
             if is.contains("ALL") && !set.contains("ALL") { set.clone() } else { set.difference(is).cloned().collect() };
         if fresh.is_empty() {
@@ -180,7 +180,7 @@ fn grants(args: &Args, given: &Value, who: &str, there: Option<&Account>, client
     Ok(())
 }
 
-/// A privilege in a statement, its columns quoted.
+/// Formats a privilege for a statement, quoting its column names.
 fn statement_privilege(privilege: &str) -> String {
     match privilege.split_once(" (") {
         Some((name, columns)) => {
@@ -246,7 +246,7 @@ mod tests {
         assert_eq!(sql(given.clone(), Some(&there), "8.0"), "");
         assert_ne!(sql(json!({"name": "u", "password": "q"}), Some(&there), "8.0"), "");
         assert_eq!(sql(json!({"name": "u", "password": "q", "update_password": "on_create"}), Some(&there), "8.0"), "");
-        // An account with the newer plugin keeps it.
+        // An account that already uses the newer plugin keeps it.
         let kept = |password: &str| Account {
             plugin: Some("caching_sha2_password".into()),
             secret: Some(crate::databases::mysql::password::caching_sha2::kept(password)),

@@ -1,4 +1,4 @@
-//! Module `mysql_user`: accounts of MySQL and MariaDB, their passwords and privileges.
+//! The `mysql_user` module: manages MySQL and MariaDB accounts, passwords and privileges.
 
 use super::account::Account;
 use super::steps::steps;
@@ -15,55 +15,58 @@ choices! { pub enum Expire { Now = "now", Never = "never", Default = "default", 
 
 arguments! {
     pub struct Args {
-        /// The account's user.
+        /// The user name.
         name ["user"]: String,
-        /// From where the user comes.
+        /// The host part of the account name, which limits where the user can connect from.
         host: String = "localhost".to_string(),
-        /// Means the user from everywhere where there is an account.
+        /// If true, act on all of the user's existing accounts, whatever their host part.
         host_all: bool = false,
-        /// Whether the account is there.
+        /// Whether the account should exist.
         state: State = State::Present,
-        /// Its password.
+        /// The account's password.
         password: Option<String>,
-        /// Whether `password` is a hash of `mysql_native_password`.
+        /// If true, `password` is a `mysql_native_password` hash.
         encrypted: bool = false,
-        /// When a password is set.
+        /// When to set the password: `always`, or only for a new account (`on_create`).
+        /// `on_new_username` is like `on_create`, but reuses the credentials of the user's other
+        /// accounts if they all match.
         update_password: UpdatePassword = UpdatePassword::Always,
-        /// How it is authenticated.
+        /// The authentication plugin.
         plugin: Option<String>,
-        /// What the plugin keeps.
+        /// The credential for `plugin`, in the form in which the plugin stores it.
         plugin_hash_string: Option<String>,
-        /// What the plugin makes its own of.
+        /// The plaintext from which `plugin` derives its stored credential.
         plugin_auth_string: Option<String>,
-        /// Salt for `plugin_auth_string`; refused, as the server chooses one.
+        /// The salt for `plugin_auth_string`. Rejected, because the server chooses the salt.
         salt: Option<String>,
-        /// Privileges: `database.table:SELECT,INSERT/other.*:ALL`, or a dictionary.
+        /// The privileges, as `database.table:SELECT,INSERT/other.*:ALL` or a dictionary.
         r#priv as "priv": Option<Value>,
-        /// Keeps privileges beyond `priv`.
+        /// If true, keep privileges that are not listed in `priv`.
         append_privs: bool = false,
-        /// Takes `priv` away instead.
+        /// If true, revoke the privileges in `priv` instead of granting them.
         subtract_privs: bool = false,
-        /// Whether names of columns in `priv` are as written.
+        /// If true, column names in `priv` are case-sensitive.
         column_case_sensitive: Option<bool>,
-        /// What connections need: `SSL`, `X509`, or `SUBJECT`, `ISSUER`, `CIPHER` with values.
+        /// TLS requirements for connections: `SSL`, `X509`, or `SUBJECT`, `ISSUER` and `CIPHER`
+        /// with values.
         tls_requires: Option<Map>,
-        /// Limits such as `MAX_QUERIES_PER_HOUR`.
+        /// Resource limits, such as `MAX_QUERIES_PER_HOUR`.
         resource_limits: Option<Map>,
-        /// Whether nobody can log in with it.
+        /// If true, lock the account so that nobody can log in with it. If false, unlock it.
         locked: Option<bool>,
-        /// When its password expires.
+        /// When the password expires.
         password_expire: Option<Expire>,
-        /// After how many days, with `interval`.
+        /// The password lifetime in days, for `password_expire: interval`.
         password_expire_interval: Option<i64>,
-        /// Notes on it by name, null for none; MySQL 8 alone.
+        /// User attributes by name; null removes an attribute. MySQL 8 only.
         attributes: Option<Map>,
-        /// Works within the database `mysql`.
+        /// If true, run the statements with `mysql` as the current database.
         force_context: bool = false,
-        /// Variables of the session.
+        /// Session variables to set.
         session_vars: Option<Map>,
-        /// Whether the binary log has it.
+        /// If false, do not write the changes to the binary log.
         sql_log_bin: bool = true,
-        /// Tries root without a password first.
+        /// If true, first try to log in as root without a password.
         check_implicit_admin: bool = false,
     } with mysql login
 }
@@ -71,8 +74,9 @@ arguments! {
 module! {
     name: "mysql_user", collection: "community.mysql", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Accounts of MySQL and MariaDB. Password, privileges, limits and what connections need are compared with what the server \
-          shows; statements reach its client on standard input and the login in a private file, so no list of processes shows them.",
+    doc: "Manages MySQL and MariaDB accounts. The password, privileges, limits and TLS \
+          requirements are compared with those on the server. The client receives statements on \
+          standard input and the login in a private file, so neither appears in the process list.",
     examples: [
         r#"{"name": "app", "host": "%", "password": "secret", "priv": "app.*:ALL", "login_unix_socket": "/run/mysqld/mysqld.sock"}"#,
         r#"{"name": "old", "host_all": true, "state": "absent"}"#,
@@ -121,7 +125,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("user", args.name.as_str()).with("msg", format!("User {word}")).with("password_changed", password))
 }
 
-/// Returns the host parts of the accounts that the task means: its `host`, or with `host_all` all that the user has.
+/// Returns the host parts of the accounts to manage: the task's `host`, or with `host_all` all that
+/// the user has.
 fn hosts(args: &Args, client: &Client, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     if !args.host_all {
         return Ok(vec![args.host.to_lowercase()]);
@@ -149,8 +154,9 @@ fn read_account(args: &Args, from: &str, client: &Client, host: &mut Host) -> Re
     Ok(Some(parse_account(args, &client.read(&show(&who, client), host)?)))
 }
 
-/// Returns the SQL that shows an account: `SHOW CREATE USER` and `SHOW GRANTS`. It asks MySQL 8 for hashes in hex, as they hold binary
-/// data; older versions skip that line.
+/// Returns the SQL that shows an account: `SHOW CREATE USER` and `SHOW GRANTS`. MySQL 8 prints
+/// hashes in hex on request, which is needed because they hold binary data; older versions skip
+/// that line.
 fn show(who: &str, client: &Client) -> String {
     let hex = if client.is_mariadb() { "" } else { "/*!80017 SET SESSION print_identified_with_as_hex=1 */;\n" };
     format!("{hex}SHOW CREATE USER {who};\nSHOW GRANTS FOR {who};")
@@ -181,7 +187,7 @@ fn converge_account(args: &Args, from: &str, client: &mut Client, host: &mut Hos
         return Ok(());
     }
     let elsewhere = match there {
-        None if args.update_password == UpdatePassword::OnNewUsername => as_elsewhere(args, client, host)?,
+        None if args.update_password == UpdatePassword::OnNewUsername => args_with_shared_credentials(args, client, host)?,
         _ => None,
     };
     let args = elsewhere.as_ref().unwrap_or(args);
@@ -198,14 +204,15 @@ fn converge_account(args: &Args, from: &str, client: &mut Client, host: &mut Hos
     }
     let becomes = serde_json::to_value(&steps.account).map(|json| Value::from_json(&json)).unwrap_or_default();
     host.make_so(change, becomes, |host| {
-        // Asked over the same connection: the login may be the one that has just been changed.
+        // Read the account back in the same session, because the change may affect the task's own
+        // login.
         let after = match client.tell(&format!("{}{}", steps.sql, show(&who, client)), None, host)? {
             Some(output) => Some(parse_account(args, &super::tables(&output.require("the server refuses it")?.text()))),
             None => None,
         };
         *client = client.renewed(&args.name, args.password.as_deref(), host)?;
         let left = super::steps::steps(args, &who, after.as_ref(), client, host)?.fields;
-        // Passwords of plugins are kept as only the plugin can tell.
+        // Skip the password, whose stored form only the plugin can verify.
         match left.iter().find(|(field, ..)| *field != "password" && *field != "attributes") {
             Some((field, is, wanted)) => {
                 Err(Failure::new(format!("the account {name} did not converge: its {field} is {is}, not {wanted}")).into())
@@ -215,8 +222,9 @@ fn converge_account(args: &Args, from: &str, client: &mut Client, host: &mut Hos
     })
 }
 
-/// Fails if the change would remove the last account that may manage others, as nobody could grant that again. Only warns if others remain
-/// but the task's own login loses the right.
+/// Fails if the change would remove the last account that can manage others, because nobody could
+/// grant that right again. Only warns if other administrators remain but the task's own login loses
+/// the right.
 fn require_administrator(
     args: &Args,
     from: &str,
@@ -246,14 +254,14 @@ fn require_administrator(
     Ok(())
 }
 
-/// Runs SQL that changes something, and fails if the server refuses it.
+/// Runs SQL that changes something, and fails if the server rejects it.
 fn tell(client: &Client, sql: &str, host: &mut Host) -> Result<(), ModuleError> {
     client.tell(sql, None, host)?.map(|o| o.require("the server refuses it")).transpose().map(|_| ())
 }
 
 /// Returns the task's arguments with the plugin and hash that the user's accounts on other hosts share, for `on_new_username`; `None` if
 /// there are none or they differ.
-fn as_elsewhere(args: &Args, client: &Client, host: &mut Host) -> Result<Option<Args>, ModuleError> {
+fn args_with_shared_credentials(args: &Args, client: &Client, host: &mut Host) -> Result<Option<Args>, ModuleError> {
     let sql = format!("SELECT Host FROM mysql.user WHERE User={}", literal(&args.name));
     let hosts: Vec<String> = client.read(&sql, host)?.iter().flat_map(super::Table::column).collect();
     let mut logins = Vec::new();

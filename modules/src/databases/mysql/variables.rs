@@ -1,4 +1,4 @@
-//! Module `mysql_variables`: variables of a server.
+//! The `mysql_variables` module: reads and sets server variables.
 
 use super::{PLAIN_MODE, Table, identifier, literal};
 use crate::{arguments, choices, module};
@@ -11,11 +11,12 @@ choices! { pub enum Mode { Global = "global", Persist = "persist", PersistOnly =
 
 arguments! {
     pub struct Args {
-        /// The variable.
+        /// The variable name.
         variable: String,
-        /// Its value; without one the value that it has is returned.
+        /// The value to set. If omitted, the current value is returned.
         value: Option<String>,
-        /// Whether it is set now, now and for later, or for later alone.
+        /// Whether to set the variable on the running server (`global`), also across restarts
+        /// (`persist`), or only from the next restart (`persist_only`).
         mode: Mode = Mode::Global,
     } with mysql login
 }
@@ -23,7 +24,7 @@ arguments! {
 module! {
     name: "mysql_variables", collection: "community.mysql", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Variables of a MySQL or MariaDB server.",
+    doc: "Reads and sets the variables of a MySQL or MariaDB server.",
     examples: [r#"{"variable": "max_connections", "value": "200"}"#],
 }
 
@@ -54,7 +55,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(Outcome::new().with("msg", now));
     };
     let outcome = Outcome::new();
-    if now.as_deref().is_some_and(|now| same(now, wanted)) {
+    if now.as_deref().is_some_and(|now| is_equivalent(now, wanted)) {
         return Ok(outcome.with("msg", "Variable is already set to requested value."));
     }
     let scope = match args.mode {
@@ -73,8 +74,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("msg", format!("Variable change succeeded prev_value={before}")).with("queries", vec![sql]))
 }
 
-/// Whether two values of a variable mean the same.
-fn same(a: &str, b: &str) -> bool {
+/// Returns true if two values of a variable are equivalent.
+fn is_equivalent(a: &str, b: &str) -> bool {
     let truth = |text: &str| match text.to_uppercase().as_str() {
         "ON" | "1" | "TRUE" => Some(true),
         "OFF" | "0" | "FALSE" => Some(false),
@@ -90,7 +91,7 @@ mod tests {
 
     #[test]
     fn values_that_mean_the_same() {
-        assert!(same("ON", "1") && same("OFF", "off") && same("10.0", "10") && same("utf8", "utf8"));
-        assert!(!same("ON", "0") && !same("a", "b") && !same("2", "3"));
+        assert!(is_equivalent("ON", "1") && is_equivalent("OFF", "off") && is_equivalent("10.0", "10") && is_equivalent("utf8", "utf8"));
+        assert!(!is_equivalent("ON", "0") && !is_equivalent("a", "b") && !is_equivalent("2", "3"));
     }
 }

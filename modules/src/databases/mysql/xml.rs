@@ -1,13 +1,13 @@
-//! Tables as the client writes them with `--xml`.
+//! Parses the result tables that the client prints with `--xml`.
 
 use std::collections::VecDeque;
 
-/// The rows that one statement gave, with their columns in order; `None` is NULL.
+/// The result set of one statement, with its columns in order. `None` is NULL.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Table {
     /// The statement.
     pub(crate) statement: String,
-    /// Rows of names and values.
+    /// The rows, as pairs of column name and value.
     pub(crate) rows: Vec<Vec<(String, Option<String>)>>,
 }
 

@@ -1,4 +1,4 @@
-//! Module `postgresql_db`: databases of a server.
+//! The `postgresql_db` module: manages PostgreSQL databases.
 
 use super::{Client, comment_on, identifier, literal};
 use crate::{arguments, choices, module};
@@ -14,37 +14,38 @@ choices! { pub enum State { Present = "present", Absent = "absent", Dump = "dump
 
 arguments! {
     pub struct Args {
-        /// The database.
+        /// The database name.
         name ["db"]: String,
-        /// Whether it is there, or kept in `target`, read from it, or named so.
+        /// Whether the database should exist, or be dumped to, restored from or renamed to
+        /// `target`.
         state: State = State::Present,
-        /// Who owns it.
+        /// The role that owns the database.
         owner: String = String::new(),
-        /// The database it is copied from when it is made.
+        /// The template database to copy when creating the database.
         template: String = String::new(),
-        /// How it writes text.
+        /// The character encoding.
         encoding: String = String::new(),
-        /// How it sorts.
+        /// The locale for sorting.
         lc_collate: String = String::new(),
-        /// How it tells letters.
+        /// The locale for character classification.
         lc_ctype: String = String::new(),
-        /// How it sorts with `locale_provider: icu`.
+        /// The ICU locale, for `locale_provider: icu`.
         icu_locale: String = String::new(),
-        /// Who knows how to sort: `icu` or `libc`.
+        /// The locale provider: `icu` or `libc`.
         locale_provider: String = String::new(),
-        /// How many connections it may have.
+        /// The maximum number of concurrent connections.
         conn_limit: String = String::new(),
-        /// The tablespace it is in.
+        /// The database's tablespace.
         tablespace: String = String::new(),
-        /// A comment; empty for none.
+        /// A comment on the database. An empty string removes it.
         comment: Option<String>,
-        /// The file of a dump or restoration, or the new name.
+        /// The file to dump to or restore from, or the new name for `state: rename`.
         target: String = String::new(),
-        /// More options for the program that dumps or restores.
+        /// Additional command-line options for the dump or restore program.
         target_opts: String = String::new(),
-        /// More options for the program that dumps.
+        /// Additional command-line options for the dump program.
         dump_extra_args: Option<String>,
-        /// Removes it though others are connected.
+        /// If true, terminate other sessions' connections in order to drop the database.
         force: bool = false,
         /// The database to connect to.
         maintenance_db: String = "postgres".to_string(),
@@ -54,9 +55,9 @@ arguments! {
 module! {
     name: "postgresql_db", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Databases of PostgreSQL: made, changed, removed, renamed, kept in files and restored from them. Dumps and restorations run \
-          each time; a plan shows that they will. A restoration does all or nothing; with `target_opts: --set=ON_ERROR_STOP=0` it goes on after \
-          errors.",
+    doc: "Creates, alters, drops, renames, dumps and restores PostgreSQL databases. Dumps and \
+          restores run every time, and plans show that they will run. A restore is \
+          all-or-nothing; to continue after errors, set `target_opts: --set=ON_ERROR_STOP=0`.",
     examples: [
         r#"{"name": "app", "owner": "app", "encoding": "UTF8", "template": "template0"}"#,
         r#"{"name": "app", "state": "dump", "target": "/srv/app.sql.gz"}"#,
@@ -134,7 +135,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 }
             }
         }
-        State::Present => present(args, there, &client, host, &mut sql)?,
+        State::Present => converge_present(args, there, &client, host, &mut sql)?,
         State::Dump | State::Restore => {
             if args.target.is_empty() {
                 return Err(ModuleError::failed(format!("state={} needs the argument `target`", args.state.word())));
@@ -150,7 +151,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Carries out `state: present`: creates or alters the database, adding the statements to `sql`. Fails if the encoding or locale would have
 /// to change.
-fn present(args: &Args, there: Option<Json>, client: &Client, host: &mut Host, sql: &mut Vec<String>) -> Result<(), ModuleError> {
+fn converge_present(args: &Args, there: Option<Json>, client: &Client, host: &mut Host, sql: &mut Vec<String>) -> Result<(), ModuleError> {
     let name = identifier(&args.name);
     let limit: Option<i64> = match args.conn_limit.trim() {
         "" => None,
@@ -242,10 +243,11 @@ fn present(args: &Args, there: Option<Json>, client: &Client, host: &mut Host, s
 fn all_or_nothing(program: &str, options: &[String]) -> Vec<&'static str> {
     let has = |names: &[&str]| options.iter().any(|option| names.iter().any(|name| option.starts_with(name)));
     match program {
-        // The task says itself what errors mean.
+        // The task sets its own error handling.
         "psql" if options.iter().any(|option| option.contains("ON_ERROR_STOP")) => vec![],
         "psql" => vec!["--set=ON_ERROR_STOP=1", "--single-transaction"],
-        // What makes databases, or restores with several connections, cannot do it in one transaction.
+        // A restore that creates databases or uses several connections cannot run in one
+        // transaction.
         _ if has(&["-C", "--create", "-j", "--jobs", "--transaction-size"]) => vec!["--exit-on-error"],
         _ => vec!["--exit-on-error", "--single-transaction"],
     }
@@ -271,7 +273,8 @@ fn dump_or_restore(args: &Args, client: &Client, host: &mut Host, sql: &mut Vec<
     let mut line = vec![program.to_string()];
     line.extend((program == "psql").then(|| "--no-psqlrc".to_string()));
     line.push(format!("--dbname={}", args.name));
-    // With both named, psql passes over words of `target_opts` that only pg_dump knows.
+    // With both database and user given, psql ignores words in `target_opts` that are only meant
+    // for pg_dump.
     line.extend((program == "psql").then(|| format!("--username={}", args.login_user)));
     line.extend(format.map(|name| format!("--format={name}")));
     line.extend(args.session_role.as_ref().filter(|_| program != "psql").map(|role| format!("--role={role}")));
@@ -282,7 +285,7 @@ fn dump_or_restore(args: &Args, client: &Client, host: &mut Host, sql: &mut Vec<
         (false, Some(unpack), _) => format!("{unpack} -dc -- \"$0\" | \"$@\""),
         (false, None, Some("directory")) => "exec \"$@\" \"$0\"".to_string(),
         (false, None, Some(_)) => "exec \"$@\" <\"$0\"".to_string(),
-        // It names the file and the line of an error then.
+        // With `--file`, psql reports the file and line of an error.
         (false, None, None) => "exec \"$@\" --file=\"$0\"".to_string(),
     };
     let with = |careful: &[&str]| {
@@ -301,25 +304,26 @@ fn dump_or_restore(args: &Args, client: &Client, host: &mut Host, sql: &mut Vec<
     };
     let Some(mut output) = run(&careful, host)? else { return Ok(Outcome::new()) };
     if !output.success() && output.errors().contains("cannot run inside a transaction block") {
-        // It was taken back as a whole, and can only be done step by step: it makes a database, for instance.
+        // The dump was rolled back because it cannot run in a transaction, e.g. it creates a
+        // database. Retry without one.
         let careful: Vec<&str> = careful.into_iter().filter(|option| *option != "--single-transaction").collect();
         output = run(&careful, host)?.unwrap_or_default();
     }
     if !output.success() && !dump {
         let (said, code) = (output.errors(), output.code);
         let message =
-            format!("restoration of the database {} failed: {}", args.name, errors_in(&said).unwrap_or_else(|| said.trim().to_string()));
+            format!("restoration of the database {} failed: {}", args.name, summarize_errors(&said).unwrap_or_else(|| said.trim().to_string()));
         return Err(Failure::new(message).with("rc", code).with("stdout", output.text()).with("stderr", said).into());
     }
     let output = output.require(&format!("{} of the database {} failed", args.state.word(), args.name))?;
-    if let Some(errors) = errors_in(&output.errors()).filter(|_| !dump) {
+    if let Some(errors) = summarize_errors(&output.errors()).filter(|_| !dump) {
         host.warn(format!("the restoration of the database {} went on after errors: {errors}", args.name));
     }
     Ok(Outcome::new().with("rc", 0).with("msg", output.text()).with("stderr", output.errors()))
 }
 
 /// Returns the first error line in a program's stderr, with the count if there are several; `None` if there is none.
-fn errors_in(said: &str) -> Option<String> {
+fn summarize_errors(said: &str) -> Option<String> {
     let mut errors = said.lines().filter(|line| line.contains("ERROR:") || line.contains("error:"));
     let first = errors.next()?.trim();
     let more = errors.count();
@@ -342,8 +346,8 @@ mod tests {
 
     #[test]
     fn errors_are_counted() {
-        assert_eq!(errors_in("NOTICE: x\n"), None);
-        assert_eq!(errors_in("psql:f:1: ERROR:  a\nLINE 1\n").unwrap(), "psql:f:1: ERROR:  a");
-        assert_eq!(errors_in("ERROR:  a\nERROR:  b\n").unwrap(), "ERROR:  a (the first of 2)");
+        assert_eq!(summarize_errors("NOTICE: x\n"), None);
+        assert_eq!(summarize_errors("psql:f:1: ERROR:  a\nLINE 1\n").unwrap(), "psql:f:1: ERROR:  a");
+        assert_eq!(summarize_errors("ERROR:  a\nERROR:  b\n").unwrap(), "ERROR:  a (the first of 2)");
     }
 }

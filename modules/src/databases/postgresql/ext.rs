@@ -1,4 +1,4 @@
-//! Module `postgresql_ext`: extensions of a database.
+//! The `postgresql_ext` module: manages the extensions of a database.
 
 use super::{comment_on, identifier, literal};
 use crate::{arguments, choices, module};
@@ -12,19 +12,21 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The extension.
+        /// The extension name.
         name ["ext"]: String,
-        /// Whether it is there.
+        /// Whether the extension should be installed.
         state: State = State::Present,
-        /// The database it is in.
+        /// The database that contains the extension.
         login_db ["db"]: String,
-        /// The schema of what it brings; some extensions cannot leave the one that they were made in.
+        /// The schema for the extension's objects. Some extensions cannot be moved after they are
+        /// created.
         schema: Option<String>,
-        /// Its version; `latest` for the newest there is.
+        /// The extension version, or `latest` for the newest available.
         version: Option<String>,
-        /// Also what it needs, or what needs it.
+        /// If true, also install the extension's dependencies, or drop the objects that depend on
+        /// it.
         cascade: bool = false,
-        /// A comment; empty for none.
+        /// A comment on the extension. An empty string removes it.
         comment: Option<String>,
     } with postgresql login
 }
@@ -32,7 +34,7 @@ arguments! {
 module! {
     name: "postgresql_ext", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Extensions of a PostgreSQL database.",
+    doc: "Manages the extensions of a PostgreSQL database.",
     examples: [r#"{"name": "pg_trgm", "login_db": "app"}"#],
 }
 
@@ -95,7 +97,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             becomes["schema"] = json!(schema);
         }
     }
-    // A new one brings a comment of its own, so only another one is a change.
+    // A new extension has its own comment, so only a different comment is a change.
     let own = |json: &Json| json["comment"].as_str().unwrap_or_default().to_string();
     if let Some(comment) = args.comment.as_ref().filter(|c| own(&becomes) != **c) {
         sql.push(comment_on(&format!("EXTENSION {name}"), comment));

@@ -1,4 +1,4 @@
-//! Module `postgresql_membership`: which roles belong to which others.
+//! The `postgresql_membership` module: manages role memberships.
 
 use super::{identifier, leave, literal};
 use crate::{arguments, choices, module};
@@ -12,13 +12,14 @@ choices! { pub enum State { Present = "present", Absent = "absent", Exact = "exa
 
 arguments! {
     pub struct Args {
-        /// The roles that are groups.
+        /// The group roles.
         groups ["group", "source_role", "source_roles"]: Vec<String>,
-        /// The roles that belong to them.
+        /// The member roles.
         target_roles ["target_role", "users", "user"]: Vec<String>,
-        /// Whether they belong to them, and with `exact` to no others.
+        /// Whether to grant or revoke the memberships. `exact` grants them and revokes all other
+        /// memberships of `target_roles`.
         state: State = State::Present,
-        /// Fails where a role does not exist, instead of passing it over with a warning.
+        /// If true, fail if a role does not exist. If false, skip that role with a warning.
         fail_on_role: bool = true,
         /// The database to log in to.
         login_db ["db"]: String = "postgres".to_string(),
@@ -28,7 +29,7 @@ arguments! {
 module! {
     name: "postgresql_membership", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Which roles of a PostgreSQL server belong to which others, and so may what these may.",
+    doc: "Manages PostgreSQL role memberships, which give members the privileges of their groups.",
     examples: [r#"{"groups": ["readers"], "target_roles": ["ann", "bob"]}"#],
 }
 
@@ -39,7 +40,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let listed = |names: &[String]| names.iter().map(|name| literal(name)).collect::<Vec<_>>().join(", ");
     let text = |row: &serde_json::Value, name: &str| row[name].as_str().unwrap_or_default().to_string();
 
-    // Who is there, also by what this plan does before.
+    // Existing roles. Changes from earlier in this plan are applied below.
     let there = client.rows("SELECT rolname AS name FROM pg_catalog.pg_roles", host)?;
     let there: Vec<String> = there.iter().map(|row| text(row, "name")).collect();
     let mut outcome = Outcome::new();

@@ -1,4 +1,5 @@
-//! PostgreSQL: roles, databases, privileges, queries and extensions, through the server's own client program.
+//! Modules for PostgreSQL roles, databases, privileges, queries and extensions. They use the `psql`
+//! client.
 
 pub mod db;
 pub mod ext;
@@ -20,50 +21,52 @@ crate::choices! {
     }
 }
 
-/// How a task logs in.
+/// A task's connection settings.
 #[derive(Debug, Clone, Default)]
 pub struct Login {
-    /// User.
+    /// The user name.
     pub user: String,
-    /// Password.
+    /// The password.
     pub password: String,
-    /// Server, or empty for its socket.
+    /// The server's host, or empty to use its Unix socket.
     pub host: String,
-    /// Port.
+    /// The server's port.
     pub port: u16,
-    /// Folder of the socket.
+    /// The directory of the Unix socket.
     pub socket: String,
-    /// How a connection is encrypted.
+    /// The TLS mode.
     pub ssl_mode: &'static str,
-    /// Files of certificates and the key.
+    /// The certificate and key files, by environment variable.
     pub certificates: [(&'static str, Option<String>); 3],
-    /// More parameters of the connection.
+    /// Additional connection parameters.
     pub parameters: Map,
-    /// The role taken on after the login.
+    /// The role to switch to after logging in.
     pub session_role: Option<String>,
-    /// Whether the name of that role may look like an attack.
+    /// If true, do not check `session_role` for SQL injection.
     pub trusts: bool,
 }
 
-/// What a failure to log in begins with.
+/// The prefix of the error message for a failed login.
 const REFUSED: &str = "unable to connect to database: ";
 
-/// A connection that can be made.
+/// A client with a tested login.
 #[derive(Debug, Clone)]
 pub(crate) struct Client {
     environment: Vec<(String, String)>,
     first: String,
     /// The version as one number, e.g. `150018`.
     pub(crate) version: i64,
-    /// Whether the server is still to come, so that it has nothing yet.
+    /// True if the plan assumes a server that does not exist yet and is therefore empty.
     is_awaited: bool,
 }
 
 impl Login {
-    /// Finds `psql` and tests the login to a database. A plan that assumes a server yet to come gets a client that finds no rows.
+    /// Finds `psql` and tests the login to a database. If a plan assumes a server that does not
+    /// exist yet, the client returns no rows.
     ///
     /// # Errors
-    /// Without the client, and when the server refuses; in a plan both may come by what stands before.
+    /// Fails if `psql` is not installed or the server rejects the login. In a plan, an earlier task
+    /// may still fix either.
     pub(crate) fn open(&self, database: &str, host: &mut Host) -> Result<Client, ModuleError> {
         if !host.has_program("psql") {
             return Err(host.missing_program("psql", "install the package `postgresql-client`"));
@@ -106,12 +109,12 @@ impl Login {
         set("PGSSLMODE", self.ssl_mode);
         set("PGCLIENTENCODING", "UTF8");
         set("PGOPTIONS", "-c client_min_messages=warning -c standard_conforming_strings=on -c DateStyle=ISO");
-        // Messages are compared and shown in one language.
+        // Use a fixed locale, because messages are both matched and displayed.
         set("LC_ALL", "C.UTF-8");
         if !self.password.is_empty() {
             set("PGPASSWORD", &self.password);
         }
-        // Roles name both: the socket of this machine is meant then.
+        // Ansible roles often set both `localhost` and a socket, and mean the socket.
         let by_socket = self.host.is_empty() || self.host == "localhost" && !self.socket.is_empty();
         let place = if by_socket { &self.socket } else { &self.host };
         if !place.is_empty() {
@@ -142,7 +145,8 @@ fn said(output: &Output) -> String {
     output.errors().trim().trim_start_matches("psql: ").trim_start_matches("error: ").to_string()
 }
 
-/// Returns true if a text looks like SQL injection: a quote followed by `--`, by `union` and `select`, or by `or` and `=`.
+/// Returns true if a string looks like SQL injection: a quote followed by `--`, by `union` and
+/// `select`, or by `or` and `=`.
 pub(crate) fn is_suspicious(text: &str) -> bool {
     let lower = text.to_lowercase();
     let Some((_, rest)) = lower.split_once(['\'', '"']) else { return false };
@@ -151,8 +155,8 @@ pub(crate) fn is_suspicious(text: &str) -> bool {
 }
 
 impl Client {
-    /// Takes `PGUSER` and `PGPORT` from the task's environment where the arguments have their defaults, as PostgreSQL's own programs do,
-    /// and appends its `PGOPTIONS`.
+    /// Takes `PGUSER` and `PGPORT` from the task's environment if the arguments have their
+    /// defaults, as PostgreSQL's own programs do, and appends its `PGOPTIONS`.
     fn heed_environment(&mut self, host: &Host) {
         for (name, value) in &mut self.environment {
             let usual = [("PGUSER", "postgres"), ("PGPORT", "5432")].contains(&(name.as_str(), value.as_str()));
@@ -175,7 +179,8 @@ impl Client {
         host.query(&self.command(sql))
     }
 
-    /// Runs a read-only query, in plans too, and returns its rows as JSON objects; none if the plan assumes a server yet to come.
+    /// Runs a read-only query, in plans too, and returns its rows as JSON objects. Returns no rows
+    /// if the plan assumes a server that does not exist yet.
     pub(crate) fn rows(&self, question: &str, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
         if self.is_awaited {
             return Ok(Vec::new());
@@ -193,7 +198,7 @@ impl Client {
         Ok(self.rows(question, host)?.into_iter().next())
     }
 
-    /// Runs statements in one transaction, as part of a change that is recorded; nothing in a plan.
+    /// Runs statements in one transaction, as part of a recorded change. Does nothing in a plan.
     pub(crate) fn tell(&self, statements: &[String], host: &mut Host) -> Result<(), ModuleError> {
         let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
         self.perform(&format!("BEGIN;\n{body}COMMIT;"), host).map(drop)
@@ -208,7 +213,8 @@ impl Client {
         Ok(json.as_array().and_then(|rows| rows.first()).cloned())
     }
 
-    /// Runs statements outside a transaction, as `CREATE DATABASE` needs; nothing in a plan.
+    /// Runs statements outside a transaction, as `CREATE DATABASE` requires. Does nothing in a
+    /// plan.
     pub(crate) fn tell_alone(&self, statements: &[String], host: &mut Host) -> Result<(), ModuleError> {
         let body: String = statements.iter().map(|s| format!("{s};\n")).collect();
         self.perform(&body, host).map(drop)
@@ -255,7 +261,7 @@ pub(crate) fn leave(client: &Client, groups: &[String], members: &[String], host
         all(members, literal)
     );
     let found: Vec<String> = client.rows(&question, host)?.iter().filter_map(|row| row["sql"].as_str().map(str::to_string)).collect();
-    // A plan may know of groups that the server does not have yet.
+    // A plan may include groups that do not exist on the server yet.
     Ok(if found.is_empty() { vec![plain] } else { found })
 }
 

@@ -1,4 +1,4 @@
-//! Module `postgresql_ping`: whether a server answers.
+//! The `postgresql_ping` module: checks whether a server is available.
 
 use super::REFUSED;
 use crate::{arguments, module};
@@ -16,7 +16,7 @@ arguments! {
 module! {
     name: "postgresql_ping", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Reads,
-    doc: "Tells whether a PostgreSQL server answers, and its version.",
+    doc: "Reports whether a PostgreSQL server is available, and its version.",
     examples: [r#"{"login_db": "app"}"#],
 }
 
@@ -25,7 +25,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     match args.login().open(&args.login_db, host) {
         Ok(client) => {
             let (major, minor) = (client.version / 10000, client.version % 10000);
-            // The first question as `session_role`, too.
+            // This is also the first query that runs as `session_role`.
             let raw = client.row("SELECT pg_catalog.version() AS raw", host)?.unwrap_or_default();
             let version = Value::map([
                 ("major", Value::Int(major)),

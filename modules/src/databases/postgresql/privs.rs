@@ -1,4 +1,4 @@
-//! Module `postgresql_privs`: what roles may do with the objects of a database.
+//! The `postgresql_privs` module: manages privileges on database objects.
 
 use super::{Client, identifier, literal, role};
 use crate::{arguments, choices, module};
@@ -20,25 +20,26 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// Whether the roles have the privileges.
+        /// Whether to grant or revoke the privileges.
         state: State = State::Present,
-        /// Privileges, with commas between.
+        /// A comma-separated list of privileges.
         privs ["priv"]: Option<String>,
-        /// What the objects are.
+        /// The type of the objects.
         kind as "type": Kind = Kind::Table,
-        /// The objects, with commas between; `ALL_IN_SCHEMA` for all of the schema.
+        /// A comma-separated list of objects, or `ALL_IN_SCHEMA` for all objects in the schema.
         objs ["obj"]: Option<String>,
-        /// The schema they are in; `public` unless given.
+        /// The schema that contains the objects. Defaults to `public`.
         schema: Option<String>,
-        /// The roles, with commas between.
+        /// A comma-separated list of roles.
         roles ["role"]: String,
-        /// Whose future objects `default_privs` is about, with commas between.
+        /// For `default_privs`, a comma-separated list of the roles whose future objects are
+        /// affected.
         target_roles: Option<String>,
-        /// Whether the roles may pass it on.
+        /// If true, the roles may grant the privileges to others. If false, that right is revoked.
         grant_option ["admin_option"]: Option<bool>,
-        /// Fails where a role is not there; otherwise passes it over.
+        /// If true, fail if a role does not exist. If false, skip that role with a warning.
         fail_on_role: bool = true,
-        /// The database.
+        /// The database to connect to.
         login_db ["db", "database"]: String,
     } with postgresql login
 }
@@ -46,8 +47,9 @@ arguments! {
 module! {
     name: "postgresql_privs", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Privileges of roles on the objects of a PostgreSQL database, default privileges of objects to come, and membership in groups. \
-          What is there is read from the server's own lists of access, owners' inborn privileges included.",
+    doc: "Manages privileges on PostgreSQL objects, default privileges for future objects, and \
+          group membership. The current state is read from the server's access control lists and \
+          includes owners' implicit privileges.",
     examples: [
         r#"{"login_db": "app", "roles": "reader", "privs": "SELECT", "objs": "ALL_IN_SCHEMA"}"#,
         r#"{"login_db": "app", "roles": "app", "type": "database", "objs": "app", "privs": "ALL", "grant_option": true}"#,
@@ -131,8 +133,8 @@ struct Job<'a> {
     objects: Vec<String>,
 }
 
-/// All privileges on a kind of object, in the server's letters' order.
-fn all_on(kind: Kind, version: i64) -> Vec<&'static str> {
+/// Returns all privileges for a kind of object, in the order of the server's ACL letters.
+fn all_privileges(kind: Kind, version: i64) -> Vec<&'static str> {
     match kind {
         Kind::Table if version >= 170_000 => vec!["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", "MAINTAIN"],
         Kind::Table => vec!["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"],
@@ -147,11 +149,11 @@ fn all_on(kind: Kind, version: i64) -> Vec<&'static str> {
     }
 }
 
-/// Objects by name, the statement's words for them, and who may do what with them.
-type Looked = (Vec<String>, Vec<String>, BTreeSet<Entry>);
+/// The objects' names, the same names quoted for statements, and their ACL entries.
+type ObjectAcls = (Vec<String>, Vec<String>, BTreeSet<AclEntry>);
 
-/// An entry of a list of access: object, role, privilege, and whether it may be passed on.
-type Entry = (String, String, String, bool);
+/// An ACL entry: object, role, privilege, and whether it has the grant option.
+type AclEntry = (String, String, String, bool);
 
 impl Job<'_> {
     /// Returns the schema to work in: `public` by default, `None` for `not-specified`.
@@ -165,7 +167,7 @@ impl Job<'_> {
 
     /// Returns the task's privileges in upper case, with `ALL` expanded for this kind of object.
     fn privileges(&self, kind: Kind) -> Vec<String> {
-        let all = || all_on(kind, self.client.version).into_iter().map(str::to_string).collect::<Vec<_>>();
+        let all = || all_privileges(kind, self.client.version).into_iter().map(str::to_string).collect::<Vec<_>>();
         let Some(text) = &self.args.privs else { return all() };
         let words = split_commas(&text.to_uppercase());
         if words.iter().any(|w| matches!(w.as_str(), "ALL" | "ALL PRIVILEGES")) {
@@ -227,7 +229,8 @@ impl Job<'_> {
             Kind::Function | Kind::Procedure => {
                 let kind = if self.args.kind == Kind::Procedure { "p.prokind = 'p'" } else { "p.prokind <> 'p'" };
                 let signature = "p.proname || '(' || pg_catalog.replace(pg_catalog.oidvectortypes(p.proargtypes), ' ', '') || ')'";
-                // The server knows each type by several names: `int` is `integer`.
+                // Let the server resolve the signature, because types have aliases: `int` is
+                // `integer`.
                 let (name, from) = if whole {
                     (signature.to_string(), "pg_catalog.pg_proc p".to_string())
                 } else {
@@ -256,10 +259,10 @@ impl Job<'_> {
     }
 
     /// Returns the names of the task's objects that exist, the same quoted for statements, and their current ACL entries.
-    fn look(&self, host: &mut Host) -> Result<Looked, ModuleError> {
+    fn look(&self, host: &mut Host) -> Result<ObjectAcls, ModuleError> {
         let question = self.question()?;
         let mut objects = self.client.rows(&format!("SELECT name, words FROM ({question}) q ORDER BY words"), host)?;
-        // In the task's order, as far as it names them.
+        // Keep the task's order for the objects that it names.
         objects.sort_by_key(|object| self.objects.iter().position(|name| object["name"].as_str() == Some(name)));
         let all = |key: &str| objects.iter().filter_map(|o| o[key].as_str().map(str::to_string)).collect::<Vec<_>>();
         let entries = match self.args.kind {
@@ -297,7 +300,7 @@ impl Job<'_> {
         let privileges = self.privileges(kind);
         let keys = if kind == Kind::Group { &names } else { &words };
         let (mut todo, shown) = self.missing(&privileges, keys, &there);
-        // What is there already is told all the same.
+        // Return the statement even if nothing has to change.
         todo.0 |= shown.is_empty();
         let roles: Vec<String> = self.roles.iter().map(|name| role(name)).collect();
         let statements = match (kind, self.args.state) {
@@ -307,7 +310,7 @@ impl Job<'_> {
             _ => statements(self.args, kind, &privileges, &words, &roles, todo),
         };
         if !shown.is_empty() {
-            self.carry_out(statements.clone(), &shown, host, |job, host| {
+            self.apply_and_verify(statements.clone(), &shown, host, |job, host| {
                 let (_, _, there) = job.look(host)?;
                 Ok(job.missing(&privileges, keys, &there).1)
             })?;
@@ -317,7 +320,7 @@ impl Job<'_> {
 
     /// Compares the ACL entries `there` with the task, for the objects `keys`. Returns whether a grant (for `state: absent`, a revoke) is
     /// needed, whether the grant option has to be revoked, and a description of each difference.
-    fn missing(&self, privileges: &[String], keys: &[String], there: &BTreeSet<Entry>) -> ((bool, bool), Vec<String>) {
+    fn missing(&self, privileges: &[String], keys: &[String], there: &BTreeSet<AclEntry>) -> ((bool, bool), Vec<String>) {
         let (mut grant, mut keep_from_passing, mut shown) = (false, false, Vec::new());
         for key in keys {
             for name in self.roles {
@@ -347,7 +350,7 @@ impl Job<'_> {
 
     /// Records the change and runs the statements, then fails if `left` still finds a difference. Does nothing if this plan already has the
     /// same statements.
-    fn carry_out(
+    fn apply_and_verify(
         &self,
         statements: Vec<String>,
         shown: &[String],
@@ -402,7 +405,7 @@ impl Job<'_> {
             };
             let privileges = self.privileges(kind);
             for target in &targets {
-                all.extend(self.default_of(target, (letter, plural), &privileges, host)?);
+                all.extend(self.converge_default_privileges(target, (letter, plural), &privileges, host)?);
             }
         }
         Ok(all)
@@ -410,7 +413,7 @@ impl Job<'_> {
 
     /// Runs `ALTER DEFAULT PRIVILEGES` for the role `target` and one type of object if needed, and returns the statements. `of` is the
     /// type's `defaclobjtype` letter and its keyword, e.g. `TABLES`.
-    fn default_of(&self, target: &str, of: (char, &str), privileges: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
+    fn converge_default_privileges(&self, target: &str, of: (char, &str), privileges: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let (letter, plural) = of;
         let schema = self.schema().filter(|_| letter != 'n');
         let place = schema.map_or("d.defaclnamespace = 0".to_string(), |s| format!("n.nspname = {}", literal(s)));
@@ -440,7 +443,7 @@ impl Job<'_> {
             sql.extend(grant.then(|| format!("{front} GRANT {list} ON {plural} TO {roles}{option}")));
             sql.extend(stop.then(|| format!("{front} REVOKE GRANT OPTION FOR {list} ON {plural} FROM {roles}")));
         }
-        self.carry_out(sql.clone(), &shown, host, |job, host| {
+        self.apply_and_verify(sql.clone(), &shown, host, |job, host| {
             let there = entries_of(&job.client.rows(&question, host)?);
             Ok(job.missing(privileges, &keys, &there).1)
         })?;
@@ -448,7 +451,7 @@ impl Job<'_> {
     }
 }
 
-fn entries_of(rows: &[Json]) -> BTreeSet<Entry> {
+fn entries_of(rows: &[Json]) -> BTreeSet<AclEntry> {
     let text = |row: &Json, key: &str| row[key].as_str().unwrap_or_default().to_string();
     rows.iter().map(|row| (text(row, "name"), text(row, "role"), text(row, "privilege"), row["passes"] == true)).collect()
 }
@@ -486,8 +489,8 @@ mod tests {
 
     #[test]
     fn privileges_of_kinds() {
-        assert_eq!(all_on(Kind::Schema, 150_000), ["CREATE", "USAGE"]);
-        assert!(all_on(Kind::Table, 170_000).contains(&"MAINTAIN") && !all_on(Kind::Table, 150_000).contains(&"MAINTAIN"));
+        assert_eq!(all_privileges(Kind::Schema, 150_000), ["CREATE", "USAGE"]);
+        assert!(all_privileges(Kind::Table, 170_000).contains(&"MAINTAIN") && !all_privileges(Kind::Table, 150_000).contains(&"MAINTAIN"));
         let rows = [serde_json::json!({"name": "a", "role": "PUBLIC", "privilege": "USAGE", "passes": true})];
         assert!(entries_of(&rows).contains(&("a".into(), "PUBLIC".into(), "USAGE".into(), true)));
     }

@@ -1,4 +1,4 @@
-//! Module `postgresql_query`: statements for a database.
+//! The `postgresql_query` module: runs SQL statements.
 
 use super::{Client, literal};
 use crate::databases::spaced_words;
@@ -9,34 +9,35 @@ use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::time::Instant;
 
-/// What stands between the answers; no server writes it.
-const MARK: &str = "\u{1}engine\u{1}";
-/// What stands for NULL.
-const NONE: &str = "\u{2}";
+/// Separates the results in `psql`'s output. No server prints this string.
+const RESULT_SEPARATOR: &str = "\u{1}engine\u{1}";
+/// The string that `psql` prints for NULL.
+const NULL_MARKER: &str = "\u{2}";
 
 arguments! {
     pub struct Args {
-        /// The statement, or a list of them.
+        /// An SQL statement, or a list of statements.
         query: Value,
-        /// Values for `%s` in them; lists are arrays.
+        /// Values for the `%s` placeholders. Lists become arrays.
         positional_args: Option<Vec<Value>>,
-        /// Values for `%(name)s` in them.
+        /// Values for the `%(name)s` placeholders.
         named_args: Option<Map>,
-        /// The database they are for.
+        /// The database to run the statements in.
         login_db ["db"]: String = "postgres".to_string(),
-        /// Schemas where names are looked for.
+        /// The schemas to search for unqualified names.
         search_path: Option<Vec<String>>,
-        /// How the session writes text: checked by the server, and then done in UTF-8, which is the same to whoever reads the answers.
+        /// The client encoding. The server validates it, but the session then uses UTF-8, which
+        /// gives the same results.
         encoding: Option<String>,
-        /// Runs each by itself, outside a transaction.
+        /// If true, run each statement on its own, outside a transaction.
         autocommit: bool = false,
     } with postgresql login
 }
 
 module! {
     name: "postgresql_query", collection: "community.postgresql", aliases: [], effects: World,
-    doc: "Statements for a PostgreSQL database. Those that only ask are asked in plans too, in a transaction that cannot write; of \
-          others a plan shows that they will run.",
+    doc: "Runs SQL statements in a PostgreSQL database. Read-only statements also run during a \
+          plan, in a read-only transaction; for all others, the plan shows that they will run.",
     examples: [r#"{"login_db": "app", "query": "SELECT * FROM users WHERE id = %s", "positional_args": [1]}"#],
 }
 
@@ -60,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut output = None;
     if reads {
         let asked = host.query(&client.command(&script(args, &queries, true)))?;
-        // A function in it may write: then it has to run.
+        // The query may call a function that writes. If so, run it as a write.
         reads = asked.success() || !asked.errors().contains("read-only transaction");
         output = Some(asked).filter(|_| reads);
     }
@@ -96,10 +97,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// the transaction read-only.
 fn script(args: &Args, queries: &[String], reads: bool) -> String {
     let mut out = String::from("\\set QUIET off\n\\pset format csv\n\\pset tuples_only off\n\\pset footer off\n");
-    out += &format!("\\pset null '{NONE}'\n");
-    // What stood before is not an answer.
+    out += &format!("\\pset null '{NULL_MARKER}'\n");
+    // Output before the first marker is not part of any result.
     if let Some(encoding) = &args.encoding {
-        // The client's texts are of UTF-8 whatever the session says, which would make the server read others than are written here.
+        // The script is always UTF-8, so switch back; otherwise the server would misread it.
         out += &format!("SET client_encoding = {};\nSET client_encoding = 'UTF8';\n", literal(encoding));
     }
     if let Some(path) = &args.search_path {
@@ -112,21 +113,22 @@ fn script(args: &Args, queries: &[String], reads: bool) -> String {
     }
     for query in queries {
         let query = query.trim().trim_end_matches(';');
-        // The second answer tells the columns' types, and runs nothing. What SHOW tells is text, and Pgpool's own cannot be described.
-        out += &format!("\\echo {MARK}\n");
+        // `\gdesc` reports the column types without running the query. Skip it for SHOW, which
+        // returns text, and whose Pgpool variants cannot be described.
+        out += &format!("\\echo {RESULT_SEPARATOR}\n");
         let upper = query.trim_start().to_uppercase();
         if !upper.starts_with("SHOW") && (only_asks(query) || upper.contains("RETURNING")) {
             out += &format!("{query}\n\\gdesc\n");
         }
-        out += &format!("\\echo {MARK}\n{query}\n;\n");
+        out += &format!("\\echo {RESULT_SEPARATOR}\n{query}\n;\n");
     }
-    out += &format!("\\echo {MARK}\n");
+    out += &format!("\\echo {RESULT_SEPARATOR}\n");
     out + if reads || !args.autocommit { "COMMIT;\n" } else { "" }
 }
 
-/// What a statement gave.
+/// The result of one statement.
 struct Answer {
-    /// None where it gives no rows at all.
+    /// `None` if the statement has no result set.
     rows: Option<Vec<Value>>,
     count: i64,
     status: String,
@@ -135,8 +137,8 @@ struct Answer {
 impl Answer {
     /// Splits the output of the `psql` script into one answer for each query.
     fn all(text: &str, queries: &[String]) -> Vec<Answer> {
-        let parts: Vec<&str> = text.split(&format!("{MARK}\n")).collect();
-        // What stood before the first, then two for each, then what stands behind the last.
+        let parts: Vec<&str> = text.split(&format!("{RESULT_SEPARATOR}\n")).collect();
+        // The parts are a preamble, two for each query, and a trailer.
         let body = parts.get(1..parts.len().saturating_sub(1)).unwrap_or_default();
         let pairs = body.chunks(2).filter(|pair| pair.len() == 2);
         pairs.zip(queries).map(|(pair, query)| Answer::read(pair[0], pair[1], only_asks(query))).collect()
@@ -147,7 +149,7 @@ impl Answer {
     fn read(types: &str, text: &str, asks: bool) -> Answer {
         let types: Vec<String> = csv(types).into_iter().skip(1).filter_map(|row| row.into_iter().nth(1).flatten()).collect();
         let text = text.strip_suffix('\n').unwrap_or(text);
-        // A command that changes rows says so behind them, or alone.
+        // A command that changes rows prints a tag, after its rows if it returns any.
         let (table, tag) = match text.rsplit_once('\n') {
             _ if asks => (text, None),
             Some((table, tag)) if is_tag(tag) => (table, Some(tag)),
@@ -176,7 +178,7 @@ impl Answer {
         self.rows.as_ref().map_or_else(|| Value::from(Map::default()), |rows| Value::list(rows.clone()))
     }
 
-    /// Whether the command may have changed something.
+    /// Returns true if the command may have changed something.
     fn changes(&self) -> bool {
         let word = self.status.split(' ').next().unwrap_or_default();
         match word {
@@ -192,11 +194,11 @@ fn is_tag(line: &str) -> bool {
     let mut words = line.split(' ');
     let first = words.next().unwrap_or_default();
     let upper = first.len() > 1 && first.chars().all(|c| c.is_ascii_uppercase());
-    upper && words.all(|w| w.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit()) && !w.is_empty()) && COMMANDS.contains(&first)
+    upper && words.all(|w| w.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit()) && !w.is_empty()) && COMMAND_TAGS.contains(&first)
 }
 
-/// What commands answer with.
-const COMMANDS: &[&str] = &[
+/// The first words of command tags.
+const COMMAND_TAGS: &[&str] = &[
     "ALTER",
     "ANALYZE",
     "CALL",
@@ -233,7 +235,8 @@ const COMMANDS: &[&str] = &[
     "VACUUM",
 ];
 
-/// Converts a column's text to a value according to its PostgreSQL type `kind`; what cannot be converted stays a string.
+/// Converts a column's text to a value according to its PostgreSQL type `kind`. Text that cannot be
+/// converted stays a string.
 fn typed(text: &str, kind: &str) -> Value {
     let number = || text.parse().ok().map(Value::Int);
     let float = || text.parse().ok().map(Value::Float);
@@ -266,7 +269,7 @@ fn parse_array(text: &str, kind: &str) -> Value {
     let mut chars = inner.chars();
     while let Some(c) = chars.next() {
         match c {
-            // What stands in an inner array is read with that.
+            // Keep escapes inside a nested array for the recursive call.
             '\\' if depth > 0 => word.extend([Some(c), chars.next()].into_iter().flatten()),
             '\\' => word.extend(chars.next()),
             '"' => {
@@ -314,7 +317,7 @@ fn csv(text: &str) -> Vec<Vec<Option<String>>> {
     let mut rows = Vec::new();
     let (mut row, mut cell, mut quoted) = (Vec::new(), String::new(), false);
     let mut chars = text.chars().peekable();
-    let none = |cell: String| if cell == NONE { None } else { Some(cell) };
+    let none = |cell: String| if cell == NULL_MARKER { None } else { Some(cell) };
     while let Some(c) = chars.next() {
         match c {
             '"' if quoted && chars.peek() == Some(&'"') => {
@@ -337,8 +340,9 @@ fn csv(text: &str) -> Vec<Vec<Option<String>>> {
     rows
 }
 
-/// Functions that do something though they stand in a question; what writes tables the server itself refuses.
-const ACTS: &[&str] = &[
+/// Functions and clauses that give a query side effects. The server itself rejects writes to
+/// tables.
+const SIDE_EFFECT_KEYWORDS: &[&str] = &[
     "PG_RELOAD_CONF",
     "PG_TERMINATE_",
     "PG_CANCEL_",
@@ -369,15 +373,15 @@ const ACTS: &[&str] = &[
     " INTO ",
 ];
 
-/// Whether a statement only asks, as far as its words tell.
+/// Returns true if the statement's text shows it to be read-only.
 fn only_asks(query: &str) -> bool {
     let (upper, words) = (query.trim_start_matches(['(', ' ', '\n', '\t']).to_uppercase(), spaced_words(query));
     let word = upper.split(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default();
     let one = !query.trim().trim_end_matches(';').contains(';');
-    one && matches!(word, "SELECT" | "SHOW" | "VALUES" | "TABLE") && !ACTS.iter().any(|act| upper.contains(act) || words.contains(act))
+    one && matches!(word, "SELECT" | "SHOW" | "VALUES" | "TABLE") && !SIDE_EFFECT_KEYWORDS.iter().any(|act| upper.contains(act) || words.contains(act))
 }
 
-/// Refuses what the client would take for a command of its own: a backslash outside quotes.
+/// Rejects a backslash outside quotes, which `psql` would treat as a meta-command.
 fn refuse_commands(query: &str) -> Result<(), ModuleError> {
     let chars: Vec<char> = query.chars().collect();
     let mut n = 0;
@@ -457,7 +461,7 @@ fn quoted(value: &Value) -> String {
         Value::Null => "NULL".into(),
         Value::Bool(truth) => truth.to_string(),
         Value::Int(_) | Value::Float(_) => value.reveal().to_string(),
-        // Not ARRAY[…], whose type would be fixed.
+        // Use a literal, because `ARRAY[…]` would fix the element type.
         list @ Value::List(_) => literal(&array(list)),
         Value::Map(_) => literal(&value.to_json().to_string()),
         other => literal(&other.to_string()),

@@ -1,4 +1,4 @@
-//! Module `postgresql_schema`: schemas of a database.
+//! The `postgresql_schema` module: manages the schemas of a database.
 
 use super::{bare, comment_on, identifier, literal};
 use crate::{arguments, choices, module};
@@ -12,17 +12,17 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The schema.
+        /// The schema name.
         name ["schema"]: String,
-        /// Whether it is there.
+        /// Whether the schema should exist.
         state: State = State::Present,
-        /// The database it is in.
+        /// The database that contains the schema.
         login_db ["db", "database"]: String = "postgres".to_string(),
-        /// Who owns it.
+        /// The role that owns the schema.
         owner: String = String::new(),
-        /// A comment; empty for none.
+        /// A comment on the schema. An empty string removes it.
         comment: Option<String>,
-        /// Removes what is in it too.
+        /// If true, dropping the schema also drops all objects in it.
         cascade_drop: bool = false,
     } with postgresql login
 }
@@ -30,7 +30,7 @@ arguments! {
 module! {
     name: "postgresql_schema", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Schemas of a PostgreSQL database.",
+    doc: "Manages the schemas of a PostgreSQL database.",
     examples: [r#"{"name": "app", "login_db": "app", "owner": "app"}"#],
 }
 

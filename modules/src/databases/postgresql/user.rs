@@ -1,4 +1,4 @@
-//! Module `postgresql_user`: roles of PostgreSQL.
+//! The `postgresql_user` module: manages PostgreSQL roles.
 
 use super::{Client, comment_on, identifier, literal};
 use crate::{arguments, choices, module};
@@ -17,31 +17,32 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The role.
+        /// The role name.
         name ["user"]: String,
-        /// Whether it is there.
+        /// Whether the role should exist.
         state: State = State::Present,
-        /// Its password, as it is or as a hash of MD5 or SCRAM.
+        /// The password, in plaintext or as an MD5 or SCRAM hash.
         password: Option<String>,
-        /// Accepted: servers keep passwords as hashes.
+        /// Accepted but ignored: servers always store passwords as hashes.
         encrypted: bool = true,
-        /// Leaves the password of a role that is there.
+        /// If true, do not change the password of an existing role.
         no_password_changes: bool = false,
-        /// Attributes: `CREATEDB,NOSUPERUSER`, …
+        /// Role attributes, e.g. `CREATEDB,NOSUPERUSER`.
         role_attr_flags: String = String::new(),
-        /// When its password ends; `infinity` for never.
+        /// When the password expires, or `infinity` for never.
         expires: Option<String>,
-        /// How many connections it may have; -1 for any.
+        /// The maximum number of concurrent connections, or -1 for no limit.
         conn_limit: Option<i64>,
-        /// A comment; empty for none.
+        /// A comment on the role. An empty string removes it.
         comment: Option<String>,
-        /// Parameters its sessions begin with; null takes one away.
+        /// Default configuration parameters for the role's sessions. A null value resets a
+        /// parameter.
         configuration: Map = Map::default(),
-        /// Whether values in `configuration` are quoted.
+        /// If true, quote the values in `configuration` as SQL strings.
         quote_configuration_values: bool = true,
-        /// Takes away parameters that `configuration` does not have.
+        /// If true, reset the parameters that are not listed in `configuration`.
         reset_unspecified_configuration: bool = false,
-        /// Fails if it cannot be removed; otherwise it stays.
+        /// If true, fail if the role cannot be dropped. If false, keep the role and warn.
         fail_on_user ["fail_on_role"]: bool = true,
         /// The database to connect to.
         login_db ["db"]: String = String::new(),
@@ -51,8 +52,9 @@ arguments! {
 module! {
     name: "postgresql_user", collection: "community.postgresql", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Roles of PostgreSQL. A password is compared with the hash that the server keeps, so one that is right is not set again, \
-          unless who logs in may not read that; neither it nor the login stands in any list of processes.",
+    doc: "Manages PostgreSQL roles. The password is compared with the stored hash and only set if \
+          it differs, or if the login user may not read the hash. Neither the password nor the \
+          login appears in the process list.",
     examples: [
         r#"{"name": "app", "password": "secret", "role_attr_flags": "CREATEDB,NOSUPERUSER"}"#,
         r#"{"name": "old", "state": "absent"}"#,
@@ -128,7 +130,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }
         })?;
     }
-    // What the task returns is read by people: a password is not for them.
+    // Redact the password in the returned queries.
     let shown = steps.sql.iter().map(|sql| match (&args.password, sql.split_once(" PASSWORD ")) {
         (Some(_), Some((front, _))) => format!("{front} PASSWORD ********"),
         _ => sql.clone(),
@@ -136,8 +138,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("queries", shown.collect::<Vec<_>>()))
 }
 
-/// Refuses to leave the server without a superuser who may log in, as nobody could make another one; and, as the server does, to remove
-/// the role that the task logs in with.
+/// Fails if the change would leave no superuser who can log in, because nobody could create
+/// another. Like the server, also refuses to drop the role that the task logs in with.
 fn require_administrator(
     args: &Args,
     there: Option<&Json>,
@@ -192,7 +194,7 @@ fn read_role(args: &Args, client: &Client, host: &mut Host) -> Result<Option<Jso
 /// server shows, may be read.
 fn question(args: &Args, client: &Client, host: &mut Host) -> Result<String, ModuleError> {
     let compares = args.password.is_some() && !args.no_password_changes;
-    // Only the server's administrator may read what it keeps of passwords.
+    // Only a superuser may read the password hashes.
     let may = "SELECT pg_catalog.has_table_privilege('pg_catalog.pg_authid', 'SELECT') AS may";
     let hidden = compares && client.row(may, host)?.is_none_or(|row| row["may"] != json!(true));
     let password = match compares && !hidden {
@@ -257,7 +259,7 @@ fn steps(args: &Args, flags: &[(&str, &str, bool)], there: Option<&Json>) -> Ste
     }
     if let Some(password) = &args.password
         && (there.is_none()
-            || !args.no_password_changes && !is_password(&args.name, password, now["password"].as_str().unwrap_or_default()))
+            || !args.no_password_changes && !password_matches(&args.name, password, now["password"].as_str().unwrap_or_default()))
     {
         let sql = if password.is_empty() { "NULL".to_string() } else { literal(password) };
         clauses.push(format!("PASSWORD {sql}"));
@@ -348,18 +350,18 @@ fn kept(user: &str, password: &str) -> String {
 }
 
 /// Returns true if the stored MD5 or SCRAM hash `kept` matches this password, which may itself be a hash.
-fn is_password(user: &str, password: &str, kept: &str) -> bool {
+fn password_matches(user: &str, password: &str, kept: &str) -> bool {
     if password.is_empty() || kept.is_empty() || is_hash(password) {
         return password == kept;
     }
     if kept.starts_with("md5") {
         return kept == md5_of(user, password);
     }
-    is_scram(password, kept).unwrap_or(false)
+    scram_matches(password, kept).unwrap_or(false)
 }
 
 /// Checks a password against a stored `SCRAM-SHA-256$ITERATIONS:SALT$STORED:SERVER` (RFC 5803). Returns `None` if `kept` has another form.
-fn is_scram(password: &str, kept: &str) -> Option<bool> {
+fn scram_matches(password: &str, kept: &str) -> Option<bool> {
     let (front, keys) = kept.strip_prefix("SCRAM-SHA-256$")?.split_once('$')?;
     let (iterations, salt) = front.split_once(':')?;
     let stored = STANDARD.decode(keys.split_once(':')?.0).ok()?;
@@ -403,12 +405,12 @@ mod tests {
 
     #[test]
     fn passwords_that_are_kept() {
-        // What PostgreSQL 15 keeps of the password `secret`.
+        // The hash that PostgreSQL 15 stores for the password `secret`.
         let scram = "SCRAM-SHA-256$4096:x5iQqKDnIwqK+P/zPziSCA==$DWcsR/QrPaNQjUjq47iKiDNNyOeOLshHLIqzcBmE/M4=:hHIwTtRmgsWCKc3E52pDIXDoxIoLyl0Tbnb05SizrL4=";
-        assert!(is_password("app", "secret", scram) && !is_password("app", "Secret", scram));
-        assert!(is_password("app", scram, scram));
+        assert!(password_matches("app", "secret", scram) && !password_matches("app", "Secret", scram));
+        assert!(password_matches("app", scram, scram));
         assert_eq!(md5_of("app", "secret"), "md56a422f785c9e20873908ce25d1736ae2");
-        assert!(is_password("app", "secret", &md5_of("app", "secret")) && !is_password("other", "secret", &md5_of("app", "secret")));
-        assert!(is_password("app", "", "") && !is_password("app", "x", ""));
+        assert!(password_matches("app", "secret", &md5_of("app", "secret")) && !password_matches("other", "secret", &md5_of("app", "secret")));
+        assert!(password_matches("app", "", "") && !password_matches("app", "x", ""));
     }
 }

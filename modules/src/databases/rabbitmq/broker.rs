@@ -1,4 +1,5 @@
-//! A broker, and both ways to speak to it: its program `rabbitmqctl` on its own host, and its management interface from anywhere.
+//! Access to a RabbitMQ broker, through `rabbitmqctl` on the broker's host or through the
+//! management API from any host.
 //!
 //! Source: <https://www.rabbitmq.com/docs/management#http-api>.
 
@@ -17,26 +18,26 @@ use std::collections::BTreeSet;
 /// How a broker is reached.
 #[derive(Debug, Clone)]
 pub(super) enum Broker {
-    /// By `rabbitmqctl`, with the name of its node.
+    /// Through `rabbitmqctl`, with this node name.
     Program(String),
-    /// By its management interface: a request without a path.
+    /// Through the management API, with this base request, which has no path.
     Interface(Box<Request>),
 }
 
-/// What a broker lists, each with its properties by name.
+/// The resources that a broker can list. Each item is a map of properties.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Listing<'a> {
     Vhosts,
-    /// Of a virtual host.
+    /// The policies of this virtual host.
     Policies(&'a str),
     Users,
-    /// Of a user.
+    /// The permissions of this user.
     Permissions(&'a str),
-    /// Of a user.
+    /// The topic permissions of this user.
     TopicPermissions(&'a str),
 }
 
-/// What a broker can be told.
+/// An operation that changes a broker.
 #[derive(Debug, Clone)]
 pub(super) enum Order<'a> {
     AddVhost(&'a str),
@@ -57,22 +58,22 @@ pub(super) enum Order<'a> {
         vhost: &'a str,
         name: &'a str,
     },
-    /// With a password, or an empty one for none.
+    /// Adds a user with this password. An empty password means none.
     AddUser(&'a str, &'a str),
     DeleteUser(&'a str),
-    /// The same for a user who is there.
+    /// Sets an existing user's password. An empty password means none.
     SetPassword(&'a str, &'a str),
     SetTags(&'a str, &'a BTreeSet<String>),
-    /// What a user may configure, write and read in a virtual host.
+    /// Sets a user's configure, write and read permissions in a virtual host.
     Permit(&'a str, &'a str, &'a [String; 3]),
     Forbid(&'a str, &'a str),
-    /// What a user may write and read by an exchange of a virtual host.
+    /// Sets a user's write and read permissions for a topic exchange in a virtual host.
     PermitTopic(&'a str, &'a str, &'a str, &'a [String; 2]),
     ForbidTopic(&'a str, &'a str, &'a str),
 }
 
 impl Broker {
-    /// The broker of a task: that of the management interface, if there is one, else that of the host.
+    /// Returns the task's broker: the one at `interface` if given, otherwise the one on the host.
     pub(super) fn of(node: &str, interface: Option<Request>, host: &mut Host) -> Result<Broker, ModuleError> {
         if let Some(interface) = interface {
             return Ok(Broker::Interface(Box::new(interface)));
@@ -83,7 +84,8 @@ impl Broker {
         Ok(Broker::Program(node.to_string()))
     }
 
-    /// Returns a resource's name for changes, with the broker's URL appended if it is reached by the management interface.
+    /// Returns a resource's name for changes, with the broker's URL appended if it is reached
+    /// through the management API.
     pub(super) fn named(&self, name: &str) -> String {
         match self {
             Broker::Program(_) => name.to_string(),
@@ -100,7 +102,7 @@ impl Broker {
             Listing::TopicPermissions(user) => ("list_user_topic_permissions", &[], &[user], vec!["users", user, "topic-permissions"]),
         };
         let json = match self {
-            Broker::Interface(request) => ask(request, &path, host)?,
+            Broker::Interface(request) => api_get(request, &path, host)?,
             Broker::Program(node) => {
                 let options: Vec<&str> = options.iter().copied().chain(["--formatter=json"]).collect();
                 let output = host.query(&program(node, verb, &options, words))?;
@@ -115,20 +117,20 @@ impl Broker {
         Ok(Value::from_json(&json).as_list().unwrap_or_default().to_vec())
     }
 
-    /// Whether a user has this password already.
+    /// Returns true if the user already has this password.
     pub(super) fn knows(&self, user: &str, password: &str, host: &mut Host) -> Result<bool, ModuleError> {
         match self {
             Broker::Program(node) => Ok(host.query(&with_password(program(node, "authenticate_user", &[], &[user]), password))?.success()),
-            Broker::Interface(request) => Ok(is_hash_of(&ask(request, &["users", user], host)?, password)),
+            Broker::Interface(request) => Ok(password_matches(&api_get(request, &["users", user], host)?, password)),
         }
     }
 
-    /// Whether this user is the one who logs in here.
+    /// Returns true if the task logs in to the management API as this user.
     pub(super) fn is_login(&self, user: &str) -> bool {
         matches!(self, Broker::Interface(request) if request.login.as_ref().is_some_and(|(own, _)| own == user))
     }
 
-    /// Returns a copy of this broker that logs in to the management interface with another password.
+    /// Returns a copy of this broker that logs in to the management API with another password.
     pub(super) fn with_password(&self, password: &str) -> Broker {
         match self {
             Broker::Interface(request) => {
@@ -139,7 +141,8 @@ impl Broker {
         }
     }
 
-    /// Carries out the orders in turn, as part of a recorded change. Switches to the new password if one changes the login's own.
+    /// Runs the operations in order, as part of a recorded change. If one changes the login's own
+    /// password, the rest use the new password.
     pub(super) fn tell(&self, orders: &[Order<'_>], host: &mut Host) -> Result<(), ModuleError> {
         let mut broker = self.clone();
         for order in orders {
@@ -147,7 +150,7 @@ impl Broker {
                 Broker::Program(node) => host.carry_out_quietly(&order.commands(node))?,
                 Broker::Interface(request) => order.send(request, host)?,
             }
-            // What follows is asked with the password that counts by now.
+            // Later requests need the new password.
             if let Order::SetPassword(user, password) = order
                 && broker.is_login(user)
             {
@@ -159,7 +162,7 @@ impl Broker {
 }
 
 impl Order<'_> {
-    /// Returns the `rabbitmqctl` commands that carry out this order.
+    /// Returns the `rabbitmqctl` commands for this operation.
     fn commands(&self, node: &str) -> Vec<Command> {
         let run = |verb: &str, options: &[&str], words: &[&str]| program(node, verb, options, words);
         let one = match self {
@@ -190,7 +193,7 @@ impl Order<'_> {
         vec![one]
     }
 
-    /// Carries out this order through the management API.
+    /// Runs this operation through the management API.
     fn send(&self, to: &Request, host: &mut Host) -> Result<(), ModuleError> {
         let mut put = |path: &[&str], body: Json| tell(to, "PUT", path, Some(body), host);
         match self {
@@ -212,14 +215,14 @@ impl Order<'_> {
                 body["tags"] = json!("");
                 put(&["users", name], body)
             }
-            // A user is always put as a whole.
+            // A PUT replaces the whole user, so resend the current tags.
             Order::SetPassword(name, password) => {
                 let mut body = password_body(password);
-                body["tags"] = json!(tags(&Value::from_json(&ask(to, &["users", name], host)?)).join(","));
+                body["tags"] = json!(tags(&Value::from_json(&api_get(to, &["users", name], host)?)).join(","));
                 tell(to, "PUT", &["users", name], Some(body), host)
             }
             Order::SetTags(name, tags) => {
-                let user = ask(to, &["users", name], host)?;
+                let user = api_get(to, &["users", name], host)?;
                 let tags = tags.iter().cloned().collect::<Vec<_>>().join(",");
                 let body = json!({"password_hash": user["password_hash"], "hashing_algorithm": user["hashing_algorithm"], "tags": tags});
                 tell(to, "PUT", &["users", name], Some(body), host)
@@ -245,7 +248,8 @@ fn parse_listing(said: &str) -> Result<Json, serde_json::Error> {
 
 /// Builds a `rabbitmqctl` command. `words` follow `--`, so they are never taken for options.
 fn program(node: &str, verb: &str, options: &[&str], words: &[&str]) -> Command {
-    // Left to itself it finds the node also where the broker's own configuration names it.
+    // Omit `-n` for the default, so that `rabbitmqctl` also finds a node name set in the broker's
+    // configuration.
     let node: &[&str] = if node == "rabbit" { &[] } else { &["-n", node] };
     let head = ["rabbitmqctl", "-q"].into_iter().chain(node.iter().copied()).chain([verb]).chain(options.iter().copied());
     Command::new(head.chain(["--"]).chain(words.iter().copied()))
@@ -261,7 +265,7 @@ fn password_body(password: &str) -> Json {
     if password.is_empty() { json!({"password_hash": ""}) } else { json!({"password": password}) }
 }
 
-/// The tags of a user as listed; older brokers write them as one text.
+/// Returns the tags of a listed user. Older brokers list them as one comma-separated string.
 pub(super) fn tags(user: &Value) -> Vec<String> {
     match user.get("tags").and_then(Value::as_list) {
         Some(list) => list.iter().map(ToString::to_string).collect(),
@@ -269,8 +273,9 @@ pub(super) fn tags(user: &Value) -> Vec<String> {
     }
 }
 
-/// Whether a user's hash is of this password: four bytes of salt stand before what they and the password give.
-fn is_hash_of(user: &Json, password: &str) -> bool {
+/// Returns true if the user's hash matches this password. The hash is a four-byte salt followed by
+/// the digest of salt and password.
+fn password_matches(user: &Json, password: &str) -> bool {
     let kept = STANDARD.decode(user["password_hash"].as_str().unwrap_or_default()).unwrap_or_default();
     let Some((salt, hash)) = kept.split_at_checked(4) else { return false };
     let salted = [salt, password.as_bytes()].concat();
@@ -292,23 +297,23 @@ fn request(to: &Request, method: &str, path: &[&str], body: Option<Json>) -> Req
 }
 
 /// Sends a GET to the management API and returns the JSON. Fails unless the status is 200.
-fn ask(to: &Request, path: &[&str], host: &mut Host) -> Result<Json, ModuleError> {
+fn api_get(to: &Request, path: &[&str], host: &mut Host) -> Result<Json, ModuleError> {
     let answer = host.question(&request(to, "GET", path, None))?;
     let json = serde_json::from_slice(&answer.body).unwrap_or_default();
-    if answer.status == Some(200) { Ok(json) } else { Err(host.premature(refusal(to, answer.status, &json))) }
+    if answer.status == Some(200) { Ok(json) } else { Err(host.premature(api_failure(to, answer.status, &json))) }
 }
 
 /// Sends a request that changes something to the management API, and fails unless the status is 2xx. In a plan, sends nothing.
 fn tell(to: &Request, method: &str, path: &[&str], body: Option<Json>, host: &mut Host) -> Result<(), ModuleError> {
     match host.tell(&request(to, method, path, body))? {
         Some(answer) if !matches!(answer.status, Some(200..=299)) => {
-            Err(refusal(to, answer.status, &serde_json::from_slice(&answer.body).unwrap_or_default()).into())
+            Err(api_failure(to, answer.status, &serde_json::from_slice(&answer.body).unwrap_or_default()).into())
         }
         _ => Ok(()),
     }
 }
 
-fn refusal(to: &Request, status: Option<u16>, json: &Json) -> Failure {
+fn api_failure(to: &Request, status: Option<u16>, json: &Json) -> Failure {
     let words = ["reason", "error"].iter().find_map(|key| json[*key].as_str()).unwrap_or("no words");
     Failure::new(format!("the broker at {} refuses it: {} {words}", to.url, status.unwrap_or(0)))
 }
@@ -377,7 +382,7 @@ mod tests {
         let (old, new) = (STANDARD.encode("joe:old"), STANDARD.encode("joe:new"));
         assert!(seen[..=put].iter().all(|request| request.contains(&old)) && seen[put + 1..].iter().all(|request| request.contains(&new)));
         assert!(seen.len() > put + 1, "it is looked at afterwards");
-        // Nobody takes the right to go on from themselves.
+        // A login cannot remove its own administrator tag.
         let said = bench.failure(&super::super::user::MODULE, merged(args, &json!({"tags": []})));
         assert!(said.contains("would be no administrator any more"), "{said}");
     }

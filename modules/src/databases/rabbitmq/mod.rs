@@ -1,6 +1,6 @@
-//! RabbitMQ, by the programs that come with its broker or by its management interface.
+//! Modules for RabbitMQ. They use the broker's command-line tools or its management API.
 
-/// Declares the arguments of a task with those that name the broker.
+/// Declares a module's arguments, adding those that select the broker.
 macro_rules! arguments_with_broker {
     ($vis:vis struct $name:ident { $($body:tt)* }) => {
         $crate::arguments! {
@@ -8,20 +8,21 @@ macro_rules! arguments_with_broker {
                 $($body)*
                 /// The name of the broker's node.
                 node: String = "rabbit".to_string(),
-                /// The host of the broker's management interface, which needs no program here; without it `rabbitmqctl` is run.
+                /// The host of the broker's management API, which needs no tools on the task's
+                /// host. If omitted, `rabbitmqctl` is used.
                 login_host: Option<String>,
-                /// Its port.
+                /// The port of the management API.
                 login_port: String = "15672".to_string(),
-                /// Whether it is encrypted.
+                /// The protocol of the management API.
                 login_protocol: $crate::databases::rabbitmq::Protocol = $crate::databases::rabbitmq::Protocol::Http,
-                /// Who logs in there.
+                /// The user to log in to the management API as.
                 login_user: Option<String>,
-                /// Their password.
+                /// The password for `login_user`.
                 login_password: Option<String>,
             }
         }
         impl $name {
-            /// The management interface, if the task names one.
+            /// Returns the base request for the management API, if the task sets `login_host`.
             fn interface(&self) -> Option<$crate::host::web::Request> {
                 let url = format!("{}://{}:{}", self.login_protocol.word(), self.login_host.as_ref()?, self.login_port);
                 let login = (self.login_user.clone().unwrap_or_default(), self.login_password.clone().unwrap_or_default());
@@ -48,13 +49,14 @@ use std::path::PathBuf;
 crate::choices! { pub enum State { Present = "present", Absent = "absent" } }
 crate::choices! { pub enum Protocol { Http = "http", Https = "https" } }
 
-/// Adds the CA file, client certificate and client key to the management interface's base request, if there is one.
+/// Adds the CA file, client certificate and client key to the management API's base request, if
+/// there is one.
 fn secured(interface: Option<Request>, [authority, own, key]: [&Option<PathBuf>; 3]) -> Option<Request> {
     let client_certificate = own.clone().map(|own| (own, key.clone()));
     interface.map(|request| Request { ca_path: authority.clone(), client_certificate, ..request })
 }
 
-/// Brings a broker's setting to the `wanted` value: sends `order` if `observe` finds another one.
+/// Converges a broker setting: sends `order` if `observe` finds a value other than `wanted`.
 fn settle(
     broker: &Broker,
     setting: Setting<'_>,
@@ -66,7 +68,7 @@ fn settle(
     host.settle(setting, wanted, observe, |host, _| broker.tell(&[order], host).map(|()| Vec::new())).map(drop)
 }
 
-/// A property of what the broker lists, as text.
+/// Returns a property of a listed item as a string.
 fn text(item: &Value, name: &str) -> String {
     item.get(name).map(ToString::to_string).unwrap_or_default()
 }
@@ -79,7 +81,7 @@ mod tests {
     use std::io::{BufRead, BufReader};
     use std::process::{Command, Stdio};
 
-    /// Makes an authority, and certificates of a server and of a client.
+    /// Creates a CA, a server certificate and a client certificate.
     const CERTIFICATES: &str = r#"
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout ca.key -out ca.pem -days 9 -subj /CN=authority
 for who in server client; do
@@ -106,7 +108,7 @@ done"#;
             .expect("it runs");
         let mut lines = BufReader::new(server.stdout.take().expect("a pipe")).lines().map_while(Result::ok);
         let port = lines.find_map(|line| Some(line.strip_prefix("ACCEPT")?.rsplit(':').next()?.trim().to_string())).expect("it listens");
-        // Nobody reads what it says later.
+        // Drain the rest of the server's output.
         let listening = std::thread::spawn(move || lines.count());
         let login = json!({"login_host": "127.0.0.1", "login_port": port, "login_protocol": "https", "login_user": "admin", "login_password": "pw",
             "ca_cert": "/scratch/ca.pem", "client_cert": "/scratch/client.pem", "client_key": "/scratch/client.key"});

@@ -1,4 +1,4 @@
-//! Module `rabbitmq_plugin`: plugins of RabbitMQ.
+//! The `rabbitmq_plugin` module: enables and disables RabbitMQ plugins.
 
 use crate::{arguments, choices, module};
 use host::{Command, Host};
@@ -12,22 +12,25 @@ choices! { pub enum BrokerState { Online = "online", Offline = "offline" } }
 
 arguments! {
     pub struct Args {
-        /// The plugins.
+        /// The plugin names.
         names ["name"]: Vec<String>,
-        /// Whether they are enabled.
+        /// Whether to enable or disable the plugins.
         state: State = State::Enabled,
-        /// Leaves other plugins enabled; else those that nobody names here are disabled.
+        /// If true, leave other plugins enabled. If false, `state: enabled` disables every plugin
+        /// that is not listed in `names`.
         new_only: bool = false,
-        /// Whether the broker runs, which takes them up at once, or is only to find them when it starts.
+        /// `online` applies the change to the running broker; `offline` applies it at the broker's
+        /// next start.
         broker_state: BrokerState = BrokerState::Online,
-        /// The folder that RabbitMQ is installed in, where that is not the usual one.
+        /// The RabbitMQ installation directory, if it is not the default.
         prefix: Option<String>,
     }
 }
 
 module! {
     name: "rabbitmq_plugin", collection: "community.rabbitmq", aliases: [], effects: World,
-    doc: "Which plugins a RabbitMQ broker on the host has enabled. Those that they need come and go with them.",
+    doc: "Enables and disables plugins of the RabbitMQ broker on the host. Their dependencies are \
+          enabled and disabled with them.",
     examples: [r#"{"names": "rabbitmq_management"}"#, r#"{"names": ["rabbitmq_management"], "state": "disabled"}"#],
 }
 
@@ -47,7 +50,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             (args.names.iter().filter(|name| !there.contains(name)).cloned().collect(), others.cloned().collect())
         }
     };
-    // Enabled first: a name that does not exist ends the task before it disables others.
+    // Enable first, so that an unknown name fails the task before any plugin is disabled.
     for (verb, names, word) in [("enable", &on, "enabled"), ("disable", &off, "disabled")] {
         if names.is_empty() {
             continue;
@@ -80,7 +83,7 @@ mod tests {
     use crate::tests::bench::{Bench, merged};
     use serde_json::json;
 
-    /// Stands in for rabbitmq-plugins: what is enabled is in a file.
+    /// A mock `rabbitmq-plugins` that stores the enabled plugins in a file.
     const PLUGINS: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 verb=$1

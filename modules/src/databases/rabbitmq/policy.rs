@@ -1,4 +1,4 @@
-//! Module `rabbitmq_policy`: policies of RabbitMQ.
+//! The `rabbitmq_policy` module: manages RabbitMQ policies.
 
 use super::{Broker, Listing, Order, State, secured, settle, text};
 use crate::{choices, module};
@@ -16,32 +16,33 @@ choices! {
 
 arguments_with_broker! {
     pub struct Args {
-        /// The policy.
+        /// The policy name.
         name: String,
-        /// The virtual host that it holds for.
+        /// The virtual host that the policy applies to.
         vhost: String = "/".to_string(),
-        /// A regular expression for the names that it holds for.
+        /// A regular expression for the queue and exchange names that the policy applies to.
         pattern: Option<String>,
-        /// What has names to be looked at.
+        /// The kind of object that the policy applies to.
         apply_to: Apply = Apply::All,
-        /// What it defines, e.g. `ha-mode: all`.
+        /// The policy definition, e.g. `ha-mode: all`.
         tags: Option<Map>,
-        /// Where several policies hold, the one with the highest number counts.
+        /// The priority. If several policies match, the one with the highest priority applies.
         priority: String = "0".to_string(),
-        /// Whether it is there.
+        /// Whether the policy should exist.
         state: State = State::Present,
-        /// Certificates to trust where `login_protocol` is `https`.
+        /// The CA certificates to trust if `login_protocol` is `https`.
         ca_cert: Option<PathBuf>,
-        /// A certificate to show there.
+        /// The client certificate for the management API.
         client_cert: Option<PathBuf>,
-        /// The key of that.
+        /// The private key for `client_cert`.
         client_key: Option<PathBuf>,
     }
 }
 
 module! {
     name: "rabbitmq_policy", collection: "community.rabbitmq", aliases: [], effects: World,
-    doc: "Policies of a RabbitMQ broker: what holds for all queues and exchanges of some names.",
+    doc: "Manages RabbitMQ policies, which configure all queues and exchanges whose names match a \
+          pattern.",
     examples: [r#"{"name": "HA", "pattern": ".*", "tags": {"ha-mode": "all"}}"#, r#"{"name": "HA", "state": "absent"}"#],
 }
 

@@ -1,4 +1,4 @@
-//! Module `rabbitmq_user`: users of RabbitMQ and what they may do.
+//! The `rabbitmq_user` module: manages RabbitMQ users and their permissions.
 
 use super::broker::tags;
 use super::{Broker, Listing, Order, State, text};
@@ -17,47 +17,52 @@ choices! { pub enum UpdatePassword { OnCreate = "on_create", Always = "always" }
 
 arguments_with_broker! {
     pub struct Args {
-        /// The user.
+        /// The user name.
         user ["username", "name"]: String,
-        /// Their password.
+        /// The user's password.
         password: Option<String>,
-        /// Whether a user who is there gets the password too.
+        /// Whether to set the password only for a new user (`on_create`), or also for an existing
+        /// one (`always`).
         update_password: UpdatePassword = UpdatePassword::OnCreate,
-        /// Whether the user is there.
+        /// Whether the user should exist.
         state: State = State::Present,
-        /// What they are to the broker: `administrator`, `monitoring`, `policymaker`, `management`. Other tags go.
+        /// The user's tags: `administrator`, `monitoring`, `policymaker` or `management`. All other
+        /// tags are removed.
         tags: Vec<String> = Vec::new(),
-        /// All that they may do: `configure_priv`, `write_priv` and `read_priv` for each `vhost`.
+        /// The complete list of the user's permissions: `configure_priv`, `write_priv` and
+        /// `read_priv` for each `vhost`.
         permissions: Vec<Map> {
-            /// The virtual host; `/` unless given.
+            /// The virtual host. Defaults to `/`.
             vhost: Option<String>,
-            /// What they may make and remove.
+            /// The resources that the user may create and delete.
             configure_priv: Option<String>,
-            /// What they may write to.
+            /// The resources that the user may write to.
             write_priv: Option<String>,
-            /// What they may read from.
+            /// The resources that the user may read from.
             read_priv: Option<String>,
         } = Vec::new(),
-        /// All that they may do by topic: `write_priv` and `read_priv` for each `vhost` and `exchange`.
+        /// The complete list of the user's topic permissions: `write_priv` and `read_priv` for each
+        /// `vhost` and `exchange`.
         topic_permissions: Vec<Map> {
-            /// The virtual host; `/` unless given.
+            /// The virtual host. Defaults to `/`.
             vhost: Option<String>,
-            /// The exchange; `amq.topic` unless given.
+            /// The exchange. Defaults to `amq.topic`.
             exchange: Option<String>,
-            /// What they may write to.
+            /// The topics that the user may write to.
             write_priv: Option<String>,
-            /// What they may read from.
+            /// The topics that the user may read from.
             read_priv: Option<String>,
         } = Vec::new(),
-        /// A virtual host that the next three are for, without `permissions`; what they may do in others stays.
+        /// The virtual host that `configure_priv`, `write_priv` and `read_priv` apply to if
+        /// `permissions` is not set. Permissions in other virtual hosts are kept.
         vhost: String = "/".to_string(),
-        /// A regular expression for what they may make and remove.
+        /// A regular expression for the resources that the user may create and delete.
         configure_priv: String = "^$".to_string(),
-        /// A regular expression for what they may write to.
+        /// A regular expression for the resources that the user may write to.
         write_priv: String = "^$".to_string(),
-        /// A regular expression for what they may read from.
+        /// A regular expression for the resources that the user may read from.
         read_priv: String = "^$".to_string(),
-        /// Removes the user first, and makes them anew.
+        /// If true, delete the user and create it again.
         force: bool = false,
     }
 }
@@ -65,25 +70,25 @@ arguments_with_broker! {
 module! {
     name: "rabbitmq_user", collection: "community.rabbitmq", aliases: [], effects: World,
     values: Lines,
-    doc: "Users of a RabbitMQ broker, and what they may do there. No program shows a password among its words.",
+    doc: "Manages RabbitMQ users and their permissions. Passwords never appear on a command line.",
     examples: [
         r#"{"user": "joe", "password": "changeme", "configure_priv": ".*", "read_priv": ".*", "write_priv": ".*"}"#,
         r#"{"user": "joe", "state": "absent"}"#,
     ],
 }
 
-/// What the broker knows of a user, besides the password.
+/// A user's settings on the broker, apart from the password.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Account {
     tags: BTreeSet<String>,
-    /// By virtual host: what may be configured, written and read.
+    /// The configure, write and read permissions, by virtual host.
     permissions: BTreeMap<String, [String; 3]>,
-    /// By virtual host and exchange: what may be written and read.
+    /// The write and read permissions, by virtual host and exchange.
     topics: BTreeMap<String, BTreeMap<String, [String; 2]>>,
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    // Its program reads a line.
+    // `rabbitmqctl` reads the password as a single line.
     args.password.iter().try_for_each(|text| lines::one(text).map(drop))?;
     let broker = &Broker::of(&args.node, args.interface(), host)?;
     let name = args.user.as_str();
@@ -104,7 +109,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut orders = Vec::new();
     let (action, before) = match there {
         Some(account) if !args.force => (Action::Update, Some(account)),
-        // Who logs in would be gone before they could be made anew.
+        // Deleting the login user would make it impossible to create that user again.
         Some(account) if broker.is_login(name) => {
             host.warn(format!("{name} logs in here, and is changed without being removed first"));
             (Action::Update, Some(account))
@@ -168,7 +173,7 @@ fn shown(value: &impl Serialize) -> Value {
 /// Reads a user's tags, permissions and topic permissions from the broker; `None` if there is no such user.
 fn read_account(broker: &Broker, name: &str, host: &mut Host) -> Result<Option<Account>, ModuleError> {
     let users = broker.list(Listing::Users, host)?;
-    // The program and the interface have two words for it.
+    // `rabbitmqctl` and the management API use different keys for the user name.
     let Some(user) = users.iter().find(|user| ["user", "name"].iter().any(|key| text(user, key) == name)) else { return Ok(None) };
     let mut account = Account { tags: tags(user).into_iter().collect(), ..Account::default() };
     for item in broker.list(Listing::Permissions(name), host)? {

@@ -1,4 +1,4 @@
-//! Module `rabbitmq_vhost`: virtual hosts of RabbitMQ.
+//! The `rabbitmq_vhost` module: manages RabbitMQ virtual hosts.
 
 use super::{Broker, Listing, Order, State, secured, settle, text};
 use crate::module;
@@ -10,24 +10,24 @@ use std::path::PathBuf;
 
 arguments_with_broker! {
     pub struct Args {
-        /// The virtual host.
+        /// The name of the virtual host.
         name ["vhost"]: String,
-        /// Whether it is there.
+        /// Whether the virtual host should exist.
         state: State = State::Present,
-        /// Whether its messages are traced.
+        /// If true, enable message tracing.
         tracing ["trace"]: bool = false,
-        /// Certificates to trust where `login_protocol` is `https`.
+        /// The CA certificates to trust if `login_protocol` is `https`.
         ca_cert: Option<PathBuf>,
-        /// A certificate to show there.
+        /// The client certificate for the management API.
         client_cert: Option<PathBuf>,
-        /// The key of that.
+        /// The private key for `client_cert`.
         client_key: Option<PathBuf>,
     }
 }
 
 module! {
     name: "rabbitmq_vhost", collection: "community.rabbitmq", aliases: [], effects: World,
-    doc: "Virtual hosts of a RabbitMQ broker.",
+    doc: "Manages the virtual hosts of a RabbitMQ broker.",
     examples: [r#"{"name": "/test"}"#, r#"{"name": "/test", "state": "absent"}"#],
 }
 

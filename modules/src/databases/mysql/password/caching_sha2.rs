@@ -1,13 +1,15 @@
-//! What `caching_sha2_password` keeps of a password: SHA-256 crypt with a salt of 20 bytes.
+//! The `caching_sha2_password` hash: SHA-256 crypt with a 20-byte salt.
 //!
-//! Sources: <https://www.akkadia.org/drepper/SHA-crypt.txt>, and `SHOW CREATE USER` of the server for how salt and hash stand together.
+//! Sources: <https://www.akkadia.org/drepper/SHA-crypt.txt>, and the server's `SHOW CREATE USER`
+//! output for the layout of salt and hash.
 
 use sha2::{Digest, Sha256};
 
-const LETTERS: &[u8; 64] = b"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-/// `A` for the algorithm, and how many thousand rounds there are, in hexadecimal.
-const HEAD: &str = "$A$";
-const SALT: usize = 20;
+const ALPHABET: &[u8; 64] = b"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+/// The hash prefix. `A` names the algorithm and is followed by the number of rounds, in thousands,
+/// in hexadecimal.
+const PREFIX: &str = "$A$";
+const SALT_BYTES: usize = 20;
 
 fn digest(parts: &[&[u8]]) -> [u8; 32] {
     parts.iter().fold(Sha256::new(), |digest, part| digest.chain_update(part)).finalize().into()
@@ -45,7 +47,7 @@ fn crypt(password: &[u8], salt: &[u8], rounds: u32) -> String {
     let mut write = |bytes: [u8; 3], letters: usize| {
         let mut value = u32::from_be_bytes([0, bytes[0], bytes[1], bytes[2]]);
         for _ in 0..letters {
-            out.push(char::from(LETTERS[(value & 63) as usize]));
+            out.push(char::from(ALPHABET[(value & 63) as usize]));
             value >>= 6;
         }
     };
@@ -61,7 +63,7 @@ fn crypt(password: &[u8], salt: &[u8], rounds: u32) -> String {
 /// Returns the `caching_sha2_password` authentication string for a password, with a fixed salt; empty for an empty password.
 pub(crate) fn kept(password: &str) -> String {
     let salt = "0123456789abcdefghij";
-    if password.is_empty() { String::new() } else { format!("{HEAD}005${salt}{}", crypt(password.as_bytes(), salt.as_bytes(), 5000)) }
+    if password.is_empty() { String::new() } else { format!("{PREFIX}005${salt}{}", crypt(password.as_bytes(), salt.as_bytes(), 5000)) }
 }
 
 /// Returns true if the stored authentication string `kept` is a hash of this password.
@@ -70,8 +72,8 @@ pub(super) fn is_of(password: &str, kept: &str) -> bool {
         return password == kept;
     }
     let read = || {
-        let (rounds, rest) = kept.strip_prefix(HEAD)?.split_once('$')?;
-        let (salt, hash) = rest.as_bytes().split_at_checked(SALT)?;
+        let (rounds, rest) = kept.strip_prefix(PREFIX)?.split_once('$')?;
+        let (salt, hash) = rest.as_bytes().split_at_checked(SALT_BYTES)?;
         Some(crypt(password.as_bytes(), salt, u32::from_str_radix(rounds, 16).ok()? * 1000).as_bytes() == hash)
     };
     read().unwrap_or(false)
@@ -83,9 +85,9 @@ mod tests {
 
     #[test]
     fn hashes_of_others() {
-        // As `openssl passwd -5` has it.
+        // Matches `openssl passwd -5`.
         assert_eq!(crypt(b"Hello world!", b"saltstring", 5000), "5B8vYYiY.CVt1RlTTf8KbXBH3hsxY/GNooZaBBGWEc5");
-        // The sample of hashcat's mode 7401, whose salt is no text.
+        // hashcat's example for mode 7401, which has a binary salt.
         let salt = [0xF9, 0xCC, 0x98, 0xCE, 0x08, 0x89, 0x29, 0x24, 0xF5, 0x0A, 0x21, 0x3B, 0x6B, 0xC5, 0x71, 0xA2, 0xC1, 0x17, 0x78, 0xC5];
         assert_eq!(crypt(b"hashcat", &salt, 5000), "bTy95Y99eAME1dwEkHOA1ndHGBWz.1bxSSRkuTXFGV/");
         assert!(is_of("secret", &kept("secret")) && !is_of("Secret", &kept("secret")) && is_of("", "") && !is_of("x", ""));

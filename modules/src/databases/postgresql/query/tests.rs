@@ -1,4 +1,4 @@
-//! Tests of what stands in `query.rs`.
+//! Tests for `query.rs`.
 
 use super::*;
 use protocol::arguments::Arguments;
