@@ -1,7 +1,8 @@
-//! Installing roles and collections, from Galaxy, repositories and archives.
+//! Installs roles and collections from Galaxy, repositories and archives.
 //!
-//! `requirements` says what is wanted, `solve` which versions fit, `package` and `fetch` bring them here, `place` puts them into their
-//! folders. `lock` remembers all of it for the next time and for others.
+//! `requirements` parses what is wanted, `solve` picks compatible versions, `package` and `fetch`
+//! download them, and `place` installs them into their directories. `lock` records the result so
+//! that it can be reproduced.
 
 pub mod api;
 pub mod archive;
@@ -31,49 +32,49 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// How many downloads go on at the same time.
-const AT_ONCE: usize = 16;
+/// The maximum number of concurrent downloads.
+const MAX_CONCURRENT_DOWNLOADS: usize = 16;
 
-/// How an installation is made.
+/// The settings and shared state of an installation.
 pub struct Installer<'a> {
     /// The configured servers, in order.
     pub servers: Vec<Arc<Api>>,
-    /// Where things go.
+    /// The installation directories.
     pub places: Places,
-    /// Where archives are kept.
+    /// The archive cache.
     pub cache: Cache,
-    /// What was installed before.
+    /// The existing lock file, if any.
     pub lock: Option<Lock>,
-    /// Whether anything newer than the lock is looked for.
+    /// Whether to look for versions newer than the locked ones.
     pub upgrade: bool,
-    /// Whether what is installed stays if it fits, as `ansible-galaxy` has it.
+    /// Whether to keep installed versions that satisfy the requirements, as `ansible-galaxy` does.
     pub keeps_installed: bool,
-    /// Whether previews are taken.
+    /// Whether to allow pre-releases.
     pub previews: bool,
-    /// Whether dependencies are left out.
+    /// Whether to skip dependencies.
     pub no_dependencies: bool,
-    /// Whether everything is installed again, whatever is there.
+    /// Whether to reinstall everything, regardless of what is installed.
     pub force: bool,
-    /// Whether collections are taken that are for other versions of ansible-core.
+    /// Whether to accept collections that require a different ansible-core version.
     pub any_ansible: bool,
-    /// Whether no Galaxy server is asked.
+    /// Whether to avoid contacting Galaxy servers.
     pub is_offline: bool,
-    /// Which signatures collections must have.
+    /// The signature policy for collections.
     pub signatures: Option<SignaturePolicy>,
-    /// Is told what is fetched at the moment.
+    /// Called with the name of each package as it is fetched.
     pub progress: &'a (dyn Fn(&str) + Sync),
-    /// What the user should know.
+    /// Warnings for the user.
     pub warnings: Mutex<Vec<Diagnostic>>,
 }
 
-/// A package in its folder.
+/// An installed package.
 #[derive(Debug)]
 pub struct Done {
-    /// What it is.
+    /// The package.
     pub package: Package,
-    /// What became of it.
+    /// Whether it was kept, newly installed or replaced.
     pub outcome: Outcome,
-    /// Its folder's parent.
+    /// The installation directory that contains it.
     pub target: PathBuf,
 }
 
@@ -82,14 +83,16 @@ impl Installer<'_> {
         self.warnings.lock().unwrap_or_else(PoisonError::into_inner).push(warning);
     }
 
-    /// Reports to the progress callback that `name` is being fetched, unless its origin is a local file or folder.
+    /// Reports to the progress callback that `name` is being fetched, unless its origin is a local
+    /// file or directory.
     fn fetching(&self, from: &Origin, name: &str) {
         if !matches!(from, Origin::File(_) | Origin::Folder(_) | Origin::Subfolders(_)) {
             (self.progress)(name);
         }
     }
 
-    /// Returns the Galaxy servers to ask: the one that `source` names, or all configured ones without it. Empty when offline.
+    /// Returns the Galaxy servers to query: the one that `source` names, or else all configured
+    /// servers. Empty when offline.
     fn servers_for(&self, source: Option<&str>) -> Vec<Arc<Api>> {
         if self.is_offline {
             return Vec::new();
@@ -101,10 +104,11 @@ impl Installer<'_> {
         }
     }
 
-    /// Decides what to install for these requirements. Nothing changes yet; what is on no server was fetched to see what it needs.
+    /// Resolves requirements to packages without installing anything. Packages that are not on a
+    /// Galaxy server are fetched to read their dependencies.
     ///
     /// # Errors
-    /// Requirements that nothing fulfils, or not all at once.
+    /// Fails if a requirement cannot be satisfied or the requirements conflict.
     pub fn resolve(&self, wanted: &[Requirement]) -> Result<Vec<Package>> {
         if let Some(lock) = self.lock.as_ref().filter(|_| !self.upgrade)
             && let Ok(found) = lock.covers(wanted, self.previews)
@@ -117,8 +121,9 @@ impl Installer<'_> {
         Ok(packages)
     }
 
-    /// Returns the locked packages for one requirement and its dependencies; `None` when upgrading, or if no lock file covers it.
-    fn locked_with_needs(&self, wanted: &Requirement) -> Option<Vec<Package>> {
+    /// Returns the locked packages for one requirement and its dependencies. Returns `None` when
+    /// upgrading or if no lock file covers the requirement.
+    fn locked_with_dependencies(&self, wanted: &Requirement) -> Option<Vec<Package>> {
         let lock = self.lock.as_ref().filter(|_| !self.upgrade)?;
         let found = lock.covers(std::slice::from_ref(wanted), self.previews).ok()?;
         Some(found.into_iter().map(|(kind, locked)| Package::locked(kind, locked)).collect())
@@ -130,8 +135,8 @@ impl Installer<'_> {
         let (on_galaxy, elsewhere): (Vec<_>, Vec<_>) = wanted.iter().partition(|wanted| matches!(wanted.origin, Origin::Galaxy(..)));
         let first = self.servers.first().ok_or_else(|| Box::new(Diagnostic::input("no galaxy server is configured")))?;
         let fetched = in_parallel(&elsewhere, |wanted| {
-            if let Some(mut locked) = self.locked_with_needs(wanted) {
-                // What they need is looked at below.
+            if let Some(mut locked) = self.locked_with_dependencies(wanted) {
+                // Keep only the packages from this source. Their dependencies are resolved below.
                 let (how, source) = lock::origin(wanted);
                 locked
                     .retain(|package| package.locked.how == how && package.locked.source == modules::host::web::without_password(&source));
@@ -180,8 +185,8 @@ impl Installer<'_> {
         Ok(packages)
     }
 
-    /// Returns the collection versions that the solver keeps if they fit: those of the lock file or else, with `keeps_installed`, the
-    /// installed ones. Empty when upgrading.
+    /// Returns the collection versions that the solver should keep if possible: the locked versions
+    /// or else, with `keeps_installed`, the installed ones. Empty when upgrading.
     fn preferred(&self) -> Result<Vec<Locked>> {
         if self.upgrade {
             return Ok(Vec::new());
@@ -211,7 +216,7 @@ impl Installer<'_> {
             return Ok(Package { is_kept: self.lock.is_none(), ..Package::locked(Kind::Collection, &kept) });
         };
         let archive = format!("sha256:{}", release.sha256);
-        // The same archive holds the same files.
+        // If the archive digest is unchanged, so is the content digest.
         let there = installed(Kind::Collection, &self.places.target(Kind::Collection)?, &name);
         let content = there.filter(|there| there.archive.as_ref() == Some(&archive)).and_then(|there| there.content);
         let locked = Locked {
@@ -227,8 +232,8 @@ impl Installer<'_> {
         Ok(Package { release: Some((release, api)), signatures, ..Package::locked(Kind::Collection, &locked) })
     }
 
-    /// Resolves and fetches roles and their dependencies, level by level. If a role is wanted in several versions, takes the first and
-    /// warns.
+    /// Resolves and fetches roles and their dependencies, breadth first. If a role is required in
+    /// several versions, uses the first and warns.
     fn roles(&self, wanted: Vec<Requirement>) -> Result<Vec<Package>> {
         let mut packages: Vec<Package> = Vec::new();
         let mut seen: BTreeMap<String, Requirement> = BTreeMap::new();
@@ -272,9 +277,10 @@ impl Installer<'_> {
         Ok(packages)
     }
 
-    /// Resolves one role: from the lock file (with its dependencies), from what is installed if that may stay, or else by downloading it.
+    /// Resolves one role: from the lock file (with its dependencies), from the installed copy if it
+    /// can be kept, or else by downloading it.
     fn role(&self, wanted: &Requirement) -> Result<Vec<Package>> {
-        if let Some(locked) = self.locked_with_needs(wanted) {
+        if let Some(locked) = self.locked_with_dependencies(wanted) {
             return Ok(locked);
         }
         let name = wanted.name.clone().unwrap_or_default();
@@ -314,10 +320,11 @@ impl Installer<'_> {
         ))
     }
 
-    /// Fetches, in parallel, the content of the packages that are not installed yet (of all with `force`), and caches it.
+    /// Fetches and caches, in parallel, the content of the packages that are not yet installed (or
+    /// of all packages, with `force`).
     ///
     /// # Errors
-    /// A package cannot be fetched, or its digest differs from the lock file.
+    /// Fails if a package cannot be fetched or its digest differs from the lock file.
     pub fn load(&self, packages: &mut [Package], wanted: &[Requirement]) -> Result<()> {
         let mut missing = Vec::new();
         for package in packages.iter_mut().filter(|package| package.content.is_none() && !package.is_kept) {
@@ -352,7 +359,7 @@ impl Installer<'_> {
         Ok(())
     }
 
-    /// Returns the content of one package: from the cache, else from where it comes.
+    /// Returns a package's content from the cache, or else from its source.
     fn content(&self, package: &Package, wanted: &[Requirement]) -> Result<Package> {
         let locked = &package.locked;
         let read = if package.kind == Kind::Role { Package::role } else { Package::collection };
@@ -403,7 +410,8 @@ impl Installer<'_> {
         Err(Box::new(error.hint("`engine install --upgrade` looks for another version")))
     }
 
-    /// Downloads the archive of a collection, if it is not in the cache, and compares it with what its server and the lock say of it.
+    /// Downloads a collection's archive unless it is cached, and verifies it against the digests
+    /// from the server and the lock file.
     fn archive(&self, package: &Package, release: &Release, api: &Api) -> Result<Package> {
         let digest = format!("sha256:{}", release.sha256);
         let differs = |who: &str| {
@@ -434,10 +442,11 @@ impl Installer<'_> {
         Ok(read)
     }
 
-    /// Installs the packages into their folders, in parallel.
+    /// Installs the packages into their directories, in parallel.
     ///
     /// # Errors
-    /// Every package that could not be installed; the others are.
+    /// Returns an error for each package that could not be installed. The other packages are still
+    /// installed.
     pub fn put(&self, packages: Vec<Package>) -> Result<Vec<Done>, Vec<Diagnostic>> {
         let targets = |kind| self.places.target(kind);
         let outcomes = in_parallel(&packages, |package| {
@@ -456,18 +465,19 @@ impl Installer<'_> {
     }
 }
 
-/// Adds to an error the source position of the requirement or, if it has none, a note on who requires it.
+/// Adds the requirement's source position to an error or, if it has none, a note saying what
+/// requires it.
 fn asked(error: Diagnostic, wanted: &Requirement) -> Box<Diagnostic> {
     let by = format!("{} asks for it", wanted.asked_by);
     Box::new(if wanted.place.line > 0 { error.at(&wanted.place) } else { error.note(by) })
 }
 
-/// Maps `work` over `items` on up to `AT_ONCE` threads, and returns the results in the order of the items.
+/// Maps `work` over `items` on up to `MAX_CONCURRENT_DOWNLOADS` threads, and returns the results in the order of the items.
 pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     let next = AtomicUsize::new(0);
     let results: Vec<Mutex<Option<R>>> = items.iter().map(|_| Mutex::new(None)).collect();
     std::thread::scope(|scope| {
-        for _ in 0..items.len().min(AT_ONCE) {
+        for _ in 0..items.len().min(MAX_CONCURRENT_DOWNLOADS) {
             scope.spawn(|| {
                 loop {
                     let at = next.fetch_add(1, Ordering::Relaxed);
@@ -478,7 +488,7 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R 
             });
         }
     });
-    // A thread that panicked has ended the scope with its panic.
+    // No result is missing: if a thread panics, the scope propagates the panic.
     results.into_iter().filter_map(|result| result.into_inner().unwrap_or_else(PoisonError::into_inner)).collect()
 }
 

@@ -1,4 +1,4 @@
-//! Galaxy's documented API: version 3 for collections, version 1 for roles.
+//! A client for the Galaxy API: version 3 for collections, version 1 for roles.
 
 pub mod roles;
 
@@ -14,32 +14,32 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-/// How many pages of a list are read.
-const PAGES: usize = 500;
+/// The maximum number of pages to read from a paginated list.
+const MAX_PAGES: usize = 500;
 
-/// A version of a collection, as a server tells of it.
+/// A server's metadata for one version of a collection.
 #[derive(Debug, Clone)]
 pub struct Release {
     /// The version.
     pub version: Version,
-    /// Where its archive is.
+    /// The archive's download URL.
     pub url: String,
     /// The archive's SHA-256, in hex.
     pub sha256: String,
-    /// Collections that it needs, with their ranges.
+    /// The collections that it depends on, with their version ranges.
     pub dependencies: BTreeMap<String, String>,
     /// Signatures of its manifest.
     pub signatures: Vec<String>,
-    /// The versions of ansible-core that it is for.
+    /// The ansible-core versions that it supports.
     pub requires_ansible: Option<String>,
 }
 
-/// A role, as a server tells of it.
+/// A server's metadata for a role.
 #[derive(Debug, Clone)]
 pub struct RoleInfo {
-    /// The tag that was chosen, or the branch where there are none.
+    /// The chosen tag, or the branch if the role has no tags.
     pub version: String,
-    /// Where its archive is.
+    /// The archive's download URL.
     pub url: String,
 }
 
@@ -51,7 +51,7 @@ pub struct Api {
     roots: OnceLock<Result<Roots>>,
 }
 
-/// Where the versions of an API begin.
+/// The base URLs of the role and collection APIs.
 #[derive(Debug, Clone)]
 struct Roots {
     roles: Option<String>,
@@ -59,7 +59,7 @@ struct Roots {
 }
 
 impl Api {
-    /// Returns the API of a server, which is not asked yet.
+    /// Creates a client for a server, without contacting it.
     pub fn new(server: Server) -> Api {
         Api { server, roots: OnceLock::new() }
     }
@@ -85,7 +85,7 @@ impl Api {
                     }
                 }
                 Ok(None) => {}
-                // A page for people is no JSON; the API may be elsewhere.
+                // The response may be an HTML page, so try the other URL.
                 Err(error) if error.summary.contains("no JSON") => trouble = trouble.or(Some(error)),
                 Err(error) => return Err(error),
             }
@@ -97,21 +97,22 @@ impl Api {
         ))
     }
 
-    /// Returns the URL that lists the versions of a collection; `None` if the server has no API for collections.
+    /// Returns the URL that lists a collection's versions, or `None` if the server has no
+    /// collection API.
     fn versions_url(&self, name: &str) -> Result<Option<String>> {
         let (namespace, name) = name.split_once('.').unwrap_or((name, ""));
         Ok(self.roots()?.collections.map(|root| format!("{root}collections/{}/{}/versions/", escaped(namespace), escaped(name))))
     }
 
-    /// Returns the versions of a collection; none where the server does not have it.
+    /// Returns the versions of a collection, or `None` if the server does not have it.
     ///
     /// # Errors
-    /// A server that does not answer as documented.
+    /// Fails if the request fails or the response is malformed.
     pub fn versions(&self, name: &str) -> Result<Option<Vec<Version>>> {
         let Some(url) = self.versions_url(name)? else { return Ok(None) };
         let mut versions = Vec::new();
         let known = self.pages(&format!("{url}?limit=100"), &mut |json| {
-            // Pulp and Galaxy call the list `data`, older servers `results`.
+            // Pulp and Galaxy call the list `data`; older servers call it `results`.
             let list = json["data"].as_array().or_else(|| json["results"].as_array())?;
             versions.extend(list.iter().filter_map(|entry| version::parse(entry["version"].as_str()?)));
             Some(json["links"]["next"].as_str().or_else(|| json["next"].as_str()).map(str::to_owned))
@@ -123,7 +124,7 @@ impl Api {
     /// Returns false if the first page does not exist.
     fn pages(&self, first: &str, read: &mut dyn FnMut(&Json) -> Option<Option<String>>) -> Result<bool> {
         let mut url = first.to_owned();
-        for page in 0..PAGES {
+        for page in 0..MAX_PAGES {
             let Some(json) = self.server.json(&url)? else {
                 return if page == 0 { Ok(false) } else { Err(Box::new(self.odd(&url, "a page of its list is missing"))) };
             };
@@ -139,7 +140,7 @@ impl Api {
                 }
             }
         }
-        Err(Box::new(self.odd(first, &format!("its list has more than {PAGES} pages"))))
+        Err(Box::new(self.odd(first, &format!("its list has more than {MAX_PAGES} pages"))))
     }
 
     /// Returns the error for a response from `url` that does not follow Galaxy's documented API.
@@ -148,10 +149,10 @@ impl Api {
         error.note(format!("asked for {url}"))
     }
 
-    /// Returns one version of a collection; none where the server does not have it.
+    /// Returns one version of a collection, or `None` if the server does not have it.
     ///
     /// # Errors
-    /// A server that does not answer as documented.
+    /// Fails if the request fails or the response is malformed.
     pub fn release(&self, name: &str, version: &str) -> Result<Option<Release>> {
         let Some(url) = self.versions_url(name)? else { return Ok(None) };
         let url = format!("{url}{}/", escaped(version));
@@ -161,7 +162,7 @@ impl Api {
             let dependencies = json["metadata"]["dependencies"].as_object().into_iter().flatten();
             Some(Release {
                 version: version::parse(json["version"].as_str()?)?,
-                url: web_address(&url, json["download_url"].as_str()?)?,
+                url: resolve_http_url(&url, json["download_url"].as_str()?)?,
                 sha256: json["artifact"]["sha256"].as_str()?.to_lowercase(),
                 dependencies: dependencies.map(|(name, range)| Some((name.clone(), text(range)?))).collect::<Option<_>>()?,
                 requires_ansible: text(&json["requires_ansible"]),
@@ -171,10 +172,11 @@ impl Api {
         found.map(Some).ok_or_else(|| Box::new(self.odd(&url, "`version`, `download_url` or `artifact.sha256` is missing or wrong")))
     }
 
-    /// Returns the role of a name in the version that is asked for, else in its newest; none where the server does not have it.
+    /// Returns the requested version of a role, or its newest version. Returns `None` if the server
+    /// does not have the role.
     ///
     /// # Errors
-    /// A version that there is not, or a server that does not answer as documented.
+    /// Fails if the version does not exist, the request fails or the response is malformed.
     pub fn role(&self, name: &str, wanted: Option<&str>) -> Result<Option<RoleInfo>> {
         let Some(root) = self.roots()?.roles else { return Ok(None) };
         let (owner, short) = name.split_once('.').unwrap_or(("", name));
@@ -207,7 +209,7 @@ impl Api {
             let part = |key: &str| role[key].as_str().filter(|part| !part.is_empty());
             Some(format!("https://github.com/{}/{}/archive/{version}.tar.gz", escaped(part("github_user")?), escaped(part("github_repo")?)))
         };
-        let address = source.and_then(|(_, source)| source.as_ref()).and_then(|source| web_address(&url, source));
+        let address = source.and_then(|(_, source)| source.as_ref()).and_then(|source| resolve_http_url(&url, source));
         let address =
             address.or_else(repository).ok_or_else(|| Box::new(self.odd(&url, "the role has no `github_user` and `github_repo`")))?;
         Ok(Some(RoleInfo { version, url: address }))
@@ -216,15 +218,16 @@ impl Api {
 
 /// Publishing.
 impl Api {
-    /// Uploads the archive of a collection. Returns the URL of the server's import task, if it names one.
+    /// Uploads a collection archive. Returns the URL of the server's import task, if the response
+    /// has one.
     ///
     /// # Errors
-    /// A server that refuses it.
+    /// Fails if the server rejects the upload.
     pub fn publish(&self, file: &str, bytes: &[u8]) -> Result<Option<String>> {
         let root = self.roots()?.collections.ok_or_else(|| Box::new(self.odd(&self.server.url, "it has no API for collections")))?;
         let url = format!("{root}artifacts/collections/");
         let digest = HEXLOWER.encode(&Sha256::digest(bytes));
-        // The digest of the content cannot stand in it.
+        // The content cannot contain its own digest, so this boundary is safe.
         let boundary = format!("engine-{digest}");
         let name = file.replace(['"', '\r', '\n', '\\'], "_");
         let mut body =
@@ -243,10 +246,11 @@ impl Api {
         Ok(json["task"].as_str().map(|task| joined(&url, task)))
     }
 
-    /// Polls the import task at the URL `task` until the server has imported the published collection.
+    /// Polls the import task at the URL `task` until the server has imported the published
+    /// collection.
     ///
     /// # Errors
-    /// The import fails or is cancelled, or the timeout `limit` passes.
+    /// Fails if the import fails or is cancelled, or if the timeout `limit` expires.
     pub fn wait_for(&self, task: &str, limit: Option<Duration>) -> Result<()> {
         let started = Instant::now();
         let mut pause = Duration::from_millis(100);
@@ -275,9 +279,9 @@ fn looks_like_commit(version: &str) -> bool {
     version.len() >= 7 && version.chars().all(|digit| digit.is_ascii_hexdigit())
 }
 
-/// Resolves the download link `to` against `base`; `None` unless the result is an HTTP(S) URL. A server may name other servers, but no
-/// files of this machine.
-fn web_address(base: &str, to: &str) -> Option<String> {
+/// Resolves the download link `to` against `base`. Returns `None` unless the result is an HTTP(S)
+/// URL: a server may redirect to other servers, but not to local files.
+fn resolve_http_url(base: &str, to: &str) -> Option<String> {
     Some(joined(base, to)).filter(|url| url.starts_with("https://") || url.starts_with("http://"))
 }
 

@@ -1,7 +1,8 @@
-//! Archives of roles and collections: read without trust, unpacked within a folder, packed the same everywhere.
+//! Reads and unpacks untrusted role and collection archives, and packs reproducible ones.
 //!
-//! Whoever makes an archive decides about its names, links and sizes, so nothing of it is believed: a name cannot lead out of the folder,
-//! links are made last and stay inside, devices are refused, and what unpacks to more than [`UNPACKED`] ends there.
+//! An archive's author controls its names, links and sizes, so none of them are trusted. Paths
+//! cannot escape the target directory, links are created last and must point inside it, devices are
+//! rejected, and unpacking stops at [`UNPACKED`] bytes.
 
 use crate::error::{Diagnostic, Result};
 use data_encoding::HEXLOWER;
@@ -14,36 +15,38 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-/// The largest archive that is taken, in bytes.
+/// The maximum size of an archive, in bytes.
 pub const PACKED: u64 = 1 << 30;
-/// The most that one may unpack to, in bytes.
+/// The maximum unpacked size of an archive, in bytes.
 pub const UNPACKED: u64 = 2 << 30;
-/// The most files, folders and links that one may hold.
-const MEMBERS: usize = 500_000;
-/// The most that is kept in memory of the files that say what it is: manifests and metadata.
-const TEXT: u64 = 32 << 20;
-/// The longest path in it, in bytes.
-const PATH: usize = 4096;
-/// What is written beside a role's files and belongs to none.
+/// The maximum number of files, directories and links in an archive.
+const MAX_MEMBERS: usize = 500_000;
+/// The maximum total size of the manifests and metadata files that are kept in memory.
+const MAX_METADATA_BYTES: u64 = 32 << 20;
+/// The maximum length of a member's path, in bytes.
+const MAX_PATH_BYTES: usize = 4096;
+/// The installation record that is written into a role's directory. It is not part of the role's
+/// content.
 pub const ROLE_INFO: &str = "meta/.galaxy_install_info";
 
-/// A file or a link of a tree.
+/// A file or symlink in a tree.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Entry {
-    /// A file: its SHA-256 in hex, and whether it can be run.
+    /// A file: its SHA-256 in hex, and whether it is executable.
     File(String, bool),
-    /// A link, and where it leads.
+    /// A symlink and its target.
     Link(String),
 }
 
-/// What an archive or a folder holds, by path.
+/// The content of an archive or directory, by path.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Tree {
     /// Files and links.
     pub entries: BTreeMap<String, Entry>,
-    /// The folder of the archive that is meant, with a slash at its end; empty for all of it.
+    /// The archive directory that is the root of the tree, with a trailing slash. Empty for the
+    /// whole archive.
     root: String,
-    /// What metadata says, by path.
+    /// The content of the metadata files, by path.
     texts: HashMap<String, Vec<u8>>,
 }
 
@@ -51,17 +54,19 @@ pub struct Tree {
 enum Member<'a> {
     File(&'a mut dyn Read, bool),
     Link(String),
-    /// The same as an earlier file.
+    /// A hard link to an earlier member.
     Same(String),
 }
 
 impl Tree {
-    /// Indexes a tar archive, compressed or not: the digests of its files, its links, and the text of its metadata files.
+    /// Indexes a tar archive, compressed or not: the digests of its files, its links, and the
+    /// content of its metadata files.
     ///
     /// # Errors
-    /// The bytes are no archive, or it has unsafe paths or devices, or exceeds the size limits.
+    /// Fails if the bytes are not an archive, or if it contains unsafe paths or devices or exceeds
+    /// the size limits.
     pub fn read(bytes: &[u8]) -> Result<Tree, String> {
-        let (mut tree, mut left) = (Tree::default(), TEXT);
+        let (mut tree, mut left) = (Tree::default(), MAX_METADATA_BYTES);
         walk(bytes, &mut |path, member| {
             let entry = match member {
                 Member::Link(target) => Entry::Link(target),
@@ -85,10 +90,10 @@ impl Tree {
         Ok(tree)
     }
 
-    /// Reads a folder.
+    /// Indexes a directory.
     ///
     /// # Errors
-    /// What cannot be read.
+    /// Fails if a file or directory cannot be read.
     pub fn of_folder(folder: &Path) -> io::Result<Tree> {
         let mut tree = Tree::default();
         for (name, path) in files_below(folder, &|_| false)? {
@@ -103,7 +108,8 @@ impl Tree {
         Ok(tree)
     }
 
-    /// Makes `folder` the root of the tree and drops what is outside it, as archives of repositories have one folder around everything.
+    /// Makes `folder` the root of the tree and drops everything outside it. Repository archives
+    /// usually wrap their content in one directory.
     pub fn enter(&mut self, folder: &str) {
         let root = if folder.is_empty() { String::new() } else { format!("{folder}/") };
         let inside = |path: &String| path.strip_prefix(&root).map(str::to_owned);
@@ -113,7 +119,7 @@ impl Tree {
         self.entries.remove(ROLE_INFO);
     }
 
-    /// Returns the text of a file of metadata.
+    /// Returns the content of a metadata file.
     pub fn text(&self, path: &str) -> Option<&[u8]> {
         self.texts.get(path).map(Vec::as_slice)
     }
@@ -132,10 +138,11 @@ impl Tree {
         format!("sha256:{}", HEXLOWER.encode(&digest.finalize()))
     }
 
-    /// Writes the files of this tree, which was read from the same archive, into an empty folder.
+    /// Unpacks this tree's files into an empty directory. `bytes` must be the archive that the tree
+    /// was read from.
     ///
     /// # Errors
-    /// What cannot be written, and links that lead out of the folder.
+    /// Fails if a file cannot be written or a link points outside the directory.
     pub fn unpack(&self, bytes: &[u8], folder: &Path) -> Result<(), String> {
         let mut copies = Vec::new();
         walk(bytes, &mut |path, member| {
@@ -144,7 +151,7 @@ impl Tree {
                 Member::File(content, is_program) => {
                     let target = folder.join(inside);
                     std::fs::create_dir_all(target.parent().unwrap_or(folder))?;
-                    // Nothing is written through a link, as there is none yet.
+                    // No symlinks exist yet, so this cannot write through one.
                     let mut file = File::create(&target)?;
                     io::copy(content, &mut file)?;
                     file.set_permissions(Permissions::from_mode(if is_program { 0o755 } else { 0o644 }))?;
@@ -175,7 +182,7 @@ impl Tree {
     }
 }
 
-/// Returns true for files whose text says what an archive is.
+/// Returns true for manifests and other metadata files.
 fn is_metadata(path: &str) -> bool {
     let ends = [
         "MANIFEST.json",
@@ -190,8 +197,9 @@ fn is_metadata(path: &str) -> bool {
     ends.iter().any(|end| path.strip_suffix(end).is_some_and(|before| before.is_empty() || before.ends_with('/')))
 }
 
-/// Returns true if a link cannot lead out of the folder that its path counts from. `..` only stands in front, where the folders above are
-/// no links themselves: behind another link it would count from where that leads.
+/// Returns true if a symlink at `path` cannot escape the root directory. `..` is only allowed at
+/// the start of the target, where it traverses real parent directories; after another component it
+/// could be resolved relative to a different link's target.
 fn stays_inside(path: &str, target: &str) -> bool {
     let depth = path.matches('/').count();
     let parts: Vec<Component<'_>> = Path::new(target).components().collect();
@@ -199,7 +207,7 @@ fn stays_inside(path: &str, target: &str) -> bool {
     up <= depth && !target.is_empty() && parts[up..].iter().all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
 }
 
-/// Returns true for what Python and git leave beside files that others wrote.
+/// Returns true for Python bytecode and git metadata.
 fn is_leftover(path: &str) -> bool {
     path.ends_with(".pyc") || path.split('/').any(|part| part == "__pycache__" || part == ".git")
 }
@@ -220,8 +228,8 @@ fn entry_error(path: &str, why: &str) -> io::Error {
     io::Error::other(format!("`{path}` {why}"))
 }
 
-/// Calls `visit` for every file and link of an archive, with its normalised path. Fails on paths that lead outside, on devices and beyond
-/// the size limits.
+/// Calls `visit` for every file and link in an archive, with its normalised path. Fails on paths
+/// that escape the archive, on devices, and if a size limit is exceeded.
 fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>) -> io::Result<()> {
     let mut archive = tar::Archive::new(Bounded { from: decompressed(bytes)?, left: UNPACKED });
     let mut links: HashSet<String> = HashSet::new();
@@ -230,8 +238,8 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
             0 => io::Error::other("it is no archive of tar"),
             _ => error,
         })?;
-        if number >= MEMBERS {
-            return Err(io::Error::other(format!("it holds more than {MEMBERS} files")));
+        if number >= MAX_MEMBERS {
+            return Err(io::Error::other(format!("it holds more than {MAX_MEMBERS} files")));
         }
         let kind = member.header().entry_type();
         if kind.is_pax_global_extensions() || kind.is_pax_local_extensions() {
@@ -264,7 +272,8 @@ fn walk(bytes: &[u8], visit: &mut dyn FnMut(&str, Member<'_>) -> io::Result<()>)
     Ok(())
 }
 
-/// Returns the normalised path of an archive member. Fails if it is absolute, has `..`, a line break or NUL, is too long or is not UTF-8.
+/// Returns the normalised path of an archive member. Fails if it is absolute, too long or not
+/// UTF-8, or contains `..`, a line break or NUL.
 fn inner(path: &[u8]) -> io::Result<String> {
     let text = std::str::from_utf8(path).map_err(|_| entry_error(&String::from_utf8_lossy(path), "has a name that is no text"))?;
     let mut parts = Vec::new();
@@ -275,7 +284,7 @@ fn inner(path: &[u8]) -> io::Result<String> {
             _ => return Err(entry_error(text, "leads out of the archive")),
         }
     }
-    if text.len() > PATH {
+    if text.len() > MAX_PATH_BYTES {
         return Err(entry_error(&text.chars().take(60).collect::<String>(), "has too long a name"));
     }
     if text.contains(['\n', '\0']) {
@@ -295,7 +304,7 @@ fn decompressed(bytes: &[u8]) -> io::Result<Box<dyn Read + '_>> {
     })
 }
 
-/// The program `bzip2` at work.
+/// A running `bzip2` decompression process.
 struct Unpacker(Child);
 
 impl Unpacker {
@@ -316,13 +325,13 @@ impl Read for Unpacker {
 
 impl Drop for Unpacker {
     fn drop(&mut self) {
-        // It may have ended already.
+        // The process may have already exited.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
 }
 
-/// Ends what unpacks to too much.
+/// A reader that fails once a size limit is exceeded.
 struct Bounded<R> {
     from: R,
     left: u64,
@@ -337,7 +346,8 @@ impl<R: Read> Read for Bounded<R> {
     }
 }
 
-/// Returns the files and links below a folder by their paths in it, without what version control, Python and `ignored` leave out.
+/// Returns the files and links below a directory by relative path, skipping git metadata, Python
+/// bytecode and `ignored` paths.
 pub fn files_below(folder: &Path, ignored: &dyn Fn(&str) -> bool) -> io::Result<BTreeMap<String, PathBuf>> {
     let (mut files, mut folders) = (BTreeMap::new(), vec![String::new()]);
     while let Some(below) = folders.pop() {
@@ -360,10 +370,11 @@ pub fn files_below(folder: &Path, ignored: &dyn Fn(&str) -> bool) -> io::Result<
     Ok(files)
 }
 
-/// Builds a reproducible `.tar.gz` from the in-memory files `texts` and the files on disk `files`, both by their names in the archive.
+/// Builds a reproducible `.tar.gz` from the in-memory files `texts` and the on-disk files `files`,
+/// both keyed by their names in the archive.
 ///
 /// # Errors
-/// What cannot be read, and links that would lead elsewhere once they are installed.
+/// Fails if a file, or the target of a link that points outside the archive, cannot be read.
 pub fn pack(files: &BTreeMap<String, PathBuf>, texts: &[(&str, &[u8])]) -> Result<Vec<u8>> {
     let pack = || -> io::Result<Vec<u8>> {
         let mut archive = tar::Builder::new(flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default()));
@@ -378,7 +389,7 @@ pub fn pack(files: &BTreeMap<String, PathBuf>, texts: &[(&str, &[u8])]) -> Resul
         }
         let mut folders = HashSet::new();
         for (name, path) in files {
-            // `ansible-galaxy` looks for every folder that the manifest lists.
+            // `ansible-galaxy` expects an entry for every directory that the manifest lists.
             for (at, _) in name.match_indices('/').filter(|(at, _)| folders.insert(&name[..*at])) {
                 let mut header = header(0, 0o755);
                 header.set_entry_type(tar::EntryType::Directory);
@@ -391,7 +402,7 @@ pub fn pack(files: &BTreeMap<String, PathBuf>, texts: &[(&str, &[u8])]) -> Resul
                 archive.append_link(&mut header, name, target)?;
                 continue;
             }
-            // A link to elsewhere stands for what is there.
+            // A link that points outside the archive is replaced by its target's content.
             let file = File::open(path).map_err(|error| entry_error(name, &format!("cannot be read: {error}")))?;
             let about = file.metadata()?;
             if about.is_file() {
@@ -413,7 +424,8 @@ pub fn sha256(bytes: &LargeContent) -> String {
 mod tests {
     use super::*;
 
-    /// An archive of files (text), links (`-> target`) and hard links (`== file`), whatever their names.
+    /// Builds an archive of files (text), symlinks (`-> target`) and hard links (`== file`),
+    /// without validating their names.
     fn archive(members: &[(&str, &str)]) -> Vec<u8> {
         let mut builder = tar::Builder::new(Vec::new());
         for (name, text) in members {
@@ -453,7 +465,7 @@ mod tests {
             (&[("l", "-> /etc/passwd")], "leads out of it"),
             (&[("l", "-> ../x")], "leads out of it"),
             (&[("a/b/l", "-> ../../../x")], "leads out of it"),
-            // `deep` leads to a folder near the top, from where `..` would be outside.
+            // `deep` points to a directory near the root, from which `../..` escapes.
             (&[("a/b/deep", "-> ../../top"), ("top/x", ""), ("evil", "-> a/b/deep/../..")], "leads out of it"),
             (&[("h", "== /etc/passwd")], "leads out of the archive"),
             (&[("h", "== none")], "is a link to what is not there"),
@@ -492,7 +504,7 @@ mod tests {
     fn much_out_of_little_is_refused() {
         let mut bounded = Bounded { from: io::repeat(0), left: 10 };
         assert!(io::copy(&mut bounded, &mut io::sink()).unwrap_err().to_string().contains("unpacks to more than"));
-        let half = "x".repeat(TEXT as usize / 2 + 1);
+        let half = "x".repeat(MAX_METADATA_BYTES as usize / 2 + 1);
         let error = Tree::read(&archive(&[("a/galaxy.yml", &half), ("b/galaxy.yml", &half)])).unwrap_err();
         assert!(error.contains("`b/galaxy.yml` is too large"), "{error}");
         assert!(Tree::read(b"no archive at all").unwrap_err().contains("no archive"));

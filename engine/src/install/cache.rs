@@ -1,4 +1,4 @@
-//! Archives that were downloaded, kept by what is in them. All of it may be deleted at any time.
+//! A content-addressed cache of downloaded archives. It is safe to delete at any time.
 
 use super::archive;
 use data_encoding::HEXLOWER;
@@ -8,22 +8,23 @@ use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-/// A folder of archives; none where nothing is kept.
+/// The cache directory, or `None` if caching is off.
 #[derive(Debug, Clone, Default)]
 pub struct Cache(Option<PathBuf>);
 
 impl Cache {
-    /// Returns the cache below a folder.
+    /// Returns the cache in a directory.
     pub fn at(folder: PathBuf) -> Cache {
         Cache(Some(folder))
     }
 
-    /// Returns the user's cache: below `$XDG_CACHE_HOME`, else `~/.cache`.
+    /// Returns the user's cache, below `$XDG_CACHE_HOME` or else `~/.cache`.
     pub fn of_user() -> Cache {
         Cache(language::files::user_cache_dir().map(|cache| cache.join("galaxy")))
     }
 
-    /// Returns the cache file for a key, named by the key's hex digest or else by its SHA-256; `None` if caching is off.
+    /// Returns the cache file for a key, named by the key's hex digest or else by its SHA-256.
+    /// Returns `None` if caching is off.
     fn path(&self, key: &str) -> Option<PathBuf> {
         let name = match key.strip_prefix("sha256:").filter(|hex| hex.len() == 64 && hex.bytes().all(|byte| byte.is_ascii_hexdigit())) {
             Some(hex) => hex.to_owned(),
@@ -32,17 +33,19 @@ impl Cache {
         Some(self.0.as_ref()?.join(name))
     }
 
-    /// Returns what is kept under a key. Whoever asks compares it with its digest, since others may have written there.
+    /// Returns the entry for a key. The caller must verify its digest, because others may have
+    /// written to the cache.
     pub fn get(&self, key: &str) -> Option<LargeContent> {
         LargeContent::read(File::open(self.path(key)?).ok()?).ok()
     }
 
-    /// Returns true if something is kept under a key.
+    /// Returns true if there is an entry for a key.
     pub fn has(&self, key: &str) -> bool {
         self.path(key).is_some_and(|path| path.is_file())
     }
 
-    /// Keeps an archive under several keys. A full disk or a home that cannot be written is no reason to stop.
+    /// Stores an archive under several keys. Failures such as a full disk or a read-only home
+    /// directory are only logged.
     pub fn keep(&self, keys: &[&str], bytes: &[u8]) {
         let paths: Vec<PathBuf> = keys.iter().filter_map(|key| self.path(key)).collect();
         let Some(first) = paths.first() else { return };
@@ -59,10 +62,10 @@ impl Cache {
         }
     }
 
-    /// Deletes the cache entry of a key, such as one whose content does not match its digest.
+    /// Deletes the entry for a key, for example because its content does not match its digest.
     pub fn forget(&self, key: &str) {
         if let Some(path) = self.path(key) {
-            // It may be gone already.
+            // The file may already be gone.
             let _ = std::fs::remove_file(path);
         }
     }
@@ -72,13 +75,13 @@ impl Cache {
 fn link_or_copy(file: &Path, name: &Path) -> std::io::Result<()> {
     match std::fs::hard_link(file, name) {
         Err(error) if error.kind() == std::io::ErrorKind::AlreadyExists => Ok(()),
-        // Some file systems have no links.
+        // Some file systems do not support hard links.
         Err(_) => std::fs::copy(file, name).map(drop),
         Ok(()) => Ok(()),
     }
 }
 
-/// Returns the key of an archive by its own digest.
+/// Returns an archive's cache key, which is its digest.
 pub fn key_of(bytes: &LargeContent) -> String {
     format!("sha256:{}", archive::sha256(bytes))
 }

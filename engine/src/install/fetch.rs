@@ -1,4 +1,5 @@
-//! Archives from where requirements say: web servers, repositories, files and folders.
+//! Fetches archives from the sources that requirements name: web servers, repositories, files and
+//! directories.
 
 use super::archive::{self, PACKED, files_below};
 use super::manifest;
@@ -10,17 +11,18 @@ use modules::host::web::{Request, without_password};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Downloads an archive, or reads it from a `file://` URL. The credentials of `server` are sent only if the URL is that server's.
+/// Downloads an archive, or reads it from a `file://` URL. The credentials of `server` are sent
+/// only if the URL is on that server.
 ///
 /// # Errors
-/// The server cannot be reached, or does not answer with status 200.
+/// Fails if the server cannot be reached or does not respond with status 200.
 pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
     let shown = without_password(url);
     if let Some(path) = url.strip_prefix("file://") {
         return file(Path::new(path));
     }
     let request = server.request(url)?;
-    // Large archives take longer than answers of an API.
+    // Large archives take longer than API responses.
     let request =
         Request { timeout: request.timeout * 10, patience: request.timeout, limit: PACKED, decompress: false, use_netrc: true, ..request };
     let answer = server.ask(request).map_err(|error| {
@@ -41,10 +43,10 @@ pub fn download(url: &str, server: &Server) -> Result<LargeContent> {
     }
 }
 
-/// Reads an archive of this machine.
+/// Reads a local archive.
 ///
 /// # Errors
-/// A file that cannot be read or is too large.
+/// Fails if the file cannot be read or is too large.
 pub fn file(path: &Path) -> Result<LargeContent> {
     let failed = |error: &std::io::Error| crate::source::unreadable(path, error);
     let file = std::fs::File::open(path).map_err(|error| failed(&error))?;
@@ -55,26 +57,26 @@ pub fn file(path: &Path) -> Result<LargeContent> {
     LargeContent::read(file).map_err(|error| failed(&error))
 }
 
-/// Packs the folder of a role.
+/// Packs a role directory.
 ///
 /// # Errors
-/// What cannot be read.
+/// Fails if a file cannot be read.
 pub fn role_folder(folder: &Path) -> Result<LargeContent> {
     let files = files_below(folder, &|_| false).map_err(|error| crate::source::unreadable(folder, &error))?;
     archive::pack(&files, &[]).map(LargeContent::from)
 }
 
-/// Packs the collection in a folder, or those in the folders below it.
+/// Packs the collection in a directory, or the collections in its subdirectories.
 ///
 /// # Errors
-/// No collection there.
+/// Fails if no collection is found.
 pub fn collection_folder(folder: &Path, only_below: bool) -> Result<Vec<LargeContent>> {
     let one = |folder: &Path| -> Result<Option<LargeContent>> {
         if folder.join("MANIFEST.json").is_file() {
             return role_folder(folder).map(Some);
         }
         let Some(mut info) = manifest::source(folder)? else { return Ok(None) };
-        // Sources may get their version when they are released.
+        // Sources may have no version until they are released.
         info.version.get_or_insert_with(|| "0.0.0".into());
         manifest::build(folder, &info).map(|bytes| Some(bytes.into()))
     };
@@ -95,16 +97,18 @@ pub fn collection_folder(folder: &Path, only_below: bool) -> Result<Vec<LargeCon
 /// A repository at one commit.
 #[derive(Debug)]
 pub struct Checkout {
-    /// The commit's whole name.
+    /// The full commit ID.
     pub commit: String,
-    /// Its files, packed.
+    /// An archive of its files.
     pub archive: LargeContent,
 }
 
-/// Returns what a git repository has at a tag, a branch or a commit; without any, at its default branch.
+/// Fetches a git repository at a tag, branch or commit, or at its default branch if `version` is
+/// `None`.
 ///
 /// # Errors
-/// A repository or a version that there is not, and names that git would take for options.
+/// Fails if the repository or version does not exist, or if git would parse an argument as an
+/// option.
 pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Checkout> {
     let shown = without_password(url);
     let folder_below = folder.unwrap_or_default();
@@ -121,11 +125,12 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
         Box::new(error.note(said).hint("does `git ls-remote` with this address work? The version is a tag, a branch or a commit"))
     };
     git(&["init", "--quiet", "--bare", "."])?.map_err(refused)?;
-    // A path counts from here, and git runs elsewhere.
+    // Make a local path absolute, because git runs in a different directory.
     let whole = if url.contains(':') { url.into() } else { std::path::absolute(url).unwrap_or_else(|_| url.into()) };
     let url = whole.to_str().unwrap_or(url);
     let wanted = version.unwrap_or("HEAD");
-    // One commit is enough. Servers that give no single commits have to give all.
+    // Try a shallow fetch first, and fall back to a full fetch for servers that do not allow
+    // fetching a single commit.
     let name = match git(&["fetch", "--quiet", "--depth=1", "--no-tags", "--", url, wanted])? {
         Ok(_) => "FETCH_HEAD",
         Err(said) => {
@@ -144,10 +149,10 @@ pub fn git(url: &str, version: Option<&str>, folder: Option<&str>) -> Result<Che
     Ok(Checkout { commit, archive: file(&packed)? })
 }
 
-/// Returns the commit id and an archive of a Mercurial repository at `version`; without one, at the branch `default`.
+/// Fetches a Mercurial repository at `version`, or at the `default` branch.
 ///
 /// # Errors
-/// As [`git`].
+/// The same as for [`git`].
 pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
     let version = version.unwrap_or("default");
     if url.starts_with('-') || version.starts_with('-') {
@@ -164,12 +169,13 @@ pub fn mercurial(url: &str, version: Option<&str>) -> Result<Checkout> {
     Ok(Checkout { commit: String::from_utf8_lossy(&commit).trim().to_owned(), archive: file(&place.path().join("packed.tar"))? })
 }
 
-/// Runs a program non-interactively in `folder`. The inner result is its stdout, or its stderr if it fails; the outer error means that it
-/// could not be run.
+/// Runs a program non-interactively in `folder`. The inner result is its stdout, or its stderr if
+/// it fails. The outer error means that it could not be started.
 fn run(program: &str, words: &[&str], folder: &Path) -> Result<Result<Vec<u8>, String>> {
     let mut command = Command::new(program);
     command.args(words).current_dir(folder).stdin(std::process::Stdio::null()).env("GIT_TERMINAL_PROMPT", "0").env("HGPLAIN", "1");
-    // A repository around this process, as in a hook of git, is not the one that is meant.
+    // These variables would point git at an enclosing repository, for example when run from a git
+    // hook.
     for name in ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_PREFIX"] {
         command.env_remove(name);
     }
@@ -181,10 +187,10 @@ fn run(program: &str, words: &[&str], folder: &Path) -> Result<Result<Vec<u8>, S
     Ok(if output.status.success() { Ok(output.stdout) } else { Err(said()) })
 }
 
-/// Unpacks the sources of a collection out of a repository, and builds it.
+/// Unpacks a repository archive and builds the collections in it.
 ///
 /// # Errors
-/// No collection in it.
+/// Fails if it contains no collection.
 pub fn collections_in(sources: &LargeContent) -> Result<Vec<LargeContent>> {
     let failed = |why: String| Box::new(Diagnostic::input(format!("the repository cannot be unpacked: {why}")));
     let place = tempfile::tempdir().map_err(|error| failed(error.to_string()))?;

@@ -1,4 +1,5 @@
-//! The lock file `requirements.lock`: what was installed, so that it is the same everywhere.
+//! The lock file `requirements.lock`, which records what was installed so that every machine
+//! installs the same versions.
 
 use super::package::Package;
 use super::requirements::{Kind, Origin, Requirement};
@@ -10,18 +11,18 @@ use std::path::{Path, PathBuf};
 
 /// The version of the format.
 const VERSION: u32 = 1;
-/// What stands above everything else in the file.
-const HEAD: &str = "# What `engine install` installed: keep it beside the requirements, in version control.\n\
+/// The comment at the top of the file.
+const HEADER: &str = "# What `engine install` installed: keep it beside the requirements, in version control.\n\
                     # `engine install --upgrade` looks for newer versions.\n";
 
-/// All that a lock file says.
+/// The content of a lock file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lock {
     version: u32,
-    /// Collections, by name.
+    /// Collections, sorted by name.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub collections: Vec<Locked>,
-    /// Roles, by name.
+    /// Roles, sorted by name.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub roles: Vec<Locked>,
 }
@@ -32,43 +33,44 @@ impl Default for Lock {
     }
 }
 
-/// One role or collection as it was installed.
+/// One locked role or collection.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Locked {
     /// Its name.
     pub name: String,
-    /// Its version: of a role in a repository, the tag, branch or commit that was asked for.
+    /// Its version. For a role from a repository, this is the requested tag, branch or commit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
-    /// How it is got, by the words of `requirements.yml`: `galaxy`, `git`, `hg`, `url`, `file`, `dir`, `subdirs`.
+    /// The source type, as in `requirements.yml`: `galaxy`, `git`, `hg`, `url`, `file`, `dir` or
+    /// `subdirs`.
     #[serde(rename = "type")]
     pub how: String,
-    /// Where from: a server, an address or a path.
+    /// The source: a Galaxy server, URL or path.
     pub source: String,
-    /// The name of a role on Galaxy, where it is installed under another.
+    /// The role's name on Galaxy, if it is installed under a different name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub src: Option<String>,
-    /// The address of a role's archive.
+    /// The URL of a role's archive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
-    /// The tag, branch or commit that was asked for of a collection's repository.
+    /// The requested tag, branch or commit of a collection's repository.
     #[serde(rename = "ref", default, skip_serializing_if = "Option::is_none")]
     pub reference: Option<String>,
-    /// The commit of a repository.
+    /// The resolved commit, for a repository source.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commit: Option<String>,
-    /// The digest of a collection's archive, as its server gave it.
+    /// The digest of a collection's archive, as reported by its server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub archive: Option<String>,
-    /// The digest of all files. Folders have none, as they are part of the project.
+    /// The digest of all files. Directory sources have none, because they are part of the project.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<String>,
-    /// What it needs, with ranges of versions for collections.
+    /// Its dependencies, with version ranges for collections.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub dependencies: BTreeMap<String, String>,
 }
 
-/// Returns how an origin stands in a lock file: type and source.
+/// Returns a requirement's type and source as they appear in a lock file.
 pub fn origin(requirement: &Requirement) -> (&'static str, String) {
     let path = |path: &PathBuf| path.display().to_string();
     match &requirement.origin {
@@ -102,8 +104,8 @@ impl Locked {
         }
     }
 
-    /// Returns true if the locked version of a collection lies in a range. A locked pre-release is allowed even without `previews`, as it
-    /// was wanted when it was locked.
+    /// Returns true if a collection's locked version is in a range. A locked pre-release is allowed
+    /// even without `previews`, because it was requested when it was locked.
     pub fn lies_in(&self, range: &Range, previews: bool) -> bool {
         let version = self.version.as_deref().and_then(version::parse);
         version.is_some_and(|version| range.allows(&version, previews || !version.pre.is_empty()))
@@ -111,10 +113,10 @@ impl Locked {
 }
 
 impl Lock {
-    /// Reads a lock file; none where there is none.
+    /// Reads a lock file, or returns `None` if it does not exist.
     ///
     /// # Errors
-    /// A file that cannot be read, or is of a later version.
+    /// Fails if the file cannot be read or uses a newer format version.
     pub fn read(path: &Path) -> Result<Option<Lock>> {
         let text = match std::fs::read_to_string(path) {
             Ok(text) => text,
@@ -143,9 +145,9 @@ impl Lock {
     /// Writes the lock file, unless it already has this content.
     ///
     /// # Errors
-    /// A file that cannot be written.
+    /// Fails if the file cannot be written.
     pub fn write(&self, path: &Path) -> Result<()> {
-        let text = format!("{HEAD}{}", serde_yaml::to_string(self).unwrap_or_default());
+        let text = format!("{HEADER}{}", serde_yaml::to_string(self).unwrap_or_default());
         if std::fs::read_to_string(path).is_ok_and(|old| old == text) {
             return Ok(());
         }
@@ -176,7 +178,7 @@ impl Lock {
     /// Returns the entries that satisfy the requirements, with all their dependencies.
     ///
     /// # Errors
-    /// A description of the first requirement or dependency that the lock lacks.
+    /// Returns a description of the first requirement or dependency that is missing from the lock.
     pub fn covers(&self, wanted: &[Requirement], previews: bool) -> Result<Vec<(Kind, &Locked)>, String> {
         let mut found: Vec<(Kind, &Locked)> = Vec::new();
         for requirement in wanted {

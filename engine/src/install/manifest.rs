@@ -1,4 +1,5 @@
-//! The files that say what a collection is: `MANIFEST.json` and `FILES.json` of archives with their signatures, `galaxy.yml` of sources.
+//! Collection metadata: `MANIFEST.json`, `FILES.json` and signatures in archives, and `galaxy.yml`
+//! in source directories.
 
 use super::archive::{self, Entry, Tree, files_below};
 use crate::error::{Diagnostic, Kind, Result};
@@ -10,50 +11,50 @@ use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// What a collection says of itself.
+/// A collection's metadata.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Collection {
-    /// The first part of its name.
+    /// The namespace.
     pub namespace: String,
-    /// The second part.
+    /// The name within the namespace.
     pub name: String,
-    /// Its version; sources in repositories may have none yet.
+    /// The version. Sources in a repository may not have one yet.
     #[serde(default)]
     pub version: Option<String>,
-    /// Who made it.
+    /// The authors.
     #[serde(default, deserialize_with = "one_or_many")]
     pub authors: Vec<String>,
-    /// The file that tells of it.
+    /// The path of the README file.
     #[serde(default)]
     pub readme: Option<String>,
-    /// Words to find it by.
+    /// Search tags.
     #[serde(default, deserialize_with = "one_or_many")]
     pub tags: Vec<String>,
-    /// What it is for.
+    /// A short description.
     #[serde(default)]
     pub description: Option<String>,
-    /// Its licenses, by their SPDX names.
+    /// SPDX license identifiers.
     #[serde(default, deserialize_with = "one_or_many")]
     pub license: Vec<String>,
-    /// The file of another license.
+    /// The path of a file with a custom license.
     #[serde(default)]
     pub license_file: Option<String>,
-    /// Collections that it needs, with their ranges.
+    /// The collections that it depends on, with their version ranges.
     #[serde(default, deserialize_with = "nothing_or_map")]
     pub dependencies: BTreeMap<String, String>,
-    /// Addresses.
+    /// The URL of the source repository.
     #[serde(default)]
     pub repository: Option<String>,
-    /// Addresses.
+    /// The URL of the documentation.
     #[serde(default)]
     pub documentation: Option<String>,
-    /// Addresses.
+    /// The URL of the homepage.
     #[serde(default)]
     pub homepage: Option<String>,
-    /// Addresses.
+    /// The URL of the issue tracker.
     #[serde(default)]
     pub issues: Option<String>,
-    /// Patterns of files that do not belong into the archive.
+    /// Patterns of files to exclude from the archive.
     #[serde(default, skip_serializing, deserialize_with = "one_or_many")]
     pub build_ignore: Vec<String>,
 }
@@ -103,11 +104,11 @@ struct Listed {
     chksum_sha256: Option<String>,
 }
 
-/// Verifies a collection's files against the checksums of `MANIFEST.json` and `FILES.json`, and returns its metadata. Reduces the tree to
-/// the files that are listed.
+/// Verifies a collection's files against the checksums in `MANIFEST.json` and `FILES.json`, and
+/// returns its metadata. Removes unlisted files from the tree.
 ///
 /// # Errors
-/// An archive without a manifest, or one whose files are others than the manifest says.
+/// Fails if the archive has no manifest or its files do not match the manifest.
 pub fn check(tree: &mut Tree) -> Result<Collection, String> {
     let read = |path: &str| tree.text(path).ok_or_else(|| format!("there is no `{path}` in it"));
     let wrong = |path: &str, error: &dyn std::fmt::Display| format!("its `{path}` cannot be read: {error}");
@@ -123,13 +124,14 @@ pub fn check(tree: &mut Tree) -> Result<Collection, String> {
         entries.extend(tree.entries.remove_entry(name));
     }
     for listed in files.files {
-        // Folders are made as their files need them; a link to a folder is listed as one.
+        // Directories are created implicitly for their files. A symlink to a directory is listed as
+        // a directory.
         let found = tree.entries.remove_entry(&listed.name);
         match (found, listed.chksum_sha256.filter(|_| listed.ftype == "file")) {
             (Some((name, Entry::File(digest, is_program))), Some(said)) if digest == said.to_lowercase() => {
                 entries.insert(name, Entry::File(digest, is_program));
             }
-            // What a link leads to is listed with its own digest.
+            // The link's target is listed separately with its own digest.
             (Some((name, link @ Entry::Link(_))), _) => drop(entries.insert(name, link)),
             (None, None) => {}
             (None, Some(_)) if listed.name.ends_with(".pyc") => {}
@@ -145,10 +147,10 @@ pub fn check(tree: &mut Tree) -> Result<Collection, String> {
     Ok(info)
 }
 
-/// Reads `galaxy.yml` of a collection's sources; none where there is none.
+/// Reads a collection's `galaxy.yml`, or returns `None` if there is none.
 ///
 /// # Errors
-/// What is missing or wrong in it.
+/// Fails if the file is invalid or lacks required fields.
 pub fn source(folder: &Path) -> Result<Option<Collection>> {
     let Some(path) = ["galaxy.yml", "galaxy.yaml"].iter().map(|name| folder.join(name)).find(|path| path.is_file()) else {
         return Ok(None);
@@ -164,10 +166,10 @@ pub fn source(folder: &Path) -> Result<Option<Collection>> {
     Ok(Some(info))
 }
 
-/// Builds the archive of a collection from the folder of its sources. The same files give the same archive.
+/// Builds a reproducible collection archive from its source directory.
 ///
 /// # Errors
-/// What cannot be read.
+/// Fails if a file cannot be read.
 pub fn build(folder: &Path, info: &Collection) -> Result<Vec<u8>> {
     let failed = |error: std::io::Error| Box::new(Diagnostic::input(format!("`{}` cannot be read: {error}", folder.display())));
     let own = format!("{}-{}-*.tar.gz", info.namespace, info.name);
@@ -180,7 +182,7 @@ pub fn build(folder: &Path, info: &Collection) -> Result<Vec<u8>> {
             .any(|pattern| wildcard::matches(pattern.trim_end_matches('/'), path))
     };
     let mut files = files_below(folder, &ignored).map_err(failed)?;
-    // A link that leads out of the collection to a folder cannot be packed.
+    // A symlink to a directory outside the collection cannot be packed.
     files.retain(|_, path| path.is_file() || path.read_link().is_ok_and(|target| target.is_relative() && path.is_dir()));
     let listing = listing(&files).map_err(failed)?;
     let listing = format!("{:#}", json!({ "files": listing, "format": 1 }));
@@ -190,7 +192,7 @@ pub fn build(folder: &Path, info: &Collection) -> Result<Vec<u8>> {
     archive::pack(&files, &[("MANIFEST.json", manifest.as_bytes()), ("FILES.json", listing.as_bytes())])
 }
 
-/// Returns the entries of `FILES.json`: every folder and file with its digest.
+/// Returns the entries of `FILES.json`: every directory, and every file with its digest.
 fn listing(files: &BTreeMap<String, PathBuf>) -> std::io::Result<Vec<Json>> {
     let entry = |name: &str, digest: Option<String>| {
         let kind = if digest.is_some() { "file" } else { "dir" };
@@ -210,34 +212,34 @@ fn listing(files: &BTreeMap<String, PathBuf>) -> std::io::Result<Vec<Json>> {
     Ok(list)
 }
 
-/// How many signatures a manifest must have.
+/// The number of valid signatures that a manifest must have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Required {
-    /// All that there are.
+    /// Every signature must be valid.
     All,
-    /// At least so many.
+    /// At least this many signatures must be valid.
     Count(usize),
 }
 
-/// Which signatures of manifests are trusted, and how many there must be.
+/// Which manifest signatures are trusted, and how many are required.
 #[derive(Debug, Clone)]
 pub struct SignaturePolicy {
-    /// The keyring of GnuPG that holds the trusted keys.
+    /// The GnuPG keyring with the trusted keys.
     pub keyring: PathBuf,
-    /// How many must be good.
+    /// The number of valid signatures required.
     pub required: Required,
-    /// Whether a collection without any signature is refused.
+    /// Whether to reject a collection that has no signatures.
     pub strict: bool,
-    /// Faults of GnuPG that do not count, such as `EXPKEYSIG`.
+    /// GnuPG error statuses to ignore, such as `EXPKEYSIG`.
     pub ignored: Vec<String>,
 }
 
 impl SignaturePolicy {
-    /// Parses Ansible's required signature count, such as `1`, `all` or `+1`. The bool is true for a leading `+`, which refuses unsigned
-    /// collections.
+    /// Parses Ansible's required signature count, such as `1`, `all` or `+1`. The bool is true for
+    /// a leading `+`, which rejects unsigned collections.
     ///
     /// # Errors
-    /// What is no such number.
+    /// Fails if `text` is not a valid count.
     pub fn count(text: &str) -> Result<(Required, bool)> {
         let (strict, number) = text.trim().strip_prefix('+').map_or((false, text.trim()), |number| (true, number));
         let required = match number {
@@ -253,10 +255,10 @@ impl SignaturePolicy {
         Ok((required.ok_or_else(wrong)?, strict))
     }
 
-    /// Checks the signatures of a collection's manifest.
+    /// Verifies the signatures of a collection's manifest.
     ///
     /// # Errors
-    /// Too few good ones.
+    /// Fails if too few signatures are valid.
     pub fn check(&self, name: &str, manifest: &[u8], signatures: &[Vec<u8>]) -> Result<()> {
         let mut faults = Vec::new();
         let mut good = 0;
@@ -282,8 +284,8 @@ impl SignaturePolicy {
         Err(Box::new(error.hint(format!("are the keys of its authors in {}?", self.keyring.display()))))
     }
 
-    /// Verifies one detached signature of a manifest with `gpg`. Returns the fault, or `None` if the signature is good or its faults are
-    /// ignored.
+    /// Verifies one detached manifest signature with `gpg`. Returns the failure reason, or `None`
+    /// if the signature is valid or its errors are ignored.
     fn verify(&self, manifest: &[u8], signature: &[u8]) -> Result<Option<String>> {
         let failed = |error: std::io::Error| {
             let error = Diagnostic::new(Kind::System, format!("signatures cannot be checked: {error}"));
@@ -315,7 +317,7 @@ impl SignaturePolicy {
         ];
         let mut found = status.iter().filter(|status| faults.contains(status)).peekable();
         if found.peek().is_none() {
-            // Silence is no good signature.
+            // The absence of errors is not enough: require an explicit `GOODSIG`.
             return Ok((!status.contains(&"GOODSIG")).then(|| String::from_utf8_lossy(&output.stderr).trim().to_owned()));
         }
         Ok(found.find(|status| !self.ignored.iter().any(|ignored| ignored == **status)).map(|status| format!("gpg says {status}")))

@@ -1,4 +1,4 @@
-//! Roles and collections on their way: fetched, checked, and ready to be unpacked.
+//! Roles and collections that have been fetched and verified, and are ready to unpack.
 
 use super::api::{Api, Release};
 use super::archive::Tree;
@@ -12,7 +12,7 @@ use modules::bulk::LargeContent;
 use modules::host::web::without_password;
 use std::sync::Arc;
 
-/// An archive that was read as a whole.
+/// An archive that has been fully read and indexed.
 #[derive(Debug)]
 pub struct Content {
     /// Its files.
@@ -21,22 +21,22 @@ pub struct Content {
     pub bytes: LargeContent,
 }
 
-/// A role or a collection in one version.
+/// One version of a role or collection.
 #[derive(Debug)]
 pub struct Package {
-    /// Which of both.
+    /// Whether it is a role or a collection.
     pub kind: Kind,
-    /// What the lock file says of it.
+    /// Its lock file entry.
     pub locked: Locked,
-    /// What it holds, once that was needed.
+    /// Its content, once loaded.
     pub content: Option<Content>,
-    /// Roles that it needs.
+    /// The roles that it depends on.
     pub needs: Vec<Requirement>,
-    /// Whether it is installed and stays as it is, whatever it holds.
+    /// True if the installed copy is kept, regardless of its content.
     pub is_kept: bool,
-    /// What its server says of a collection, and which that is.
+    /// A collection's release metadata, and the server that it came from.
     pub release: Option<(Arc<Release>, Arc<Api>)>,
-    /// Where further signatures of it are.
+    /// The URLs of additional signatures.
     pub signatures: Vec<String>,
 }
 
@@ -50,10 +50,10 @@ impl Package {
         Package::new(kind, locked.clone(), None)
     }
 
-    /// Reads the archive of a role.
+    /// Reads a role archive.
     ///
     /// # Errors
-    /// No role in it.
+    /// Fails if the archive contains no role.
     pub fn role(locked: Locked, bytes: LargeContent) -> Result<Package> {
         let name = locked.name.clone();
         let refused = |why: String| {
@@ -83,10 +83,10 @@ impl Package {
         Ok(Package { needs, ..Package::new(Kind::Role, locked, Some(Content { tree, bytes })) })
     }
 
-    /// Reads the archive of a collection.
+    /// Reads a collection archive.
     ///
     /// # Errors
-    /// No collection in it, or one whose files are others than it says.
+    /// Fails if the archive contains no collection, or its files do not match its manifest.
     pub fn collection(locked: Locked, bytes: LargeContent) -> Result<Package> {
         let shown = if locked.name.is_empty() { locked.source.clone() } else { format!("`{}` from {}", locked.name, locked.source) };
         let refused = |why: String| Box::new(Diagnostic::input(format!("the collection {shown} cannot be installed: {why}")));
@@ -102,15 +102,15 @@ impl Package {
         Ok(Package::new(Kind::Collection, locked, Some(Content { tree, bytes })))
     }
 
-    /// Returns the versions of ansible-core that the collection says it is for.
+    /// Returns the ansible-core versions that the collection supports.
     pub fn requires_ansible(&self) -> Option<String> {
         let text = self.content.as_ref()?.tree.text("meta/runtime.yml")?;
         let runtime: serde_json::Value = serde_yaml::from_slice(text).ok()?;
         runtime["requires_ansible"].as_str().map(str::to_owned)
     }
 
-    /// Stores the package's archive in the cache, under its content digest and its archive digest. Does nothing if it lacks content or a
-    /// content digest.
+    /// Stores the package's archive in the cache, under its content digest and its archive digest.
+    /// Does nothing if the package has no content or no content digest.
     pub fn keep(&self, cache: &Cache) {
         let (Some(content), Some(digest)) = (&self.content, &self.locked.content) else { return };
         let own = cache::key_of(&content.bytes);
@@ -118,11 +118,11 @@ impl Package {
     }
 }
 
-/// Fetches a requirement that is not on Galaxy, at the commit `at` if one is given. Returns several packages if the source holds several
-/// collections.
+/// Fetches a requirement that is not on Galaxy, at the commit `at` if one is given. Returns several
+/// packages if the source contains several collections.
 ///
 /// # Errors
-/// What cannot be fetched or read.
+/// Fails if the source cannot be fetched or read.
 pub fn direct(wanted: &Requirement, at: Option<&str>, api: &Api) -> Result<Vec<Package>> {
     let (how, source) = lock::origin(wanted);
     let version = at.or(wanted.version.as_deref());
@@ -147,7 +147,7 @@ pub fn direct(wanted: &Requirement, at: Option<&str>, api: &Api) -> Result<Vec<P
         version: wanted.version.clone().filter(|_| is_role),
         reference: wanted.version.clone().filter(|_| !is_role),
         how: how.into(),
-        // Lock files are for everybody.
+        // Lock files are shared, so they must not contain passwords.
         source: without_password(&source),
         commit,
         ..Locked::default()
@@ -163,14 +163,13 @@ pub fn direct(wanted: &Requirement, at: Option<&str>, api: &Api) -> Result<Vec<P
     Ok(packages)
 }
 
-/// Rebuilds the requirement that fetches a locked entry again. Prefers the origin of a matching requirement in `wanted`, whose URL may hold
-/// a password.
+/// Rebuilds the requirement for fetching a locked entry. Prefers the origin of a matching
+/// requirement in `wanted`, whose URL may contain a password.
 pub fn again(kind: Kind, locked: &Locked, wanted: &[Requirement]) -> Requirement {
     let same = |requirement: &&Requirement| {
         let (how, source) = lock::origin(requirement);
         requirement.kind == kind && how == locked.how && without_password(&source) == locked.source
     };
-    // Only the requirement may hold a password for the address.
     let origin = wanted.iter().find(same).map(|requirement| requirement.origin.clone()).unwrap_or_else(|| {
         let source = locked.source.clone();
         match locked.how.as_str() {

@@ -1,4 +1,4 @@
-//! Folders of roles and collections: what is installed there, and how something new gets there whole or not at all.
+//! Role and collection directories: lists what is installed, and installs packages atomically.
 
 use super::archive::{ROLE_INFO, Tree};
 use super::lock::Locked;
@@ -10,44 +10,45 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// Where roles and collections are searched, in order; new ones go into the first folder that can be written.
+/// The search paths for roles and collections. New packages go into the first writable directory.
 #[derive(Debug, Clone)]
 pub struct Places {
-    /// Folders of roles.
+    /// Role directories.
     pub roles: Vec<PathBuf>,
-    /// Folders that hold `ansible_collections`.
+    /// Directories that contain `ansible_collections`.
     pub collections: Vec<PathBuf>,
 }
 
-/// What is in a folder already.
+/// An installed role or collection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Installed {
-    /// `namespace.name`, or a role's folder.
+    /// `namespace.name`, or a role's directory name.
     pub name: String,
-    /// Its version, where it says one.
+    /// Its version, if known.
     pub version: Option<String>,
-    /// The digest of its files, where this program installed it.
+    /// The digest of its files, if it was installed by `engine`.
     pub content: Option<String>,
-    /// The digest of its archive, as its server gave it.
+    /// The digest of its archive, as reported by its server.
     pub archive: Option<String>,
-    /// Its folder.
+    /// Its directory.
     pub path: PathBuf,
-    /// What a collection needs.
+    /// A collection's dependencies.
     pub dependencies: BTreeMap<String, String>,
 }
 
-/// What became of a package.
+/// The result of installing a package.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
-    /// It is there as it should be.
+    /// It was already installed.
     Kept,
-    /// It was not there.
+    /// It was newly installed.
     New,
-    /// It took the place of this version.
+    /// It replaced this version.
     Replaced(String),
 }
 
-/// What is written beside an installation: for roles into the file of `ansible-galaxy`, for collections into the folder that it has for that.
+/// The installation record. It is stored where `ansible-galaxy` keeps its own: in a role's install
+/// info file, or in a collection's `.info` directory.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Info {
@@ -61,7 +62,8 @@ struct Info {
     content: Option<String>,
 }
 
-/// Deserialises a string or a number as text, as versions written without quotes may be numbers. Anything else is `None`.
+/// Deserialises a string or number as a string, because unquoted versions may parse as numbers.
+/// Anything else becomes `None`.
 fn any_text<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
     Ok(match Option::<serde_yaml::Value>::deserialize(deserializer)? {
         Some(serde_yaml::Value::String(text)) => Some(text),
@@ -71,10 +73,10 @@ fn any_text<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<
 }
 
 impl Places {
-    /// Returns the folder that new roles or collections go into.
+    /// Returns the directory into which new roles or collections are installed.
     ///
     /// # Errors
-    /// None that can be written.
+    /// Fails if none of the directories is writable.
     pub fn target(&self, kind: Kind) -> Result<PathBuf> {
         let folders = if kind == Kind::Role { &self.roles } else { &self.collections };
         let can_write = |folder: &&PathBuf| {
@@ -92,7 +94,7 @@ impl Places {
     }
 }
 
-/// Returns the folder of a role or collection below the installation folder `target`.
+/// Returns the directory of a role or collection below the installation directory `target`.
 fn folder_of(kind: Kind, target: &Path, name: &str) -> PathBuf {
     match name.split_once('.').filter(|_| kind == Kind::Collection) {
         Some((namespace, name)) => target.join(namespace).join(name),
@@ -108,7 +110,7 @@ fn info_file(kind: Kind, target: &Path, name: &str, version: &str) -> PathBuf {
     }
 }
 
-/// Returns what is installed under a name in a folder.
+/// Returns the named role or collection if it is installed in a directory.
 pub fn installed(kind: Kind, target: &Path, name: &str) -> Option<Installed> {
     let path = folder_of(kind, target, name);
     if !path.is_dir() {
@@ -138,7 +140,7 @@ pub fn installed(kind: Kind, target: &Path, name: &str) -> Option<Installed> {
     })
 }
 
-/// Returns all that is installed in a folder, by name.
+/// Returns everything that is installed in a directory, sorted by name.
 pub fn all_installed(kind: Kind, target: &Path) -> Vec<Installed> {
     let below = |folder: &Path| -> Vec<String> {
         let entries = std::fs::read_dir(folder).into_iter().flatten().flatten().filter(|entry| entry.path().is_dir());
@@ -158,12 +160,13 @@ pub fn all_installed(kind: Kind, target: &Path) -> Vec<Installed> {
 }
 
 impl Installed {
-    /// Returns true if the installed content digest equals that of the lock entry; false if there is no digest.
+    /// Returns true if the installed content digest is known and equals that of the lock entry.
     pub fn is(&self, locked: &Locked) -> bool {
         self.content.is_some() && self.content == locked.content
     }
 
-    /// Fails if replacing this installation would lose the user's work: it is a symlink, was edited, or was not installed from anywhere.
+    /// Fails if replacing this installation would lose the user's work: it is a symlink, was
+    /// edited, or was created by hand.
     fn may_go(&self, kind: Kind) -> Result<()> {
         let refuse = |what: String| {
             let error =
@@ -183,11 +186,12 @@ impl Installed {
     }
 }
 
-/// Installs a package: unpacks it beside its folder and renames it, so that it is never there in part. Keeps identical content unless
-/// `force` is set.
+/// Installs a package by unpacking it next to its directory and renaming it, so that a partial
+/// installation is never visible. Keeps identical content unless `force` is set.
 ///
 /// # Errors
-/// The folder cannot be written or, without `force`, holds something that the user made or edited.
+/// Fails if the directory cannot be written or, without `force`, contains something that the user
+/// created or edited.
 pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
     let (kind, locked) = (package.kind, &package.locked);
     let before = installed(kind, target, &locked.name);
@@ -197,7 +201,7 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
     let failed = |why: String| Box::new(Diagnostic::input(format!("the {} `{}` cannot be installed: {why}", kind.word(), locked.name)));
     let Some(content) = &package.content else { return Err(failed("its archive is not there".into())) };
     let digest = content.tree.digest();
-    // Folders of the project are not locked, and change or not.
+    // Directory sources have no locked digest, so compare their current content.
     if !force && before.as_ref().is_some_and(|before| before.content.as_ref() == Some(&digest)) {
         return Ok(Outcome::Kept);
     }
@@ -208,7 +212,7 @@ pub fn put(package: &Package, target: &Path, force: bool) -> Result<Outcome> {
     let around = folder.parent().unwrap_or(target);
     let io = |error: std::io::Error| failed(format!("{}: {error}", around.display()));
     std::fs::create_dir_all(around).map_err(io)?;
-    // What is left of an interrupted run is hidden by its dot.
+    // The leading dot hides the leftovers of an interrupted run.
     let beside = tempfile::Builder::new().prefix(".install-").tempdir_in(around).map_err(io)?;
     let fresh = beside.path().join("new");
     std::fs::create_dir(&fresh).map_err(io)?;
@@ -237,12 +241,13 @@ fn now() -> String {
     format!("{} UTC", stamp.split('.').next().unwrap_or_default())
 }
 
-/// Moves the folder `fresh` to `folder`, replacing an existing one atomically where the file system can, and else moving it to `old` first.
+/// Moves the directory `fresh` to `folder`. An existing directory is replaced atomically if the
+/// file system supports it, and is otherwise moved to `old` first.
 fn swap(fresh: &Path, folder: &Path, old: &Path) -> std::io::Result<()> {
     match rustix::fs::renameat_with(CWD, fresh, CWD, folder, RenameFlags::NOREPLACE) {
         Ok(()) => return Ok(()),
         Err(rustix::io::Errno::EXIST) => {}
-        // Some file systems know no such flags.
+        // Some file systems do not support rename flags.
         Err(_) if !folder.exists() && !folder.is_symlink() => return std::fs::rename(fresh, folder),
         Err(_) => {}
     }
@@ -253,22 +258,22 @@ fn swap(fresh: &Path, folder: &Path, old: &Path) -> std::io::Result<()> {
     std::fs::rename(fresh, folder).inspect_err(|_| drop(std::fs::rename(old, folder)))
 }
 
-/// Removes the `.info` folders of all other versions of a collection.
+/// Removes the `.info` directories of all other versions of a collection.
 fn remove_stale_info(target: &Path, name: &str, version: &str) {
     let (start, own) = (format!("{name}-"), format!("{name}-{version}.info"));
     for entry in std::fs::read_dir(target).into_iter().flatten().flatten() {
         let file = entry.file_name().to_string_lossy().into_owned();
         if file.starts_with(&start) && file.ends_with(".info") && file != own {
-            // It is only a note: the collection itself says its version.
+            // Ignore errors: the collection's own manifest is the authority on its version.
             let _ = std::fs::remove_dir_all(entry.path());
         }
     }
 }
 
-/// Removes a role.
+/// Removes an installed role.
 ///
 /// # Errors
-/// One that is not there, or cannot be removed.
+/// Fails if the role does not exist or cannot be removed.
 pub fn remove_role(target: &Path, name: &str) -> Result<()> {
     let failed = |why: String| Box::new(Diagnostic::input(format!("the role `{name}` cannot be removed: {why}")));
     if !super::requirements::is_folder_name(name) {

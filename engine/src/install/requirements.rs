@@ -1,4 +1,4 @@
-//! What `requirements.yml` asks for, in every form that Ansible documents.
+//! Parses `requirements.yml` in every form that Ansible documents.
 
 use super::version::Range;
 use crate::error::{Diagnostic, Result};
@@ -7,8 +7,8 @@ use crate::yaml::{self, Data, Node};
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
-/// Where requirements stand when no file is named, in this order.
-const USUAL: [&str; 6] = [
+/// The default requirements files, in search order.
+const DEFAULT_FILES: [&str; 6] = [
     "requirements.yml",
     "requirements.yaml",
     "roles/requirements.yml",
@@ -20,12 +20,12 @@ const USUAL: [&str; 6] = [
 const ROLE_KEYS: [&str; 6] = ["src", "scm", "version", "name", "role", "include"];
 /// Keys of a collection's entry.
 const COLLECTION_KEYS: [&str; 5] = ["name", "version", "source", "type", "signatures"];
-/// How many folders above a file of tasks may hold the requirements of its project.
-const ABOVE: usize = 6;
-/// How many files may include each other.
-const DEPTH: usize = 16;
+/// The maximum number of parent directories to search for a project's requirements file.
+const MAX_PARENT_DIRS: usize = 6;
+/// The maximum nesting depth of `include` entries.
+const MAX_INCLUDE_DEPTH: usize = 16;
 
-/// What can be installed.
+/// The kind of an installable package.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
     /// A collection.
@@ -44,49 +44,51 @@ impl Kind {
     }
 }
 
-/// Where something comes from.
+/// The source of a package.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Origin {
-    /// A Galaxy server: the one of this name or address, else those that are configured; and the name there.
+    /// A Galaxy server's name or URL (`None` for the configured servers), and the package's name on
+    /// it.
     Galaxy(Option<String>, String),
-    /// A git repository, and the folder in it.
+    /// A git repository, and an optional subdirectory.
     Git(String, Option<String>),
     /// A Mercurial repository.
     Mercurial(String),
     /// An archive on a web server.
     Url(String),
-    /// An archive on this machine.
+    /// A local archive.
     File(PathBuf),
-    /// A folder on this machine.
+    /// A local directory.
     Folder(PathBuf),
-    /// All collections in the folders of a folder.
+    /// All collections in the subdirectories of a directory.
     Subfolders(PathBuf),
 }
 
-/// One thing that somebody asks for.
+/// A required role or collection.
 #[derive(Debug, Clone)]
 pub struct Requirement {
     /// A role or a collection.
     pub kind: Kind,
-    /// Its name; for what is not on Galaxy, collections say theirs themselves.
+    /// Its name. Collections that are not on Galaxy may omit it, because their metadata provides
+    /// it.
     pub name: Option<String>,
-    /// The version: a range for collections of Galaxy; a tag, branch or commit for repositories.
+    /// The version: a range for Galaxy collections, or a tag, branch or commit for repositories.
     pub version: Option<String>,
-    /// Where it comes from.
+    /// Its source.
     pub origin: Origin,
-    /// Where further signatures of a collection are.
+    /// The URLs of additional signatures for a collection.
     pub signatures: Vec<String>,
-    /// Who asks for it, for messages.
+    /// What requires it, for messages.
     pub asked_by: String,
-    /// Where that stands.
+    /// The location of the entry.
     pub place: Place,
 }
 
 impl Requirement {
-    /// Returns the range of versions that is wanted of a collection.
+    /// Returns the required version range of a collection.
     ///
     /// # Errors
-    /// A version that is no range.
+    /// Fails if the version is not a valid range.
     pub fn range(&self) -> Result<Range> {
         let text = self.version.as_deref().unwrap_or("*");
         Range::parse(text).map_err(|why| Box::new(Diagnostic::input(format!("`{text}` is no range of versions: {why}")).at(&self.place)))
@@ -103,19 +105,19 @@ impl Requirement {
     }
 }
 
-/// Returns the requirements files that exist at the default locations below a project's folder.
+/// Returns the requirements files that exist at the default locations in a project directory.
 pub fn usual_files(folder: &Path) -> Vec<PathBuf> {
-    USUAL.iter().map(|name| folder.join(name)).filter(|path| path.is_file()).collect()
+    DEFAULT_FILES.iter().map(|name| folder.join(name)).filter(|path| path.is_file()).collect()
 }
 
-/// Returns in one line how to install a role or collection that `near` needs and does not find: by the file of requirements around it
-/// that lists it, else by its name.
+/// Returns a one-line hint on how to install a role or collection that the file `near` needs:
+/// through a requirements file in a parent directory that lists it, or else by name.
 pub fn how_to_install(kind: Kind, name: &str, near: &Path) -> Option<String> {
     let near = std::path::absolute(near).unwrap_or_else(|_| near.to_path_buf());
     let here = std::env::current_dir().unwrap_or_default();
     let lists =
         |file: &PathBuf| read(file).is_ok_and(|(wanted, _)| wanted.iter().any(|one| one.kind == kind && one.name.as_deref() == Some(name)));
-    for folder in near.ancestors().skip(1).take(ABOVE) {
+    for folder in near.ancestors().skip(1).take(MAX_PARENT_DIRS) {
         let Some(file) = usual_files(folder).into_iter().find(lists) else { continue };
         let shown = file.strip_prefix(&here).unwrap_or(&file).display();
         let command = if folder == here { "engine install".to_owned() } else { format!("engine install -r {shown}") };
@@ -127,7 +129,7 @@ pub fn how_to_install(kind: Kind, name: &str, near: &Path) -> Option<String> {
 /// Reads a requirements file. Returns the requirements, and warnings about unknown keys.
 ///
 /// # Errors
-/// The file cannot be read, or has an invalid entry.
+/// Fails if the file cannot be read or has an invalid entry.
 pub fn read(path: &Path) -> Result<(Vec<Requirement>, Vec<Diagnostic>)> {
     let bytes = std::fs::read(path).map_err(|error| unreadable(path, &error))?;
     let warnings = RefCell::default();
@@ -139,7 +141,7 @@ fn parse(path: &Path, bytes: Vec<u8>, depth: usize, warnings: &RefCell<Vec<Diagn
     let documents = yaml::parse(&Source::decoded(path, bytes)?)?;
     let Some(node) = documents.nodes.into_iter().next().filter(|node| !node.is_null()) else { return Ok(Vec::new()) };
     let file = File { path, depth, warnings };
-    // A list alone is one of roles: the form from before there were collections.
+    // A top-level list is the legacy format, which contains only roles.
     if let Some(list) = node.as_list() {
         return file.roles(list);
     }
@@ -165,10 +167,10 @@ fn parse(path: &Path, bytes: Vec<u8>, depth: usize, warnings: &RefCell<Vec<Diagn
     Ok(all)
 }
 
-/// Reads the dependencies of a role: entries of `meta/main.yml` or all of `meta/requirements.yml`.
+/// Reads a role's dependencies from `meta/main.yml` or `meta/requirements.yml`.
 ///
 /// # Errors
-/// Entries that are none.
+/// Fails on an invalid entry.
 pub fn of_role(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>> {
     let path = PathBuf::from(format!("{role}/{file}"));
     let documents = yaml::parse(&Source::decoded(&path, bytes.to_vec())?)?;
@@ -176,18 +178,19 @@ pub fn of_role(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>>
     let list = if node.as_list().is_some() { Some(&node) } else { node.get("dependencies").or_else(|| node.get("roles")) };
     let (mut entries, ignored) = (Vec::new(), RefCell::default());
     for entry in list.and_then(Node::as_list).unwrap_or_default() {
-        // Other keys are variables and keywords of the role's use.
-        let reader = File { path: &path, depth: DEPTH, warnings: &ignored };
+        // Ignore warnings about unknown keys, which are role parameters and keywords here.
+        let reader = File { path: &path, depth: MAX_INCLUDE_DEPTH, warnings: &ignored };
         let named = entry.as_str().map(str::to_owned).or_else(|| text(entry, "role").or_else(|| text(entry, "name")));
         let is_elsewhere = entry.get("src").is_some();
-        // A role of a collection comes with that collection, and one without a namespace is the user's own.
+        // A collection's role is installed with its collection, and a role without a namespace is
+        // local to the project.
         let is_own = |name: &str| name.contains("{{") || (name.matches('.').count() != 1 && !name.contains("://"));
         if !is_elsewhere && named.as_deref().is_none_or(is_own) {
             continue;
         }
         let needed = reader.role(entry)?;
         if let Origin::File(path) | Origin::Folder(path) = &needed.origin {
-            // Whoever wrote the role does not decide which files of this machine are read.
+            // A role's author must not be able to make the installer read local files.
             return refuse(entry, format!("the role `{role}` depends on a file of this machine: `{}`", path.display()));
         }
         entries.push(needed);
@@ -196,20 +199,22 @@ pub fn of_role(role: &str, file: &str, bytes: &[u8]) -> Result<Vec<Requirement>>
     Ok(entries)
 }
 
-/// Parses a command-line argument into a requirement: a name with a version, a URL, a file or a folder.
+/// Parses a command-line argument into a requirement: a name with a version, a URL, a file or a
+/// directory.
 ///
 /// # Errors
-/// A word that is none of these.
+/// Fails if the argument is none of these.
 pub fn of_word(kind: Kind, word: &str) -> Result<Requirement> {
     let node = Node::new(Place::nowhere("command line"), Data::Str(word.into()));
     let warnings = RefCell::default();
-    let file = File { path: Path::new(""), depth: DEPTH, warnings: &warnings };
+    let file = File { path: Path::new(""), depth: MAX_INCLUDE_DEPTH, warnings: &warnings };
     let mut requirement = if kind == Kind::Role { file.role(&node)? } else { file.collection(&node)? };
     requirement.asked_by = "the command line".into();
     Ok(requirement)
 }
 
-/// A file of requirements, whose paths count from where the program is started, as in Ansible.
+/// A requirements file being parsed. As in Ansible, its source paths are relative to the working
+/// directory.
 struct File<'a> {
     path: &'a Path,
     depth: usize,
@@ -227,7 +232,7 @@ impl File<'_> {
             };
             let name = include.as_str().unwrap_or_default();
             let path = self.path.parent().unwrap_or(Path::new("")).join(name);
-            if self.depth >= DEPTH {
+            if self.depth >= MAX_INCLUDE_DEPTH {
                 return refuse(include, "files of requirements include each other");
             }
             let bytes = std::fs::read(&path).map_err(|error| Box::new(unreadable(&path, &error).at(include.place())))?;
@@ -236,7 +241,7 @@ impl File<'_> {
         Ok(all)
     }
 
-    /// Warns of each key of an entry that is not in `keys`; Ansible ignores them silently.
+    /// Warns about each key of an entry that is not in `keys`. Ansible ignores such keys silently.
     fn warn_unknown_keys(&self, entry: &Node, keys: &[&str], what: &str) {
         for (key, _) in entry.as_map().unwrap_or_default() {
             let name = key.as_str().unwrap_or_default();
@@ -268,7 +273,7 @@ impl File<'_> {
             name = text(entry, "name").or_else(|| text(entry, "role"));
             (src, version, scm) = (text(entry, "src").or_else(|| name.clone()), text(entry, "version"), text(entry, "scm"));
             if entry.get("src").is_none() && src.as_deref().is_some_and(|src| src.contains([',', '/', ':'])) {
-                // A dictionary whose name is a source says no name.
+                // Without `src`, a `name` that looks like a source is not the role's name.
                 name = None;
             }
         } else {
@@ -285,7 +290,7 @@ impl File<'_> {
             let error = Diagnostic::input(format!("`{given}` is no role of Galaxy, whose names are `namespace.name`")).at(entry.place());
             return Err(Box::new(error.hint("for another source, give its address: `src: https://…`, with `scm: git` for a repository")));
         }
-        let name = name.filter(|name| !name.is_empty()).unwrap_or_else(|| if on_galaxy { given.clone() } else { name_in(&given) });
+        let name = name.filter(|name| !name.is_empty()).unwrap_or_else(|| if on_galaxy { given.clone() } else { name_from_source(&given) });
         if !is_folder_name(&name) {
             let error = Diagnostic::input(format!("`{name}` cannot be the name of a role, which is that of its folder")).at(entry.place());
             return Err(Box::new(error.hint("give it a `name` of letters, digits, `_`, `-` and `.`")));
@@ -309,7 +314,7 @@ impl File<'_> {
         } else {
             return refuse(entry, "a collection is a name, or a dictionary with `name`");
         }
-        // Of what is elsewhere, `name` may be the collection's name and `source` the address.
+        // For a non-Galaxy type, `name` may be the collection's name and `source` its location.
         let is_elsewhere = kind.as_deref().is_some_and(|kind| kind != "galaxy") && is_collection_name(&name);
         let (mut found, name) = match source.clone().filter(|_| is_elsewhere) {
             Some(address) => (Some(name), address),
@@ -352,7 +357,8 @@ impl File<'_> {
     }
 }
 
-/// Works out where a role comes from by its `src` and `scm`; `None` for an `scm` other than `git` or `hg`.
+/// Determines a role's origin from its `src` and `scm`. Returns `None` for an `scm` other than
+/// `git` or `hg`.
 fn role_origin(src: &str, scm: Option<&str>) -> Option<Origin> {
     let (scm, src) = match src.split_once('+') {
         Some((scm @ ("git" | "hg"), rest)) => (Some(scm), rest),
@@ -366,7 +372,7 @@ fn role_origin(src: &str, scm: Option<&str>) -> Option<Origin> {
         None if src.starts_with("git@") || src.starts_with("ssh://") || (src.contains("://") && src.ends_with(".git")) => {
             Origin::Git(src.to_owned(), None)
         }
-        // A page of GitHub is a repository.
+        // A GitHub URL that is not an archive is a repository.
         None if src.starts_with("https://github.com/") && !is_archive => Origin::Git(src.to_owned(), None),
         None if src.starts_with("file://") => Origin::File(src.trim_start_matches("file://").into()),
         None if src.contains("://") => Origin::Url(src.to_owned()),
@@ -388,8 +394,8 @@ fn guess_type(name: &str) -> &'static str {
     }
 }
 
-/// Returns the name of a role by the last part of its address.
-fn name_in(src: &str) -> String {
+/// Derives a role's name from the last component of its URL or path.
+fn name_from_source(src: &str) -> String {
     let last = src.trim_end_matches('/').rsplit(['/', ':']).next().unwrap_or_default();
     let ends = [".git", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz", ".tar"];
     ends.iter().find_map(|end| last.strip_suffix(end)).unwrap_or(last).to_owned()
@@ -404,7 +410,8 @@ pub fn is_collection_name(name: &str) -> bool {
     name.split('.').count() == 2 && name.split('.').all(is_word)
 }
 
-/// Returns true for what may be a role's folder: nothing that leads elsewhere or is taken for an option.
+/// Returns true if `name` is safe as a role's directory name: it cannot escape the parent directory
+/// or be parsed as an option.
 pub fn is_folder_name(name: &str) -> bool {
     !name.starts_with(['.', '-']) && !name.is_empty() && name.chars().all(|letter| letter.is_alphanumeric() || "._- ".contains(letter))
 }
@@ -417,7 +424,8 @@ fn home(path: &str) -> PathBuf {
     }
 }
 
-/// Returns a value as text. A version such as `1.10` is a number in YAML, so it is read as it is written.
+/// Returns a value as a string. YAML parses a version such as `1.10` as a number, so its source
+/// spelling is used.
 fn text(entry: &Node, key: &str) -> Option<String> {
     let node = entry.get(key)?;
     match node.data() {

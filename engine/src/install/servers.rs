@@ -1,4 +1,5 @@
-//! The Galaxy servers that `ansible.cfg`, the environment and options name, and how each is asked.
+//! Galaxy server configuration, from `ansible.cfg`, the environment and options, and HTTP requests
+//! to those servers.
 
 use crate::error::{Diagnostic, Kind, Result};
 use modules::host::web::{self, Request, Response, Trouble, same_place, without_password};
@@ -8,27 +9,28 @@ use std::path::Path;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-/// The server that is asked where none is configured.
+/// The default server.
 pub const PUBLIC: &str = "https://galaxy.ansible.com";
-/// The largest answer of an API, in bytes.
-const ANSWER: u64 = 64 << 20;
-/// How often a connection that fails is tried again.
-const TRIES: u32 = 3;
+/// The maximum size of an API response, in bytes.
+const MAX_RESPONSE_BYTES: u64 = 64 << 20;
+/// The maximum number of attempts if the connection fails.
+const MAX_ATTEMPTS: u32 = 3;
 
-/// How to say who asks.
+/// How to authenticate to a server.
 #[derive(Clone, PartialEq, Eq)]
 pub enum Login {
-    /// Not at all.
+    /// No authentication.
     None,
-    /// A token of the server.
+    /// An API token.
     Token(String),
-    /// User and password.
+    /// A user name and password.
     Password(String, String),
-    /// A token for which another server gives tokens that last for minutes, as automation hub has it: address, client, token.
+    /// A refresh token that is exchanged for short-lived access tokens, as Automation Hub requires:
+    /// the token URL, client ID and token.
     Exchanged(String, String, String),
 }
 
-// What a user is known by does not get into messages.
+// Keep credentials out of debug output.
 impl fmt::Debug for Login {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(if *self == Login::None { "None" } else { "…" })
@@ -38,37 +40,37 @@ impl fmt::Debug for Login {
 /// A Galaxy server.
 #[derive(Debug)]
 pub struct Server {
-    /// Its name in the configuration, else its address.
+    /// Its name in the configuration, or else its URL.
     pub name: String,
-    /// Its address, without a slash at the end.
+    /// Its URL, without a trailing slash.
     pub url: String,
     login: Login,
     validate_certs: bool,
     timeout: Duration,
-    /// The token that was got for another, once that was needed.
+    /// The access token obtained for the refresh token, fetched on first use.
     exchanged: OnceLock<Result<String>>,
 }
 
-/// What the command line says of servers.
+/// The server options from the command line.
 #[derive(Debug, Default, Clone)]
 pub struct Options {
-    /// The name of a configured server, or an address.
+    /// The name of a configured server, or a URL.
     pub server: Option<String>,
-    /// A token.
+    /// An API token.
     pub token: Option<String>,
-    /// Whether certificates are taken as they are.
+    /// If true, TLS certificates are not verified (insecure).
     pub ignore_certs: bool,
-    /// Seconds that an answer may take.
+    /// The response timeout, in seconds.
     pub timeout: Option<u64>,
 }
 
-/// A setting by the environment's variable, else by section and key of `ansible.cfg`.
+/// Looks up a setting by environment variable, or else by section and key in `ansible.cfg`.
 pub type Setting<'a> = &'a dyn Fn(&str, &str, &str) -> Option<String>;
 
-/// Returns the servers in the order in which they are asked.
+/// Returns the servers in the order in which they are queried.
 ///
 /// # Errors
-/// A server that is listed and has no address.
+/// Fails if a listed server has no URL.
 pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>> {
     let is_true = |text: String| matches!(text.to_lowercase().as_str(), "1" | "yes" | "true" | "on" | "y" | "t");
     let ignores = options.ignore_certs || setting("ANSIBLE_GALAXY_IGNORE", "galaxy", "ignore_certs").is_some_and(is_true);
@@ -100,7 +102,7 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
         let timeout = Duration::from_secs(of("timeout").and_then(seconds).unwrap_or(timeout));
         servers.push(Server::new(name, &url, login, validate_certs, timeout));
     }
-    let token = || options.token.clone().or_else(|| kept_token(setting)).map_or(Login::None, Login::Token);
+    let token = || options.token.clone().or_else(|| stored_token(setting)).map_or(Login::None, Login::Token);
     let alone = |url: &str| Server::new(url, url, token(), !ignores, Duration::from_secs(timeout));
     match &options.server {
         Some(wanted) => match servers.iter().position(|server| server.is(wanted)) {
@@ -121,7 +123,7 @@ pub fn configured(setting: Setting<'_>, options: &Options) -> Result<Vec<Server>
 }
 
 /// Reads the API token from the token file of `ansible-galaxy`, by default `~/.ansible/galaxy_token`.
-fn kept_token(setting: Setting<'_>) -> Option<String> {
+fn stored_token(setting: Setting<'_>) -> Option<String> {
     let path = setting("ANSIBLE_GALAXY_TOKEN_PATH", "galaxy", "token_path").unwrap_or_else(|| "~/.ansible/galaxy_token".into());
     let home = std::env::var("HOME").unwrap_or_default();
     let text = std::fs::read_to_string(path.replacen('~', &home, 1)).ok()?;
@@ -135,26 +137,26 @@ impl Server {
         Server { name: name.trim_end_matches('/').to_owned(), url, login, validate_certs, timeout, exchanged: OnceLock::new() }
     }
 
-    /// Returns a server without credentials for a URL that only a requirement names. Takes the timeout and certificate checking from
-    /// `like`.
+    /// Returns a server without credentials, for a URL that appears only in a requirement. Copies
+    /// the timeout and certificate verification from `like`.
     pub fn named(url: &str, like: Option<&Server>) -> Server {
         let (validate_certs, timeout) = like.map_or((true, Duration::from_secs(60)), |like| (like.validate_certs, like.timeout));
         Server::new(url, url, Login::None, validate_certs, timeout)
     }
 
-    /// Returns true if this name or address means the server.
+    /// Returns true if this name or URL refers to the server.
     pub fn is(&self, wanted: &str) -> bool {
         let wanted = wanted.trim_end_matches('/');
         let bare = |url: &str| url.trim_end_matches("/api").to_owned();
         self.name == wanted || bare(&self.url) == bare(wanted)
     }
 
-    /// Sends a GET request and parses the response as JSON; `None` for status 404.
+    /// Sends a GET request and parses the response as JSON. Returns `None` for status 404.
     ///
     /// # Errors
-    /// No answer, a refusal, or an answer that is no JSON.
+    /// Fails if the request fails or the response is not JSON.
     pub fn json(&self, url: &str) -> Result<Option<Json>> {
-        let answer = self.ask(Request { limit: ANSWER, ..self.request(url)? })?;
+        let answer = self.ask(Request { limit: MAX_RESPONSE_BYTES, ..self.request(url)? })?;
         match answer.status {
             Some(200..300) => match serde_json::from_slice(&answer.body) {
                 Ok(json) => Ok(Some(json)),
@@ -165,10 +167,11 @@ impl Server {
         }
     }
 
-    /// Builds a GET request for `url`. Adds the server's credentials only if the URL is on the configured server.
+    /// Builds a GET request for `url`. Adds the server's credentials only if the URL is on the
+    /// configured server.
     ///
     /// # Errors
-    /// The exchange of the refresh token for an access token fails.
+    /// Fails if the refresh token cannot be exchanged for an access token.
     pub fn request(&self, url: &str) -> Result<Request> {
         let mut request = Request { timeout: self.timeout, validate_certs: self.validate_certs, ..Request::get(url) };
         request.agent = format!("engine/{}", env!("CARGO_PKG_VERSION"));
@@ -194,7 +197,7 @@ impl Server {
         let form = [("grant_type", "refresh_token"), ("client_id", client), ("refresh_token", token)];
         let body = form.map(|(name, value)| format!("{name}={}", escaped(value))).join("&");
         let headers = vec![("Content-Type".to_owned(), "application/x-www-form-urlencoded".to_owned())];
-        let request = Request { timeout: self.timeout, validate_certs: self.validate_certs, limit: ANSWER, ..Request::get(at) };
+        let request = Request { timeout: self.timeout, validate_certs: self.validate_certs, limit: MAX_RESPONSE_BYTES, ..Request::get(at) };
         let answer = self.ask(Request { method: "POST".into(), body: Some(body.into_bytes()), headers, ..request })?;
         let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
         match json["access_token"].as_str().filter(|_| answer.status == Some(200)) {
@@ -203,14 +206,14 @@ impl Server {
         }
     }
 
-    /// Sends a request and returns the response, whatever its status. Retries when the server is overloaded and, for GET, when the
-    /// connection fails.
+    /// Sends a request and returns the response, whatever its status. Retries if the server is
+    /// overloaded and, for GET, if the connection fails.
     ///
     /// # Errors
-    /// The connection still fails on the last try.
+    /// Fails if the connection still fails on the last attempt.
     pub fn ask(&self, request: Request) -> Result<Response> {
         for tries in 0.. {
-            let is_last = tries + 1 >= TRIES || request.method != "GET";
+            let is_last = tries + 1 >= MAX_ATTEMPTS || request.method != "GET";
             match web::ask(&request) {
                 Ok(answer) => match web::pause_before_retry(&request.method, &answer, tries) {
                     Some(pause) => std::thread::sleep(pause),
@@ -228,7 +231,7 @@ impl Server {
     /// Returns the error for an HTTP error response, with the server's own explanation and, for 401 and 403, a hint about tokens.
     pub(super) fn refusal(&self, url: &str, answer: &Response) -> Diagnostic {
         let error = self.trouble(url, &format!("it answered {} {}", answer.status.unwrap_or_default(), answer.reason));
-        // Galaxy says what is wrong in a list of errors.
+        // Galaxy returns the details in an `errors` list.
         let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
         let said = json["errors"].as_array().and_then(|errors| errors.first()).and_then(|e| e["detail"].as_str().or(e["title"].as_str()));
         let error = match said.or(json["detail"].as_str()) {
@@ -257,15 +260,16 @@ pub fn escaped(value: &str) -> String {
     value.bytes().map(|byte| if plain(&byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") }).collect()
 }
 
-/// Reads a signature from a local path, a `file://` URL or a web URL; the last is requested with the settings of `like`.
+/// Reads a signature from a local path, a `file://` URL or a web URL. Web requests use the settings
+/// of `like`.
 ///
 /// # Errors
-/// Nothing there, or nobody who answers.
+/// Fails if the signature does not exist or the server cannot be reached.
 pub fn read_anywhere(address: &str, like: &Server) -> Result<Vec<u8>> {
     if let Some(path) = address.strip_prefix("file://").or((!address.contains("://")).then_some(address)) {
         let path = Path::new(path);
         return std::fs::read(path).map_err(|error| crate::source::unreadable(path, &error));
     }
-    let answer = like.ask(Request { limit: ANSWER, ..like.request(address)? })?;
+    let answer = like.ask(Request { limit: MAX_RESPONSE_BYTES, ..like.request(address)? })?;
     if answer.status == Some(200) { Ok(answer.body.into_vec()) } else { Err(Box::new(like.refusal(address, &answer))) }
 }

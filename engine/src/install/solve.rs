@@ -1,4 +1,4 @@
-//! Which versions of collections fit together.
+//! Resolves collection requirements to compatible versions.
 
 use super::api::{Api, Release};
 use super::lock::Locked;
@@ -9,52 +9,52 @@ use semver::Version;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// How many versions are tried before the search ends.
-const STEPS: usize = 20_000;
+/// The maximum number of versions to try before giving up.
+const MAX_STEPS: usize = 20_000;
 
-/// What somebody wants of a collection.
+/// A version constraint on a collection.
 #[derive(Debug, Clone)]
 pub struct Want {
-    /// Its name.
+    /// The collection's name.
     pub name: String,
-    /// Which versions.
+    /// The allowed versions.
     pub range: Range,
-    /// Who wants it.
+    /// What requires it, for messages.
     pub by: String,
 }
 
-/// A version that was chosen.
+/// A chosen version of a collection.
 #[derive(Debug, Clone)]
 pub struct Choice {
     /// The version.
     pub version: Version,
-    /// What it needs.
+    /// Its dependencies.
     pub dependencies: BTreeMap<String, String>,
-    /// What its server says of it, and which that is; none for what is locked, installed or not on Galaxy.
+    /// Its release metadata and server. `None` if it is locked, already installed or not on Galaxy.
     pub release: Option<(Arc<Release>, Arc<Api>)>,
 }
 
-/// What servers were asked already.
-/// A server, and the versions that it has of a collection.
+/// A server, and the versions of a collection that it has.
 type Listed = (Arc<Api>, Arc<Vec<Version>>);
 type Lists = HashMap<String, Result<Option<Listed>>>;
 type Releases = HashMap<(String, Version), Result<Option<(Arc<Release>, Arc<Api>)>>>;
 
-/// The search, with what servers have said so far.
+/// A backtracking version solver that caches server responses.
 pub struct Solver<'a> {
     /// The servers that may have a collection, in order.
     pub servers: &'a (dyn Fn(&str) -> Result<Vec<Arc<Api>>> + Sync),
-    /// Versions that are kept where they fit.
+    /// Versions to keep if they satisfy the constraints.
     pub preferred: &'a [Locked],
-    /// Whether previews are taken.
+    /// Whether to allow pre-releases.
     pub previews: bool,
-    /// Whether dependencies are left out.
+    /// Whether to skip dependencies.
     pub alone: bool,
-    /// Whether collections are taken that are for other versions of ansible-core.
+    /// Whether to accept collections that require a different ansible-core version.
     pub any_ansible: bool,
     lists: Mutex<Lists>,
     releases: Mutex<Releases>,
-    /// Why the first way did not lead on: it went by the newest versions, so it is the one to tell of.
+    /// The first conflict found. It involves the newest versions, so it is the most useful one to
+    /// report.
     conflict: Mutex<Option<Box<Diagnostic>>>,
     steps: Mutex<usize>,
 }
@@ -66,16 +66,17 @@ impl<'a> Solver<'a> {
         Solver { servers, preferred, previews, alone: false, any_ansible: false, lists, releases, conflict, steps }
     }
 
-    /// Returns a version of each collection that is wanted, and of all that they need. `fixed` are there already.
+    /// Chooses a version of each required collection and all their dependencies. The versions in
+    /// `fixed` are already decided.
     ///
     /// # Errors
-    /// Wants that contradict each other, with who has them; collections that no server has.
+    /// Fails if constraints conflict, naming their origins, or if no server has a collection.
     pub fn solve(&self, wants: Vec<Want>, fixed: BTreeMap<String, Choice>) -> Result<BTreeMap<String, Choice>> {
-        self.ask_ahead(&wants, &fixed);
+        self.prefetch(&wants, &fixed);
         let (mut wants, mut chosen) = (wants, fixed);
         for want in &wants {
             if let Some(fixed) = chosen.get(&want.name).filter(|fixed| !want.range.allows(&fixed.version, true)) {
-                return Err(self.contradiction(&want.name, &wants, std::slice::from_ref(&fixed.version)));
+                return Err(self.conflict_error(&want.name, &wants, std::slice::from_ref(&fixed.version)));
             }
         }
         if self.step(&mut wants, &mut chosen)? {
@@ -86,7 +87,7 @@ impl<'a> Solver<'a> {
     }
 
     /// Prefetches, in parallel, the metadata of the best versions and of their dependencies, so that the search itself rarely waits.
-    fn ask_ahead(&self, wants: &[Want], fixed: &BTreeMap<String, Choice>) {
+    fn prefetch(&self, wants: &[Want], fixed: &BTreeMap<String, Choice>) {
         let mut seen: BTreeSet<String> = fixed.keys().cloned().collect();
         let mut wave: Vec<Want> = wants.to_vec();
         while !wave.is_empty() {
@@ -102,22 +103,23 @@ impl<'a> Solver<'a> {
         }
     }
 
-    /// Chooses versions for all wanted collections that have none yet, with backtracking. Returns false if no combination fits.
+    /// Chooses versions for the remaining collections, with backtracking. Returns false if no
+    /// combination works.
     fn step(&self, wants: &mut Vec<Want>, chosen: &mut BTreeMap<String, Choice>) -> Result<bool> {
         let Some(name) = wants.iter().map(|want| &want.name).find(|name| !chosen.contains_key(*name)).cloned() else { return Ok(true) };
         let ranges: Vec<Range> = wants.iter().filter(|want| want.name == name).map(|want| want.range.clone()).collect();
         let mut tried = BTreeSet::new();
-        // What needs no list comes first, and usually suffices.
+        // First try candidates that need no version list from the server; they usually suffice.
         for listed in [false, true] {
             for version in self.candidates(&name, &ranges, listed)? {
-                if tried.insert(version.clone()) && self.follow(&name, &version, wants, chosen)? {
+                if tried.insert(version.clone()) && self.try_version(&name, &version, wants, chosen)? {
                     return Ok(true);
                 }
             }
         }
         if tried.is_empty() {
             let known = self.list(&name)?.map(|(_, versions)| versions.to_vec()).unwrap_or_default();
-            let why = self.contradiction(&name, wants, &known);
+            let why = self.conflict_error(&name, wants, &known);
             locked(&self.conflict).get_or_insert(why);
         }
         Ok(false)
@@ -125,9 +127,9 @@ impl<'a> Solver<'a> {
 
     /// Tries one version of a collection and continues the search. Returns false, with `wants` and `chosen` restored, if that leads to no
     /// solution or the step limit is reached.
-    fn follow(&self, name: &str, version: &Version, wants: &mut Vec<Want>, chosen: &mut BTreeMap<String, Choice>) -> Result<bool> {
+    fn try_version(&self, name: &str, version: &Version, wants: &mut Vec<Want>, chosen: &mut BTreeMap<String, Choice>) -> Result<bool> {
         *locked(&self.steps) += 1;
-        if *locked(&self.steps) > STEPS {
+        if *locked(&self.steps) > MAX_STEPS {
             return Ok(false);
         }
         let Some(choice) = self.choice(name, version)? else { return Ok(false) };
@@ -148,7 +150,7 @@ impl<'a> Solver<'a> {
             (!need.range.allows(&other.version, true)).then(|| (need.name.clone(), other.version.clone()))
         });
         if let Some((other, has)) = broken {
-            let why = self.contradiction(&other, wants, &[has]);
+            let why = self.conflict_error(&other, wants, &[has]);
             locked(&self.conflict).get_or_insert(why);
         } else {
             chosen.insert(name.to_owned(), choice);
@@ -161,8 +163,9 @@ impl<'a> Solver<'a> {
         Ok(false)
     }
 
-    /// Returns the error that no version of a collection fits, listing who wants which range and the `known` versions.
-    fn contradiction(&self, name: &str, wants: &[Want], known: &[Version]) -> Box<Diagnostic> {
+    /// Returns the error for a collection with no suitable version, listing each constraint, its
+    /// origin and the `known` versions.
+    fn conflict_error(&self, name: &str, wants: &[Want], known: &[Version]) -> Box<Diagnostic> {
         let by: Vec<String> =
             wants.iter().filter(|want| want.name == name).map(|want| format!("{} wants {}", want.by, want.range)).collect();
         let error = match (known, by.len()) {
@@ -179,10 +182,10 @@ impl<'a> Solver<'a> {
         })
     }
 
-    /// Returns the versions that all ranges allow, best first: from the server's list if `listed`, else only an exactly named or preferred
-    /// version.
+    /// Returns the versions that all ranges allow, best first: from the server's list if `listed`
+    /// is true, and otherwise only a pinned or preferred version.
     fn candidates(&self, name: &str, ranges: &[Range], listed: bool) -> Result<Vec<Version>> {
-        // Whoever names a preview wants it, whatever the others say.
+        // Pinning a pre-release allows pre-releases for the other ranges too.
         let names_preview = |range: &Range| range.exact().is_some_and(|exact| !exact.pre.is_empty());
         let previews = self.previews || ranges.iter().any(names_preview);
         let fits = |version: &Version| ranges.iter().all(|range| range.allows(version, previews));
@@ -203,8 +206,8 @@ impl<'a> Solver<'a> {
         self.preferred.iter().find(|locked| locked.name == name && locked.how == "galaxy")
     }
 
-    /// Returns one version of a collection with its dependencies, from its preferred entry or else from a server; `None` if that version
-    /// does not exist.
+    /// Returns one version of a collection with its dependencies, from its preferred entry or else
+    /// from a server. Returns `None` if that version does not exist.
     fn choice(&self, name: &str, version: &Version) -> Result<Option<Choice>> {
         let kept = self.preferred(name).filter(|kept| kept.version.as_deref().and_then(version::parse).as_ref() == Some(version));
         if let Some(kept) = kept {
@@ -218,8 +221,9 @@ impl<'a> Solver<'a> {
         }))
     }
 
-    /// Returns the versions of the first server that has the collection, newest first. Later servers are not asked: else whoever
-    /// publishes a private name elsewhere with a higher version would be installed.
+    /// Returns the versions on the first server that has the collection, newest first. Later
+    /// servers are ignored to prevent dependency confusion, in which someone publishes a private
+    /// name elsewhere with a higher version.
     fn list(&self, name: &str) -> Result<Option<Listed>> {
         if let Some(known) = locked(&self.lists).get(name) {
             return known.clone();
@@ -239,8 +243,8 @@ impl<'a> Solver<'a> {
         found
     }
 
-    /// Fetches and caches the metadata of one version from the first server that has the collection; `None` if that server lacks the
-    /// version.
+    /// Fetches and caches the metadata of one version from the first server that has the
+    /// collection. Returns `None` if that server lacks the version.
     fn release(&self, name: &str, version: &Version) -> Result<Option<(Arc<Release>, Arc<Api>)>> {
         let key = (name.to_owned(), version.clone());
         if let Some(known) = locked(&self.releases).get(&key) {
@@ -256,7 +260,8 @@ impl<'a> Solver<'a> {
                 if let Some(release) = api.release(name, &version.to_string())? {
                     return Ok(Some((Arc::new(release), api)));
                 }
-                // The first server that has the collection decides, whichever versions it has.
+                // Only the first server that has the collection is used, even if it lacks this
+                // version.
                 if api.versions(name)?.is_some_and(|versions| !versions.is_empty()) {
                     return Ok(None);
                 }
@@ -269,7 +274,7 @@ impl<'a> Solver<'a> {
     }
 }
 
-/// The error for a collection that is for other versions of ansible-core.
+/// Returns the error for a collection that requires a different ansible-core version.
 pub(super) fn unsuited(name: &str, why: &str) -> Diagnostic {
     let error = Diagnostic::input(format!("the collection `{name}` is not installed: {why}"));
     error.hint("`collections_on_ansible_version_mismatch = ignore` in `ansible.cfg` takes it nevertheless")
@@ -277,6 +282,6 @@ pub(super) fn unsuited(name: &str, why: &str) -> Diagnostic {
 
 /// Locks a mutex, even if it is poisoned.
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    // What a panicking thread left is whole: every change is one step.
+    // Every update is a single step, so a panicking thread cannot leave inconsistent data.
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,9 +1,9 @@
-//! Versions of collections, and the ranges of them that requirements name.
+//! Collection versions and version ranges.
 
 use semver::{BuildMetadata, Prerelease, Version};
 use std::fmt;
 
-/// A range as Ansible writes it: comparisons with commas between them, all of which hold.
+/// A version range in Ansible's syntax: comma-separated comparisons that must all hold.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Range {
     text: String,
@@ -20,8 +20,8 @@ enum Comparison {
     AtLeast,
 }
 
-/// How comparisons are written, longer ones first.
-const SIGNS: [(&str, Comparison); 7] = [
+/// The comparison operators, longest first.
+const OPERATORS: [(&str, Comparison); 7] = [
     ("==", Comparison::Equal),
     ("!=", Comparison::Not),
     ("<=", Comparison::AtMost),
@@ -32,21 +32,23 @@ const SIGNS: [(&str, Comparison); 7] = [
 ];
 
 impl Range {
-    /// Reads a range; `*` and nothing take every version, a bare version takes only itself.
+    /// Parses a range. `*` and the empty string match every version, and a bare version matches
+    /// only itself.
     ///
     /// # Errors
-    /// What is no version in it.
+    /// Fails if a comparison contains an invalid version.
     pub fn parse(text: &str) -> Result<Range, String> {
         let mut parts = Vec::new();
         for part in text.split(',').map(str::trim).filter(|part| !part.is_empty() && *part != "*" && *part != "latest") {
-            let sign = SIGNS.iter().find_map(|(sign, comparison)| Some((*comparison, part.strip_prefix(sign)?)));
+            let sign = OPERATORS.iter().find_map(|(sign, comparison)| Some((*comparison, part.strip_prefix(sign)?)));
             let (comparison, version) = sign.unwrap_or((Comparison::Equal, part));
             parts.push((comparison, parse(version.trim()).ok_or_else(|| format!("`{part}` is no comparison with a version"))?));
         }
         Ok(Range { text: text.trim().to_owned(), parts })
     }
 
-    /// Returns true if a version lies in the range. A pre-release does so only with `previews`, or if the range names one.
+    /// Returns true if a version is in the range. A pre-release matches only with `previews`, or if
+    /// the range mentions one.
     pub fn allows(&self, version: &Version, previews: bool) -> bool {
         let precedence = |other: &Version| version.cmp_precedence(other);
         let holds = self.parts.iter().all(|(comparison, other)| match comparison {
@@ -72,7 +74,7 @@ impl fmt::Display for Range {
     }
 }
 
-/// Reads a version. Parts that are left out are zero: `1.2` is `1.2.0`.
+/// Parses a version. Missing components are zero: `1.2` is `1.2.0`.
 pub fn parse(text: &str) -> Option<Version> {
     let text = text.strip_prefix('v').unwrap_or(text);
     if let Ok(version) = Version::parse(text) {
@@ -89,16 +91,16 @@ pub fn parse(text: &str) -> Option<Version> {
     numbers.next().is_none().then_some(version)
 }
 
-/// Returns why a collection's `requires_ansible` excludes the ansible-core version that this program follows; `None` if it does not, or is
-/// no valid range.
+/// Returns the reason if a collection's `requires_ansible` excludes the ansible-core version that
+/// `engine` emulates. Returns `None` if it does not, or if it is not a valid range.
 pub fn unsuited(requires_ansible: Option<&str>) -> Option<String> {
     let wanted = requires_ansible?;
     let (range, own) = (Range::parse(wanted).ok()?, parse(language::ANSIBLE_CORE_VERSION)?);
     (!range.allows(&own, true)).then(|| format!("it is for ansible-core {wanted}, and this program follows {own}"))
 }
 
-/// Returns a sort key for the tags of roles, which need not be versions: numbers by their value, and words below numbers, so that a release
-/// comes after its pre-releases.
+/// Returns a sort key for role tags, which need not be valid versions. Numbers sort by value and
+/// words sort below numbers, so that a release comes after its pre-releases.
 pub fn loose(tag: &str) -> Vec<(bool, u64, String)> {
     let tag = tag.strip_prefix(['v', 'V']).unwrap_or(tag);
     let mut parts: Vec<(bool, u64, String)> = Vec::new();
@@ -116,7 +118,7 @@ pub fn loose(tag: &str) -> Vec<(bool, u64, String)> {
     for part in parts.iter_mut().filter(|part| part.0) {
         (part.1, part.2) = (part.2.parse().unwrap_or(u64::MAX), String::new());
     }
-    // The end of a tag lies between a word and a number: 1.0-rc1 < 1.0 < 1.0.1.
+    // The end of a tag sorts between a word and a number: 1.0-rc1 < 1.0 < 1.0.1.
     parts.push((false, u64::MAX, String::new()));
     parts
 }

@@ -1,4 +1,4 @@
-//! What Galaxy's API tells of roles, and takes for them: version 1.
+//! Role operations of the Galaxy API (version 1).
 
 use super::Api;
 use crate::error::{Diagnostic, Result};
@@ -6,15 +6,15 @@ use crate::install::servers::escaped;
 use modules::host::web::Request;
 use serde_json::Value as Json;
 
-/// How many roles a search gives at most.
-const MOST: usize = 1000;
+/// The maximum number of search results.
+const MAX_SEARCH_RESULTS: usize = 1000;
 
-/// What to look for.
+/// A role search query.
 #[derive(Debug, Default)]
 pub struct Search {
-    /// Words of the name or description.
+    /// Terms to match against the name or description.
     pub words: Vec<String>,
-    /// Who made it.
+    /// The role's author.
     pub author: Option<String>,
     /// Platforms, separated by commas.
     pub platforms: Option<String>,
@@ -23,17 +23,17 @@ pub struct Search {
 }
 
 impl Api {
-    /// Returns the base URL of the server's API for roles (v1); fails if it has none.
+    /// Returns the base URL of the server's role API (v1), or fails if it has none.
     fn roles_url(&self) -> Result<String> {
         self.roots()?.roles.ok_or_else(|| Box::new(self.odd(&self.server.url, "it has no API for roles")))
     }
 
-    /// Returns the names and descriptions of roles.
+    /// Searches for roles and returns their names and descriptions.
     ///
     /// # Errors
-    /// A server that does not answer as documented.
+    /// Fails if the request fails or the response is malformed.
     pub fn search_roles(&self, search: &Search) -> Result<Vec<(String, String)>> {
-        let mut url = format!("{}search/roles/?page_size={MOST}", self.roles_url()?);
+        let mut url = format!("{}search/roles/?page_size={MAX_SEARCH_RESULTS}", self.roles_url()?);
         let words = Some(search.words.join(" ")).filter(|words| !words.is_empty());
         let parts = [
             ("autocomplete", &words),
@@ -52,10 +52,10 @@ impl Api {
         Ok(results.iter().map(|role| (format!("{}.{}", owner(role), text(&role["name"])), text(&role["description"]))).collect())
     }
 
-    /// Returns all that a server tells of a role; none where it does not have it.
+    /// Returns the server's full record of a role, or `None` if it does not have the role.
     ///
     /// # Errors
-    /// A server that does not answer as documented.
+    /// Fails if the request fails or the response is malformed.
     pub fn describe_role(&self, name: &str) -> Result<Option<Json>> {
         let (owner, short) = name.split_once('.').unwrap_or(("", name));
         let url = format!("{}roles/?owner__username={}&name={}", self.roles_url()?, escaped(owner), escaped(short));
@@ -63,10 +63,11 @@ impl Api {
         Ok(json["results"].as_array().and_then(|results| results.first()).cloned())
     }
 
-    /// Has a server import a role from a repository of GitHub. Returns what it says of each import that this begins.
+    /// Asks the server to import a role from a GitHub repository. Returns the record of each import
+    /// that was started.
     ///
     /// # Errors
-    /// A server that refuses it.
+    /// Fails if the server rejects the request.
     pub fn import_role(&self, user: &str, repository: &str, branch: Option<&str>, name: Option<&str>) -> Result<Vec<Json>> {
         let url = format!("{}imports/", self.roles_url()?);
         let mut fields = vec![("github_user", user), ("github_repo", repository), ("github_reference", branch.unwrap_or_default())];
@@ -75,7 +76,7 @@ impl Api {
         json["results"].as_array().cloned().ok_or_else(|| Box::new(self.odd(&url, "it names no import")))
     }
 
-    /// Sends a request that changes something, with the fields of a form.
+    /// Sends a mutating request with form-encoded fields.
     fn send(&self, method: &str, url: &str, fields: &[(&str, &str)]) -> Result<Json> {
         let body = fields.iter().map(|(name, value)| format!("{name}={}", escaped(value))).collect::<Vec<_>>().join("&");
         let mut request = self.server.request(url)?;
@@ -90,10 +91,11 @@ impl Api {
         Ok(serde_json::from_slice(&answer.body).unwrap_or_default())
     }
 
-    /// Registers a CI integration: the server accepts build notifications for a GitHub repository from `source`, authenticated by `secret`.
+    /// Registers a CI integration: the server accepts build notifications for a GitHub repository
+    /// from `source`, authenticated by `secret`.
     ///
     /// # Errors
-    /// A server that refuses it.
+    /// Fails if the server rejects the request.
     pub fn add_integration(&self, source: &str, user: &str, repository: &str, secret: &str) -> Result<()> {
         let url = format!("{}notification_secrets/", self.roles_url()?);
         let fields = [("source", source), ("github_user", user), ("github_repo", repository), ("secret", secret)];
@@ -103,7 +105,7 @@ impl Api {
     /// Returns the CI integrations (notification secrets) that are registered on the server.
     ///
     /// # Errors
-    /// A server that does not answer as documented.
+    /// Fails if the request fails or the response is malformed.
     pub fn integrations(&self) -> Result<Vec<Json>> {
         let url = format!("{}notification_secrets", self.roles_url()?);
         let json = self.server.json(&url)?.unwrap_or_default();
@@ -111,18 +113,18 @@ impl Api {
         list.ok_or_else(|| Box::new(self.odd(&url, "that is no list")))
     }
 
-    /// Deletes the CI integration with this id from the server.
+    /// Deletes the CI integration with this ID from the server.
     ///
     /// # Errors
-    /// A server that refuses it.
+    /// Fails if the server rejects the request.
     pub fn remove_integration(&self, number: u64) -> Result<()> {
         self.send("DELETE", &format!("{}notification_secrets/{number}/", self.roles_url()?), &[]).map(drop)
     }
 
-    /// Removes the roles of a repository from a server. Returns their names.
+    /// Removes a repository's roles from the server and returns their names.
     ///
     /// # Errors
-    /// A server that refuses it.
+    /// Fails if the server rejects the request.
     pub fn remove_role(&self, user: &str, repository: &str) -> Result<Vec<String>> {
         let url = format!("{}removerole/?github_user={}&github_repo={}", self.roles_url()?, escaped(user), escaped(repository));
         let json = self.send("DELETE", &url, &[])?;
@@ -130,10 +132,10 @@ impl Api {
         Ok(removed.filter_map(|role| Some(format!("{}.{}", role["namespace"].as_str()?, role["name"].as_str()?))).collect())
     }
 
-    /// Returns the status of role imports: of one by its id, or of the last ones of a repository.
+    /// Returns the status of one role import by ID, or of a repository's recent imports.
     ///
     /// # Errors
-    /// An import that the server does not know.
+    /// Fails if the server has no such import.
     pub fn imports(&self, which: &ImportQuery<'_>) -> Result<Vec<Json>> {
         let root = self.roles_url()?;
         let url = match which {
@@ -146,11 +148,11 @@ impl Api {
     }
 }
 
-/// Which imports are meant.
+/// Selects role imports.
 #[derive(Debug)]
 pub enum ImportQuery<'a> {
-    /// One by its number.
+    /// One import, by ID.
     Number(u64),
-    /// Those of a user's repository.
+    /// The imports of a repository, by user and repository name.
     Of(&'a str, &'a str),
 }
