@@ -1,9 +1,12 @@
-//! The agent: receives requests over the wire, runs modules one after another, answers.
+//! The agent: receives requests from the controller, runs modules one at a time, and sends the
+//! responses.
 //!
-//! Three threads: one reads, so that content arrives while a module runs and a dead connection is seen at once; one runs
-//! the modules; the caller's writes. Standard input and output are the wire, which no program that a module starts inherits.
+//! It has three threads. One reads, so that content arrives while a module runs and a dead
+//! connection is noticed immediately. One runs the modules. The main thread writes. The connection
+//! is stdin and stdout, which programs started by modules do not inherit.
 //!
-//! A host gets the smaller core agent first, which has only the most used modules: `handover.rs` tells how the full one takes over.
+//! A host first receives the smaller core agent, which has only the most common modules. See
+//! `handover.rs` for how the full agent takes over.
 
 mod contents;
 mod core_modules;
@@ -44,8 +47,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 use work::{Log, answer, failed};
 
-/// How long a module may go on after its time limit before the agent gives up on it and on itself.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// How long a module may overrun its timeout before the agent gives up on it and exits.
+const OVERRUN_GRACE: Duration = Duration::from_secs(10);
 
 /// Runs the full agent on stdin and stdout until the connection ends. `claim` is the encoded identity of a run for which to lock this host
 /// against other runs.
@@ -55,13 +58,13 @@ pub fn main(claim: Option<&str>) -> ExitCode {
     ended(serve(claim.and_then(RunIdentity::of_word), io::stdin(), Unbuffered))
 }
 
-/// Runs the core agent, which is [`main`] with only the most used modules. When another one is asked for, the full agent is fetched and
-/// takes over.
+/// Runs the core agent, which is [`main`] with only the most common modules. If another module is
+/// requested, the full agent is fetched and takes over.
 pub fn main_of_core(claim: Option<&str>) -> ExitCode {
     scope::allow();
     ending::listen();
     let start = Start::Core(claim.and_then(RunIdentity::of_word));
-    // Without a buffer: what was read ahead would be lost to the full agent.
+    // Read without a buffer, because buffered input would be lost at the handover.
     let input = io::stdin().as_fd().try_clone_to_owned().map(File::from);
     ended(input.and_then(|input| serve_modules(CORE, start, input, Unbuffered, panics::END_ALL)))
 }
@@ -75,7 +78,7 @@ pub fn take_over(descriptor: &str) -> ExitCode {
     ended(handover.and_then(serve))
 }
 
-/// Runs the one async job that stdin carries, in the detached process started for it.
+/// Runs the async job passed on stdin, in the detached process started for it.
 pub fn job() -> ExitCode {
     scope::allow();
     ended(work_off(io::stdin()))
@@ -92,18 +95,19 @@ fn ended(done: io::Result<()>) -> ExitCode {
     }
 }
 
-/// Serves one connection until the other side says stop or is gone; then what runs is killed.
+/// Serves one connection until the controller sends `Stop` or disconnects, then kills any running
+/// program.
 ///
 /// # Errors
-/// When the wire breaks, carries what is no message, or a module does not end after its time limit.
+/// The connection breaks, a message is malformed, or a module keeps running after its timeout.
 pub fn serve(claim: Option<RunIdentity>, input: impl Read + Send + 'static, output: impl Write) -> io::Result<()> {
     serve_modules(FULL, Start::Full(claim), input, output, panics::END_ALL)
 }
 
-/// How a name becomes a module.
+/// Looks up a module by name.
 type Find = fn(&str) -> Option<&'static Module>;
 
-/// What an agent can do. A program has the code of those only that it names.
+/// The capabilities of an agent. An executable links only the code for the set that it references.
 struct Abilities {
     find: Find,
     new_host: fn(Box<dyn Blobs>) -> Host,
@@ -112,18 +116,19 @@ struct Abilities {
 const FULL: Abilities = Abilities { find: registry::find, new_host: Host::new };
 const CORE: Abilities = Abilities { find: core_modules::find, new_host: Host::without_http };
 
-/// How an agent begins.
+/// How an agent starts.
 enum Start {
-    /// With all modules, and the run that it takes the lock for.
+    /// With all modules, and optionally the run to take the lock for.
     Full(Option<RunIdentity>),
-    /// The same with the core modules.
+    /// The same, with only the core modules.
     Core(Option<RunIdentity>),
-    /// In the middle of a connection, after the core agent.
+    /// In the middle of a connection, taking over from the core agent.
     After(Box<Handover>),
 }
 
-/// Serves one connection with the given modules: starts the reader and runner threads, writes their answers, and releases the run lock at
-/// the end. `panics_end` says that a panic cannot be caught.
+/// Serves one connection with the given modules: starts the reader and runner threads, writes their
+/// responses, and releases the run lock at the end. `panics_end` is true if panics cannot be
+/// caught.
 fn serve_modules(
     Abilities { find, new_host }: Abilities,
     start: Start,
@@ -155,14 +160,15 @@ fn serve_modules(
         let end = receive(input, (&to_runner, &to_blobs, &from_reader), &mut download, &hold);
         if let Err(error) = end {
             ender.end();
-            // The caller may have returned already, for the same reason.
+            // The main thread may already have returned for the same reason.
             let _ = from_reader.send(Event::Lost(error));
         }
     });
     let runner = thread::spawn(move || run_all((find, full), host, (&user, progress), &jobs, &to_main, &held));
     let end = answer_all(&mut Output::new(output), &events, &children);
     if children.end() {
-        // Half of it would be worse than none: what came of it is written down for the next run, which waits until then.
+        // Interrupting this program would be worse than letting it finish. Its result is journalled
+        // for the next run, which waits for it.
         run_lock::finish();
         let _ = runner.join();
     } else {
@@ -181,7 +187,7 @@ fn greet(output: &mut impl Write, user: &str, claim: Option<RunIdentity>) -> io:
     if claim.is_some() {
         rollback::access::expect();
     }
-    // What is only looked at may change meanwhile.
+    // Without the lock, these may change at any time.
     let owed = if claim.is_none() { pending_handlers::known(false) } else { Vec::new() };
     if claim.is_none() {
         rollback::access::report_rollbacks(false);
@@ -194,8 +200,8 @@ fn greet(output: &mut impl Write, user: &str, claim: Option<RunIdentity>) -> io:
     Ok(progress)
 }
 
-/// Tries to take the host's lock for a run. On success also settles pending lock-out rollbacks, removes leftover temporary files, and adds
-/// the pending handlers to the answer.
+/// Tries to take the host's lock for a run. On success, also settles pending lockout rollbacks,
+/// removes leftover temporary files, and adds the pending handlers to the response.
 fn claimed(claim: &RunIdentity) -> LockAnswer {
     let claimed = run_lock::take(claim);
     if claimed.holder.is_some() {
@@ -207,32 +213,33 @@ fn claimed(claim: &RunIdentity) -> LockAnswer {
     LockAnswer { owed: pending_handlers::known(true), notices: store::take_notices(), ..claimed }
 }
 
-/// What the caller's thread hears.
+/// An event for the main thread.
 enum Event {
-    /// A module begins.
+    /// A module has started.
     Began(AtWork),
-    /// A panic has ended what is at work, and with it the agent, for this reason.
+    /// A panic with this message has ended the running module, and therefore the agent.
     Panicked(String),
-    /// To be told to `engine`.
+    /// A message to send to the controller.
     Say(Box<FromAgent>),
-    /// The same for a module's response that may wait a moment for the next one.
+    /// A module's response, which may be delayed briefly to batch it with the next one.
     SaySoon(Box<FromAgent>),
-    /// As `Say`, for one who waits until it is written: more would only take memory.
+    /// Like `Say`, but the sender waits until the message is written, so that queued messages do
+    /// not use up memory.
     SayNow(Box<FromAgent>, SyncSender<()>),
-    /// The full agent has arrived, and is to take the place of this one.
+    /// The full agent has been received, and is to replace this one.
     HandOver(Successor, Box<Handover>),
-    /// Everything asked for before the stop is done.
+    /// All requests before `Stop` are done.
     Stopped,
-    /// The other side is gone.
+    /// The connection was lost.
     Lost(io::Error),
 }
 
-/// The module at work.
+/// The running module.
 struct AtWork {
-    /// The request's.
+    /// The request ID.
     id: u64,
     module: String,
-    /// How long it may take.
+    /// Its timeout.
     limit: Option<Duration>,
     since: Instant,
 }
@@ -243,7 +250,8 @@ impl Event {
     }
 }
 
-/// Where what arrives goes: to the thread that runs modules, to the module that waits for content, and answers that need no module.
+/// The destinations of incoming messages: the runner thread, the module that is waiting for
+/// content, and the main thread for responses that need no module.
 type Outlets<'a> = (&'a Sender<ToAgent>, &'a SyncSender<Piece>, &'a Sender<Event>);
 
 /// Reads messages from the controller and routes them to the runner or to the module that waits for content, until `Stop`. Fails when the
@@ -252,7 +260,8 @@ fn receive(mut input: impl Read, (jobs, blobs, answers): Outlets<'_>, download: 
     loop {
         let message = messages::read_frame(&mut input)?.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
         rollback::access::hear();
-        // Both receivers live as long as the runner, and it ends only after a stop or with the process.
+        // Both receivers live as long as the runner, which only ends after `Stop` or with the
+        // process.
         let _ = match message {
             ToAgent::Blob { hash, data, last } if hash.starts_with(FULL_AGENT) => download.add(hash, &data, last),
             ToAgent::NoBlob { hash, why } if hash.starts_with(FULL_AGENT) => download.fail(why),
@@ -261,7 +270,8 @@ fn receive(mut input: impl Read, (jobs, blobs, answers): Outlets<'_>, download: 
             ToAgent::NoBlob { hash, why } => blobs.send(Piece { hash, data: Data::None(why) }).ok(),
             ToAgent::SmallBlobs(all) => blobs.send(Piece { hash: String::new(), data: Data::Small(all) }).ok(),
             ToAgent::PackageFiles(all) => blobs.send(Piece { hash: String::new(), data: Data::Packages(all) }).ok(),
-            // Who asks waits for it in the middle of a task, and so may this host.
+            // Respond immediately: the requesting host is waiting in the middle of a task, and this
+            // host may be too.
             ToAgent::FindPackageFiles(names) => answers.send(Event::say(FromAgent::PackageFiles(installed_files(&names)))).ok(),
             // An interrupted run asks for this while a task may still occupy the runner.
             ToAgent::PutBack(id) => {
@@ -286,10 +296,11 @@ fn receive(mut input: impl Read, (jobs, blobs, answers): Outlets<'_>, download: 
     }
 }
 
-/// Runs the async job that `input` carries and writes its results file. On timeout it writes that instead and exits the process.
+/// Runs the async job read from `input` and writes its results file. On timeout, it records the
+/// timeout instead and exits the process.
 ///
 /// # Errors
-/// When there is no job to read, or its result cannot be written.
+/// The job cannot be read, or its result cannot be written.
 pub fn work_off(input: impl Read) -> io::Result<()> {
     let mut job = Job::receive(input)?;
     let mut host = Host::new(Box::new(Brought(std::mem::take(&mut job.contents))));
@@ -303,7 +314,7 @@ pub fn work_off(input: impl Read) -> io::Result<()> {
             return;
         }
         children.end();
-        // Nobody else is there to be told that it cannot be written.
+        // There is nobody to report a write error to.
         let _ = watched.give_up();
         std::process::exit(1);
     });
@@ -311,7 +322,7 @@ pub fn work_off(input: impl Read) -> io::Result<()> {
     if panics::END_ALL {
         let (job, module) = (job.clone(), job.request.module.clone());
         panics::hear_all(move |said| {
-            // Nobody else is there to be told that it cannot be written.
+            // There is nobody to report a write error to.
             let _ = job.finish(failed(0, panics::failure(&module, &said), Vec::new()));
             std::process::exit(1);
         });
@@ -319,19 +330,19 @@ pub fn work_off(input: impl Read) -> io::Result<()> {
     let response = answer(registry::find, &mut host, job.request.clone(), None, &mut Log::default());
     ended.store(true, Ordering::SeqCst);
     if over.load(Ordering::SeqCst) {
-        // The other thread writes down that it was too late, and ends the process.
-        thread::sleep(PATIENCE);
+        // The other thread records the timeout and exits the process.
+        thread::sleep(OVERRUN_GRACE);
     }
     job.finish(response)
 }
 
 /// Writes the other threads' messages to the controller until the agent stops, loses the connection or hands over. Fails if a module panics
-/// or overruns its timeout by `PATIENCE`.
+/// or overruns its timeout by `OVERRUN_GRACE`.
 fn answer_all(output: &mut Output<impl Write>, events: &Receiver<Event>, children: &Children) -> io::Result<()> {
     let mut running: Option<AtWork> = None;
     loop {
         let due = output.due().map(|due| due.saturating_duration_since(Instant::now()));
-        let overrun = || running.as_ref().and_then(|at_work| Some((at_work.limit? + PATIENCE).saturating_sub(at_work.since.elapsed())));
+        let overrun = || running.as_ref().and_then(|at_work| Some((at_work.limit? + OVERRUN_GRACE).saturating_sub(at_work.since.elapsed())));
         let event = match due.or_else(overrun) {
             Some(left) => events.recv_timeout(left),
             None => events.recv().map_err(|_| RecvTimeoutError::Disconnected),
@@ -351,7 +362,7 @@ fn answer_all(output: &mut Output<impl Write>, events: &Receiver<Event>, childre
             Err(RecvTimeoutError::Timeout) if due.is_some() => output.flush()?,
             Ok(Event::SayNow(message, written)) => {
                 output.say(*message)?;
-                // Nobody waits any more where the module has ended.
+                // If the module has ended, nothing is waiting any more.
                 let _ = written.send(());
             }
             Ok(Event::HandOver(successor, handover)) => {
@@ -385,15 +396,17 @@ fn answer_all(output: &mut Output<impl Write>, events: &Receiver<Event>, childre
     }
 }
 
-/// Tells the controller that the agent is ending and that the request `id` has failed; for a module that cannot be stopped otherwise.
+/// Notifies the controller that the agent is exiting and that the request `id` has failed. Used for
+/// a module that cannot be stopped otherwise.
 fn give_up(output: &mut Output<impl Write>, id: u64, why: Failure) -> io::Result<()> {
-    // First of all, so that nobody asks this agent for what comes next.
+    // Send this first, so that the controller sends no further requests to this agent.
     output.say(FromAgent::BreaksOff)?;
     output.say(FromAgent::Done(failed(id, why, Vec::new())))
 }
 
-/// Keeps the C library's name service to plain files and DNS. Call it first thing in `main`, before any thread or lookup:
-/// a static program that loads the host's plugins for it crashes.
+/// Restricts the C library's name service to plain files and DNS, because a static executable
+/// crashes if it loads the host's NSS plugins. Call it first in `main`, before any thread or
+/// lookup.
 pub fn pin_name_service() {
     #[cfg(target_env = "gnu")]
     {
@@ -402,8 +415,9 @@ pub fn pin_name_service() {
         }
         let files = [c"passwd", c"group", c"shadow", c"gshadow", c"initgroups", c"services", c"protocols", c"networks", c"ethers", c"rpc"];
         for (database, sources) in files.into_iter().map(|database| (database, c"files")).chain([(c"hosts", c"files dns")]) {
-            // SAFETY: both are literals that end with a NUL and live for ever; glibc copies what it keeps. No other thread
-            // runs yet, as the documentation of this function demands. A database unknown to glibc is refused, which is harmless.
+            // SAFETY: both arguments are NUL-terminated static literals, and glibc copies what it
+            // keeps. No other thread is running yet, as this function's documentation requires.
+            // glibc rejects an unknown database, which is harmless.
             unsafe {
                 __nss_configure_lookup(database.as_ptr(), sources.as_ptr());
             }

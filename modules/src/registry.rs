@@ -1,4 +1,4 @@
-//! The list of modules: one line each.
+//! The module registry, with one line per module.
 
 use crate::module::{Foresight, Module};
 use protocol::arguments::FromValue;
@@ -6,7 +6,7 @@ use protocol::hash_map::HashMap;
 use protocol::value::{Map, Value};
 use std::sync::OnceLock;
 
-/// Every module, by name.
+/// All modules.
 pub const MODULES: &[Module] = &[
     crate::files::acl::MODULE,
     crate::system::alternatives::MODULE,
@@ -203,20 +203,21 @@ pub const MODULES: &[Module] = &[
     crate::packages::sources::zypper_repository::MODULE,
 ];
 
-/// Where modules moved from one collection to another, each under its name.
-const FAMILY: &[&str] = &["ansible", "community"];
+/// The namespaces between whose collections modules have moved, keeping their names.
+const ANSIBLE_NAMESPACES: &[&str] = &["ansible", "community"];
 
-/// The module with this short or full name (`file`, `ansible.builtin.file`, `systemd_service`). A module of somebody else's
-/// collection is another one, whatever its name.
+/// Returns the module with this short or fully qualified name (`file`, `ansible.builtin.file`,
+/// `systemd_service`). A module in a third-party collection is a different module, even if it has
+/// the same short name.
 pub fn find(name: &str) -> Option<&'static Module> {
     let short = name.rsplit('.').next().unwrap_or(name);
     let space = name.split_once('.').map(|(space, _)| space);
-    let kin = |m: &&Module| space.is_none_or(|space| FAMILY.contains(&space) || m.collection.split('.').next() == Some(space));
+    let kin = |m: &&Module| space.is_none_or(|space| ANSIBLE_NAMESPACES.contains(&space) || m.collection.split('.').next() == Some(space));
     let mut named = by_name().get(short)?.iter().copied();
     named.find(kin)
 }
 
-/// Whether a name is that of a module that only looks, whatever it is told.
+/// Returns true if the named module is read-only, whatever its arguments.
 pub fn only_reads(name: &str) -> bool {
     find(name).is_some_and(|module| module.foresight == Foresight::Reads)
 }
@@ -228,8 +229,9 @@ pub fn stops_unit(module: &str, args: &Map) -> bool {
     stops && matches!(module, "service" | "systemd" | "systemd_service")
 }
 
-/// Modules that fill a folder with what a plan may not know: a copy of one, a checkout, an archive's files, libraries.
-const FILL_FOLDERS: [&str; 10] =
+/// Modules that fill a directory with content that a plan may not know: a copied directory, a
+/// checkout, an archive's files, libraries.
+const DIRECTORY_FILLING_MODULES: [&str; 10] =
     ["composer", "copy", "deploy_helper", "git", "make", "npm", "pip", "subversion", "synchronize", "unarchive"];
 
 /// Returns the path that a task writes to, from `path`, `dest`, `virtualenv`, `working_dir` or `chdir`; `None` if it has none or it is
@@ -243,13 +245,13 @@ pub fn place_named(module: &str, args: &Map) -> Option<String> {
 pub(crate) fn place_of(module: Option<&Module>, args: &Map) -> Option<String> {
     let names = ["path", "dest", "virtualenv", "working_dir", "chdir"];
     let path = names.iter().find_map(|name| args.get(*name)).filter(|path| path.first_unknown().is_none())?.reveal().to_string();
-    let fills = module.is_some_and(|module| FILL_FOLDERS.contains(&module.name));
+    let fills = module.is_some_and(|module| DIRECTORY_FILLING_MODULES.contains(&module.name));
     Some(if fills && !path.ends_with('/') { path + "/" } else { path })
 }
 
 type Names = HashMap<&'static str, Vec<&'static Module>>;
 
-/// The modules of each short name: they are asked for several times a task and host.
+/// Returns the modules by short name. They are looked up several times per task and host.
 fn by_name() -> &'static Names {
     static NAMES: OnceLock<Names> = OnceLock::new();
     NAMES.get_or_init(|| {

@@ -1,4 +1,4 @@
-//! What a module run changes and manages, written down as it happens.
+//! Records the changes that a module run makes and the resources that it manages.
 
 use crate::overlay::makers::PossibleEffects;
 use crate::{Host, tidy};
@@ -7,21 +7,23 @@ use protocol::ledger::Resource;
 use std::hash::BuildHasher;
 use std::path::Path;
 
-/// From so many changes on they are told before the module run is over.
-const MANY: usize = 2000;
+/// The number of recorded changes at which they are streamed before the module run ends.
+const STREAM_THRESHOLD: usize = 2000;
 
-/// Takes changes that are told early: of which request, how many were told before that still count, and the changes.
-type Outlet = Box<dyn FnMut(u64, usize, Vec<Change>) + Send>;
+/// Receives streamed changes. The arguments are the request ID, the number of earlier changes that
+/// are still valid, and the batch.
+type ChangeSink = Box<dyn FnMut(u64, usize, Vec<Change>) + Send>;
 
-/// Changes that a module run tells before it is done: hundreds of thousands would take much of a small host's memory.
+/// Streams changes before a module run ends. Hundreds of thousands of them would use much of a
+/// small host's memory.
 #[derive(Default)]
 pub(crate) struct Early {
-    outlet: Option<Outlet>,
-    /// The request whose changes may be told early.
+    outlet: Option<ChangeSink>,
+    /// The request whose changes may be streamed.
     request: Option<u64>,
-    /// How many of its changes were told, and count.
+    /// The number of its streamed changes that are still valid.
     told: usize,
-    /// Whether any were told, also if they do not count any more.
+    /// True if any changes were streamed, even if they were discarded later.
     has_told: bool,
 }
 
@@ -46,14 +48,14 @@ impl Host {
     /// Ends a module run and returns the changes recorded since `begin`, except those that were streamed already.
     pub fn finish(&mut self) -> Vec<Change> {
         if self.early.has_told {
-            // Of what was told, some may have been taken back since.
+            // Some streamed changes may have been discarded since.
             self.early.tell(Vec::new());
         }
         std::mem::take(&mut self.changes)
     }
 
-    /// Sets the callback that receives batches of changes before a module run ends. It is given the request id, the number of earlier
-    /// changes that still count, and the batch.
+    /// Sets the callback that receives batches of changes before a module run ends. Its arguments
+    /// are the request ID, the number of earlier changes that are still valid, and the batch.
     pub fn tell_changes_early(&mut self, outlet: impl FnMut(u64, usize, Vec<Change>) + Send + 'static) {
         self.early.outlet = Some(Box::new(outlet));
     }
@@ -63,16 +65,16 @@ impl Host {
         self.early.request = Some(request);
     }
 
-    /// Streams the recorded changes and frees them if there are at least `MANY` and streaming is allowed. For modules that do not read
+    /// Streams the recorded changes and frees them if there are at least `STREAM_THRESHOLD` and streaming is allowed. For modules that do not read
     /// their changes again.
     pub fn tell_many(&mut self) {
-        if self.changes.len() >= MANY && self.early.request.is_some() && self.early.outlet.is_some() {
+        if self.changes.len() >= STREAM_THRESHOLD && self.early.request.is_some() && self.early.outlet.is_some() {
             let changes = std::mem::take(&mut self.changes);
             self.early.tell(changes);
         }
     }
 
-    /// Forgets the changes recorded so far: the module run begins again.
+    /// Discards the recorded changes, because the module run is restarting.
     pub(crate) fn drop_changes(&mut self) {
         self.changes.clear();
         self.early.told = 0;
@@ -92,22 +94,23 @@ impl Host {
         std::mem::take(&mut self.declared)
     }
 
-    /// The changes recorded so far.
+    /// Returns the changes recorded so far.
     pub fn changes(&self) -> &[Change] {
         &self.changes
     }
 
-    /// How many changes were recorded so far, with those that were told early.
+    /// Returns the number of changes recorded so far, including streamed ones.
     pub fn count_changes(&self) -> usize {
         self.early.told + self.changes.len()
     }
 
-    /// Whether the task has recorded a change so far.
+    /// Returns true if the task has recorded a change.
     pub fn changed(&self) -> bool {
         self.count_changes() > 0
     }
 
-    /// Notes a resource that the task declares, whether or not it differs; what changes is noted with its change.
+    /// Records a resource that the task declares, whether or not it differs. A changed resource is
+    /// recorded along with its change.
     pub fn declare(&mut self, kind: &str, name: impl Into<String>, absent: bool) {
         let name = name.into();
         self.track_declared(kind, &name, absent);
@@ -120,13 +123,13 @@ impl Host {
             return;
         }
         if matches!(resource.kind.as_str(), "file" | "directory" | "link") {
-            // However many slashes a task writes, it is one path.
+            // Paths that differ only in redundant slashes are the same resource.
             resource.name = tidy(Path::new(&resource.name));
         }
         let hash = self.noted.hasher().hash_one((&resource.kind, &resource.name));
         let found = match self.noted.get(&hash) {
             Some(at) if self.declared.get(*at).is_some_and(|known| known.is(&resource)) => Some(*at),
-            // Another one with the same hash.
+            // Hash collision.
             Some(_) => self.declared.iter().position(|known| known.is(&resource)),
             None => None,
         };
@@ -178,7 +181,7 @@ impl Host {
             change.brought_by = Some(by.clone());
         }
         if change.action == protocol::change::Action::Run && change.brought_by.is_none() {
-            // It runs unless what it makes (`creates`) is there by then.
+            // The command runs unless its `creates` path exists by then.
             change.brought_by = self.guesses.as_ref().and_then(|guesses| guesses.bringer());
         }
         if matches!(change.kind.as_str(), "user" | "group" | "hostname" | "mount") {
@@ -188,7 +191,7 @@ impl Host {
         self.expect_change();
         self.mind_passage(&change);
         self.forget_searches();
-        // Files are kept before they are written.
+        // Files are backed up separately, before they are written.
         if !matches!(change.kind.as_str(), "file" | "directory" | "link") {
             self.watch(&change);
         }
@@ -201,7 +204,7 @@ impl Host {
         self.changes.push(change);
     }
 
-    /// Takes back the last change recorded: it did not happen after all.
+    /// Discards the last recorded change, which did not happen after all.
     pub fn take_back(&mut self) {
         // A refused change was never recorded.
         if self.require_not_refused().is_ok() {

@@ -1,4 +1,4 @@
-//! Replaces the program of this process by another one, which goes on with what this one knows.
+//! Replaces the running agent with another executable, which takes over its state.
 
 use crate::Host;
 use crate::calls::memory_file;
@@ -17,26 +17,27 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 
-/// What a [`Host`] knows and could not find out again. Its caches are not among it.
+/// The state of a [`Host`] that cannot be recomputed. Caches are not included.
 #[derive(Serialize, Deserialize)]
 pub struct HostMemory {
     #[serde(with = "messages::bytes")]
     overlay: Vec<u8>,
     secret_files: Option<HashSet<String>>,
     hides_all: bool,
-    /// The run whose changes of who gets in are put back if the connection is lost.
+    /// The run whose changes to login access are rolled back if the connection is lost.
     guarded_run: Option<String>,
 }
 
 impl Host {
-    /// Ends this host's work between two module runs, and returns what another process needs to go on with it.
+    /// Consumes the host between two module runs, and returns the state that another process needs
+    /// to continue.
     pub fn into_memory(mut self) -> HostMemory {
         let overlay = self.take_overlay();
         HostMemory { overlay, secret_files: self.secret_files.take(), hides_all: self.hides_all, guarded_run: access::kept_run() }
     }
 
-    /// Restores the overlay, the secret files and the rollback on connection loss that the previous agent binary handed over from
-    /// `into_memory`.
+    /// Restores the overlay, the secret files and the rollback on connection loss from the state
+    /// that the previous agent got from `into_memory`.
     ///
     /// # Errors
     /// The overlay cannot be parsed.
@@ -48,18 +49,19 @@ impl Host {
     }
 }
 
-/// Executes a program in place of this process, with `args` and one more argument: the file descriptor that [`inherited`] reads `state` from.
-/// The program is kept under `name` beside the running one, for later runs. Returns only if it cannot be started.
+/// Replaces this process with `program`, passing `args` and one more argument: the file descriptor
+/// from which [`inherited`] reads `state`. The program is saved as `name` next to the running
+/// executable, for later runs. Returns only if it cannot be started.
 pub fn replace_with(name: &str, program: &[u8], args: &[&str], state: &impl Serialize) -> io::Error {
     let replace = || -> io::Result<Infallible> {
-        // In memory, since it may hold secrets.
+        // Keep the state in memory, because it may contain secrets.
         let state = in_memory(&rmp_serde::to_vec_named(state).map_err(io::Error::other)?)?;
         fcntl_setfd(&state, FdFlags::empty())?;
-        // By its command line, since `/proc` may not be there.
+        // Use the command line, because `/proc` may not be mounted.
         let path = PathBuf::from(std::env::args_os().next().unwrap_or_default()).with_file_name(name);
         let exec = |file: &Path| std::process::Command::new(file).arg0(&path).args(args).arg(state.as_raw_fd().to_string()).exec();
         let refused = install(&path, program).map_or_else(|error| error, |()| exec(&path));
-        // Earlier tasks may have removed the folder, filled its disk, or mounted it `noexec`.
+        // Earlier tasks may have removed the directory, filled its disk, or mounted it `noexec`.
         let program = in_memory(program)?;
         let _ = exec(Path::new(&format!("/proc/self/fd/{}", program.as_raw_fd())));
         Err(refused)
@@ -75,30 +77,31 @@ fn in_memory(bytes: &[u8]) -> io::Result<File> {
     Ok(file)
 }
 
-/// Writes a program atomically, for this user alone. Fails unless the folder is this user's alone: were it removed from `/tmp`, anybody could
-/// have made another of its name.
+/// Writes an executable atomically, accessible only to this user. Fails unless the directory is
+/// private to this user: if it was removed from `/tmp`, anyone could have recreated it.
 fn install(path: &Path, program: &[u8]) -> io::Result<()> {
     let folder = path.parent().unwrap_or(Path::new("."));
     let found = folder.symlink_metadata()?;
     if !found.is_dir() || found.uid() != rustix::process::geteuid().as_raw() || found.mode() & 0o077 != 0 {
         return Err(io::Error::other(format!("{} is not this user's alone", folder.display())));
     }
-    // The line that starts agents removes files of this name that a killed process has left.
+    // The agent's launch command removes files with this prefix that a killed process left behind.
     let mut new = tempfile::Builder::new().prefix(".new-").tempfile_in(folder)?;
     new.as_file_mut().write_all(program)?;
     new.as_file().set_permissions(Permissions::from_mode(0o700))?;
     Ok(new.into_temp_path().persist(path)?)
 }
 
-/// Deserialises the state that [`replace_with`] passed in the file descriptor with this number, and closes it. It has to be called before
-/// this process opens anything.
+/// Deserialises the state that [`replace_with`] passed in the file descriptor with this number, and
+/// closes it. Must be called before this process opens any file.
 ///
 /// # Errors
-/// The word names no open file descriptor, or one with something else.
+/// `descriptor` is not an open file descriptor, or it does not contain the expected state.
 pub fn inherited<T: DeserializeOwned>(descriptor: &str) -> io::Result<T> {
     let number = descriptor.parse::<RawFd>().ok().filter(|number| *number > 2);
     let number = number.ok_or_else(|| io::Error::other(format!("`{descriptor}` is no file descriptor")))?;
-    // SAFETY: the earlier program has left it open for this one, which has opened nothing itself yet: nobody else owns it.
+    // SAFETY: the previous executable left the descriptor open for this one, which has not opened
+    // anything yet, so it has no other owner.
     let mut file = unsafe { File::from_raw_fd(number) };
     let mut bytes = Vec::new();
     file.read_to_end(&mut bytes)?;

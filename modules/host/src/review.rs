@@ -19,7 +19,7 @@ use std::collections::{HashMap, HashSet};
 /// The length of a fingerprint in bytes.
 pub const FINGERPRINT_BYTES: usize = 16;
 
-/// The kind of the change that stands for a task whose rehearsal could not tell what it would do.
+/// The kind of the placeholder change for a task whose rehearsal could not predict its changes.
 pub const UNPREDICTABLE_TASK: &str = "task";
 
 /// Returns the truncated HMAC-SHA256 of a value, in hex.
@@ -39,7 +39,7 @@ pub(crate) struct Restriction {
     approved: HashSet<blake3::Hash>,
     /// What plans show in place of the file content that is being written.
     content_placeholder: Option<String>,
-    /// The names under which the plan knows resources, by their real names.
+    /// Maps the real names of resources to the names that the plan uses.
     aliases: HashMap<String, String>,
 }
 
@@ -54,7 +54,7 @@ enum Stage {
 }
 
 impl Restriction {
-    /// Returns a change in the form in which a plan has it.
+    /// Returns a change as it appears in a plan.
     fn as_planned<'c>(&self, change: &'c Change) -> Cow<'c, Change> {
         let mut change = match &self.content_placeholder {
             Some(placeholder) => Cow::Owned(crate::record::veiled(change, placeholder)),
@@ -186,8 +186,9 @@ impl Host {
         }
     }
 
-    /// Notes that the task's name for a resource is an alias of `target`. A plan cannot resolve an alias that a package has yet to
-    /// install, so changes to the target are checked under the alias if only that was reviewed.
+    /// Records that the task's name for a resource is an alias of `target`. A plan cannot resolve
+    /// an alias that a package has yet to install, so changes to the target are checked under the
+    /// alias if only the alias was reviewed.
     pub(crate) fn note_alias(&mut self, alias: &str, target: &str) {
         let Some(restriction) = &mut self.restriction else { return };
         if restriction.review.named(target).next().is_none() && restriction.review.named(alias).next().is_some() {

@@ -1,8 +1,10 @@
-//! `revert_after`: what a change replaces is kept, and put back by a shell of its own after a while, unless a fresh connection has shown by
-//! then that this host can still be reached. Neither the end of the agent nor that of the connection ends that shell.
+//! Implements `revert_after`: backs up what a change replaces, and has a detached shell restore it
+//! after a delay, unless a new connection has shown by then that the host is still reachable. That
+//! shell outlives both the agent and the connection.
 //!
-//! A guard has a folder in `guards` in the program's folder: copies, the script `put-back`, and a token for as long as it is armed. Who takes
-//! the token away decides: the shell, or whoever disarms it.
+//! Each guard has a directory under `guards` in the state directory. It contains the backups, the
+//! script `put-back`, and a token file while the guard is armed. Whoever removes the token first
+//! wins: the shell, or the process that disarms the guard.
 
 pub mod access;
 mod before;
@@ -30,13 +32,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-/// What a change may take itself before its host counts it as lost. Who makes it counts anew when it is made.
-const MAKING: u64 = 30;
+/// Extra seconds on the timer for making the change itself. The timer restarts once the change is
+/// made.
+const CHANGE_GRACE_SECS: u64 = 30;
 
-/// How long putting back may take before nobody waits for it any more.
+/// How long to wait for a rollback in progress.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Returns the folder of the rollback timer `id`; `None` if there is no home folder.
+/// Returns the directory of the rollback timer `id`; `None` if there is no home directory.
 fn folder(id: &str) -> Option<PathBuf> {
     let name: String = Sha256::digest(id).iter().take(8).map(|byte| format!("{byte:02x}")).collect();
     Some(store::place("guards")?.join(name))
@@ -78,38 +81,41 @@ impl Host {
             fs::write(folder.join("put-back"), before::script(&puts, &folder))?;
             let token = folder.join(format!("armed-{}", puts.len()));
             File::create(&token)?.sync_all()?;
-            count_down(&folder, &token, guard.seconds + MAKING)?;
+            start_countdown(&folder, &token, guard.seconds + CHANGE_GRACE_SECS)?;
             Ok(token)
         };
         write().map(drop).map_err(refuse)
     }
 }
 
-/// Restarts the rollback timer once the change is made, so that `engine` has the full time to reconnect: firewall tools that are called for
-/// each rule may have taken longer than that. Does nothing if the timer has fired or is disarmed.
+/// Restarts the rollback timer once the change is made, so that the controller has the full time to
+/// reconnect: firewall tools that run once per rule may have used it up. Does nothing if the timer
+/// has fired or is disarmed.
 pub fn count_anew(guard: &RollbackTimer) {
     let Some(folder) = folder(&guard.id) else { return };
     let former = armed_tokens(&folder);
     let token = folder.join(format!("armed-made-{}", former.len()));
-    // Decided already.
+    // The timer has already fired, been disarmed or been restarted.
     if former.is_empty() || former.contains(&token) {
         return;
     }
-    let counts = File::create(&token).is_ok() && count_down(&folder, &token, guard.seconds).is_ok();
-    // If the first count is over, or no other can begin, that one decides.
+    let counts = File::create(&token).is_ok() && start_countdown(&folder, &token, guard.seconds).is_ok();
+    // If the first countdown has expired, or the new one cannot start, the first one stays in
+    // effect.
     if !counts || former.iter().filter(|token| fs::remove_file(token).is_ok()).count() < former.len() {
         let _ = fs::remove_file(&token);
     }
 }
 
-/// Returns the token files in a rollback timer's folder, one for each countdown that is still armed.
+/// Returns the token files in a rollback timer's directory, one for each countdown that is still
+/// armed.
 fn armed_tokens(folder: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     paths.filter(|path| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("armed-"))).collect()
 }
 
 /// Starts a detached shell that runs the rollback script after `seconds`, unless `token` has been removed by then.
-fn count_down(folder: &Path, token: &Path, seconds: u64) -> io::Result<()> {
+fn start_countdown(folder: &Path, token: &Path, seconds: u64) -> io::Result<()> {
     run_detached(&count_down_commands(folder, token, seconds))
 }
 
@@ -122,7 +128,7 @@ fn count_down_commands(folder: &Path, token: &Path, seconds: u64) -> String {
 
 /// Runs shell commands in a process that outlives the agent and its session.
 fn run_detached(line: &str) -> io::Result<()> {
-    // Where sessions end with all their processes, only a unit of its own stays.
+    // If the host kills all of a session's processes at logout, only a separate unit survives.
     let unit = ["systemd-run", "--quiet", "--collect", "--", "/bin/sh", "-c", line];
     let quiet = |program: &str| {
         let mut command = Command::new(program);
@@ -141,7 +147,7 @@ fn run_detached(line: &str) -> io::Result<()> {
         command.pre_exec(alone);
     }
     let mut child = command.spawn()?;
-    // Someone has to hear of its end, or it stays as a zombie as long as the agent lives.
+    // Reap the child, or it remains a zombie for as long as the agent runs.
     std::thread::spawn(move || child.wait());
     Ok(())
 }
@@ -150,25 +156,25 @@ fn run_detached(line: &str) -> io::Result<()> {
 /// `PATIENCE` for a rollback in progress.
 pub fn look(id: &str, disarm: bool) -> RollbackState {
     // Partial rollbacks come first, because they restore from the full one's copies, which cancelling removes.
-    let partial = evidence::Lockout::ALL.map(|lockout| look_at_one(&lockout.rollback_id(id), disarm));
+    let partial = evidence::Lockout::ALL.map(|lockout| timer_state(&lockout.rollback_id(id), disarm));
     let restored = partial.into_iter().flat_map(|state| if let RollbackState::PutBack(names) = state { names } else { Vec::new() });
-    match (look_at_one(id, disarm), restored.collect::<Vec<_>>()) {
+    match (timer_state(id, disarm), restored.collect::<Vec<_>>()) {
         (RollbackState::Disarmed, restored) if !restored.is_empty() => RollbackState::PutBack(restored),
         (state, _) => state,
     }
 }
 
-fn look_at_one(id: &str, disarm: bool) -> RollbackState {
+fn timer_state(id: &str, disarm: bool) -> RollbackState {
     let Some(folder) = folder(id) else { return RollbackState::Disarmed };
     let tokens = armed_tokens(&folder);
     if !disarm && !tokens.is_empty() {
         return RollbackState::Armed;
     }
-    // Only one can take a token away: whoever does has decided.
+    // Only one process can remove a token, and that process decides the outcome.
     let taken = tokens.iter().filter(|token| fs::remove_file(token).is_ok()).count();
     if !folder.join("begun").exists() && taken == tokens.len() {
         if folder.join(access::KEPT_HERE).exists() {
-            // Somebody has just come in: nothing is to be put back any more.
+            // A login has just succeeded, so the backups are no longer needed.
             let _ = fs::remove_dir_all(&folder);
         }
         return RollbackState::Disarmed;
@@ -195,7 +201,7 @@ fn restored_resources(folder: &Path) -> Vec<String> {
 
 /// Removes the backups of all rollback timers that are neither armed nor rolling back.
 pub fn clean_up() {
-    // Only runs that broke off and may be resumed ask when something was put back.
+    // Only interrupted runs that may be resumed need the time of the last rollback.
     if let Some(mark) = store::place(PUT_BACK).filter(|_| !crate::state_files::journal_files::any_broke_off()) {
         let _ = fs::remove_file(mark);
     }
@@ -205,7 +211,7 @@ pub fn clean_up() {
         let names: Vec<String> = names.map(|name| name.to_string_lossy().into_owned()).collect();
         let busy = names.iter().any(|name| name.starts_with("armed-") || name == "begun" && !names.iter().any(|name| name == "over"));
         if !busy {
-            // What stays is removed after the next run.
+            // Leftovers are removed after the next run.
             let _ = fs::remove_dir_all(&folder);
         }
     }

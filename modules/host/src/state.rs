@@ -1,4 +1,4 @@
-//! Everything that the program keeps on a host: its ledger, its locks, and how far runs came.
+//! All state that is stored on a host: the ledger, locks and run journals.
 
 pub use crate::ledger::{journal, released as ledger_file};
 pub use crate::state_files::{applied_plans, leftovers, pending_handlers, private_folder, run_lock, store};

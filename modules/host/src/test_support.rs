@@ -1,4 +1,5 @@
-//! A host for tests: the real one, with a temporary directory and a stock of content. The tests of `modules` build on it too.
+//! A host for tests: the real machine, with a temporary directory and an in-memory content store.
+//! The tests of `modules` use it too.
 
 use crate::large_content::LargeContent;
 use crate::{Blobs, Host};
@@ -8,7 +9,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
-/// Content by its digest, as `engine` would send it.
+/// Content by its digest, as the controller would send it.
 #[derive(Clone, Default)]
 pub struct Stock(Arc<Mutex<HashMap<String, Vec<u8>>>>);
 
@@ -26,18 +27,18 @@ impl Blobs for Stock {
 
 /// A host to run modules on. In arguments, `/scratch` stands for its temporary directory.
 pub struct TestHost {
-    /// What modules are given.
+    /// The host that modules receive.
     pub host: Host,
-    /// What modules find in their environment.
+    /// The environment that modules run with.
     pub environment: Vec<(String, String)>,
     /// Its temporary directory.
     pub dir: tempfile::TempDir,
-    /// What `engine` could send.
+    /// The content available from the simulated controller.
     pub stock: Stock,
 }
 
 impl TestHost {
-    /// One of its own for each test.
+    /// Creates a separate host for one test.
     #[expect(clippy::new_without_default, reason = "it makes a directory")]
     pub fn new() -> TestHost {
         let stock = Stock::default();
@@ -45,26 +46,26 @@ impl TestHost {
         TestHost { host: Host::new(Box::new(stock.clone())), environment: Vec::new(), dir, stock }
     }
 
-    /// The real path of `/scratch/NAME`.
+    /// Returns the real path of `/scratch/NAME`.
     pub fn path(&self, name: &str) -> PathBuf {
         self.dir.path().join(name)
     }
 
-    /// Stocks content and returns its digest.
+    /// Stores content and returns its digest.
     pub fn blob(&mut self, content: &[u8]) -> String {
         let hash = crate::formats::digest::content(content);
         self.stock.0.lock().expect("no test panics inside").insert(hash.clone(), content.to_vec());
         hash
     }
 
-    /// Writes a file beneath the temporary directory, with its parents.
+    /// Writes a file in the temporary directory, creating its parents.
     pub fn write(&self, name: &str, content: impl AsRef<[u8]>) {
         let path = self.path(name);
         fs::create_dir_all(path.parent().expect("beneath the directory")).expect("parents");
         fs::write(path, content).expect("written");
     }
 
-    /// Writes a program beneath the temporary directory, which modules find before the machine's own.
+    /// Writes a program in the temporary directory, and puts it first in the modules' `PATH`.
     pub fn program(&mut self, name: &str, script: impl AsRef<[u8]>) {
         self.write(name, script);
         let path = self.path(name);
@@ -73,12 +74,13 @@ impl TestHost {
         self.environment = vec![("PATH".to_string(), format!("{folder}:/usr/sbin:/usr/bin:/sbin:/bin"))];
     }
 
-    /// The content of a file beneath the temporary directory; `None` when it is not there.
+    /// Returns the content of a file in the temporary directory; `None` if it does not exist.
     pub fn read(&self, name: &str) -> Option<String> {
         fs::read(self.path(name)).ok().map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    /// Every path beneath the temporary directory with its kind, mode and content, sorted.
+    /// Returns a sorted list of every path in the temporary directory, with its kind, mode and
+    /// content.
     pub fn tree(&self) -> Vec<String> {
         fn walk(dir: &std::path::Path, base: &std::path::Path, out: &mut Vec<String>) {
             use std::os::unix::fs::PermissionsExt;
@@ -103,36 +105,37 @@ impl TestHost {
     }
 }
 
-/// A public key of OpenPGP, made for tests.
+/// An OpenPGP public key, generated for tests.
 pub const ARMORED: &str = include_str!("formats/openpgp/key.asc");
 /// Its fingerprint.
 pub const FINGERPRINT: &str = include_str!("formats/openpgp/key.fingerprint");
 
-/// Numbers that look like chance, and are the same in every run.
+/// A deterministic pseudo-random number generator.
 pub struct Chance(pub u64);
 
 impl Chance {
-    /// A number below `most`.
+    /// Returns a number below `most`.
     pub fn below(&mut self, most: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % most
     }
 
-    /// A text of these pieces, at most so many.
+    /// Returns a string of up to `most` random `pieces`.
     pub fn text(&mut self, pieces: &[&str], most: usize) -> String {
         (0..self.below(most + 1)).map(|_| pieces[self.below(pieces.len())]).collect()
     }
 }
 
-/// A web server on loopback that answers known paths, for one test.
+/// A loopback HTTP server with canned responses, for one test.
 pub struct Server {
-    /// Where it listens.
+    /// The server's base URL.
     pub url: String,
     seen: Arc<Mutex<Vec<String>>>,
 }
 
 impl Server {
-    /// Answers each path with a status (and headers after it, separated by line ends) and a body; all else with 404.
+    /// Starts a server that responds to each path with a status and a body, and to all other paths
+    /// with 404. The status may be followed by headers, separated by line endings.
     pub fn start(answers: &[(&str, &str, &str)]) -> Server {
         use std::io::{BufRead, BufReader, Read, Write};
         let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
@@ -164,7 +167,7 @@ impl Server {
         Server { url, seen }
     }
 
-    /// The requests so far, head and body.
+    /// Returns the requests received so far, with headers and body.
     pub fn seen(&self) -> Vec<String> {
         self.seen.lock().expect("no test panics inside").clone()
     }

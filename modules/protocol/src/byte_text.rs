@@ -2,8 +2,9 @@
 //!
 //! All strings of a playbook have this form. Use [`lossless`] where bytes become a value, and [`restored`] where a value becomes bytes.
 
-/// Where bytes that are not UTF-8 stand as characters: the last of the private ones, which no text uses.
-const STRAY: u32 = 0x10_ff00;
+/// The base code point for non-UTF-8 bytes. It is at the end of the private-use area, which real
+/// text does not use.
+const RAW_BYTE_BASE: u32 = 0x10_ff00;
 
 /// Returns false if `text` certainly has none of the private-use characters that stand for invalid bytes. They all start with the rare byte
 /// 0xF4.
@@ -11,14 +12,15 @@ fn may_have_strays(text: &str) -> bool {
     text.as_bytes().contains(&0xf4)
 }
 
-/// Bytes as text that can be edited and turned back by [`restored`]: what is not UTF-8 stands as private characters.
+/// Converts bytes to an editable string that [`restored`] converts back. Bytes that are not UTF-8
+/// become private-use characters.
 pub fn lossless(bytes: &[u8]) -> String {
     let mut out = String::with_capacity(bytes.len());
-    let stray = |bytes: &[u8], out: &mut String| out.extend(bytes.iter().filter_map(|byte| char::from_u32(STRAY + u32::from(*byte))));
+    let stray = |bytes: &[u8], out: &mut String| out.extend(bytes.iter().filter_map(|byte| char::from_u32(RAW_BYTE_BASE + u32::from(*byte))));
     for chunk in bytes.utf8_chunks() {
         match may_have_strays(chunk.valid()) {
             false => out.push_str(chunk.valid()),
-            // A text that has these very characters keeps them byte by byte.
+            // If the input contains these same characters, encode them byte by byte.
             true => chunk.valid().chars().for_each(|c| match stray_byte(c) {
                 Some(_) => stray(c.encode_utf8(&mut [0; 4]).as_bytes(), &mut out),
                 None => out.push(c),
@@ -39,9 +41,10 @@ pub fn surrogate(c: char) -> Option<u16> {
     stray_byte(c).map(|byte| 0xdc00 + u16::from(byte))
 }
 
-/// The byte that a character of [`lossless`] stands for, if it is one that is no text.
+/// Returns the byte that a character from [`lossless`] represents; `None` for an ordinary
+/// character.
 fn stray_byte(c: char) -> Option<u8> {
-    u8::try_from(u32::from(c).wrapping_sub(STRAY)).ok().filter(|byte| *byte >= 0x80)
+    u8::try_from(u32::from(c).wrapping_sub(RAW_BYTE_BASE)).ok().filter(|byte| *byte >= 0x80)
 }
 
 /// Returns bytes as text for display, with invalid UTF-8 escaped as `\xe9`. Returns `None` if they look binary or the escapes would be
@@ -59,12 +62,12 @@ pub fn readable(bytes: &[u8]) -> Option<String> {
             strays += 1;
         }
     }
-    // A few letters in another encoding are text, as they are between many that are not.
+    // A few non-UTF-8 bytes among mostly valid ones suggest text in another encoding.
     let text = strays * 3 <= bytes.len() && !bytes.iter().any(control) && out.matches("\\x").count() == strays;
     text.then_some(out)
 }
 
-/// Converts a text from [`lossless`] for display, showing its invalid bytes as `\xe9`.
+/// Converts a string from [`lossless`] for display, showing its invalid bytes as `\xe9`.
 pub fn legible(text: &str) -> String {
     if !may_have_strays(text) {
         return text.to_owned();
@@ -79,7 +82,7 @@ pub fn legible(text: &str) -> String {
     out
 }
 
-/// The bytes of text from [`lossless`].
+/// Converts a string from [`lossless`] back to its bytes.
 pub fn restored(text: &str) -> Vec<u8> {
     if !may_have_strays(text) {
         return text.as_bytes().to_vec();
@@ -103,7 +106,7 @@ mod tests {
         for bytes in [&b"a\xe9b\n"[..], b"\xff\xfe", "\u{4f60}".as_bytes(), b"\xf0\x9f", "x\u{10ffe9}\u{10ff41}".as_bytes()] {
             assert_eq!(restored(&lossless(bytes)), bytes);
         }
-        // What makes texts without such characters quick holds for each of them.
+        // The fast path must detect every one of these characters.
         assert!((0x80..=0xff).all(|byte| may_have_strays(&lossless(&[byte]))));
     }
 

@@ -1,4 +1,4 @@
-//! A change: one resource of a host, before and after, as plans, diffs and results show it.
+//! A change to one resource of a host, as shown in plans, diffs and results.
 
 use crate::value::Value;
 use crate::wildcard::matches;
@@ -8,19 +8,21 @@ use std::path::Path;
 /// One resource that differs, or differed, from what a task declares.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Change {
-    /// What happens to it.
+    /// The action taken on the resource.
     pub action: Action,
     /// The kind of resource: `file`, `directory`, `link`, `unit`, `package`, `user`, `group`, `mount`, `port`, `command`, …
     pub kind: String,
-    /// Which one: a path, a unit's name, a package's name, a command line.
+    /// The resource's name: a path, unit name, package name or command line.
     pub name: String,
-    /// The attributes that differ. File content is the field `content`, as text when it is text.
+    /// The attributes that differ. File content is in the field `content`, as a string if it is
+    /// text.
     pub fields: Vec<Field>,
-    /// Whether nobody asked for it by name: a package that comes since another one needs it.
+    /// True if the task did not name the resource, as with a package that is installed as a
+    /// dependency.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needed: bool,
-    /// In a plan: what comes before and may bring the same resource, or another in its place, as a noun. What is there by then is not
-    /// known; what will be there is.
+    /// In a plan: a noun phrase for an earlier action that may create the same resource, or another
+    /// in its place. The resource's prior state is then unknown, but its final state is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub brought_by: Option<String>,
 }
@@ -29,13 +31,13 @@ pub struct Change {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Action {
-    /// It does not exist yet.
+    /// The resource does not exist yet.
     Create,
-    /// It exists and differs.
+    /// The resource exists and differs.
     Update,
-    /// It goes away.
+    /// The resource is removed.
     Delete,
-    /// Something runs whose effect cannot be predicted.
+    /// A command runs, with unpredictable effects.
     Run,
 }
 
@@ -44,26 +46,26 @@ pub enum Action {
 pub struct Field {
     /// The attribute's name: `content`, `mode`, `owner`, `enabled`, `state`, `version`, …
     pub name: String,
-    /// The value on the host; null where there was none.
+    /// The value on the host; null if there was none.
     pub before: Value,
-    /// The value declared; may be unknown until apply.
+    /// The declared value, which may be unknown until apply.
     pub after: Value,
-    /// In a plan: how much `after` tells of a text that is not known as a whole.
+    /// In a plan: which part of the text `after` contains, if the whole text is not known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partial: Option<Partial>,
 }
 
-/// What a plan tells of a text that only apply will know as a whole.
+/// The known part of a text whose full content is known only after apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Partial {
-    /// The lines that a task makes sure of, whatever else the text holds.
+    /// The lines that a task ensures, whatever else the text contains.
     Lines,
-    /// All of it but for some values, for which `(known after apply)` stands.
+    /// The whole text, with `(known after apply)` in place of some values.
     Gaps,
 }
 
-/// Resources by kind and name; `*` and `?` stand for any letters.
+/// A pattern that matches resources by kind and name, with `*` and `?` as wildcards.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Named {
     /// The kind.
@@ -101,17 +103,19 @@ impl Named {
     }
 }
 
-/// The kind of a package manager's lists of what there is.
+/// The resource kind of a package manager's package lists.
 pub const PACKAGE_LISTS: &str = "package lists";
 
-/// The attribute of a directory that tells what all gets that it holds, where only apply will know what that is.
+/// The directory attribute that describes the changes to all of its content, if that content is
+/// known only after apply.
 pub const BELOW: &str = "all it holds";
 
-/// What stands behind a package's version in a plan that fetches new lists first: apply takes the newest one that there is then.
+/// The suffix of a package's version in a plan that updates the lists first, because the apply
+/// installs the newest version available then.
 pub const OR_NEWER: &str = " or newer";
 
 impl Change {
-    /// A change without fields yet.
+    /// Creates a change without fields.
     pub fn new(action: Action, kind: &str, name: impl Into<String>) -> Change {
         Change { action, kind: kind.to_string(), name: name.into(), fields: Vec::new(), needed: false, brought_by: None }
     }
@@ -137,7 +141,8 @@ impl Change {
         let happens = |value: &Value| matches!(value.as_str(), Some("restarted" | "reloaded" | "remounted"));
         !self.may_be_none() && !self.fields.iter().any(|field| field.name == "state" && happens(&field.after))
     }
-    /// Whether something begins to run that goes on by itself, and may make files of its own: a service, a container.
+    /// Returns true if the change starts a service or container, which keeps running and may create
+    /// its own files.
     pub fn starts(&self) -> bool {
         let ends = |value: &Value| matches!(value.as_str(), Some("stopped" | "inactive" | "exited" | "absent" | "created"));
         let state = self.fields.iter().find(|field| field.name == "state").map(|field| &field.after);

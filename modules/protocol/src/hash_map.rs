@@ -1,7 +1,7 @@
-//! Maps that are asked many times for each task and host. Their hash is fast rather than proof against names that are made to collide:
-//! those here come from the user's own files.
+//! Maps that are queried many times per task and host. Their hash is fast but not resistant to
+//! collision attacks, which is acceptable because the keys come from the user's own files.
 
-/// As the standard library's.
+/// The standard `HashMap` with a faster hash.
 pub type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;
-/// As that of `indexmap`.
+/// `indexmap`'s `IndexMap` with a faster hash.
 pub type IndexMap<K, V> = indexmap::IndexMap<K, V, foldhash::fast::RandomState>;

@@ -1,28 +1,29 @@
-//! The ledger: what engine manages on a host, for which project, since which run; a host keeps its own.
+//! The ledger in format 1: which resources are managed on a host, for which project, and since
+//! which run. Each host stores its own.
 //!
-//! It holds what tasks declared and the resources that they found so or made so, not the state itself: what a task declares is
-//! compared with the host by doing the task as a plan, so that drift is found by the same code that applies.
+//! It holds the declared tasks and the resources that they found or made correct, not the state
+//! itself. Drift is detected by planning each task again, so it uses the same code as an apply.
 
 use crate::change::{Action, Change};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 
-/// Version of the format.
+/// The format version.
 pub const VERSION: u32 = 1;
-/// How many runs are remembered.
-const RUNS: usize = 100;
-/// Larger arguments are not kept.
-const MOST: usize = 64 << 10;
+/// The maximum number of runs in the history.
+const MAX_RUNS: usize = 100;
+/// Larger arguments are not recorded.
+const MAX_ARGUMENT_BYTES: usize = 64 << 10;
 
-/// What engine manages on a host as one user.
+/// The resources managed on a host as one user.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Ledger {
     /// [`VERSION`].
     pub version: u32,
-    /// The last runs that changed something or failed, oldest first.
+    /// The most recent runs that changed something or failed, oldest first.
     #[serde(default)]
     pub runs: Vec<Run>,
-    /// What tasks declared, in their order, project by project.
+    /// The declared tasks in order, grouped by project.
     #[serde(default)]
     pub tasks: Vec<Task>,
 }
@@ -30,42 +31,44 @@ pub struct Ledger {
 /// One apply.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Run {
-    /// Its name: the time it began and a few random digits.
+    /// The run ID: its start time and a few random digits.
     pub id: String,
-    /// For which project.
+    /// The project.
     pub project: String,
-    /// Who ran it where: `user@machine`.
+    /// The user and machine that started it: `user@machine`.
     pub by: String,
-    /// When it began: RFC 3339, UTC.
+    /// The start time in RFC 3339 format, in UTC.
     pub began: String,
-    /// When it ended.
+    /// The end time.
     pub ended: String,
-    /// What became of the hosts that it reached on this machine.
+    /// The results for the inventory hosts on this machine.
     pub hosts: Vec<HostRun>,
-    /// Which clone it was run from, where the project has no name of its own and another one may be called the same.
+    /// The repository clone that it was run from, if the project has no explicit name and could be
+    /// confused with another.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clone: Option<String>,
 }
 
-/// What became of a host in a run.
+/// The result of a run for one host.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct HostRun {
-    /// Its name in the inventory.
+    /// The inventory name.
     pub host: String,
-    /// Tasks that ended well.
+    /// The number of tasks that succeeded.
     pub ok: usize,
-    /// Tasks that changed it.
+    /// The number of tasks that made changes.
     pub changed: usize,
-    /// Tasks that failed.
+    /// The number of tasks that failed.
     pub failed: usize,
-    /// Whether everything that the project declares for it was done: what is missing then is declared no longer.
+    /// True if all of the project's tasks for this host ran, so that any missing task is no longer
+    /// declared.
     pub complete: bool,
-    /// Other names under which earlier runs wrote down what this one declares: what stands under them is taken over.
+    /// Other names under which earlier runs recorded these tasks. Their entries are adopted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub formerly: Vec<Name>,
 }
 
-/// What a task of the ledger belongs to.
+/// The project and host that a ledger task belongs to.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Name {
     /// The project.
@@ -74,53 +77,54 @@ pub struct Name {
     pub host: String,
 }
 
-/// Another name under which a host knows what a run declares.
+/// Another name under which a host's ledger has the tasks of a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Known {
     /// The name.
     pub name: Name,
-    /// How many tasks are declared under it.
+    /// The number of tasks recorded under this name.
     pub tasks: usize,
-    /// How many of these the run declares too.
+    /// How many of those the run also declares.
     pub same: usize,
-    /// How many tasks of the run are not among them.
+    /// The number of the run's tasks that are not among them.
     pub missing: usize,
-    /// When the last run under this name began, as far as runs are remembered.
+    /// The start time of the last run under this name, if it is still in the history.
     pub last: String,
 }
 
-/// What one task declared, for one item of its loop.
+/// The record of one task, or one item of its loop.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Task {
-    /// For which project.
+    /// The project.
     pub project: String,
-    /// For which host of the inventory.
+    /// The inventory host.
     pub host: String,
     /// The task's name.
     pub name: String,
-    /// Where it stands: `file:line`.
+    /// Its location: `file:line`.
     pub place: String,
     /// The module.
     pub module: String,
-    /// What tells it from other tasks of the same module: a digest of what it says.
+    /// A digest of its arguments, which distinguishes it from other tasks of the same module.
     pub identity: String,
-    /// Its arguments; `None` where they hold a secret, or too much.
+    /// Its arguments; `None` if they contain a secret or are too large.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub args: Option<serde_json::Value>,
     /// Its environment.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub environment: Vec<(String, String)>,
-    /// The run that declared it first.
+    /// The run that first declared it.
     pub since: String,
-    /// The run that last had to change something for it.
+    /// The run in which it last changed something.
     pub set: String,
-    /// The complete run in which it was declared no longer.
+    /// The complete run that no longer declared it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dropped: Option<String>,
-    /// The clone that declared it last, as in [`Run::clone`]; empty where the user has said that it is this project's.
+    /// The clone that last declared it, as in [`Run::clone`]; empty if the user explicitly assigned
+    /// it to this project.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clone: Option<String>,
-    /// What it manages.
+    /// The resources that it manages.
     pub resources: Vec<Resource>,
 }
 
@@ -129,55 +133,55 @@ pub struct Task {
 pub struct Resource {
     /// The kind: `file`, `unit`, `package`, …
     pub kind: String,
-    /// Which one.
+    /// The name.
     pub name: String,
-    /// Whether it is declared not to be there.
+    /// True if it is declared absent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub absent: bool,
-    /// Whether this project made it: it was not there before.
+    /// True if this project created it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub made: bool,
-    /// Whether it was not there at all before this project put its part into it.
+    /// True if it did not exist before this project added its part.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub whole: bool,
-    /// How it was left, for kinds that can tell: whether it was touched since.
+    /// A fingerprint of its last state, used to detect later edits, for kinds that support one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mark: Option<String>,
-    /// Whether a secret was written into it.
+    /// True if a secret was written to it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub secret: bool,
 }
 
-/// What the ledger keeps of a task beside its arguments, as `engine` says it.
+/// The task details that the controller sends for the ledger, apart from the arguments.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Record {
-    /// For which project.
+    /// The project.
     pub project: String,
-    /// For which host of the inventory.
+    /// The inventory host.
     pub host: String,
     /// The task's name.
     pub name: String,
-    /// Where it stands: `file:line`.
+    /// Its location: `file:line`.
     pub place: String,
-    /// A digest of what it says, secrets left out.
+    /// A digest of its arguments, without secrets.
     pub identity: String,
-    /// Whether arguments or environment hold a secret: then they are not kept.
+    /// True if its arguments or environment contain a secret, in which case they are not recorded.
     pub secret: bool,
 }
 
-/// A task that was undone in this run, since it was no longer declared.
+/// A task that this run undid, because it was no longer declared.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Undone {
     /// The task.
     pub task: Task,
-    /// What stays of it for now.
+    /// The resources that remain for now.
     pub left: Vec<Resource>,
 }
 
-/// A task that was done in this run.
+/// A task that ran in this run.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Seen {
-    /// What `engine` said of it.
+    /// The task details from the controller.
     pub record: Record,
     /// The module.
     pub module: String,
@@ -185,9 +189,9 @@ pub struct Seen {
     pub args: Option<serde_json::Value>,
     /// Its environment.
     pub environment: Vec<(String, String)>,
-    /// Whether it changed anything.
+    /// True if it changed anything.
     pub changed: bool,
-    /// What it manages.
+    /// The resources that it manages.
     pub resources: Vec<Resource>,
 }
 
@@ -198,12 +202,12 @@ impl Default for Ledger {
 }
 
 impl Ledger {
-    /// Whether a task of any project manages a resource.
+    /// Returns true if a task of any project manages a resource.
     pub fn manages(&self, kind: &str, name: &str) -> bool {
         self.tasks.iter().flat_map(|task| &task.resources).any(|resource| (resource.kind.as_str(), resource.name.as_str()) == (kind, name))
     }
 
-    /// The files into which secrets were written.
+    /// Returns the files into which secrets were written.
     pub fn secret_files(&self) -> impl Iterator<Item = &str> {
         let resources = self.tasks.iter().filter(|task| task.dropped.is_none()).flat_map(|task| &task.resources);
         resources.filter(|resource| resource.secret).map(|resource| resource.name.as_str())
@@ -211,7 +215,8 @@ impl Ledger {
 }
 
 impl Resource {
-    /// What a change makes of its resource; `None` for what happens and leaves nothing to manage.
+    /// Returns the resource that a change affects; `None` for a command, which leaves nothing to
+    /// manage.
     pub fn of(change: &Change) -> Option<Resource> {
         let absent = match change.action {
             Action::Create | Action::Update => false,
@@ -222,28 +227,29 @@ impl Resource {
         Some(Resource { kind: change.kind.clone(), name: change.name.clone(), absent, made, whole: false, mark: None, secret: false })
     }
 
-    /// Marks a resource that this project adds a part to as `made`; `whole` then tells whether it also created the resource.
+    /// Marks a resource that this project adds a part to as `made`. `whole` then records whether
+    /// the project also created the resource.
     pub fn gets_a_part(&mut self) {
         (self.whole, self.made) = (self.made, true);
     }
 
-    /// What tells it from others: its kind and name.
+    /// Returns its identity: the kind and name.
     fn key(&self) -> (&str, &str) {
         (&self.kind, &self.name)
     }
 
-    /// Whether both are the same one.
+    /// Returns true if both are the same resource.
     pub fn is(&self, other: &Resource) -> bool {
         (&self.kind, &self.name) == (&other.kind, &other.name)
     }
 }
 
 impl Seen {
-    /// Without what is not kept: secrets, and arguments that are too large.
+    /// Drops the data that is not recorded: secrets, and arguments that are too large.
     #[must_use]
     pub fn trimmed(self) -> Seen {
         let secret = self.record.secret;
-        let args = self.args.filter(|args| !secret && args.to_string().len() <= MOST);
+        let args = self.args.filter(|args| !secret && args.to_string().len() <= MAX_ARGUMENT_BYTES);
         Seen { args, environment: if secret { Vec::new() } else { self.environment }, ..self }
     }
 }
@@ -259,11 +265,12 @@ impl Ledger {
             return;
         }
         self.runs.push(run);
-        let spare = self.runs.len().saturating_sub(RUNS);
+        let spare = self.runs.len().saturating_sub(MAX_RUNS);
         self.runs.drain(..spare);
     }
 
-    /// Returns the tasks that would be orphaned if this run ended now, and their resources that others still declare, with who does.
+    /// Returns the tasks that would be orphaned if this run ended now, and those of their resources
+    /// that another project or host still declares, each with that owner.
     pub fn undeclared(mut self, run: &Run, seen: Vec<Seen>) -> (Vec<Task>, Vec<(Resource, String)>) {
         self.declare(run, seen);
         let is_own = |task: &Task| task.project == run.project && run.hosts.iter().any(|host| host.host == task.host);
@@ -297,7 +304,7 @@ impl Ledger {
         let count = self.tasks.iter().filter(|task| is_own(task)).count();
         match to {
             Some(to) => {
-                // What is known under the new name already is known better there.
+                // If the new project already has the task, its record takes precedence.
                 let known: HashSet<(String, String, String)> = self
                     .tasks
                     .iter()
@@ -314,7 +321,7 @@ impl Ledger {
         count
     }
 
-    /// Takes over what stands under earlier names of the project or the host.
+    /// Adopts the tasks recorded under former names of the project or host.
     fn take_over(&mut self, run: &Run) {
         for host in &run.hosts {
             let is_earlier = |task: &Task| host.formerly.iter().any(|name| (&name.project, &name.host) == (&task.project, &task.host));
@@ -365,7 +372,7 @@ impl Ledger {
         let Some(own) = &run.clone else { return false };
         match &task.clone {
             Some(clone) => !clone.is_empty() && clone != own,
-            // Earlier versions did not write down the clone, but who it was.
+            // Earlier versions recorded only the user, not the clone.
             None => self.runs.iter().find(|past| past.id == task.set).is_some_and(|past| past.by != run.by),
         }
     }
@@ -373,7 +380,7 @@ impl Ledger {
     fn declare(&mut self, run: &Run, seen: Vec<Seen>) {
         self.take_over(run);
         let mut old = std::mem::take(&mut self.tasks);
-        // Whatever task declares it: what this project made it still made.
+        // A resource that this project created stays marked as created, whichever task declares it.
         let own = |task: &&Task| task.project == run.project;
         let made = old.iter().filter(own).flat_map(|task| &task.resources).filter(|resource| resource.made);
         let mut wholes: HashMap<(String, String), bool> = HashMap::new();
@@ -384,7 +391,7 @@ impl Ledger {
         let reworded = reworded(&old, &seen);
         for (number, seen) in seen.into_iter().map(Seen::trimmed).enumerate() {
             let before = take(&mut old, &seen, reworded.get(&number).map(String::as_str));
-            let mut resources = managed(before.as_ref(), &seen);
+            let mut resources = managed_resources(before.as_ref(), &seen);
             for resource in &mut resources {
                 if let Some(whole) = wholes.get(&(resource.kind.clone(), resource.name.clone())) {
                     resource.made = true;
@@ -409,7 +416,7 @@ impl Ledger {
                 task.dropped = Some(run.id.clone());
             }
         }
-        // What is declared again, by whatever task, is not given up.
+        // A resource that any task declares again is not orphaned.
         let declared: HashSet<(&str, &str)> = new.iter().flat_map(|task| &task.resources).map(Resource::key).collect();
         old.retain_mut(|task| {
             let again = |resource: &Resource| task.dropped.is_some() && declared.contains(&resource.key());
@@ -421,7 +428,8 @@ impl Ledger {
     }
 }
 
-/// Drops the resource entries that a later task of the run reverses: what one made and a later one removed was not meant to stay.
+/// Drops the resource entries that a later task of the run reverses. A resource that was created
+/// and then removed was temporary.
 fn keep_final_states(tasks: &mut Vec<Task>) {
     let mut last: HashMap<(String, String), bool> = HashMap::new();
     for resource in tasks.iter().flat_map(|task| &task.resources) {
@@ -434,16 +442,17 @@ fn keep_final_states(tasks: &mut Vec<Task>) {
 }
 
 impl Task {
-    /// Whether both are the same task of the same host.
+    /// Returns true if both are the same task on the same host.
     fn is(&self, other: &Task) -> bool {
         let key = |task: &Task| (task.project.clone(), task.host.clone(), task.module.clone(), task.identity.clone());
         key(self) == key(other)
     }
 }
 
-/// Returns the resources that a task manages. An unchanged task keeps those of its earlier entry `before`, since some kinds report all of
-/// them only on change (such as created parent folders).
-fn managed(before: Option<&Task>, seen: &Seen) -> Vec<Resource> {
+/// Returns the resources that a task manages. An unchanged task keeps those of its earlier entry
+/// `before`, because some resources, such as created parent directories, are only reported when
+/// they change.
+fn managed_resources(before: Option<&Task>, seen: &Seen) -> Vec<Resource> {
     let is_known = |task: &&Task| task.identity == seen.record.identity || seen.resources.is_empty();
     let Some(before) = before.filter(|task| !seen.changed && is_known(task)) else {
         return seen.resources.clone();
@@ -453,16 +462,20 @@ fn managed(before: Option<&Task>, seen: &Seen) -> Vec<Resource> {
     before.resources.iter().map(now).collect()
 }
 
-/// Returns the tasks sorted for comparing; the ledger itself has projects in the order in which they were applied.
+/// Returns the tasks sorted for comparison. The ledger itself lists projects in the order in which
+/// they were applied.
 fn in_order(tasks: &[Task]) -> Vec<&Task> {
     let mut all: Vec<&Task> = tasks.iter().collect();
     all.sort_by_key(|task| (&task.project, &task.host, &task.place, &task.identity));
     all
 }
 
-/// Tasks that got other arguments, such as a longer time to wait, and changed nothing: by their number, the identity that they had before.
-/// Many modules tell what they manage only when they change it, so such a task is known by its place in the playbook. If there are now
-/// more or fewer of them there, as after a loop has lost an item, nobody can tell which is which.
+/// Finds tasks whose arguments changed, for example to a longer timeout, but that changed nothing
+/// on the host. Maps the index of each to its previous identity.
+///
+/// Many modules report their resources only when they change them, so such a task is matched by its
+/// location in the playbook. If the number of tasks at that location differs, for example because a
+/// loop lost an item, no match is possible.
 fn reworded(old: &[Task], seen: &[Seen]) -> HashMap<usize, String> {
     type Place<'a> = (&'a str, &'a str, &'a str, &'a str);
     let words: HashSet<(&str, &str, &str)> = seen.iter().map(|s| (&*s.record.host, &*s.module, &*s.record.identity)).collect();

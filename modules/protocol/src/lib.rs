@@ -1,4 +1,4 @@
-//! What `engine` and the agent on a host say to each other, and the values that it is about.
+//! The messages between the controller and the agent on a host, and the values that they carry.
 
 pub mod arguments;
 pub mod byte_text;

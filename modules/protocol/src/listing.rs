@@ -1,5 +1,5 @@
-//! What a folder of the controller holds, on its way to a host: one text instead of a dictionary for each file, which for hundreds of
-//! thousands of them would take ten times the memory.
+//! The listing of a directory on the controller, as sent to a host. It is a single string, because
+//! a dictionary per file would take ten times the memory for hundreds of thousands of files.
 
 use crate::arguments::{FromValue, Kind};
 use crate::value::Value;
@@ -10,18 +10,18 @@ use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// One thing in a folder.
+/// One entry of a listing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Listed<'a> {
-    /// Its path beneath the folder.
+    /// Its path relative to the directory.
     pub path: PathBuf,
-    /// Its permissions; a link has none of its own.
+    /// Its permissions, which are meaningless for a link.
     pub mode: u32,
-    /// What it is.
+    /// Its type.
     pub kind: ListedKind<'a>,
 }
 
-/// What a listed thing is.
+/// The type of an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ListedKind<'a> {
     /// A directory.
@@ -30,21 +30,22 @@ pub enum ListedKind<'a> {
     File {
         /// The digest of its content in hex.
         hash: &'a str,
-        /// How many bytes it has.
+        /// Its size in bytes.
         size: u64,
     },
     /// A link to this target.
     Link(PathBuf),
 }
 
-/// The things in a folder, each directory before what it holds.
+/// The entries of a directory, with each subdirectory before its content.
 ///
-/// Each is a line of its kind, mode, size and digest, and its path, and a link also its target; a NUL ends each of these, since no path
-/// holds one. A capital letter for the kind says that the names are in Base64: they are no text.
+/// An entry consists of a header (kind, mode, size and digest), its path and, for a link, its
+/// target. Each field ends with NUL, which no path can contain. An uppercase kind letter means that
+/// the names are not UTF-8 and are encoded in Base64.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Listing(Arc<str>);
 
-/// Makes a listing.
+/// Builds a listing.
 #[derive(Debug, Default)]
 pub struct ListingBuilder {
     text: String,
@@ -52,7 +53,7 @@ pub struct ListingBuilder {
 }
 
 impl ListingBuilder {
-    /// Adds a thing.
+    /// Adds an entry.
     pub fn add(&mut self, listed: &Listed<'_>) {
         let (letter, about, target) = match &listed.kind {
             ListedKind::Directory => ('d', String::new(), None),
@@ -73,19 +74,19 @@ impl ListingBuilder {
         self.count += 1;
     }
 
-    /// How many things there are so far, and how many bytes their listing takes.
+    /// Returns the number of entries so far, and the size of their listing in bytes.
     pub fn size(&self) -> (usize, usize) {
         (self.count, self.text.len())
     }
 
-    /// The listing.
+    /// Returns the finished listing.
     pub fn finish(self) -> Listing {
         Listing(self.text.into())
     }
 }
 
 impl Listing {
-    /// All that is listed.
+    /// Returns all entries.
     pub fn entries(&self) -> Entries<'_> {
         Entries { left: &self.0 }
     }
@@ -96,14 +97,14 @@ impl Listing {
     }
 }
 
-/// Goes through a listing.
+/// An iterator over a listing.
 #[derive(Debug, Clone)]
 pub struct Entries<'a> {
     left: &'a str,
 }
 
 impl<'a> Entries<'a> {
-    /// How many bytes of the listing are left.
+    /// Returns the number of bytes left in the listing.
     pub fn left(&self) -> usize {
         self.left.len()
     }
@@ -141,7 +142,7 @@ impl<'a> Entries<'a> {
 }
 
 impl<'a> Iterator for Entries<'a> {
-    /// A thing, or why the listing cannot be read on.
+    /// An entry, or the reason why the rest of the listing cannot be read.
     type Item = Result<Listed<'a>, &'static str>;
 
     fn next(&mut self) -> Option<Self::Item> {
@@ -177,7 +178,7 @@ impl FromValue for Listing {
     }
 }
 
-/// Whether a path stays beneath the folder that it is listed for.
+/// Returns true if a listed path stays inside the listed directory.
 pub fn stays_beneath(path: &Path) -> bool {
     !path.as_os_str().is_empty() && path.components().all(|part| matches!(part, std::path::Component::Normal(_)))
 }

@@ -1,5 +1,6 @@
-//! Messages between `engine` and its agent, which travel as [`frames`] over stdin and stdout. Their fields are named, so that either side may
-//! be newer. Content travels by its digest ([`CONTENT`](host::formats::digest::CONTENT)) and only when asked for.
+//! The messages between the controller and its agent, sent as [`frames`] over stdin and stdout.
+//! Fields are encoded by name, so either side may be newer. File content is referenced by its
+//! digest (`host::formats::digest::CONTENT`) and sent only on request.
 
 pub mod bytes;
 pub mod frames;
@@ -16,141 +17,144 @@ pub use request::{QueuePosition, Request, ReviewedPackages, RollbackTimer, Step,
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// The version of both sides: `engine` speaks only to an agent of its own.
+/// The version of both sides. The controller only works with an agent of the same version.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
-/// How many bytes of what a program prints are kept, of each of its two streams.
+/// The maximum number of bytes kept from each of a program's two output streams.
 pub const OUTPUT_LIMIT: usize = 64 << 20;
-/// How often a run that has locked a host says that it is still there.
+/// The heartbeat interval of a run that has locked a host.
 pub const BEAT: Duration = Duration::from_secs(15);
-/// What a core agent asks for in place of a digest to get the full agent. The pieces of the answer are packed by zstd, and have this word and
-/// the agent's SHA-256 as their digest: the name of its file on the host.
+/// The name that a core agent requests in place of a digest to get the full agent. The response is
+/// compressed with zstd. Its digest is this prefix followed by the agent's SHA-256, which is also
+/// the agent's file name on the host.
 pub const FULL_AGENT: &str = "agent-";
-/// What an agent asks for in place of a digest to learn which packages later tasks of a plan will install. The answer is one piece, with a
-/// name on each line.
+/// The name that an agent requests in place of a digest to get the packages that later tasks of a
+/// plan will install. The response is a single chunk with one name per line.
 pub const LATER_PACKAGES: &str = "later-packages";
 
-/// What `engine` tells an agent.
+/// A message from the controller to an agent.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum ToAgent {
     /// Run a module.
     Run(Box<Request>),
-    /// A piece of content that the agent asked for; the last piece has `last`.
+    /// A chunk of content that the agent requested.
     Blob {
         /// Its digest in hex.
         hash: String,
         /// The bytes.
         #[serde(with = "bytes")]
         data: Vec<u8>,
-        /// Whether nothing follows.
+        /// True for the final chunk.
         last: bool,
     },
-    /// The content that the agent asked for is more than it wants now.
+    /// The requested content exceeds the size limit in the agent's request.
     LargeBlob {
         /// Its digest in hex.
         hash: String,
-        /// How many bytes it has.
+        /// Its size in bytes.
         size: u64,
     },
-    /// The content that the agent asked for cannot be had.
+    /// The requested content is unavailable.
     NoBlob {
         /// Its digest in hex.
         hash: String,
-        /// Why.
+        /// The reason.
         why: String,
     },
-    /// Small contents that the agent asked for together, but for those that cannot be had.
+    /// Small blobs that the agent requested together. Unavailable ones are omitted.
     SmallBlobs(Vec<SmallBlob>),
-    /// What other hosts of the run have of the packages that the agent asked for.
+    /// The file lists of the requested packages, from other hosts of the run.
     PackageFiles(Vec<PackageFiles>),
-    /// Tell at once what is known here of these installed packages.
+    /// Return the file lists of these installed packages immediately.
     FindPackageFiles(Vec<String>),
-    /// Hand over what this plan has written in memory, for another user's agent on the same host.
+    /// Return this plan's overlay, for another user's agent on the same host.
     TakeOverlay,
-    /// Go on from what another user's agent has written in memory.
+    /// Continue from the overlay of another user's agent.
     PutOverlay(#[serde(with = "bytes")] Vec<u8>),
-    /// In a plan: what a path will hold, or anything that is missing, is not known from now on.
+    /// In a plan: mark the content of a path, or without a path anything that is missing, as
+    /// unknown from now on.
     LeaveOpen {
-        /// The path, as a task names it. Where it ends with `/`, that goes for all that is missing below it too.
+        /// The path as written in a task. A trailing `/` includes all missing paths below it.
         path: Option<String>,
-        /// What decides about it, as a noun.
+        /// A noun phrase for what the content depends on.
         why: String,
     },
-    /// In a plan: this task runs or not. What it would make may be there from now on.
+    /// In a plan: this task may or may not run, so whatever it would create may exist from now on.
     MayRun {
         /// The task.
         request: Box<Request>,
-        /// What it is, as a noun.
+        /// A noun phrase that describes the task.
         what: String,
     },
-    /// These handlers have run: they are owed no longer.
+    /// These handlers have run and are no longer pending.
     Settle(Vec<PendingHandler>),
-    /// Keep other runs from changing this host until the agent ends.
+    /// Lock this host against changes by other runs until the agent exits.
     Lock(RunIdentity),
-    /// The run is over: write down what it declared here.
+    /// The run has ended: record its declarations in the ledger.
     Close {
         /// The run.
         run: Run,
-        /// Whether it ended well everywhere, so that there is nothing to resume.
+        /// True if it succeeded on all hosts, so there is nothing to resume.
         well: bool,
     },
-    /// Every host has written down that the run ended well: what was kept to resume it can go.
+    /// Every host has recorded the run's success: delete its journal.
     Forget,
-    /// What a step came to stands, though it failed: the run goes on.
+    /// A step failed but the run continues, so its result is final.
     Stand(Box<Step>),
-    /// Tell which runs of a project broke off here.
+    /// List a project's interrupted runs on this host.
     FindBroken(String),
-    /// Tell what has become of a guard.
+    /// Return the state of a rollback timer.
     LookAtGuard {
-        /// Its name.
+        /// The timer's ID.
         id: String,
-        /// Whether the changes that it guards may stay.
+        /// If true, cancel the timer and keep the changes that it guards.
         disarm: bool,
     },
-    /// Have the firewall that the run of this name has turned on let ssh in.
+    /// Open the SSH port in the firewall that the run with this ID enabled.
     LetIn(String),
-    /// Tell whether the firewall would refuse new logins, were this plan carried out.
+    /// Check whether the firewall would block new logins if this plan were applied.
     WouldShut,
-    /// Put back what the run of this name has changed of who gets in.
+    /// Roll back the changes to login access that the run with this ID has made.
     PutBack(String),
-    /// Tell what is no longer declared here, were this run over. For `Run::default()`, tell only all [`names`](Undeclared::names) under
-    /// which the ledger has tasks.
+    /// Return the resources that would no longer be declared if this run ended now. For
+    /// `Run::default()`, return only all [`names`](Undeclared::names) under which the ledger has
+    /// tasks.
     FindUndeclared(Run),
-    /// Write down that a saved plan is applied, which must not be done twice.
+    /// Record that a saved plan is being applied, which must not happen twice.
     UsePlan {
-        /// What tells it from others.
+        /// The plan's ID.
         plan: String,
         /// The run that applies it.
         run: String,
-        /// When.
+        /// When it is applied.
         when: String,
-        /// Who does.
+        /// Who applies it.
         by: String,
     },
-    /// Tell how a saved plan was applied here.
+    /// Return whether and how a saved plan was applied on this host.
     FindPlan(String),
-    /// Write down that all of a saved plan was done, on every host that it is for.
+    /// Record that a saved plan was applied completely, on all of its hosts.
     FinishPlan(String),
-    /// Give a project another name in the ledger, or forget it.
+    /// Rename a project in the ledger, or remove it.
     RenameProject {
         /// The project.
         project: String,
-        /// Its new name; none where it is gone.
+        /// Its new name; `None` to remove it.
         to: Option<String>,
     },
-    /// Tell what is managed here.
+    /// Return the ledger.
     ReadLedger,
-    /// Begin nothing more that was asked ahead of its turn.
+    /// Do not start any more requests that were sent ahead of their turn.
     Hold,
-    /// The run that has locked this host is still there.
+    /// A heartbeat from the run that has locked this host.
     Beat,
-    /// End: nothing follows.
+    /// Exit. No more messages follow.
     Stop,
 }
 
-/// The largest content that is sent together with others, in bytes.
+/// The maximum size in bytes of a blob that is sent in a batch.
 pub const SMALL: u64 = 64 << 10;
 
-/// A whole small content.
+/// A complete small blob.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SmallBlob {
     /// Its digest in hex.
@@ -160,93 +164,97 @@ pub struct SmallBlob {
     pub data: Vec<u8>,
 }
 
-/// What an installed package holds outside `/usr`.
+/// The paths outside `/usr` that belong to an installed package.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PackageFiles {
     /// The package.
     pub name: String,
-    /// Its files and folders.
+    /// Its files and directories.
     pub paths: Vec<String>,
 }
 
-/// What an agent tells `engine`.
+/// A message from an agent to the controller.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum FromAgent {
-    /// First message: the agent is up.
+    /// The first message, sent when the agent has started.
     Hello {
         /// [`VERSION`] of the agent.
         version: String,
-        /// Who it runs as.
+        /// The user that it runs as.
         user: String,
-        /// Handlers that earlier runs notified as this user, and that have not run.
+        /// Handlers that earlier runs notified as this user and that have not run.
         #[serde(default)]
         owed: Vec<PendingHandler>,
-        /// What tells its files from those of other machines.
+        /// Identifies the agent's file system, to distinguish it from those of other machines.
         #[serde(default)]
         tree: String,
-        /// What came of the claim that it was started with.
+        /// The result of taking the lock, if the agent was started with a run identity.
         #[serde(default)]
         claimed: Option<LockAnswer>,
-        /// What the user should know of what is kept there.
+        /// Notices for the user about the state stored on the host.
         #[serde(default)]
         notices: Vec<String>,
     },
-    /// A module is done.
+    /// A module has finished.
     Done(Response),
-    /// The agent ends because of an error of its own. The module at work fails, and what else was asked for has not been begun.
+    /// The agent is exiting because of an internal error. The running module fails, and no other
+    /// request has been started.
     BreaksOff,
     /// The module needs content.
     NeedBlob {
         /// Its digest in hex.
         hash: String,
-        /// If it has more bytes than these, only their number is wanted.
+        /// The size limit in bytes. For larger content, only its size is returned.
         most: u64,
     },
-    /// The module needs several contents, each no larger than [`SMALL`]: their digests in hex.
+    /// The module needs several blobs, each no larger than [`SMALL`]. Lists their digests in hex.
     NeedSmallBlobs(Vec<String>),
-    /// A plan installs these packages, and nothing on this host tells what they hold: another host may have them.
+    /// A plan installs these packages, and their file lists are not available on this host. Another
+    /// host may have them.
     NeedPackageFiles(Vec<String>),
-    /// Answer to `FindPackageFiles`.
+    /// The response to `FindPackageFiles`.
     PackageFiles(Vec<PackageFiles>),
-    /// A module that plans has found so many changes that some of them are told before it is done.
+    /// A batch of changes, streamed before the response because a planned module has found so many.
     Changes {
-        /// The request's.
+        /// The request ID.
         id: u64,
-        /// How many were told before that still count.
+        /// The number of previously streamed changes that are still valid.
         after: usize,
         /// The changes.
         changes: Vec<Change>,
     },
-    /// Answer to `Close`: why it could not be written down.
+    /// The response to `Close`: why the run could not be recorded, if it could not.
     Closed(Option<String>),
-    /// Answer to `FindBroken`.
+    /// The response to `FindBroken`.
     Broken(Vec<String>),
-    /// Answer to `LookAtGuard` and `PutBack`.
+    /// The response to `LookAtGuard` and `PutBack`.
     Guard(RollbackState),
-    /// Answer to `LetIn`: the port and the firewall.
+    /// The response to `LetIn`: the port and the firewall.
     LetIn(Option<String>),
-    /// Answer to `WouldShut`: what would refuse what.
+    /// The response to `WouldShut`: the firewall and the port that it would block.
     WouldShut(Option<String>),
-    /// Answer to `Lock`.
+    /// The response to `Lock`.
     Locked(LockAnswer),
-    /// Answer to `ReadLedger`.
+    /// The response to `ReadLedger`.
     Ledger {
-        /// What is managed as the agent's user.
+        /// The ledger of the agent's user.
         ledger: Ledger,
-        /// Whether root keeps a ledger there too, which this user may not read.
+        /// True if root also has a ledger on the host, which this user cannot read.
         roots: bool,
-        /// Where it is and why it cannot be read.
+        /// The ledger's path and the error, if it cannot be read.
         damaged: Option<String>,
     },
-    /// Answer to `UsePlan`: when another run applied it and who did, or why that cannot be told.
+    /// The response to `UsePlan`: when and by whom the plan was already applied, if it was, or an
+    /// error.
     PlanUsed(Result<Option<String>, String>),
-    /// Answer to `FindPlan`: nothing where it was not, or why that cannot be told.
+    /// The response to `FindPlan`: `None` if the plan was not applied, or an error.
     PlanFound(Result<Option<PlanUse>, String>),
-    /// Answer to `RenameProject`: how many tasks it had here, or why that cannot be written down.
+    /// The response to `RenameProject`: the number of the project's tasks on this host, or an
+    /// error.
     ProjectRenamed(Result<usize, String>),
-    /// Answer to `FindUndeclared`.
+    /// The response to `FindUndeclared`.
     Undeclared(Undeclared),
-    /// Answer to `TakeOverlay`.
+    /// The response to `TakeOverlay`.
     Overlay(#[serde(with = "bytes")] Vec<u8>),
 }
 
@@ -256,78 +264,79 @@ pub use QueuePosition as Turn;
 #[doc(hidden)]
 pub use RollbackTimer as Guard;
 
-/// What a step came to before its run broke off.
+/// The state of a step when its run was interrupted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Earlier {
-    /// Whether it was finished; else it had begun to change something.
+    /// True if it had finished; false if it had only started a change.
     pub finished: bool,
-    /// Whether it changed anything then.
+    /// True if it had changed something.
     pub changed: bool,
-    /// Whether the run went on although it failed.
+    /// True if the run continued although the step failed.
     pub stands: bool,
 }
 
-/// What a project no longer declares for a host, as one user keeps it there.
+/// The resources that a project no longer declares for a host, according to one user's ledger.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Undeclared {
     /// The user.
     pub user: String,
     /// The tasks, in the order in which they were declared.
     pub tasks: Vec<Task>,
-    /// What others still declare of the same, and who does.
+    /// Their resources that another project or host still declares, each with that owner.
     pub others: Vec<(Resource, String)>,
-    /// How many resources the project has there in all.
+    /// The total number of the project's resources on the host.
     pub managed: usize,
-    /// What of it is still there, though nothing declares it.
+    /// The undeclared resources that still exist.
     #[serde(default)]
     pub left: Vec<Resource>,
-    /// What stays in any case: another project that is called the same may have declared it.
+    /// Resources that are always kept, because another project of the same name may have declared
+    /// them.
     #[serde(default)]
     pub doubtful: Vec<Resource>,
-    /// How many tasks stood under the project's own name before this run.
+    /// The number of tasks recorded under the project's own name before this run.
     #[serde(default)]
     pub known: usize,
-    /// Under which other names the host knows what the run declares.
+    /// Other names under which the ledger has the run's tasks.
     #[serde(default)]
     pub names: Vec<Known>,
-    /// Whether root keeps a ledger there too, which this user may not read.
+    /// True if root also has a ledger on the host, which this user cannot read.
     pub roots: bool,
-    /// Where the ledger is and why it cannot be read.
+    /// The ledger's path and the error, if it cannot be read.
     #[serde(default)]
     pub damaged: Option<String>,
 }
 
-/// How a saved plan was applied, as a host remembers it.
+/// A host's record of an applied saved plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlanUse {
-    /// When it began: RFC 3339, UTC.
+    /// The start time in RFC 3339 format, in UTC.
     pub when: String,
-    /// Who did it; empty where nobody said so.
+    /// Who applied it; empty if that was not recorded.
     pub by: String,
-    /// Whether all of it was done, on every host that it is for.
+    /// True if it was applied completely, on all of its hosts.
     pub whole: bool,
 }
 
 #[doc(hidden)]
 pub use RunIdentity as Claim;
 
-/// A run that changes hosts, as it tells others of itself.
+/// Identifies a run that changes hosts to other runs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunIdentity {
-    /// Its name.
+    /// The run ID.
     pub run: String,
-    /// For which project.
+    /// The project.
     pub project: String,
-    /// Who runs it where: `user@machine`.
+    /// The user and machine that started it: `user@machine`.
     pub by: String,
-    /// When it began: RFC 3339, UTC.
+    /// The start time in RFC 3339 format, in UTC.
     pub since: String,
 }
 
 impl RunIdentity {
     /// Encodes the identity as URL-safe Base64 of its JSON, which needs no quoting on a command line.
     pub fn to_word(&self) -> String {
-        // Texts alone always have a form in JSON.
+        // Serialising plain strings cannot fail.
         URL_SAFE_NO_PAD.encode(serde_json::to_vec(self).unwrap_or_default())
     }
 
@@ -340,20 +349,20 @@ impl RunIdentity {
 #[doc(hidden)]
 pub use LockAnswer as Claimed;
 
-/// What came of a claim.
+/// The result of an attempt to lock a host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LockAnswer {
-    /// The run that changes the host, if that is another.
+    /// The other run that holds the lock, if any.
     pub holder: Option<RunIdentity>,
-    /// Why other runs will not see this one.
+    /// Why the lock could not be recorded, in which case other runs will not see it.
     pub trouble: Option<String>,
-    /// The program that comes to its end there, though the run that began it is gone.
+    /// The program that is still finishing on the host, although the run that started it is gone.
     #[serde(default)]
     pub doing: Option<String>,
-    /// The handlers that earlier runs owe: known for sure once nobody else changes the host.
+    /// The pending handlers of earlier runs. The list is reliable only once the host is locked.
     #[serde(default)]
     pub owed: Vec<PendingHandler>,
-    /// What the user should know of what is kept there.
+    /// Notices for the user about the state stored on the host.
     #[serde(default)]
     pub notices: Vec<String>,
 }
@@ -370,83 +379,85 @@ pub struct PendingHandler {
     pub play: String,
     /// The name or topic that was notified.
     pub handler: String,
-    /// The run whose steps tell of it, so that who resumes that run is notified again; empty where none do.
+    /// The run whose journal records the notification, so that resuming that run notifies the
+    /// handler again; empty if there is none.
     #[serde(default)]
     pub run: String,
 }
 
-/// The answer to a [`Request`].
+/// The response to a [`Request`].
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Response {
-    /// The request's.
+    /// The request ID.
     pub id: u64,
-    /// How it ended.
+    /// The outcome.
     pub status: Status,
-    /// Return values by Ansible's names.
+    /// Return values, with Ansible's names.
     pub returns: Map,
     /// What changed, or would change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<Change>,
-    /// Things the user should know.
+    /// Warnings for the user.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
-    /// What stays of a task that was undone.
+    /// The resources that remain of a task that was undone.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<RetainedResource>,
-    /// Whether something changed that decides who gets in.
+    /// True if something that affects login access has changed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub access: bool,
-    /// Whether the host puts back what changed, unless it is told not to.
+    /// True if the host will roll back the changes unless the timer is disarmed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub guarded: bool,
-    /// Which of the resources that were asked for the task is for.
+    /// The requested resources (`Request::only`) that this task manages.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub met: Vec<Named>,
-    /// That it was done or begun before; `changes` are what had to be done now.
+    /// Set if the step had finished or started before its run was interrupted. `changes` then lists
+    /// only what was done now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier: Option<Earlier>,
 }
 
-/// How a module ended.
+/// The outcome of a module run.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub enum Status {
-    /// Done.
+    /// It succeeded.
     #[default]
     Done,
-    /// Done; by its own conditions there was nothing to do.
+    /// It succeeded, and its own conditions meant that there was nothing to do.
     Skipped,
-    /// Failed.
+    /// It failed.
     Failed(Failure),
-    /// Cannot be told before apply; the text says what it depends on.
+    /// The result is unknown until apply. The string describes what it depends on.
     Unknown(String),
-    /// It was not begun: something before it has failed.
+    /// It was not started, because an earlier step failed.
     Refused,
 }
 
 #[doc(hidden)]
 pub use RetainedResource as Kept;
 
-/// A resource that stays.
+/// A resource that is not removed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RetainedResource {
-    /// Which.
+    /// The resource.
     pub resource: Resource,
-    /// Why.
+    /// The reason.
     pub why: String,
-    /// Whether the ledger gives it up: nothing will change that it stays.
+    /// True if it can never be removed, so the ledger stops tracking it.
     pub given_up: bool,
 }
 
 #[doc(hidden)]
 pub use RollbackState as Guarded;
 
-/// What has become of a guard.
+/// The state of a rollback timer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RollbackState {
     /// It is armed.
     Armed,
-    /// It was disarmed: the changes stay.
+    /// It was disarmed, so the changes are kept.
     Disarmed,
-    /// Its time was over: these resources are as they were before.
+    /// It expired, and these resources were restored.
     PutBack(Vec<String>),
 }

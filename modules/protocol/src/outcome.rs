@@ -1,21 +1,23 @@
-//! What a module answers, and how it stops.
+//! The results and errors of modules.
 
 use crate::value::{Map, Value};
 use serde::{Deserialize, Serialize};
 
-/// What a module answers when it is done. Whether it changed something is in the host's recorded changes.
+/// The result of a successful module run. Its changes are recorded separately, in the host.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Outcome {
-    /// Return values, by Ansible's documented names; without `changed`, `failed` and `diff`.
+    /// Return values, with Ansible's documented names. `changed`, `failed` and `diff` are not
+    /// included.
     pub returns: Map,
-    /// Whether the module found nothing to do by its own conditions (`creates`), which Ansible reports as ok.
+    /// True if the module's own conditions (`creates`) meant that there was nothing to do. Ansible
+    /// reports this as ok.
     pub skipped: bool,
-    /// Things the user should know.
+    /// Warnings for the user.
     pub warnings: Vec<String>,
 }
 
 impl Outcome {
-    /// Nothing to return.
+    /// Creates an outcome without return values.
     pub fn new() -> Outcome {
         Outcome::default()
     }
@@ -42,29 +44,31 @@ impl Outcome {
 #[doc(hidden)]
 pub use ModuleError as Halt;
 
-/// Why a module stopped before it was done.
+/// Why a module did not finish.
 #[derive(Debug, Clone)]
 pub enum ModuleError {
     /// It failed.
     Failed(Box<Failure>),
-    /// It needs what exists only after apply; the text says what. Only a plan sees this.
+    /// It needs something that exists only after apply, which the string describes. This only
+    /// occurs in a plan.
     Unknown(String),
 }
 
-/// A module's failure: the message, and what it returns beside it.
+/// A module's failure: the message and any return values.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, thiserror::Error)]
 #[error("{message}")]
 pub struct Failure {
-    /// What, where and the system's words, in one sentence or two.
+    /// What failed, where, and the underlying error, in one or two sentences.
     pub message: String,
-    /// What to do, if known.
+    /// How to fix it, if known.
     pub hint: Option<Box<str>>,
-    /// Return values, e.g. `rc`, `stdout`.
+    /// Return values, such as `rc` and `stdout`.
     pub returns: Map,
-    /// Whether it failed before the program that it is about began, so that nothing has happened.
+    /// True if it failed before its program started, so nothing has changed.
     #[serde(skip)]
     pub before_anything: bool,
-    /// The value that could not be written where it was to stand, for who knows which argument it came from. It may be a secret.
+    /// The value that could not be written in its intended place, so that a caller can identify the
+    /// argument that it came from. It may be a secret.
     #[serde(skip)]
     pub refused: Option<Box<Refused>>,
 }
@@ -74,11 +78,11 @@ pub struct Failure {
 pub struct Refused(pub String);
 
 impl Failure {
-    /// A failure with a message.
+    /// Creates a failure with a message.
     pub fn new(message: impl Into<String>) -> Failure {
         Failure { message: message.into(), ..Failure::default() }
     }
-    /// Adds what to do about it.
+    /// Adds a hint on how to fix it.
     #[must_use]
     pub fn hint(mut self, hint: impl Into<String>) -> Failure {
         self.hint = Some(hint.into().into());
@@ -99,16 +103,17 @@ impl From<Failure> for ModuleError {
 }
 
 impl ModuleError {
-    /// A failure with this message.
+    /// Creates a failure with this message.
     pub fn failed(message: impl Into<String>) -> ModuleError {
         Failure::new(message).into()
     }
-    /// Sets the `msg` return value of a failure, which playbooks see instead of its message. Leaves `Unknown` as it is.
+    /// Sets the `msg` return value of a failure, which playbooks see instead of its message. Leaves
+    /// `Unknown` unchanged.
     #[must_use]
     pub fn returning(self, msg: impl Into<String>) -> ModuleError {
         self.telling("msg", msg.into())
     }
-    /// Adds a return value to a failure. Leaves `Unknown` as it is.
+    /// Adds a return value to a failure. Leaves `Unknown` unchanged.
     #[must_use]
     pub fn telling(mut self, name: &str, value: impl Into<Value>) -> ModuleError {
         if let ModuleError::Failed(failure) = &mut self {

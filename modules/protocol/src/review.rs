@@ -1,14 +1,15 @@
-//! The changes that a user has reviewed for a task, as they travel with its request.
+//! The changes that a user has reviewed for a task, as sent with its request.
 
 use crate::change::Action;
 use crate::messages::Request;
 use crate::value::Value;
 use serde::{Deserialize, Serialize};
 
-/// What an agent requests in place of a digest to have the controller approve the changes that it has just sent. The answer is one piece:
-/// [`APPROVED`], or anything else for a refusal.
+/// The name that an agent requests in place of a digest to have the controller approve the changes
+/// that it has just sent. The response is a single chunk: [`APPROVED`], or anything else for a
+/// refusal.
 pub const APPROVAL: &str = "approval";
-/// The controller's answer if it approves.
+/// The controller's response if it approves.
 pub const APPROVED: &[u8] = b"approved";
 
 /// The reserved argument that carries a [`Review`]. `Request` is a released struct and cannot get another field.
@@ -35,7 +36,7 @@ pub struct Review {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ReviewedChange {
-    /// `None` if the plan could not tell whether the resource would exist by then.
+    /// `None` if the plan could not determine whether the resource would exist by then.
     pub action: Option<Action>,
     /// The kind of resource.
     pub kind: String,

@@ -15,7 +15,7 @@ use std::sync::Arc;
 /// A dictionary in insertion order; `map.get("name")` looks a string key up without allocating.
 pub type Map = IndexMap<Value, Value>;
 
-/// What stands for a value that only apply will know.
+/// The placeholder for a value that is known only after apply.
 pub const GAP: &str = "(known after apply)";
 
 /// One value. Cloning is cheap: containers and strings are shared.
@@ -26,35 +26,36 @@ pub enum Value {
     /// `null`, Python's `None`.
     #[default]
     Null,
-    /// A truth value.
+    /// A boolean.
     Bool(bool),
-    /// A whole number.
+    /// An integer.
     Int(i64),
     /// A floating point number.
     Float(f64),
-    /// Text.
+    /// A string.
     Str(Arc<str>),
     /// A list.
     List(Arc<Vec<Value>>),
     /// A dictionary.
     Map(Arc<Map>),
-    /// A value that exists only after apply; the text names what it depends on, e.g. `result.stdout`.
+    /// A value that exists only after apply. The string names what it depends on, such as
+    /// `result.stdout`.
     Unknown(Arc<str>),
-    /// A value that no sink may show: vaulted, or out of a `no_log` task.
+    /// A value that must never be shown: it comes from a vault or a `no_log` task.
     Secret(Arc<Hidden>),
 }
 
-/// What a secret hides; it reads like the value itself.
+/// The content of a secret. It dereferences to the value.
 #[derive(Debug, Clone)]
 pub struct Hidden {
     value: Value,
-    /// The text that it was decrypted from, if it was.
+    /// The ciphertext that it was decrypted from, if any.
     sealed: Option<Arc<str>>,
-    /// What may be shown of it.
+    /// The partly redacted form that may be displayed.
     shown: Option<Arc<str>>,
 }
 
-/// What stands in the place of a secret.
+/// The placeholder for a secret.
 pub const COVER: &str = "(sensitive)";
 
 impl Hidden {
@@ -76,27 +77,27 @@ impl std::ops::Deref for Hidden {
 }
 
 impl Value {
-    /// A text value.
+    /// Creates a string value.
     pub fn str(text: impl AsRef<str>) -> Value {
         Value::Str(Arc::from(text.as_ref()))
     }
 
-    /// A value known only after apply, named by what it depends on.
+    /// Creates a value that is known only after apply, named after what it depends on.
     pub fn unknown(what: impl AsRef<str>) -> Value {
         Value::Unknown(Arc::from(what.as_ref()))
     }
 
-    /// A list value.
+    /// Creates a list value.
     pub fn list(items: impl IntoIterator<Item = Value>) -> Value {
         Value::List(Arc::new(items.into_iter().collect()))
     }
 
-    /// A dictionary from pairs with text keys.
+    /// Creates a dictionary from pairs with string keys.
     pub fn map<K: AsRef<str>>(pairs: impl IntoIterator<Item = (K, Value)>) -> Value {
         Value::Map(Arc::new(pairs.into_iter().map(|(k, v)| (Value::str(k), v)).collect()))
     }
 
-    /// The text, if this is text (also secret text).
+    /// Returns the string, if this is a string or a secret string.
     pub fn as_str(&self) -> Option<&str> {
         match self {
             Value::Str(s) => Some(s),
@@ -105,7 +106,8 @@ impl Value {
         }
     }
 
-    /// The truth value, if this is one. No coercion: see [`Value::truthy`] and `args::FromValue`.
+    /// Returns the boolean, if this is one. For coercion, see [`Value::truthy`] and
+    /// `arguments::FromValue`.
     pub fn as_bool(&self) -> Option<bool> {
         match self.reveal() {
             Value::Bool(b) => Some(*b),
@@ -113,7 +115,7 @@ impl Value {
         }
     }
 
-    /// The whole number, if this is one.
+    /// Returns the integer, if this is one.
     pub fn as_int(&self) -> Option<i64> {
         match self.reveal() {
             Value::Int(i) => Some(*i),
@@ -121,7 +123,7 @@ impl Value {
         }
     }
 
-    /// The items, if this is a list.
+    /// Returns the items, if this is a list.
     pub fn as_list(&self) -> Option<&[Value]> {
         match self.reveal() {
             Value::List(l) => Some(l),
@@ -129,7 +131,7 @@ impl Value {
         }
     }
 
-    /// The dictionary, if this is one.
+    /// Returns the dictionary, if this is one.
     pub fn as_map(&self) -> Option<&Map> {
         match self.reveal() {
             Value::Map(m) => Some(m),
@@ -137,12 +139,12 @@ impl Value {
         }
     }
 
-    /// The item under a text key, if this is a dictionary that has it.
+    /// Returns the item with a string key, if this is a dictionary that has it.
     pub fn get(&self, key: &str) -> Option<&Value> {
         self.as_map().and_then(|m| m.get(key))
     }
 
-    /// The value under a `Secret` mark, or itself.
+    /// Returns the value inside a `Secret`, or the value itself.
     pub fn reveal(&self) -> &Value {
         match self {
             Value::Secret(v) => v.reveal(),
@@ -150,7 +152,7 @@ impl Value {
         }
     }
 
-    /// Marks the value secret, once.
+    /// Marks the value as secret, unless it already is.
     pub fn into_secret(self) -> Value {
         match self {
             Value::Secret(_) => self,
@@ -168,7 +170,7 @@ impl Value {
         Value::Secret(Arc::new(Hidden { value: self.reveal().clone(), sealed: Some(text), shown: None }))
     }
 
-    /// What an unknown part of this value depends on, if any part is unknown.
+    /// Returns what the first unknown part of this value depends on; `None` if all of it is known.
     pub fn first_unknown(&self) -> Option<&str> {
         match self {
             Value::Unknown(what) => Some(what),
@@ -179,7 +181,7 @@ impl Value {
         }
     }
 
-    /// Whether any part is secret.
+    /// Returns true if any part is secret.
     pub fn has_secret(&self) -> bool {
         match self {
             Value::Secret(_) => true,
@@ -189,7 +191,7 @@ impl Value {
         }
     }
 
-    /// The same value with every secret part replaced by `(sensitive)`, fit for any sink.
+    /// Returns a copy that is safe to show, with every secret part replaced by `(sensitive)`.
     pub fn redacted(&self) -> Value {
         if self.has_secret() { self.covered() } else { self.clone() }
     }
@@ -204,7 +206,7 @@ impl Value {
         }
     }
 
-    /// The same value without secret marks, for the wire to the host that has to act on it.
+    /// Returns a copy without secret marks, to send to the host that needs the value.
     pub fn revealed(&self) -> Value {
         match self {
             Value::Secret(v) => v.revealed(),
@@ -214,7 +216,7 @@ impl Value {
         }
     }
 
-    /// Python's truth: empty, zero and null are false.
+    /// Returns the value's truthiness as in Python: empty values, zero and null are false.
     pub fn truthy(&self) -> bool {
         match self.reveal() {
             Value::Null | Value::Unknown(_) => false,
@@ -228,7 +230,7 @@ impl Value {
         }
     }
 
-    /// The name of the value's type in messages: `string`, `list`, …
+    /// Returns the type name for messages: `string`, `list`, …
     pub fn type_name(&self) -> &'static str {
         match self.reveal() {
             big if big.as_big_integer().is_some() => "integer",
@@ -247,12 +249,12 @@ impl Value {
     /// Parses JSON text. Integers of any size stay exact.
     ///
     /// # Errors
-    /// If it is no JSON.
+    /// The text is not valid JSON.
     pub fn parse_json(text: &str) -> Result<Value, serde_json::Error> {
         json::parse(text)
     }
 
-    /// From JSON; numbers beyond 64 bits become floats.
+    /// Converts from JSON. Numbers beyond 64 bits become floats.
     pub fn from_json(json: &serde_json::Value) -> Value {
         use serde_json::Value as J;
         match json {
@@ -268,7 +270,8 @@ impl Value {
         }
     }
 
-    /// To JSON, for output: unknown and secret parts as their placeholders, keys as text.
+    /// Converts to JSON for output. Unknown and secret parts become their placeholders, and keys
+    /// become strings.
     pub fn to_json(&self) -> serde_json::Value {
         use serde_json::Value as J;
         match self {
@@ -288,7 +291,8 @@ impl Value {
     }
 }
 
-/// Equality as in Python: `1 == 1.0 == True`; secrets compare by what they hide, unknowns by name.
+/// Equality as in Python: `1 == 1.0 == True`. Secrets compare by their content, and unknowns by
+/// name.
 impl PartialEq for Value {
     fn eq(&self, other: &Value) -> bool {
         match (self.reveal(), other.reveal()) {
@@ -310,7 +314,8 @@ impl PartialEq for Value {
 impl Eq for Value {}
 
 impl Value {
-    /// Whether nothing could tell both apart, whereas `==` takes `1`, `1.0` and `true` for the same, and secrets for what they hide.
+    /// Returns true if the values are indistinguishable. In contrast, `==` treats `1`, `1.0` and
+    /// `true` as equal, and a secret as equal to its content.
     pub fn is_identical(&self, other: &Value) -> bool {
         match (self, other) {
             (Value::Null, Value::Null) => true,
@@ -346,7 +351,7 @@ impl Value {
 impl Hash for Value {
     fn hash<H: Hasher>(&self, state: &mut H) {
         match self.reveal() {
-            // As `str` hashes, so that `map.get("name")` finds it.
+            // Hash like `str`, so that `map.get("name")` finds it.
             Value::Str(s) => s.as_ref().hash(state),
             Value::List(l) => l.hash(state),
             Value::Map(m) => m.len().hash(state),

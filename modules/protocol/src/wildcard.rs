@@ -1,15 +1,16 @@
-//! Shell patterns of `*`, `?` and `[…]`, as `fnmatch` reads them.
+//! Shell patterns with `*`, `?` and `[…]`, as in `fnmatch`.
 
-/// Whether a name matches a pattern as a whole. `*` matches slashes too.
+/// Returns true if a pattern matches the whole name. `*` also matches slashes.
 pub fn matches(pattern: &str, name: &str) -> bool {
     let (mut pattern, mut name) = (pattern, name);
-    // What stands after the last `*`, and the part of the name that it has not taken.
+    // The backtracking point: the pattern after the last `*`, and the part of the name that the `*`
+    // has not consumed.
     let mut star: Option<(&str, &str)> = None;
     while let Some(c) = name.chars().next() {
         if let Some(rest) = pattern.strip_prefix('*') {
             star = Some((rest, name));
             pattern = rest;
-        } else if let Some(rest) = after_one(pattern, c) {
+        } else if let Some(rest) = match_first_element(pattern, c) {
             (pattern, name) = (rest, &name[c.len_utf8()..]);
         } else if let Some((rest, left)) = star {
             let left = &left[left.chars().next().map_or(0, char::len_utf8)..];
@@ -22,14 +23,14 @@ pub fn matches(pattern: &str, name: &str) -> bool {
     pattern.chars().all(|c| c == '*')
 }
 
-/// The rest of a pattern whose first part matches this character; `None` when it does not.
-fn after_one(pattern: &str, c: char) -> Option<&str> {
+/// Returns the rest of a pattern if its first element matches this character; otherwise `None`.
+fn match_first_element(pattern: &str, c: char) -> Option<&str> {
     let first = pattern.chars().next()?;
     let rest = &pattern[first.len_utf8()..];
     match first {
         '?' => Some(rest),
-        '[' => match set_of(rest) {
-            Some((inverted, set, rest)) => (holds(set, c) != inverted).then_some(rest),
+        '[' => match parse_set(rest) {
+            Some((inverted, set, rest)) => (set_contains(set, c) != inverted).then_some(rest),
             None => (c == '[').then_some(rest),
         },
         first => (first == c).then_some(rest),
@@ -38,17 +39,17 @@ fn after_one(pattern: &str, c: char) -> Option<&str> {
 
 /// Parses a bracket expression from just after its `[`. Returns whether it is negated, its members, and the rest of the pattern; `None` if
 /// it is unclosed.
-fn set_of(text: &str) -> Option<(bool, &str, &str)> {
+fn parse_set(text: &str) -> Option<(bool, &str, &str)> {
     let members = text.strip_prefix(['!', '^']);
     let (inverted, members) = (members.is_some(), members.unwrap_or(text));
-    // A bracket right at the start is one of the members.
+    // A `]` at the very start is a member of the set.
     let first = members.chars().next()?.len_utf8();
     let end = first + members[first..].find(']')?;
     Some((inverted, &members[..end], &members[end + 1..]))
 }
 
-/// Whether a character is among members such as `a-z_`.
-fn holds(set: &str, c: char) -> bool {
+/// Returns true if a character is in a set such as `a-z_`.
+fn set_contains(set: &str, c: char) -> bool {
     let mut members = set.chars();
     while let Some(from) = members.next() {
         let mut after = members.clone();

@@ -1,4 +1,4 @@
-//! File content that modules need: asked for by its hash, or brought along.
+//! File content for modules: requested by its digest, or bundled with an async job.
 
 use super::Event;
 use host::Blobs;
@@ -14,83 +14,84 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use std::io::{self, Write};
 use std::sync::mpsc::{Receiver, Sender};
 
-/// How much content is kept for a second use.
-const CACHE: usize = 64 << 20;
-/// What a kept content takes beside its bytes.
-const OVERHEAD: usize = 1 << 10;
-/// How many contents are asked for at once at most.
-const AHEAD: usize = 512;
-/// So many pieces of content wait for a disk that is slower than the wire.
+/// The size of the content cache in bytes.
+const CACHE_BYTES: usize = 64 << 20;
+/// The estimated memory overhead of each cache entry.
+const ENTRY_OVERHEAD_BYTES: usize = 1 << 10;
+/// The maximum number of blobs to prefetch at once.
+const MAX_PREFETCH: usize = 512;
+/// The number of chunks that are buffered if the disk is slower than the connection.
 pub(super) const PIECES: usize = 8;
 
-/// A piece of content, with whether it is the last, or why there is none.
+/// A response to a content request.
 pub(super) struct Piece {
     pub(super) hash: String,
     pub(super) data: Data,
 }
 
 pub(super) enum Data {
-    /// The next bytes, and whether they are the last.
+    /// The next chunk, and whether it is the last.
     Bytes(Vec<u8>, bool),
-    /// It is more than was wanted: so many bytes.
+    /// The content exceeds the requested limit, and has this size.
     Much(u64),
-    /// It cannot be had, and why.
+    /// The content is unavailable, for this reason.
     None(String),
-    /// Whole contents that were asked for together.
+    /// Complete small blobs that were requested together.
     Small(Vec<SmallBlob>),
-    /// What packages hold.
+    /// The file lists of packages.
     Packages(Vec<PackageFiles>),
 }
 
-/// Content by hash: asked for over the wire, checked, and kept for a while.
+/// Fetches content from the controller by digest, verifies it, and caches it.
 pub(super) struct Contents {
     asks: Sender<Event>,
     pieces: Receiver<Piece>,
-    kept: Kept,
-    /// What a task goes through, and how much of it is left: what comes next will be asked for as well.
+    kept: ContentCache,
+    /// The listing that the task is processing and the bytes left in it, used to prefetch the next
+    /// files.
     along: Option<(Listing, usize)>,
-    ahead: Ahead,
+    ahead: Prefetch,
 }
 
-/// Contents that were here lately.
+/// A cache of recently received content.
 #[derive(Default)]
-struct Kept {
+struct ContentCache {
     contents: HashMap<String, LargeContent>,
-    /// The oldest first.
+    /// Oldest first.
     order: VecDeque<String>,
     size: usize,
 }
 
-impl Kept {
-    /// Caches content by its digest, evicting the oldest beyond `CACHE` bytes. Content over half that size is not cached.
+impl ContentCache {
+    /// Caches content by its digest, evicting the oldest beyond `CACHE_BYTES` bytes. Content over half that size is not cached.
     fn keep(&mut self, hash: &str, content: &LargeContent) {
-        if content.len() > CACHE / 2 || self.contents.insert(hash.to_string(), content.clone()).is_some() {
+        if content.len() > CACHE_BYTES / 2 || self.contents.insert(hash.to_string(), content.clone()).is_some() {
             return;
         }
         self.order.push_back(hash.to_string());
-        self.size += content.len() + OVERHEAD;
-        while self.size > CACHE
+        self.size += content.len() + ENTRY_OVERHEAD_BYTES;
+        while self.size > CACHE_BYTES
             && let Some(oldest) = self.order.pop_front()
         {
-            self.size -= self.contents.remove(&oldest).map_or(0, |content| content.len() + OVERHEAD);
+            self.size -= self.contents.remove(&oldest).map_or(0, |content| content.len() + ENTRY_OVERHEAD_BYTES);
         }
     }
 }
 
-/// How many contents are worth asking for before a task needs them: more, the more of the last ones were needed.
+/// Adapts the prefetch size to how much of the last batch was used.
 #[derive(Default)]
-struct Ahead {
+struct Prefetch {
     count: usize,
     asked: usize,
-    /// Those of the last ones that no task has needed so far.
+    /// The blobs of the last batch that no task has used yet.
     unused: HashSet<String>,
 }
 
-impl Ahead {
-    /// Returns how many contents to prefetch next: four times as many, from 1 up to `AHEAD`, if at least half of the last batch was used;
-    /// otherwise none.
+impl Prefetch {
+    /// Returns how many blobs to prefetch next: four times as many, from 1 up to `MAX_PREFETCH`, if at
+    /// least half of the last batch was used; otherwise none.
     fn next(&mut self) -> usize {
-        self.count = if self.unused.len() * 2 <= self.asked { (self.count * 4).clamp(1, AHEAD) } else { 0 };
+        self.count = if self.unused.len() * 2 <= self.asked { (self.count * 4).clamp(1, MAX_PREFETCH) } else { 0 };
         (self.asked, self.unused) = (0, HashSet::new());
         self.count
     }
@@ -98,11 +99,11 @@ impl Ahead {
 
 impl Contents {
     pub(super) fn new(asks: Sender<Event>, pieces: Receiver<Piece>) -> Contents {
-        Contents { asks, pieces, kept: Kept::default(), along: None, ahead: Ahead::default() }
+        Contents { asks, pieces, kept: ContentCache::default(), along: None, ahead: Prefetch::default() }
     }
 
-    /// Returns content from the cache, first fetching it in a batch if it is the next small file of the current listing. `None` if it has
-    /// to be fetched by itself.
+    /// Returns content from the cache, first fetching it in a batch if it is the next small file of
+    /// the current listing. `None` if it has to be fetched separately.
     fn kept(&mut self, hash: &str) -> Result<Option<LargeContent>, ModuleError> {
         if !self.kept.contents.contains_key(hash) {
             self.receive_small(hash)?;
@@ -124,7 +125,7 @@ impl Contents {
             return Ok(());
         }
         let (most, mut size, mut wanted) = (self.ahead.next(), 0, vec![hash.to_string()]);
-        for (next, bytes) in entries.filter_map(small).take(AHEAD) {
+        for (next, bytes) in entries.filter_map(small).take(MAX_PREFETCH) {
             size += bytes;
             if wanted.len() > most || size > PIECE {
                 break;
@@ -137,10 +138,10 @@ impl Contents {
         self.ahead.asked = wanted.len() - 1;
         self.asks.send(Event::say(FromAgent::NeedSmallBlobs(wanted))).map_err(|_| connection_lost())?;
         loop {
-            // All else is the rest of something given up earlier.
+            // Anything else is left over from an abandoned transfer.
             let Data::Small(all) = self.pieces.recv().map_err(|_| connection_lost())?.data else { continue };
             for SmallBlob { hash, data } in all {
-                // What arrived damaged is asked for once more, by itself.
+                // A blob that arrived damaged is requested again separately.
                 if digest::content(&data) == hash {
                     self.kept.keep(&hash, &data.into());
                 }
@@ -149,17 +150,18 @@ impl Contents {
         }
     }
 
-    /// Asks for content and writes it as it arrives.
+    /// Requests content and writes it as it arrives.
     fn receive(&mut self, hash: &str, most: u64, into: &mut dyn Write) -> Result<Arrived, ModuleError> {
         self.asks.send(Event::say(FromAgent::NeedBlob { hash: hash.to_string(), most })).map_err(|_| connection_lost())?;
         let (mut naming, mut written) = (Naming::default(), Ok(()));
         loop {
             let piece = self.pieces.recv().map_err(|_| connection_lost())?;
             match piece.data {
-                // The rest of something given up earlier.
+                // Left over from an abandoned transfer.
                 _ if piece.hash != hash => {}
                 Data::Bytes(data, last) => {
-                    // What follows is on its way, and must be taken from the wire though there is no room for it.
+                    // After a write error, the remaining chunks are already in flight and must
+                    // still be read.
                     written = written.and_then(|()| naming.write_all(&data)).and_then(|()| into.write_all(&data));
                     if last {
                         break;
@@ -188,11 +190,11 @@ fn connection_lost() -> ModuleError {
     ModuleError::failed("the connection to this host ended while file content was on its way")
 }
 
-/// What became of content that was asked for.
+/// The result of a content request.
 enum Arrived {
-    /// It is written.
+    /// It was written completely.
     Whole,
-    /// It has more bytes than wanted: so many.
+    /// It exceeds the requested limit, and has this size.
     Much(u64),
     /// It could not be written.
     Lost(io::Error),
@@ -242,7 +244,7 @@ impl Blobs for Contents {
         loop {
             match self.pieces.recv() {
                 Ok(Piece { data: Data::Packages(found), .. }) => return found,
-                // The rest of something given up earlier.
+                // Left over from an abandoned transfer.
                 Ok(_) => {}
                 Err(_) => return Vec::new(),
             }
@@ -264,7 +266,7 @@ impl Blobs for Contents {
         if self.asks.send(Event::say(FromAgent::NeedBlob { hash: LATER_PACKAGES.into(), most: u64::MAX })).is_err() {
             return Vec::new();
         }
-        // All else is the rest of something given up earlier.
+        // Anything else is left over from an abandoned transfer.
         match self.pieces.iter().find(|piece| piece.hash == LATER_PACKAGES).map(|piece| piece.data) {
             Some(Data::Bytes(names, _)) => String::from_utf8_lossy(&names).lines().map(str::to_owned).collect(),
             _ => Vec::new(),
@@ -272,7 +274,7 @@ impl Blobs for Contents {
     }
 }
 
-/// The content that a job has with it: it has nobody to ask for more.
+/// The content bundled with an async job, which cannot request more.
 pub(super) struct Brought(pub(super) Vec<background::Content>);
 
 impl Blobs for Brought {
@@ -291,8 +293,9 @@ mod tests {
     use std::path::PathBuf;
     use std::sync::mpsc::{channel, sync_channel};
 
-    /// Fetches the contents of a listed folder, of which `damaged` arrives wrong at first; how often was asked for several and for one.
-    fn questions(texts: &[String], wanted: impl Fn(usize) -> bool, damaged: Option<usize>) -> (usize, usize) {
+    /// Fetches the files of a listing, of which `damaged` is corrupted the first time. Returns the
+    /// numbers of batch requests and of single requests.
+    fn count_requests(texts: &[String], wanted: impl Fn(usize) -> bool, damaged: Option<usize>) -> (usize, usize) {
         let (asks, asked) = channel();
         let (send, pieces) = sync_channel(PIECES);
         let known: HashMap<String, Vec<u8>> =
@@ -341,20 +344,20 @@ mod tests {
     #[test]
     fn what_comes_next_is_fetched_along() {
         let texts: Vec<String> = (0..3000).map(|at| format!("text {at}")).collect();
-        let (several, single) = questions(&texts, |_| true, Some(700));
+        let (several, single) = count_requests(&texts, |_| true, Some(700));
         assert!((5..20).contains(&several) && single == 1, "{several} {single}");
-        // Where most are there already, little is fetched in vain.
-        let (several, single) = questions(&texts, |at| at % 100 == 0, None);
+        // If most files already exist, little is prefetched needlessly.
+        let (several, single) = count_requests(&texts, |at| at % 100 == 0, None);
         assert!((several, single) == (30, 0), "{several} {single}");
     }
 
     #[test]
     fn the_oldest_contents_make_room() {
-        let (mut kept, content) = (Kept::default(), LargeContent::from(vec![0; CACHE / 4]));
+        let (mut kept, content) = (ContentCache::default(), LargeContent::from(vec![0; CACHE_BYTES / 4]));
         for name in ["a", "b", "c", "d", "a"] {
             kept.keep(name, &content);
         }
-        assert_eq!((kept.order.len(), kept.contents.len(), kept.size), (3, 3, 3 * (content.len() + OVERHEAD)));
+        assert_eq!((kept.order.len(), kept.contents.len(), kept.size), (3, 3, 3 * (content.len() + ENTRY_OVERHEAD_BYTES)));
         assert!(!kept.contents.contains_key("b") && kept.contents.contains_key("a"));
     }
 }

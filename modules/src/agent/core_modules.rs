@@ -1,4 +1,5 @@
-//! The modules of the core agent: those that most playbooks begin with. Each one here makes the first contact with every host slower.
+//! The modules of the core agent: those that most playbooks start with. Each module added here
+//! slows down the first connection to every host.
 
 use crate::module::Module;
 use protocol::messages::Request;
@@ -18,7 +19,8 @@ const CORE: &[Module] = &[
     crate::files::file::MODULE,
     crate::files::slurp::MODULE,
     crate::files::stat::MODULE,
-    // Tasks for one package manager may share a transaction, which no handover must come between: all of these are here, or none.
+    // Tasks for one package manager may be batched, and a handover must not split a batch. So
+    // include either all of these or none.
     crate::packages::apk::MODULE,
     crate::packages::apt::MODULE,
     crate::packages::dnf::MODULE,
@@ -29,12 +31,13 @@ const CORE: &[Module] = &[
     crate::services::systemd::MODULE,
 ];
 
-/// The core module with this short name.
+/// Returns the core module with this short name.
 pub(super) fn find(name: &str) -> Option<&'static Module> {
     CORE.iter().find(|module| module.name == name || module.aliases.contains(&name))
 }
 
-/// Returns true if the core agent can do what a request asks for. It downloads nothing, so an argument with an address is beyond it.
+/// Returns true if the core agent can handle a request. It cannot download anything, so an argument
+/// with a URL needs the full agent.
 pub(super) fn suffice(request: &Request) -> bool {
     let has_address = request.args.values().filter_map(|value| value.reveal().as_str()).any(|text| text.contains("://"));
     request.undo.is_none() && !host::ledger::needs_full_agent(request) && find(&request.module).is_some() && !has_address

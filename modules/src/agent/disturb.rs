@@ -1,4 +1,5 @@
-//! Disturbs what a task manages, as a careless hand would: for `engine test`, which looks whether that is found and mended.
+//! Introduces drift in the resources of a task, so that `engine test` can check that it is detected
+//! and repaired.
 
 use crate::agent::Find;
 use host::Host;
@@ -8,27 +9,28 @@ use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use std::path::Path;
 
-/// Modules that give a file's whole content.
-const WHOLE: [&str; 3] = ["copy", "get_url", "assemble"];
-const SERVICES: [&str; 3] = ["systemd", "service", "sysvinit"];
-/// What belongs to more than one task, or cannot come back as it was: it is left alone.
-const SPARED: [&str; 3] = ["user", "group", "docker_network"];
+/// Modules that set a file's whole content.
+const WHOLE_CONTENT_MODULES: [&str; 3] = ["copy", "get_url", "assemble"];
+const SERVICE_MODULES: [&str; 3] = ["systemd", "service", "sysvinit"];
+/// Modules whose resources are left alone, because several tasks share them or they cannot be
+/// restored exactly.
+const SPARED_MODULES: [&str; 3] = ["user", "group", "docker_network"];
 
-/// Changes, stops or removes what a task manages, as far as the same task can mend it.
+/// Modifies, stops or removes a task's resources, as far as the same task can restore them.
 ///
 /// # Errors
-/// Those of the host.
+/// Returns the host's errors.
 pub(crate) fn disturb(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     let module = find(&task.module).map_or(task.module.as_str(), |module| module.name);
-    if task.args.is_none() || SPARED.contains(&module) {
+    if task.args.is_none() || SPARED_MODULES.contains(&module) {
         return Ok(());
     }
-    if SERVICES.contains(&module) {
+    if SERVICE_MODULES.contains(&module) {
         return stop(find, task, host);
     }
     if matches!(module, "copy" | "get_url" | "assemble" | "file") {
         let made = task.resources.iter().filter(|resource| resource.made && !resource.absent);
-        return made.rev().try_for_each(|resource| touch(resource, WHOLE.contains(&module), host));
+        return made.rev().try_for_each(|resource| disturb_path(resource, WHOLE_CONTENT_MODULES.contains(&module), host));
     }
     remove(find, task, host)
 }
@@ -51,7 +53,7 @@ fn remove(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     (module.converge)(&args, host).map(drop)
 }
 
-/// Stops a service that the task has running, and keeps it from starting with the system where that is declared.
+/// Stops a service that the task starts, and disables it if the task enables it.
 fn stop(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     let args = task.args.as_ref().map(Value::from_json).and_then(|args| args.as_map().cloned()).unwrap_or_default();
     let mut other: Map = args
@@ -69,9 +71,9 @@ fn stop(find: Find, task: &Task, host: &mut Host) -> Result<(), ModuleError> {
     (module.converge)(&other, host).map(|_| ())
 }
 
-/// Introduces drift at a managed path: appends a line to a file whose `whole` content the task gives; otherwise removes the file, link or
-/// empty directory.
-fn touch(resource: &Resource, whole: bool, host: &mut Host) -> Result<(), ModuleError> {
+/// Introduces drift at a managed path: appends a line to a file whose `whole` content the task
+/// sets; otherwise removes the file, link or empty directory.
+fn disturb_path(resource: &Resource, whole: bool, host: &mut Host) -> Result<(), ModuleError> {
     let path = Path::new(&resource.name);
     let entry = match host.files().stat(path)?.map(|stat| stat.kind) {
         Some(FileKind::File) if whole => {

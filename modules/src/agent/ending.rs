@@ -1,4 +1,5 @@
-//! Signals that ask an agent to end. sudo hands them on when the login session is ended in which it runs.
+//! Handles the signals that terminate an agent. sudo forwards them when the agent's login session
+//! is ended.
 
 use super::Event;
 use host::processes::command::Children;
@@ -8,26 +9,27 @@ use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// SIGHUP and SIGTERM, by their numbers of POSIX.
+/// The POSIX numbers of SIGHUP and SIGTERM.
 const SIGNALS: [i32; 2] = [1, 15];
 
-/// What writing down the end of a step may take.
-const NOTING: Duration = Duration::from_secs(1);
-static AT_WORK: AtomicBool = AtomicBool::new(false);
-static TOLD: AtomicBool = AtomicBool::new(false);
+/// How long to wait for a step's result to be journalled.
+const JOURNAL_WAIT: Duration = Duration::from_secs(1);
+static STEP_IN_PROGRESS: AtomicBool = AtomicBool::new(false);
+static WAS_SIGNALLED: AtomicBool = AtomicBool::new(false);
 
-static ASKED: Mutex<Option<PipeReader>> = Mutex::new(None);
+static SIGNAL_PIPE: Mutex<Option<PipeReader>> = Mutex::new(None);
 
 /// Installs handlers for SIGHUP and SIGTERM that write a byte to the pipe that `watch` reads.
 pub(super) fn listen() {
     let Ok((reader, writer)) = io::pipe() else { return };
-    *ASKED.lock().unwrap_or_else(PoisonError::into_inner) = Some(reader);
+    *SIGNAL_PIPE.lock().unwrap_or_else(PoisonError::into_inner) = Some(reader);
     let writer = Arc::new(writer);
     for signal in SIGNALS {
         let writer = Arc::clone(&writer);
         let tell = move || _ = (&*writer).write(&[0]);
-        // SAFETY: a signal's handler may only do what is async-signal-safe: this one makes one plain system call.
-        // Where it cannot be set, the signal ends the process, as it does by default.
+        // SAFETY: a signal handler may only make async-signal-safe calls, and this one makes a
+        // single plain system call. If it cannot be installed, the signal terminates the process,
+        // as it does by default.
         let _ = unsafe { signal_hook_registry::register(signal, tell) };
     }
 }
@@ -35,37 +37,38 @@ pub(super) fn listen() {
 /// Starts a thread that, on SIGHUP or SIGTERM, kills the running program and exits. If that program must not be interrupted, it reports a
 /// lost connection instead, so that it can finish.
 pub(super) fn watch(children: &Arc<Children>, events: &Sender<Event>) {
-    let Some(mut asked) = ASKED.lock().unwrap_or_else(PoisonError::into_inner).take() else { return };
+    let Some(mut asked) = SIGNAL_PIPE.lock().unwrap_or_else(PoisonError::into_inner).take() else { return };
     let (children, events) = (Arc::clone(children), events.clone());
     std::thread::spawn(move || {
         if asked.read_exact(&mut [0]).is_err() {
             return;
         }
-        TOLD.store(true, Ordering::SeqCst);
+        WAS_SIGNALLED.store(true, Ordering::SeqCst);
         if !children.end() {
             wait_for_step();
             std::process::exit(128 + SIGNALS[1]);
         }
-        // Nobody listens any more where the connection was lost before.
+        // If the connection was already lost, the receiver is gone.
         let _ = events.send(Event::Lost(io::ErrorKind::UnexpectedEof.into()));
     });
 }
 
-/// Returns true if SIGHUP or SIGTERM has arrived; then the session was ended, and the lost connection is no lock-out.
+/// Returns true if SIGHUP or SIGTERM was received. The session was then ended deliberately, so the
+/// lost connection is not a lockout.
 pub(super) fn is_told() -> bool {
-    TOLD.load(Ordering::SeqCst)
+    WAS_SIGNALLED.load(Ordering::SeqCst)
 }
 
 /// Sets whether a step is running or being journalled, which `wait_for_step` waits on.
 pub(super) fn is_at_work(works: bool) {
-    AT_WORK.store(works, Ordering::SeqCst);
+    STEP_IN_PROGRESS.store(works, Ordering::SeqCst);
 }
 
-/// Waits up to `NOTING` for the current step's result to be journalled, so that the next run does not repeat a command that has just
+/// Waits up to `JOURNAL_WAIT` for the current step's result to be journalled, so that the next run does not repeat a command that has just
 /// finished.
 pub(super) fn wait_for_step() {
     let began = Instant::now();
-    while AT_WORK.load(Ordering::SeqCst) && began.elapsed() < NOTING {
+    while STEP_IN_PROGRESS.load(Ordering::SeqCst) && began.elapsed() < JOURNAL_WAIT {
         std::thread::sleep(Duration::from_millis(2));
     }
 }

@@ -1,8 +1,10 @@
-//! How the full agent takes over from the core agent, at the first request that this one cannot do.
+//! The handover from the core agent to the full agent, at the first request that the core agent
+//! cannot handle.
 //!
-//! The core agent asks `engine` for the full one, puts it beside its own file, and replaces itself by `exec`. So the process stays the same,
-//! and with it the connection, the user, and the lock of the run. What it has in memory goes along as a [`Handover`]. `engine` notices nothing
-//! but the question, and may go on sending requests all the while.
+//! The core agent requests the full agent from the controller, saves it next to its own executable,
+//! and replaces itself with `exec`. The process stays the same, and so do the connection, the user
+//! and the run lock. In-memory state is passed on as a [`Handover`]. The controller only sees the
+//! download request, and may keep sending requests throughout.
 
 use super::Event;
 use super::runner::Progress;
@@ -18,27 +20,29 @@ use sha2::{Digest, Sha256};
 use std::io;
 use std::sync::mpsc::{self, Receiver, Sender};
 
-/// What the full agent has to know to go on.
+/// The state that the full agent needs to continue.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Handover {
     host: HostMemory,
     progress: Progress,
-    /// Whether nothing is to be begun that was asked ahead.
+    /// True if requests that were sent ahead must not be started.
     is_held: bool,
 }
 
 impl Handover {
-    /// Consumes the host, which removes its temporary folders, and collects the state that the full agent needs.
+    /// Consumes the host, which removes its temporary directories, and collects the state that the
+    /// full agent needs.
     pub(super) fn of(host: Host, progress: Progress, is_held: bool) -> Handover {
         Handover { host: host.into_memory(), progress, is_held }
     }
 
-    /// Reads what the core agent has left behind a file descriptor.
+    /// Reads the state that the core agent left in a file descriptor.
     pub(super) fn read(descriptor: &str) -> io::Result<Handover> {
         replacement::inherited(descriptor)
     }
 
-    /// Brings a new host and this process to where the core agent was. Returns its progress, and whether it was held.
+    /// Restores the core agent's state in a new host and in this process. Returns its progress, and
+    /// whether it was on hold.
     pub(super) fn restore(self, host: &mut Host) -> io::Result<(Progress, bool)> {
         let Handover { host: memory, mut progress, is_held } = self;
         progress.log.steps.reopen()?;
@@ -51,13 +55,13 @@ impl Handover {
     }
 }
 
-/// The full agent as it came over the wire.
+/// The full agent as received from the controller.
 struct Arrived {
-    /// The name of its file, which holds its digest.
+    /// Its file name, which includes its digest.
     name: String,
-    /// Its bytes, packed by zstd.
+    /// Its bytes, compressed with zstd.
     packed: Vec<u8>,
-    /// The wire is not read as long as this lives.
+    /// No input is read until this is dropped.
     pause: Sender<()>,
 }
 
@@ -67,15 +71,15 @@ pub(super) fn channel() -> (Download, FullAgent) {
     (Download { packed: Vec::new(), to_runner }, FullAgent { arrivals })
 }
 
-/// The full agent while it arrives.
+/// The download of the full agent in progress.
 pub(super) struct Download {
     packed: Vec<u8>,
     to_runner: Sender<Result<Arrived, String>>,
 }
 
 impl Download {
-    /// Adds a piece of the full agent's binary. After the last one it blocks, so that the rest of the input is left for the full agent, and
-    /// returns only if the handover fails.
+    /// Adds a chunk of the full agent's binary. After the last one it blocks, so that the rest of
+    /// the input is left for the full agent, and returns only if the handover fails.
     pub(super) fn add(&mut self, name: String, piece: &[u8], is_last: bool) -> Option<()> {
         self.packed.extend_from_slice(piece);
         if !is_last {
@@ -93,7 +97,7 @@ impl Download {
     }
 }
 
-/// The full agent, to be had from `engine`.
+/// A handle for fetching the full agent from the controller.
 pub(super) struct FullAgent {
     arrivals: Receiver<Result<Arrived, String>>,
 }
@@ -102,7 +106,7 @@ impl FullAgent {
     /// Downloads the full agent from the controller, and verifies it. No input is read while the result lives.
     pub(super) fn fetch(&self, events: &Sender<Event>) -> Result<Successor, Failure> {
         let failure = |why: &str| Failure::new(format!("the part of the agent that this task needs did not get onto the host: {why}"));
-        // Where nobody listens, nothing arrives either.
+        // If the receiver is gone, the download below fails too.
         let _ = events.send(Event::say(FromAgent::NeedBlob { hash: FULL_AGENT.to_owned(), most: u64::MAX }));
         let arrived = self.arrivals.recv().unwrap_or_else(|_| Err("the connection ended".to_owned()));
         let Arrived { name, packed, pause } = arrived.map_err(|why| failure(&why))?;
@@ -122,9 +126,9 @@ pub(super) struct Successor {
 }
 
 impl Successor {
-    /// Makes this process the full agent. Returns only if that fails.
+    /// Replaces this process with the full agent. Returns only if that fails.
     pub(super) fn start(self, handover: &Handover) -> io::Error {
-        // The full agent does not know which of them have changed.
+        // Sync now, because the full agent has no record of which directories have changed.
         sync_directories();
         replacement::replace_with(&self.name, &self.program, &["agent", "--take-over"], handover)
     }

@@ -1,5 +1,6 @@
-//! Writes what the agent says. Answers that follow each other closely leave in one write: each write wakes sshd here, and ssh and `engine`
-//! on the controller, which costs them more than many tasks cost the agent.
+//! Writes the agent's messages. Responses in quick succession are batched into one write, because
+//! each write wakes sshd on the host, and ssh and `engine` on the controller. That costs more than
+//! many tasks do.
 
 use super::work::failed;
 use protocol::messages::{self, FromAgent};
@@ -7,12 +8,12 @@ use protocol::outcome::Failure;
 use std::io::{self, BufWriter, Write};
 use std::time::{Duration, Instant};
 
-/// How long an answer waits for those behind it.
-const DELAY: Duration = Duration::from_millis(2);
-/// How many bytes may wait.
-const ROOM: usize = 16 << 10;
+/// How long a response is held back to wait for the next ones.
+const BATCH_DELAY: Duration = Duration::from_millis(2);
+/// The maximum number of buffered bytes.
+const BUFFER_BYTES: usize = 16 << 10;
 
-/// Standard output without the buffer of [`io::stdout`], which takes frames for lines and writes each in two parts.
+/// Stdout without the line buffer of [`io::stdout`], which would write each frame in two parts.
 pub(super) struct Unbuffered;
 
 impl Write for Unbuffered {
@@ -25,43 +26,44 @@ impl Write for Unbuffered {
     }
 }
 
-/// The wire to the controller.
+/// The connection to the controller.
 pub(super) struct Output<W: Write> {
     wire: BufWriter<W>,
-    /// When the oldest message that waits is to be written.
+    /// The deadline for writing the oldest buffered message.
     due: Option<Instant>,
 }
 
 impl<W: Write> Output<W> {
     pub(super) fn new(wire: W) -> Output<W> {
-        Output { wire: BufWriter::with_capacity(ROOM, wire), due: None }
+        Output { wire: BufWriter::with_capacity(BUFFER_BYTES, wire), due: None }
     }
 
-    /// Writes a message now, after those that wait.
+    /// Writes a message immediately, after any buffered ones.
     pub(super) fn say(&mut self, message: FromAgent) -> io::Result<()> {
         self.wire.write_all(&frame(message)?)?;
         self.flush()
     }
 
-    /// Lets a message wait for the next one. The caller has to call `flush` when it is `due`.
+    /// Buffers a message. The caller must call `flush` when it is `due`.
     pub(super) fn say_soon(&mut self, message: FromAgent) -> io::Result<()> {
-        self.due.get_or_insert_with(|| Instant::now() + DELAY);
+        self.due.get_or_insert_with(|| Instant::now() + BATCH_DELAY);
         self.wire.write_all(&frame(message)?)
     }
 
-    /// When the messages that wait are to be written; `None` if there are none.
+    /// Returns the deadline for writing the buffered messages; `None` if there are none.
     pub(super) fn due(&self) -> Option<Instant> {
         self.due
     }
 
-    /// Writes the messages that wait.
+    /// Writes the buffered messages.
     pub(super) fn flush(&mut self) -> io::Result<()> {
         self.due = None;
         self.wire.flush()
     }
 }
 
-/// Encodes a message. A module's response that is too large is replaced by a failure that says so.
+/// Encodes a message. A module response that is too large is replaced by a failure that reports
+/// this.
 fn frame(message: FromAgent) -> io::Result<Vec<u8>> {
     match (messages::encode(&message), message) {
         (Err(error), FromAgent::Done(response)) if error.kind() == io::ErrorKind::InvalidData => {

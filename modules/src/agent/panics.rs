@@ -1,11 +1,12 @@
-//! What becomes of a panic. The agent that is sent to hosts lacks what unwinding needs, which would make it a fifth larger on its way: so a
-//! panic ends it. The task at work fails, and `engine` starts another agent for what comes next.
+//! Panic handling. The agent that is uploaded to hosts is built without unwinding, which would make
+//! the upload a fifth larger, so a panic terminates it. The running task fails, and the controller
+//! starts a new agent for the following tasks.
 
 use protocol::outcome::Failure;
 use std::panic::set_hook;
 use std::thread;
 
-/// Whether a panic ends this process.
+/// True if a panic terminates this process.
 pub(super) const END_ALL: bool = cfg!(panic = "abort");
 
 /// Installs a panic hook that passes the message of each panic in another thread to `tell`. If panics abort, that thread is then parked for
@@ -17,7 +18,7 @@ pub(super) fn hear(tell: impl Fn(String) + Send + Sync + 'static) {
             return;
         }
         tell(said);
-        // If this returned, the process would end at once.
+        // If the hook returned, the process would abort immediately.
         while END_ALL {
             thread::park();
         }
@@ -32,7 +33,7 @@ pub(super) fn hear_all(tell: impl Fn(String) + Send + Sync + 'static) {
     }));
 }
 
-/// The failure of a module that panicked.
+/// Builds the failure for a module that panicked.
 pub(super) fn failure(module: &str, said: &str) -> Failure {
     Failure::new(format!("the module `{module}` broke off: {said}")).hint("this is an error in engine: please report it")
 }

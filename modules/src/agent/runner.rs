@@ -1,4 +1,4 @@
-//! The thread of the agent that does what was asked for, one thing after another.
+//! The agent's runner thread, which processes requests one at a time.
 
 use super::handover::{FullAgent, Handover};
 use super::work::{self, Log, answer, may_run};
@@ -17,33 +17,36 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, sync_channel};
 use std::time::{Duration, Instant};
 
-/// How far this thread has come.
+/// The state of the runner thread.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Progress {
     pub(super) log: Log,
-    /// The step that failed last.
+    /// The most recent step that failed.
     failed: Option<QueuePosition>,
-    /// What has arrived and is not begun. It may be looked at before its turn.
+    /// Messages that were received but not started. They may be inspected before their turn.
     waiting: VecDeque<ToAgent>,
 }
 
-/// Whether a request is not to be begun: it was asked ahead, and then another step failed, or the run was stopped.
+/// Returns true if a request must not be started: it was sent ahead, and then another step failed
+/// or the run was stopped.
 fn is_refused(request: &Request, failed: Option<QueuePosition>, held: &AtomicBool) -> bool {
     let unforeseen = |turn: QueuePosition| failed.is_some_and(|failed| turn.failures <= failed.failures && turn.number != failed.number);
     request.turn.is_some_and(|turn| turn.ahead && (unforeseen(turn) || held.load(Ordering::Relaxed)))
 }
 
-/// Modules that only work on files. They are over within moments, and leave the connection alone.
-const OF_FILES: [&str; 6] = ["blockinfile", "copy", "file", "lineinfile", "replace", "stat"];
+/// Modules that only work on files. They finish quickly and cannot affect the connection.
+const FILE_MODULES: [&str; 6] = ["blockinfile", "copy", "file", "lineinfile", "replace", "stat"];
 
-/// Whether a response may wait for that of the `next` job. Changes and failures are told at once. So is all before a task that may cut the
-/// connection, or else `engine` would blame the earlier task.
+/// Returns true if a response may be batched with that of the `next` job. Changes and failures are
+/// sent immediately. So is everything before a task that may cut the connection, or the controller
+/// would blame the earlier task.
 pub(super) fn may_wait(response: &Response, live: bool, next: Option<&ToAgent>) -> bool {
-    let is_harmless = matches!(next, Some(ToAgent::Run(next)) if !next.live || OF_FILES.contains(&next.module.as_str()));
+    let is_harmless = matches!(next, Some(ToAgent::Run(next)) if !next.live || FILE_MODULES.contains(&next.module.as_str()));
     is_harmless && matches!(response.status, Status::Done) && (!live || response.changes.is_empty())
 }
 
-/// Does what arrives, in order, until the connection ends or the full agent takes over. `full` is how a core agent gets that one.
+/// Processes messages in order, until the connection ends or the full agent takes over. A core
+/// agent uses `full` to fetch the full agent.
 pub(super) fn run_all(
     (find, full): (Find, Option<FullAgent>),
     mut host: Host,
@@ -58,10 +61,11 @@ pub(super) fn run_all(
     host.tell_changes_early(move |id, after, changes| {
         let (written, wait) = sync_channel(1);
         let told = outlet.send(Event::SayNow(Box::new(FromAgent::Changes { id, after, changes }), written));
-        // Where nobody listens any more, the module's own end is near.
+        // If the receiver is gone, the module is about to be stopped anyway.
         let _ = told.map(|()| wait.recv());
     });
-    // So many of the waiting jobs had arrived when a task last waited for more. Were each of them to wait again, twenty would take a second.
+    // The number of queued jobs that had already arrived when a task last waited for more. If each
+    // of them waited again, twenty would take a second.
     let mut awaited: usize = 0;
     let mut last_step = None;
     loop {
@@ -80,7 +84,8 @@ pub(super) fn run_all(
         let mut lacking = None;
         match full.as_ref().filter(|_| needs_full).map(|full| full.fetch(events)) {
             Some(Ok(program)) => {
-                // Nothing more is read from the wire, so this is all that the full agent will not find there.
+                // No more input is being read, so these are the only messages that the full agent
+                // will not find on stdin.
                 waiting.push_front(job);
                 waiting.extend(jobs.try_iter());
                 let handover = Handover::of(host, Progress { log, failed, waiting }, held.load(Ordering::Relaxed));
@@ -103,10 +108,11 @@ pub(super) fn run_all(
                 let _ = events.send(Event::Began(AtWork { id: request.id, module: request.module.clone(), limit, since: Instant::now() }));
                 let (turn, live) = (request.turn, request.live);
                 if let Some(folder) = &request.folder {
-                    // Another user may not be allowed in: they stay where they are.
+                    // Another user may not have access to the directory, and then stays in the
+                    // current one.
                     let _ = std::env::set_current_dir(folder);
                 }
-                // A task that is tried again waits for something to change by itself.
+                // A retried task is waiting for an external change, so cached searches are stale.
                 if turn.is_none_or(|turn| last_step.replace(turn.number) == Some(turn.number)) {
                     host.forget_searches();
                 }
@@ -118,7 +124,8 @@ pub(super) fn run_all(
                 let response = answer(find, &mut host, *request, limit, &mut log);
                 ending::is_at_work(false);
                 if matches!(response.status, Status::Failed(_) | Status::Refused) {
-                    // It failed since the agent ends: to `engine`, that is a lost connection and no fault of the task.
+                    // The task failed because the agent is exiting. The controller must see a lost
+                    // connection, not a task failure.
                     if children.are_ended() {
                         return;
                     }
@@ -134,7 +141,7 @@ pub(super) fn run_all(
                 let closed = log.ledger.close(&mut host, &|host, name, args| work::run(find, host, name, args), &mut log.steps, run);
                 log.steps.close(well);
                 rollback::clean_up();
-                // Who asks does not wait for the end of this process.
+                // The controller does not wait for this process to exit, so do this now.
                 sync_directories();
                 run_lock::release();
                 let trouble = closed.err().map(|why| format!("what this run did is not in the ledger: {why}"));
@@ -152,7 +159,8 @@ pub(super) fn run_all(
             ToAgent::UsePlan { plan, run, when, by } => Event::say(FromAgent::PlanUsed(applied_plans::use_up(&plan, &run, &when, &by))),
             ToAgent::FindPlan(plan) => Event::say(FromAgent::PlanFound(applied_plans::find(&plan))),
             ToAgent::FinishPlan(plan) => {
-                // Who applies it again is refused then, instead of being told that it is done.
+                // If this fails, applying the plan again is refused, instead of being reported as
+                // already done.
                 let _ = applied_plans::finish(&plan);
                 continue;
             }
@@ -187,7 +195,7 @@ pub(super) fn run_all(
                 continue;
             }
             ToAgent::Settle(done) => {
-                // What cannot be taken away runs once more: safer than not at all.
+                // If a handler cannot be removed, it runs again, which is safer than not running.
                 let _ = pending_handlers::place().map(|file| pending_handlers::settle(&file, &done));
                 continue;
             }
@@ -196,7 +204,8 @@ pub(super) fn run_all(
                 continue;
             }
             ToAgent::Stop => {
-                // The process ends at once on this event, so the host's temporary folders have to go before it.
+                // The process exits as soon as it gets this event, so remove the host's temporary
+                // directories first.
                 drop(host);
                 let _ = events.send(Event::Stopped);
                 return;

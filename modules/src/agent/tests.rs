@@ -1,4 +1,4 @@
-//! The agent over a wire of its own, with modules made for it.
+//! Tests the agent over pipes, with purpose-built modules.
 
 use super::*;
 use crate::module::Effects;
@@ -12,7 +12,7 @@ use std::path::Path;
 
 const HELLO: &str = "ea8f163db38682925e4491c5e58d4bb3506ef8c14eb78a86e908c5624a67200f";
 
-/// Modules that do one thing each, named by what they do.
+/// Looks up a test module. Each does one thing, and is named after it.
 fn find(name: &str) -> Option<&'static Module> {
     const fn module(name: &'static str, converge: fn(&Map, &mut Host) -> Result<Outcome, ModuleError>) -> Module {
         Module {
@@ -55,7 +55,7 @@ fn find(name: &str) -> Option<&'static Module> {
                 host.record(protocol::change::Change::new(protocol::change::Action::Create, "file", format!("/{number}")));
                 host.tell_many();
             }
-            // As where a plan finds out late that it has to guess.
+            // Simulates a plan that discovers late that it has to guess.
             match args.get("doubts").is_some() && !host.supposes() {
                 true => Err(ModuleError::Unknown("what is there".into())),
                 false => Ok(Outcome::new().with("changed", host.changed())),
@@ -68,7 +68,7 @@ fn find(name: &str) -> Option<&'static Module> {
     MODULES.iter().find(|m| m.name == name)
 }
 
-/// The other side of the wire.
+/// A fake controller.
 struct Engine {
     to: PipeWriter,
     from: PipeReader,
@@ -182,7 +182,7 @@ fn an_answer_does_not_wait_for_a_slow_task_behind_it() {
     // The first task keeps the agent busy until the others have arrived.
     engine.ask("sh", &[("line", &awaiting(&sent))], true, 20);
     engine.ask("echo", &[("word", "quick")], true, 0);
-    // Modules of a plan may be slow, too.
+    // Modules may be slow in a plan too.
     engine.ask("look", &[("line", &awaiting(&heard))], false, 20);
     std::fs::write(&sent, "").expect("written");
     engine.done();

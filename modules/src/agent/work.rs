@@ -1,4 +1,5 @@
-//! What a request comes to on this host: done, planned, undone, or taken as an earlier run left it.
+//! Handles a request on this host: applies, plans or undoes it, or reuses its result from an
+//! interrupted run.
 
 use super::Find;
 use crate::agent::{disturb, panics};
@@ -22,12 +23,12 @@ use serde::{Deserialize, Serialize};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
-/// What this run has done so far, for the ledger and for a run that resumes it.
+/// The record of this run, for the ledger and for resuming.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Log {
     pub(super) ledger: RunLog,
     pub(super) steps: Steps,
-    /// The step that is about to be taken.
+    /// The journal entry for the step that is about to run.
     #[serde(skip)]
     beginning: Option<Beginning>,
     /// The secrets in the arguments of the current request.
@@ -43,7 +44,7 @@ fn run_if_targeted(find: Find, host: &mut Host, request: Request, limit: Option<
     let (mut response, (resources, _)) = perform(find, host, planned, limit, log);
     let is_met = |named: &&Named| {
         let manages = response.changes.iter().any(|change| named.needs(change)) || resources.iter().any(|r| named.covers(&r.kind, &r.name));
-        // What cannot be planned may tell by its words whom it is for.
+        // A task that cannot be planned is matched by its arguments.
         manages || matches!(response.status, Status::Failed(_)) && request.args.values().any(|arg| arg.as_str() == Some(&named.name))
     };
     let met: Vec<Named> = only.iter().filter(is_met).cloned().collect();
@@ -58,7 +59,7 @@ fn run_if_targeted(find: Find, host: &mut Host, request: Request, limit: Option<
     Response { met, ..response }
 }
 
-/// Does what a request asks for, unless it was done before the run broke off that this one resumes.
+/// Handles a request, unless it had already finished in the interrupted run that this one resumes.
 pub(super) fn answer(find: Find, host: &mut Host, mut request: Request, limit: Option<Duration>, log: &mut Log) -> Response {
     if request.live {
         leftovers::watch();
@@ -76,7 +77,8 @@ pub(super) fn answer(find: Find, host: &mut Host, mut request: Request, limit: O
     response
 }
 
-/// Runs a request and journals its result. On resume, returns the journalled result instead if the step had finished and still holds.
+/// Runs a request and journals its result. On resume, returns the journalled result instead if the
+/// step had finished and is still valid.
 fn run_or_resume(find: Find, host: &mut Host, mut request: Request, is_probe: bool, limit: Option<Duration>, log: &mut Log) -> Response {
     let (id, live) = (request.id, request.live);
     let are_probes_outdated = request.args.shift_remove(OUTDATED_PROBES_ARGUMENT).is_some();
@@ -94,7 +96,7 @@ fn run_or_resume(find: Find, host: &mut Host, mut request: Request, is_probe: bo
     let earlier = finished.as_ref().and_then(|finished| finished.response.earlier);
     let is_outdated = are_probes_outdated && log.steps.is_unconfirmed(&step);
     match finished {
-        Some(finished) if !is_outdated && still_holds(find, host, &request, &finished) => {
+        Some(finished) if !is_outdated && is_still_valid(find, host, &request, &finished) => {
             log.steps.declaration(&step).into_iter().for_each(|declaration| log.ledger.push(declaration.repeated()));
             return Response { id, ..finished.response };
         }
@@ -102,13 +104,14 @@ fn run_or_resume(find: Find, host: &mut Host, mut request: Request, is_probe: bo
         _ => {}
     }
     let reads = find(&request.module).is_some_and(|module| module.foresight == Foresight::Reads);
-    // What it began to change then may be as it should be by now: it has changed all the same.
+    // A change that was started before the interruption may be complete by now, but must still be
+    // reported as a change.
     let begun = step.resumes && earlier.is_none() && log.steps.had_begun(&step);
     let earlier = if begun { Some(Earlier { finished: false, changed: true, stands: false }) } else { earlier };
     log.beginning = if live && !reads { log.steps.beginning(&step) } else { None };
     let (mut response, left) = perform(find, host, request, limit, log);
     let anew = !earlier.is_some_and(|earlier| earlier.finished) && !reads;
-    // What fails since nothing may run any more has not been done.
+    // A step that failed because the agent is exiting is not finished.
     let broke_off = matches!(response.status, Status::Failed(_)) && host.children().are_ended();
     let is_refused = matches!(response.status, Status::Refused);
     log.steps.mark_next_as_probe(is_probe);
@@ -119,8 +122,9 @@ fn run_or_resume(find: Find, host: &mut Host, mut request: Request, is_probe: bo
     Response { earlier, ..response }
 }
 
-/// Whether what a finished step left is as it left it, as far as can be told without doing anything.
-fn still_holds(find: Find, host: &mut Host, request: &Request, finished: &Finished) -> bool {
+/// Returns true if a finished step's resources are still as it left them, as far as can be checked
+/// without changing anything.
+fn is_still_valid(find: Find, host: &mut Host, request: &Request, finished: &Finished) -> bool {
     if request.module == background::STARTER {
         return host.job_goes_on(&finished.response.returns);
     }
@@ -136,8 +140,8 @@ fn still_holds(find: Find, host: &mut Host, request: &Request, finished: &Finish
     done.is_err() || !changes.iter().any(|change| change.lasts() && is_open(change))
 }
 
-/// Runs a request, and returns its response with what the journal and ledger keep of it. With `revert_after`, it first plans the task and
-/// arms the rollback timer for its changes.
+/// Runs a request, and returns its response with its journal and ledger records. With
+/// `revert_after`, it first plans the task and arms the rollback timer for its changes.
 fn perform(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> (Response, StepTraces) {
     let Some(guard) = request.guard.clone() else { return act(find, host, request, limit, log) };
     let id = request.id;
@@ -171,11 +175,11 @@ fn perform(find: Find, host: &mut Host, request: Request, limit: Option<Duration
     (Response { guarded, ..response }, left)
 }
 
-/// What modules return of a file's content.
-const OF_CONTENT: [&str; 3] = ["checksum", "md5sum", "size"];
+/// The return values that depend on a file's content.
+const CONTENT_RETURN_VALUES: [&str; 3] = ["checksum", "md5sum", "size"];
 
-/// Runs one request on the host (a module, an undo or the start of an async job), as a plan or live. Returns its response with what the
-/// journal and ledger keep of it.
+/// Runs one request on the host (a module, an undo or the start of an async job), as a plan or
+/// live. Returns its response with its journal and ledger records.
 fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, log: &mut Log) -> (Response, StepTraces) {
     if request.module == background::STARTER {
         return (begin_job(find, host, request), StepTraces::default());
@@ -219,7 +223,7 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
     host.reviewed = packages;
     host.beginning = if live { log.beginning.take() } else { None };
     let before = (looks && !live).then(|| host.overlay().clone());
-    // What is looked at once more below has to be here as a whole.
+    // Changes that are inspected again below must not be streamed.
     if !live && !aside && !looks && !remembered && gaps.is_none() && undo.is_none() && only.is_none() && guard.is_none() {
         host.may_tell_early(id);
         host.is_uncounted = true;
@@ -244,7 +248,7 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
     };
     response.changes = host.finish();
     if host.is_refused_probe() {
-        // Nothing has happened, and the request comes again in its turn.
+        // Nothing has changed, and the request will be sent again in its turn.
         drop((host.take_access(), host.take_warnings(), host.take_declared(), host.take_tracked()));
         return (Response { id, status: Status::Refused, ..Response::default() }, StepTraces::default());
     }
@@ -271,7 +275,7 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
             response.status = if outcome.skipped { Status::Skipped } else { Status::Done };
             response.returns = outcome.returns;
             if gaps.is_some() {
-                response.returns.iter_mut().filter(|(name, _)| OF_CONTENT.contains(&name.as_str().unwrap_or_default())).for_each(
+                response.returns.iter_mut().filter(|(name, _)| CONTENT_RETURN_VALUES.contains(&name.as_str().unwrap_or_default())).for_each(
                     |(name, value)| {
                         *value = Value::unknown(name.to_string());
                     },
@@ -279,7 +283,7 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
             }
             response.warnings.extend(outcome.warnings);
         }
-        // What fails now may succeed once what is planned is there.
+        // A task that fails now may succeed once the planned changes are applied.
         Err(ModuleError::Failed(failure)) => {
             if live && response.changes.iter().any(Change::lasts) {
                 retain_done(find, host, (&module, &args), &mut response.changes);
@@ -294,7 +298,7 @@ fn act(find: Find, host: &mut Host, request: Request, limit: Option<Duration>, l
             response.status = Status::Failed(Failure::new(format!("`{module}` cannot go on: {why}")));
         }
         Err(ModuleError::Unknown(why)) => {
-            // Whatever it comes to, later tasks may find it there.
+            // Whatever the task writes, later tasks may find it at that path.
             let known = find(&module);
             let writes = known.is_none_or(|module| module.foresight != Foresight::Reads);
             if let Some(place) = registry::place_of(known, &args).filter(|_| writes) {
@@ -321,14 +325,14 @@ pub(crate) fn planned(host: &mut Host, request: Request) -> Response {
     act(registry::find, host, request, None, &mut Log::default()).0
 }
 
-/// How long to look for what a failed module run left.
-const LOOK: Duration = Duration::from_secs(10);
+/// The timeout for checking what a failed module run has changed.
+const RECHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Reduces the changes of a failed module run to those that really happened, by planning it again and dropping the lasting changes that are
 /// still needed.
 fn retain_done(find: Find, host: &mut Host, (module, args): (&str, &Map), changes: &mut Vec<Change>) {
-    host.look_again(LOOK);
-    // It may well fail again: what it announces until then counts.
+    host.look_again(RECHECK_TIMEOUT);
+    // It may well fail again. The changes that it records until then still count.
     let _ = run(find, host, module, args);
     let needed = host.finish();
     host.forget();
@@ -359,7 +363,7 @@ fn begin_job(find: Find, host: &mut Host, request: Request) -> Response {
     response
 }
 
-/// Runs a module, and returns once what it has written is on the disk.
+/// Runs a module, and returns once its writes are synced to disk.
 pub(crate) fn run(find: Find, host: &mut Host, name: &str, args: &Map) -> Result<Outcome, ModuleError> {
     let done = run_with_guesses(find, host, name, args);
     match sync_new_files() {
@@ -376,12 +380,12 @@ fn run_with_guesses(find: Find, host: &mut Host, name: &str, args: &Map) -> Resu
     };
     let first = attempt(module, host, args);
     match first {
-        // What was there is not known, but what will be there is: the plan shows it.
+        // The previous state is unknown, but the final state is known, so the plan can show it.
         Err(ModuleError::Unknown(why)) => {
             let guessed = module.foresight.guess().and_then(|how| host.guess(how, |host| attempt(module, host, args)).ok());
             guessed.ok_or(ModuleError::Unknown(why))
         }
-        // What only reads may wait long for a host that does not answer: once is enough.
+        // A read-only module may wait a long time for an unresponsive host, so do not run it twice.
         Err(ModuleError::Failed(failure)) if module.foresight != Foresight::Reads || module.effects == Effects::Local => {
             match host.may_succeed(|host| attempt(module, host, args)) {
                 Some(why) => Err(ModuleError::Unknown(why)),
@@ -418,7 +422,7 @@ fn attempt(module: &Module, host: &mut Host, args: &Map) -> Result<Outcome, Modu
 
 /// Runs `work`, turning a panic into a failure of the module `name`.
 fn guarded<T>(name: &str, work: impl FnOnce() -> Result<T, ModuleError>) -> Result<T, ModuleError> {
-    // The host holds no half-made state that a later module would believe: `begin` starts anew.
+    // No partial state in the host can mislead a later module, because `begin` resets it.
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
         let said = panic.downcast_ref::<String>().map(String::as_str).or_else(|| panic.downcast_ref::<&str>().copied());
         let said = said.unwrap_or("no reason given");

@@ -1,12 +1,15 @@
-//! Names that programs are given as words of their line: one that begins with a dash would be an option there, which the author of a branch,
-//! a package or an account could choose.
+//! Prevents option injection through names that are passed to programs as command-line arguments. A
+//! name that starts with a dash would be parsed as an option, chosen by whoever named the branch,
+//! package or account.
 
 use protocol::arguments::{Argument, ArgumentError, FromValue, find};
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
 
-/// Arguments that hold such names, by module. Nothing of the kind begins with a dash: accounts and groups (useradd(8)), host names (RFC
-/// 1123), references of git (git-check-ref-format(1)), packages (Debian Policy 5.6.1), units (systemd.unit(5)), volumes (lvm(8)).
+/// The arguments that contain such names, by module. No valid name of these kinds starts with a
+/// dash: accounts and groups (useradd(8)), hostnames (RFC 1123), git references
+/// (git-check-ref-format(1)), packages (Debian Policy 5.6.1), units (systemd.unit(5)), volumes
+/// (lvm(8)).
 const NAMES: &[(&str, &[&str])] = &[
     ("acl", &["entity"]),
     ("alternatives", &["name", "link", "path"]),
@@ -112,7 +115,8 @@ pub(crate) fn refuse_options(module: &str, declared: &[Argument], given: &Map) -
     Ok(())
 }
 
-/// The first word of a value that looks like an option; lists may be written as one text.
+/// Returns the first item of a value that looks like an option. A list may be written as a
+/// comma-separated string.
 fn option_in(value: &Value, listed: bool) -> Option<String> {
     let is_option = |word: &&str| word.len() > 1 && word.starts_with('-');
     match value.reveal() {
@@ -149,7 +153,7 @@ mod tests {
         assert_eq!(refused("lvol", json!({"vg": "a", "lv": "b", "size": "-10%"})), None);
     }
 
-    /// A module or an argument that is renamed is not forgotten here.
+    /// Catches a module or argument that was renamed without updating `NAMES`.
     #[test]
     fn all_of_them_are_there() {
         for (module, names) in NAMES {

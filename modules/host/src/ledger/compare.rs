@@ -19,7 +19,8 @@ use std::collections::HashMap;
 use std::ops::Range;
 use std::path::Path;
 
-/// Returns what is at a path, or `None` also if a parent is no longer a directory.
+/// Returns the metadata of a path. `None` if it is missing, which includes the case that a parent
+/// is no longer a directory.
 pub(super) fn stat(host: &mut Host, path: &Path) -> Result<Option<Stat>, ModuleError> {
     host.files().look(path).or_else(|error| {
         let is_below_file = path.ancestors().skip(1).any(|parent| std::fs::metadata(parent).is_ok_and(|parent| !parent.is_dir()));
@@ -74,7 +75,8 @@ pub(super) fn profile(host: &mut Host, user: &str) -> Result<Option<Profile>, Mo
     }))
 }
 
-/// Returns the crontab that a container is, addressed as its task did. `None` if its user is gone.
+/// Returns the crontab that a container represents, addressed as in its task. `None` if its user no
+/// longer exists.
 pub(super) fn crontab(host: &mut Host, id: &ResourceId, recorded_name: &str) -> Result<Option<Crontab>, ModuleError> {
     if recorded_name == Crontab::name(None) {
         return Ok(Some(Crontab::User(None)));
@@ -94,11 +96,11 @@ pub(super) fn read_container(host: &mut Host, id: &ResourceId, recorded_name: &s
     Ok(text.as_deref().map(PartIndex::new))
 }
 
-/// The containers that were read, so that each is read once for all of its parts.
+/// A cache of containers, so that each is read once for all of its parts.
 #[derive(Default)]
 pub(super) struct Containers(HashMap<ResourceId, Option<PartIndex>>);
 
-/// A part as it is now. `ranges` is empty if it is missing.
+/// The current state of a part. `ranges` is empty if the part is missing.
 pub(super) struct FoundPart<'c> {
     pub(super) container: &'c PartIndex,
     pub(super) ranges: Vec<Range<usize>>,
@@ -163,7 +165,8 @@ impl Containers {
     }
 }
 
-/// Returns the change that would restore a path, if the declared `aspects` differ from its record. `task` has declared it last.
+/// Returns the change that would restore a path, if the declared `aspects` differ from its record.
+/// `task` is the last task that declared it.
 pub(super) fn path_difference(
     host: &mut Host,
     path: &Path,

@@ -50,7 +50,7 @@ impl<'a> Claims<'a> {
         self.named.contains_key(id) && !is_crontab || self.owns_content(file) || selects_same_line || owns_our_file
     }
 
-    /// Returns true if this deployment declares what a difference is about.
+    /// Returns true if this deployment declares an attribute that `change` affects.
     fn declares(&self, id: &ResourceId, change: &Change) -> bool {
         match self.named.get(id).filter(|_| id.is_path() && change.action == Action::Update) {
             Some(aspects) => change.fields.iter().any(|field| aspects.cover(&field.name)),

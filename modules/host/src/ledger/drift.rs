@@ -72,7 +72,7 @@ pub(super) struct TaskCheck {
 /// Checks the tasks of one deployment.
 pub(super) struct Checker<'a> {
     deployment: &'a Deployment,
-    /// For each path that tasks name: what they declare of it, and the last of them.
+    /// For each declared path: the aspects that tasks declare, and the last of those tasks.
     paths: HashMap<&'a ResourceId, (Aspects, &'a TaskRecord)>,
     containers: Containers,
     /// Several tasks may declare the same resource, which is reported once.
@@ -85,7 +85,7 @@ impl<'a> Checker<'a> {
         for task in deployment.declared_tasks() {
             for claim in task.primary_claims().filter(|claim| claim.id.is_path()) {
                 let (aspects, last) = paths.entry(&claim.id).or_insert((claim.aspects, task));
-                // The task that has the content can show it.
+                // Prefer the task that declares the content, because it can show a diff.
                 if claim.aspects.content || !aspects.content {
                     *last = task;
                 }

@@ -1,8 +1,10 @@
-//! What the steps of a run came to, each written down when it is done, so that a run that broke off can be resumed from there.
+//! The run journal: records each step's result as it finishes, so that an interrupted run can be
+//! resumed.
 //!
-//! One file for each run and host of the inventory, in `runs` in the program's folder: frames of the wire, appended. When the run has ended
-//! well its name ends in `.done`, since other hosts may not have heard of that yet; it goes once they have, or when the next run of its
-//! project begins there.
+//! There is one append-only file of protocol frames per run and inventory host, under `runs` in the
+//! state directory. When the run succeeds, the file gets the suffix `.done`, because other hosts
+//! may not have recorded the success yet. It is deleted once they have, or when the project's next
+//! run starts on this host.
 
 mod seal;
 
@@ -26,46 +28,47 @@ use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-/// Larger answers are not kept: such a step is done again.
-const MOST: usize = 4 << 20;
-/// Where others see the names, though not the content, of what root keeps.
-const ROOTS: &str = "/var/lib/engine/runs";
+/// Larger responses are not journalled, so such a step runs again on resume.
+const MAX_RESPONSE_BYTES: usize = 4 << 20;
+/// Root's journal directory. Other users can list it, but cannot read the files.
+const ROOT_JOURNAL_DIR: &str = "/var/lib/engine/runs";
 
-/// What stands in a file, one after another.
+/// A journal entry.
 #[derive(Debug, Serialize, Deserialize)]
 enum Line {
-    /// A run begins, or goes on; with the boot of the machine.
+    /// A run starts or resumes. Includes the host's boot ID.
     Begun(RunIdentity, String),
-    /// A step is about to change something.
+    /// A step is about to make a change.
     Began(String),
-    /// A step is done.
+    /// A step has finished.
     Done(Box<Done>),
-    /// A step failed, or came to what its task does not take for success, and the run went on all the same.
+    /// A step failed, or its task did not accept its result as a success, and the run continued
+    /// anyway.
     Stands(String),
-    /// How paths are by now that this run left otherwise before.
+    /// The current fingerprints of paths that have changed since this run last recorded them.
     Left(Vec<(String, String)>),
-    /// The run goes another way than before it broke off: of what was done then, only these steps count.
+    /// The resumed run diverges from the interrupted one. Only these earlier steps remain valid.
     Only(Vec<String>),
-    /// The ledger has all that stands before.
+    /// All preceding entries are recorded in the ledger.
     Closed,
 }
 
-/// A step that is done.
+/// A finished step.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Done {
     id: String,
-    /// The response as a frame of the wire; sealed where it is secret.
+    /// The response as a protocol frame, encrypted if it is secret.
     #[serde(with = "messages::bytes")]
     answer: Vec<u8>,
     sealed: bool,
     failed: bool,
     changed: bool,
-    /// Whether something ran whose effect cannot be foretold.
+    /// True if the step ran a command, whose effects are unpredictable.
     ran: bool,
     resources: Vec<Resource>,
-    /// What the ledger is to keep of it, in journals of earlier releases.
+    /// The step's ledger record, in journals of earlier releases.
     seen: Option<Seen>,
-    /// What the ledger is to keep of it.
+    /// The step's ledger record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     declaration: Option<Declaration>,
     /// The inventory host. Journals of earlier releases have it in `seen`.
@@ -74,40 +77,40 @@ struct Done {
     /// True for the result of a probe, which the run may never have used. Reading a later entry that is not a probe resets it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_unconfirmed: bool,
-    // What follows is found out when a file is read, and never stands in one.
+    // The remaining fields are derived when a journal is read, and never stored in the file.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     stands: bool,
-    /// Whether the ledger has it.
+    /// True if the step is recorded in the ledger.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     closed: bool,
-    /// Whether a run that went on stands after it.
+    /// True if the run was resumed after this step.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     resumed: bool,
-    /// Whether the run that resumes has come to it.
+    /// True if the resumed run has reached this step.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     met: bool,
 }
 
-/// What a step came to before its run broke off.
+/// The result of a step that finished before its run was interrupted.
 pub struct Finished {
-    /// What was answered then.
+    /// The original response.
     pub response: Response,
-    /// What the ledger keeps of it.
+    /// The step's ledger record.
     pub seen: Option<Seen>,
-    /// Whether a path is not as the run left it.
+    /// True if one of the step's paths has changed since the run left it.
     pub touched: bool,
-    /// What it left that is no path, and that nothing after it has changed.
+    /// The step's resources, other than paths, that no later step has changed.
     pub open: Vec<Resource>,
 }
 
-/// What a step left: the resources, and what the ledger is to keep.
+/// The resources that a step affected, and its ledger record.
 pub type StepTraces = (Vec<Resource>, Option<Seen>);
 
-/// The steps of the run that this process works for.
+/// The journals of the run that this process serves.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Steps {
     logs: HashMap<PathBuf, Log>,
-    /// The run.
+    /// The identity of the run.
     pub claim: Option<RunIdentity>,
     #[serde(skip)]
     next_declaration: Option<Declaration>,
@@ -115,30 +118,30 @@ pub struct Steps {
     is_next_probe: bool,
 }
 
-/// One file.
+/// One journal file.
 #[derive(Default, Serialize, Deserialize)]
 struct Log {
-    /// What was done before the run broke off.
+    /// The steps that finished before the run was interrupted.
     done: Vec<Done>,
     /// The IDs of the steps that were read.
     #[serde(skip)]
     ids: HashSet<String>,
-    /// How the paths of all steps are.
+    /// The latest fingerprint of each path that a step affected.
     left: BTreeMap<String, String>,
     begun: Option<(RunIdentity, String)>,
-    /// Steps that had begun to change something.
+    /// The steps that started a change and did not finish.
     open: HashSet<String>,
-    /// How many bytes are whole lines.
+    /// The length in bytes of the complete entries.
     length: u64,
-    /// Why it cannot be told how far the run came, though the file is there.
+    /// Why the file cannot be read, if it exists but is damaged.
     damaged: Option<String>,
-    /// Whether a guard has put something back since the run began.
+    /// True if a guard has rolled back changes since the run started.
     undone: bool,
-    /// Whether another process of the same run had written to the file when it was read.
+    /// True if another process of the same run had written to the file when it was read.
     is_continued: bool,
     #[serde(skip)]
     out: Option<File>,
-    /// Whether this process has begun to write to it.
+    /// True once this process has started writing to the file.
     is_begun: bool,
 }
 
@@ -150,7 +153,7 @@ fn short_hash(name: &str) -> String {
 /// Returns the ids of a project's interrupted runs on this host, from this user's journals and root's.
 pub fn broken(project: &str) -> Vec<String> {
     let own = format!("{}.", short_hash(project));
-    let folders = store::place("runs").into_iter().chain([PathBuf::from(ROOTS)]);
+    let folders = store::place("runs").into_iter().chain([PathBuf::from(ROOT_JOURNAL_DIR)]);
     let names = folders.filter_map(|folder| fs::read_dir(folder).ok()).flatten().flatten().map(|entry| entry.file_name());
     let run = |name: &str| {
         Some(name.strip_prefix(&own)?.split_once('.')?.1.to_owned()).filter(|run| !run.ends_with(DONE) && !run.contains(store::DAMAGED))
@@ -159,9 +162,9 @@ pub fn broken(project: &str) -> Vec<String> {
 }
 
 /// Returns true if a rollback has run on this host since the journal `file` was created.
-fn was_put_back_since(file: &Path) -> bool {
+fn was_rolled_back_since(file: &Path) -> bool {
     let mark = store::place(PUT_BACK).and_then(|mark| fs::metadata(mark).ok()?.modified().ok());
-    // Where a file system does not tell when a file was made, it is looked at again: that costs time, and nothing else.
+    // If the file system has no creation times, assume a rollback. The extra checks only cost time.
     let made = || fs::metadata(file).and_then(|file| file.created());
     mark.is_some_and(|mark| file.exists() && made().map_or(true, |made| made <= mark))
 }
@@ -189,7 +192,8 @@ fn is_path(resource: &Resource) -> bool {
 }
 
 impl Steps {
-    /// Returns the path and the cached journal of a step's run and host; `None` without a home folder.
+    /// Returns the path and the cached journal of a step's run and host; `None` without a home
+    /// directory.
     fn log(&mut self, step: &Step) -> Option<(PathBuf, &mut Log)> {
         let name = format!("{}.{}.{}", short_hash(&step.project), short_hash(&step.host), step.run);
         let file = store::place("runs")?.join(name);
@@ -198,10 +202,10 @@ impl Steps {
         Some((file, log))
     }
 
-    /// Opens the files again that were open when this was serialised.
+    /// Reopens the files that were open when this value was serialised.
     ///
     /// # Errors
-    /// One of them cannot be opened.
+    /// Fails if one of the files cannot be opened.
     pub fn reopen(&mut self) -> io::Result<()> {
         for (file, log) in self.logs.iter_mut().filter(|(_, log)| log.is_begun) {
             log.out = Some(OpenOptions::new().append(true).open(file).or_else(|_| OpenOptions::new().append(true).open(done(file)))?);
@@ -266,7 +270,7 @@ impl Steps {
         self.log(step).is_some_and(|(_, log)| log.done[log.first_unconfirmed()..].iter().any(|done| done.id == step.id))
     }
 
-    /// Whether a step had begun to change something when its run broke off.
+    /// Returns true if a step had started a change when its run was interrupted.
     pub fn had_begun(&mut self, step: &Step) -> bool {
         self.log(step).is_some_and(|(_, log)| log.open.contains(&step.id))
     }
@@ -275,16 +279,17 @@ impl Steps {
     pub fn beginning(&mut self, step: &Step) -> Option<Beginning> {
         let claim = self.claim.clone()?;
         let (file, log) = self.log(step)?;
-        // What cannot be written is told of when the step is over.
+        // Write errors are reported when the step ends.
         log.open(&file, claim).ok()?;
         let line = messages::encode(&Line::Began(step.id.clone())).ok()?;
         Some(Beginning { file: log.out.as_ref()?.try_clone().ok()?, line })
     }
 
-    /// Appends a step's result to the journal. `changed`: it made changes before the interruption; `anew`: the resumed run diverges here.
+    /// Appends a step's result to the journal. `changed`: it made changes before the interruption;
+    /// `anew`: the resumed run diverges here.
     ///
     /// # Errors
-    /// Why it cannot be written.
+    /// Returns a message if the journal cannot be written.
     pub fn write(&mut self, step: &Step, response: &Response, left: StepTraces, changed: bool, anew: bool) -> Result<(), String> {
         let declaration = self.next_declaration.take();
         let Some(claim) = self.claim.clone() else { return Ok(()) };
@@ -292,16 +297,17 @@ impl Steps {
         done.changed |= changed;
         done.declaration = declaration;
         done.is_unconfirmed = self.is_next_probe;
-        // Nothing is kept for users without a home of their own.
+        // Users without a home directory have no journal.
         let Some((file, log)) = self.log(step) else { return Ok(()) };
         let written = log.open(&file, claim).and_then(|()| log.add(done, anew));
         written.map_err(|e| format!("cannot write {}: {}", file.display(), words_of(&e)))
     }
 
-    /// Journals that the run went on although this step failed, so that its result counts on resume.
+    /// Records that the run continued although this step failed, so that a resumed run reuses its
+    /// result.
     pub fn stand(&mut self, step: &Step) {
         if let Some((_, log)) = self.log(step) {
-            // What is not written down is done once more.
+            // If this write fails, the step just runs again on resume.
             let _ = log.append(&[Line::Stands(step.id.clone())], false);
         }
     }
@@ -309,19 +315,19 @@ impl Steps {
     /// Marks the journals as entered in the ledger. `well`: the run succeeded everywhere, so they are renamed to `.done`.
     pub fn close(&mut self, well: bool) {
         for (file, log) in &mut self.logs {
-            // What is missing is written into the ledger once more.
+            // If this write fails, the steps are entered in the ledger again.
             let _ = log.append(&[Line::Closed], !well);
             if well {
-                // A file that stays is one that can be resumed, and then all of it is done.
+                // If the rename fails, the run looks resumable, but all of its steps are finished.
                 let _ = fs::rename(file, done(file));
             }
         }
     }
 
-    /// Deletes the journals of a run, once every host has heard that it succeeded.
+    /// Deletes the journals of a run, once every host has recorded its success.
     pub fn forget(&mut self) {
         for (file, _) in self.logs.drain() {
-            // What stays goes when the next run begins.
+            // The next run removes any leftovers.
             let _ = fs::remove_file(done(&file));
         }
     }
@@ -330,7 +336,7 @@ impl Steps {
 impl Done {
     fn of(step: &Step, response: &Response, (resources, seen): StepTraces) -> Option<Done> {
         let kept = Response { changes: Vec::new(), kept: Vec::new(), ..response.clone() };
-        let answer = messages::encode(&kept).ok().filter(|answer| answer.len() <= MOST)?;
+        let answer = messages::encode(&kept).ok().filter(|answer| answer.len() <= MAX_RESPONSE_BYTES)?;
         let sealed = !step.key.is_empty();
         Some(Done {
             id: step.id.clone(),
@@ -362,9 +368,9 @@ impl Done {
 }
 
 impl Log {
-    /// What a file holds, as far as it is whole.
+    /// Reads a journal up to its last complete entry.
     fn read(file: &Path) -> Log {
-        let mut log = Log { undone: was_put_back_since(file), ..Log::default() };
+        let mut log = Log { undone: was_rolled_back_since(file), ..Log::default() };
         let is_missing = |e: &io::Error| e.kind() == io::ErrorKind::NotFound;
         let (bytes, unread) = match fs::read(file).or_else(|e| if is_missing(&e) { fs::read(done(file)) } else { Err(e) }) {
             Ok(bytes) => (bytes, None),
@@ -379,7 +385,7 @@ impl Log {
                     log.take(line);
                 }
                 Ok(None) => break None,
-                // The last line may have broken off with the run.
+                // The interruption may have truncated the last entry.
                 Err(e) if e.kind() == io::ErrorKind::UnexpectedEof => break None,
                 Err(e) => break Some(e.to_string()),
             }
@@ -390,7 +396,8 @@ impl Log {
         log
     }
 
-    /// Returns the journal with all its steps counted as reached, if `run` itself wrote it rather than an interrupted run.
+    /// Marks all steps as reached if the journal was written by `run` itself, rather than by an
+    /// interrupted run.
     fn of_run(mut self, run: Option<&str>) -> Log {
         if run.is_some() && self.begun.as_ref().map(|(claim, _)| claim.run.as_str()) == run {
             self.done.iter_mut().for_each(|done| done.met = true);
@@ -444,14 +451,16 @@ impl Log {
 
     /// Returns a step's journalled result with what may have changed since, and marks the step as reached.
     fn finished(&mut self, step: &Step) -> Option<Finished> {
-        // It may be asked for again: an answer that came too early is void.
+        // A step may be requested more than once, because a response that arrived too early is
+        // discarded.
         let at = self.done.iter().position(|done| done.id == step.id)?;
         let (done, later) = (&self.done[at], &self.done[at + 1..]);
         let response = done.response(step)?;
         let is_other = |path: &str| self.left.get(path).is_some_and(|left| *left != path_fingerprint(path));
         let touched = done.resources.iter().any(|resource| is_path(resource) && is_other(&resource.name));
-        // What a program did to it since cannot be told, unless the machine was off: then all is gone that does not last. A guard may have
-        // put back anything.
+        // The effect of a later command on a resource is unknown, so such resources are not checked
+        // again. The exceptions are a reboot, which resets all transient state, and a guard's
+        // rollback, which may have reverted anything.
         let is_lost = self.undone || self.begun.as_ref().is_some_and(|(_, boot)| *boot != run_lock::boot());
         let is_last = |resource: &&Resource| !later.iter().any(|done| done.resources.iter().any(|other| other.is(resource)));
         let open = done.resources.iter().filter(|resource| !is_path(resource)).filter(is_last);
@@ -462,7 +471,8 @@ impl Log {
         Some(finished)
     }
 
-    /// Opens the journal for appending, and removes those of the project's other runs on this host, which cannot be resumed then.
+    /// Opens the journal for appending. Removes the journals of the project's other runs on this
+    /// host, which can then no longer be resumed.
     fn open(&mut self, file: &Path, claim: RunIdentity) -> io::Result<()> {
         if self.out.is_some() {
             return Ok(());
@@ -492,7 +502,7 @@ impl Log {
         }
         let begun = Line::Begun(claim, run_lock::boot());
         if self.length == 0 {
-            // Whole or not at all: an empty file would be one that was damaged.
+            // Create the file atomically, because an empty journal is treated as damaged.
             let new = folder.join(format!(".new-{}", std::process::id()));
             let mut out = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
             out.write_all(&messages::encode(&begun)?)?;
@@ -501,13 +511,14 @@ impl Log {
             return Ok(());
         }
         let out = OpenOptions::new().append(true).create(true).mode(0o600).open(file)?;
-        // A line that broke off is not continued.
+        // Discard a truncated last entry.
         out.set_len(self.length)?;
         (self.out, self.is_begun) = (Some(out), true);
         self.append(&[begun], false)
     }
 
-    /// Enters the finished steps of an interrupted run in the ledger, where they are still missing.
+    /// Enters the finished steps of an interrupted run in the ledger, unless they are already
+    /// there.
     fn catch_up(&mut self) {
         let open: Vec<&Done> = self.done.iter().filter(|done| !done.closed).collect();
         let declarations: Vec<Declaration> = open.iter().filter_map(|done| done.declaration()).collect();
@@ -517,7 +528,7 @@ impl Log {
         let (ok, changed, failed) = (count(|done| !done.failed), count(|done| done.changed), count(|done| done.failed));
         let hosts = vec![HostRun { host, ok, changed, failed, ..HostRun::default() }];
         let RunIdentity { run, project, by, since } = claim.clone();
-        // Should the ledger not be writable, the run that begins will say so when it ends.
+        // If the ledger is not writable, the new run reports that when it ends.
         let run = Run { id: run, project, by, began: since.clone(), ended: since, hosts, clone: None };
         let _ = storage::record_past_run(run, &declarations, &[]);
         self.done.iter_mut().for_each(|done| done.closed = true);

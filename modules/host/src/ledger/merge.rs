@@ -34,7 +34,8 @@ impl Ledger {
         owners.into_iter().map(merge).collect()
     }
 
-    /// Moves a deployment to another name. Where that name has a record of the same resource, that record is kept.
+    /// Moves a deployment to another name. If the target already has a record of the same resource,
+    /// that record is kept.
     pub(super) fn move_deployment(&mut self, from: &Name, to: &Name, clone: Option<String>) {
         let is_source = |deployment: &Deployment| deployment.project == from.project && deployment.host == from.host;
         let Some(source) = self.deployments.iter().position(is_source).filter(|_| from != to) else { return };
@@ -104,7 +105,7 @@ impl Deployment {
             let predecessor = earlier.find(declaration);
             let is_migrated = predecessor.is_some_and(|task| task.version1_resources.is_some());
             for finding in &declaration.findings {
-                enter(&mut self.resources, declaration, finding, entered.insert(&finding.claim.id), is_migrated);
+                update_entry(&mut self.resources, declaration, finding, entered.insert(&finding.claim.id), is_migrated);
             }
             let key = (&*declaration.task.identity, &*declaration.task.place, if declaration.has_secrets { position } else { 0 });
             let repeated = tasks.shift_remove(&key).map(|(task, _)| task);
@@ -143,7 +144,8 @@ impl Deployment {
         (self.tasks.len() - count..).zip(positions).collect()
     }
 
-    /// Takes the claims from dropped tasks that a current task has too, or that prune has nothing to say about.
+    /// Releases the claims of dropped tasks that a current task also holds, or that are irrelevant
+    /// to prune.
     fn release_dropped_claims(&mut self) {
         let declared: HashSet<ResourceId> = self.declared_ids().into_iter().cloned().collect();
         self.tasks.retain_mut(|task| {
@@ -179,7 +181,7 @@ fn is_edit(claim: &Claim) -> bool {
 }
 
 /// Updates a resource's entry. Only the run's first finding shows whether the resource existed before.
-fn enter(resources: &mut IndexMap<ResourceId, Entry>, declaration: &Declaration, finding: &Finding, is_first: bool, is_migrated: bool) {
+fn update_entry(resources: &mut IndexMap<ResourceId, Entry>, declaration: &Declaration, finding: &Finding, is_first: bool, is_migrated: bool) {
     let id = &finding.claim.id;
     let replaced = finding.replaces.as_ref().map(|old| resources.get(old).map_or(Origin::Replaced, |old| old.origin));
     let origin = match replaced {

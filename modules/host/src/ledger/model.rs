@@ -54,7 +54,7 @@ pub(super) struct Deployment {
     /// The `become` users of the project's tasks. Each user has a separate ledger.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) users: BTreeSet<String>,
-    /// Users that only earlier runs became. Their ledgers may still list resources to prune.
+    /// The `become` users of earlier runs only. Their ledgers may still list resources to prune.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) former_users: BTreeSet<String>,
     /// The names of tasks whose resources are on another host.
@@ -112,7 +112,7 @@ pub(super) struct Entry {
     pub(super) secret_components: Option<String>,
 }
 
-/// How a resource came to exist.
+/// The origin of a resource.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Origin {
@@ -347,7 +347,8 @@ impl Deployment {
         self.resources.retain(|id, _| needed.contains(id));
     }
 
-    /// Gives each path for which `new_path` returns a value another identity. Of two entries for one path, the earlier is kept.
+    /// Moves each path for which `new_path` returns a value. If two entries end up with the same
+    /// path, the earlier one is kept.
     pub(super) fn move_paths(&mut self, mut new_path: impl FnMut(&str, &mut Entry) -> Option<String>) {
         let mut moves = std::collections::HashMap::new();
         for (id, entry) in &mut self.resources {

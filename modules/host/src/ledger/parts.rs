@@ -12,7 +12,7 @@ use std::ops::Range;
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum PartKind {
-    /// So many consecutive lines, by their text.
+    /// The given number of consecutive lines, by their text.
     Lines(usize),
     /// A block, by its first marker line. The value is the digest of the last one.
     Block(String),
@@ -67,7 +67,7 @@ impl Part {
         Part::new(PartKind::Setting, &key, "setting", &key)
     }
 
-    /// Notes the line that this part overwrites, if any.
+    /// Sets the line that this part overwrites, if any.
     #[must_use]
     pub fn replacing(self, line: Option<&str>) -> Part {
         Part { replaces: line.map(|line| bare(line).to_owned()), ..self }
@@ -141,7 +141,8 @@ impl PartIndex {
         index.get(key).cloned().unwrap_or_default()
     }
 
-    /// Returns the line ranges of a part, in order. Of identical lines or blocks only the last one counts, as for their modules.
+    /// Returns the line ranges of a part, in order. Among identical lines or blocks, only the last
+    /// is returned, as in the modules that manage them.
     pub(super) fn find(&mut self, kind: &PartKind, key: &str) -> Vec<Range<usize>> {
         let starts = self.starts(kind, key);
         match kind {

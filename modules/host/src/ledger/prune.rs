@@ -26,11 +26,11 @@ pub struct Orphan {
     pub task: TaskSummary,
     /// Its kind and name, for messages.
     pub label: String,
-    /// The name that the change which removes it has. It may contain a secret.
+    /// The name used in the change that removes it. It may contain a secret.
     pub change_name: String,
     /// The play and name of each handler that its tasks notified.
     pub handlers: Vec<(String, String)>,
-    /// Why it stays, if that is certain already.
+    /// Why it is kept, if that is already certain.
     pub retention: Option<Retention>,
     /// True if it was created along with another resource, as a user's home is.
     pub is_companion: bool,
@@ -46,13 +46,13 @@ pub struct Orphan {
     pub(super) is_unit_declared: bool,
 }
 
-/// Why an orphan stays.
+/// Why an orphan is kept.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Retention {
     /// The reason, for messages; empty if the orphan is not worth mentioning.
     pub reason: String,
-    /// True if it can never be pruned, so that the ledger forgets it once it was named.
+    /// True if it can never be pruned, so the ledger forgets it after reporting it once.
     pub is_final: bool,
 }
 
@@ -72,7 +72,7 @@ impl Orphan {
         self.entry.kind == "package"
     }
 
-    /// Returns the name of the user account that it is, if any.
+    /// Returns the user's name if the orphan is a user account.
     pub fn user(&self) -> Option<&str> {
         (self.entry.kind == "user").then_some(&self.change_name)
     }
@@ -109,7 +109,7 @@ pub(super) struct Needs<'a> {
     parent_directories: HashSet<PathBuf>,
     paths_by_name: HashMap<OsString, Vec<PathBuf>>,
     parts: HashMap<&'a ResourceId, Vec<&'a ResourceId>>,
-    /// The lines that the parts in a container occupy, once they were needed.
+    /// The lines that the parts of each container occupy, computed on demand.
     occupied: HashMap<&'a ResourceId, HashSet<usize>>,
 }
 
@@ -146,7 +146,7 @@ impl<'a> Needs<'a> {
         Needs::new(deployment, deployment.tasks.iter().filter(|task| !matches!(task.status, Status::Dropped(_))))
     }
 
-    /// Returns true if removing a resource of `owner` would take something from these tasks.
+    /// Returns true if these tasks need the resource `id` of `owner`.
     pub(super) fn include(&mut self, host: &mut Host, containers: &mut Containers, owner: &Deployment, id: &ResourceId) -> bool {
         if self.ids.contains(id) {
             return true;
@@ -183,7 +183,7 @@ struct Search<'a> {
     declared: Needs<'a>,
     skipped: Needs<'a>,
     others: Vec<Needs<'a>>,
-    /// The links that declared paths lead through, and the targets of declared links.
+    /// The links that declared paths resolve through, and the targets of declared links.
     link_targets: HashSet<ResourceId>,
 }
 
@@ -340,8 +340,9 @@ impl Search<'_> {
         }
     }
 
-    /// Returns a current task that would restore a file or part, such as a `mount` task for its line in /etc/fstab. A module that finds
-    /// what it wants may not report the file, so the tasks that have used the file are planned without the resource.
+    /// Returns a current task that would restore a file or part, such as a `mount` task for its
+    /// line in `/etc/fstab`. A module with nothing to change may not report the file, so the tasks
+    /// that used the file are planned again without the resource.
     fn task_that_needs(&self, host: &mut Host, modules: RunModule<'_>, id: &ResourceId) -> Option<String> {
         let file = id.container().unwrap_or(id);
         let uses_file = |declaration: &&Declaration| {
@@ -373,7 +374,8 @@ fn package_retention(host: &mut Host, entry: &Entry, task: &TaskRecord) -> Optio
     is_unclear.then(|| Retention::forever("the ledger does not say for which architecture it was installed"))
 }
 
-/// Returns the name by which a resource is removed: as its task wrote it, unless that now leads elsewhere or was masked.
+/// Returns the name to remove a resource by: the name in its task, unless that now resolves
+/// elsewhere or was masked.
 fn change_name(host: &mut Host, (id, entry): (&ResourceId, &Entry)) -> String {
     match id.path() {
         Some(path) if leads_to(host, &entry.name, &path) => entry.name.clone(),

@@ -1,7 +1,7 @@
-//! The controller's questions about the ledger, and their answers.
+//! The controller's ledger queries and their responses.
 //!
-//! `ToAgent` and `FromAgent` are released enums and cannot get variants, so a query travels as a reserved argument of a module request, and
-//! its answer as a return value.
+//! `ToAgent` and `FromAgent` are released enums and cannot get new variants, so a query is sent as
+//! a reserved argument of a module request, and its answer as a return value.
 
 use super::model::Commit;
 use super::prune::Orphan;
@@ -20,7 +20,7 @@ const QUERY_ARGUMENT: &str = "_ledger";
 const FULL_AGENT_ARGUMENT: &str = "_ledger_runs_modules";
 const ANSWER: &str = "ledger";
 
-/// A question about one user's ledger, or a change to it.
+/// A query or update of one user's ledger.
 #[derive(Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Query {
@@ -32,7 +32,7 @@ pub enum Query {
     Inspect(RunReport),
     /// Returns the indexes of those orphans from another user's ledger that this run or this ledger still needs.
     Needed(RunReport, Vec<Orphan>),
-    /// Removes the orphans of one task, and returns a [`KeptResource`] for each that stays.
+    /// Removes the orphans of one task, and returns a [`KeptResource`] for each one that is kept.
     Remove {
         /// The project and the inventory host.
         owner: protocol::ledger::Name,
@@ -43,11 +43,11 @@ pub enum Query {
     },
     /// Returns the [`DeclaredAccounts`].
     Accounts,
-    /// Adds to the `Close` message that follows.
+    /// Supplies the run report for the `Close` message that follows.
     Finish(RunReport),
 }
 
-/// What only the controller knows about a run on one host.
+/// The details of a run on one host that only the controller has.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct RunReport {
@@ -69,7 +69,7 @@ pub struct RunReport {
     pub is_interrupted: bool,
 }
 
-/// What a ledger has beyond the tasks that `ReadLedger` returns.
+/// The ledger data that `ReadLedger` does not return.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Summary {
@@ -109,7 +109,7 @@ pub struct Inspection {
 pub struct KeptResource {
     /// Its index in the query.
     pub index: usize,
-    /// Why it stays; empty if it is not worth mentioning.
+    /// Why it is kept; empty if it is not worth mentioning.
     pub reason: String,
 }
 

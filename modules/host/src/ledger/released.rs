@@ -1,4 +1,5 @@
-//! The ledger in the terms of format 1, for the messages and functions of released versions. See [`crate::ledger`] for the ledger itself.
+//! A format 1 view of the ledger, for the messages and functions of released versions. See
+//! [`crate::ledger`] for the ledger itself.
 
 use crate::ledger::{storage, version1};
 use protocol::change::{Action, Change};
@@ -19,10 +20,11 @@ pub fn is_kept_by_root() -> bool {
     !rustix::process::geteuid().is_root() && std::fs::exists("/var/lib/engine/ledger.json").unwrap_or(false)
 }
 
-/// Enters a finished run in the ledger with the tasks that it has `seen`, and drops what was `undone`.
+/// Records a finished run and its tasks (`seen`) in the ledger, and drops the resources that were
+/// `undone`.
 ///
 /// # Errors
-/// Where and why it cannot be written.
+/// Returns the path and the reason if the ledger cannot be written.
 pub fn close(run: Run, seen: Vec<Seen>, undone: &[Undone]) -> Result<(), String> {
     storage::record_past_run(run, &seen.into_iter().map(version1::declaration_of).collect::<Vec<_>>(), undone)
 }
@@ -44,28 +46,30 @@ pub fn undeclared(user: &str, run: &Run, seen: Vec<Seen>) -> Undeclared {
     let (known, names) = (ledger.tasks.iter().filter(is_own).count(), ledger.known_as(run, &seen));
     let (tasks, others) = ledger.clone().undeclared(run, seen);
     let (doubtful, tasks): (Vec<Task>, Vec<Task>) = tasks.into_iter().partition(|task| ledger.is_doubtful(run, task));
-    let of = |tasks: &[Task]| tasks.iter().flat_map(|task| &task.resources).filter(|r| r.made && is_there(r)).cloned().collect();
+    let of = |tasks: &[Task]| tasks.iter().flat_map(|task| &task.resources).filter(|r| r.made && still_exists(r)).cloned().collect();
     let (left, doubtful) = (of(&tasks), of(&doubtful));
     Undeclared { user: user.to_owned(), tasks, others, managed, left, doubtful, known, names, roots: is_kept_by_root(), damaged }
 }
 
-/// Returns the projects and hosts under which the ledger has tasks, as the `names` of an answer that is otherwise empty.
+/// Returns the ledger's project and host names, in the `names` field of an otherwise empty
+/// response.
 pub fn names(user: &str) -> Undeclared {
-    // Nothing is taken over from a ledger that cannot be read.
+    // An unreadable ledger has no names to adopt.
     let names = storage::read().map(|ledger| ledger.names()).unwrap_or_default();
     Undeclared { user: user.to_owned(), names, ..Undeclared::default() }
 }
 
-/// Whether a resource that was made is still there, as far as a look at files tells.
-fn is_there(resource: &Resource) -> bool {
+/// Returns true if a created resource still exists. Only paths are checked on the host.
+fn still_exists(resource: &Resource) -> bool {
     let is_file = matches!(resource.kind.as_str(), "file" | "directory" | "link");
     !resource.absent && (!is_file || std::fs::symlink_metadata(&resource.name).is_ok())
 }
 
-/// Renames a project in the ledger, or removes it if `to` is `None`. Returns the number of its tasks.
+/// Renames a project in the ledger, or removes it if `to` is `None`. Returns the number of its
+/// tasks.
 ///
 /// # Errors
-/// Where and why it cannot be written.
+/// Returns the path and the reason if the ledger cannot be written.
 pub fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
     storage::rename(project, to)
 }

@@ -16,7 +16,7 @@ use protocol::value::{Map, Value};
 use std::path::Path;
 
 const CHANGED: &str = "it was changed since";
-/// How many entries of a directory that stays are named.
+/// The maximum number of entries to list when a non-empty directory is kept.
 const MAX_NAMED_ENTRIES: usize = 3;
 const UNIT_DIRECTORIES: [&str; 4] =
     ["/etc/systemd/system", "/lib/systemd/system", "/usr/lib/systemd/system", "/usr/local/lib/systemd/system"];
@@ -44,7 +44,8 @@ fn absent(name: impl Into<Value>) -> Map {
     Map::from_iter([("name".into(), name.into()), ("state".into(), "absent".into())])
 }
 
-/// Decides about the orphans of one task. This plans modules, so it must come before the module run that removes them begins.
+/// Decides what to do with the orphans of one task. This plans modules, so it must be called before
+/// the module run that removes them starts.
 pub(super) fn prepare(
     host: &mut Host,
     modules: RunModule<'_>,
@@ -154,7 +155,7 @@ fn prepare_packages(host: &mut Host, modules: RunModule<'_>, orphans: &[Orphan],
     }
 }
 
-/// Carries out a step. Returns why the orphan stays, if it does.
+/// Performs a step. Returns the reason if the orphan is kept.
 pub(super) fn perform(host: &mut Host, modules: RunModule<'_>, orphan: &Orphan, step: &Step) -> Result<Option<Retention>, ModuleError> {
     match step {
         Step::Keep(retention) => Ok(Some(retention.clone())),
@@ -176,7 +177,7 @@ pub(super) fn perform(host: &mut Host, modules: RunModule<'_>, orphan: &Orphan, 
 }
 
 /// Returns the path to pass to `Files::converge`, which names its change after it.
-fn spelled<'a>(host: &mut Host, orphan: &'a Orphan, path: &'a Path) -> &'a Path {
+fn display_path<'a>(host: &mut Host, orphan: &'a Orphan, path: &'a Path) -> &'a Path {
     if leads_to(host, &orphan.change_name, path) { Path::new(&orphan.change_name) } else { path }
 }
 
@@ -191,7 +192,7 @@ fn remove_part(host: &mut Host, orphan: &Orphan) -> Result<Option<Retention>, Mo
         return Ok(Some(Retention::for_now(CHANGED)));
     }
     let path = container.path().unwrap_or_default();
-    let path = spelled(host, orphan, &path);
+    let path = display_path(host, orphan, &path);
     if orphan.entry.secret {
         host.with_hidden_content("(without a secret entry)", |host| delete(host, &orphan.id, path, &orphan.container_name))?;
     } else {
@@ -228,7 +229,7 @@ fn remove_path(host: &mut Host, modules: RunModule<'_>, orphan: &Orphan, path: &
     if let Some(reason) = reason_to_keep(host, orphan, path)? {
         return Ok(Some(Retention::for_now(reason)));
     }
-    let path_as_written = spelled(host, orphan, path);
+    let path_as_written = display_path(host, orphan, path);
     let is_own_unit = orphan.record.module == "systemd_unit" && orphan.record.args.is_some();
     let unit = unit_name(path).filter(|_| orphan.entry.kind != "directory" && host.runs_systemd());
     match (orphan.record.arguments().filter(|_| is_own_unit && !orphan.is_unit_declared), unit) {

@@ -53,7 +53,7 @@ impl RunLog {
         self.declarations.iter().filter_map(version1::seen_of).collect()
     }
 
-    /// Answers a request for which `is_query` holds.
+    /// Handles a request for which `is_query` returns true.
     pub fn answer(&mut self, host: &mut Host, modules: RunModule<'_>, steps: &mut Steps, request: &Request) -> Response {
         let response = Response { id: request.id, ..Response::default() };
         // This drops what earlier tasks have cached, and in an apply what check mode has simulated.

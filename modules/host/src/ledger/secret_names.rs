@@ -15,7 +15,8 @@ const MIN_SECRET_BYTES: usize = 4;
 /// No name is longer (`PATH_MAX`).
 const MAX_NAME_BYTES: usize = 4096;
 
-/// The secrets in a task's arguments. An agent otherwise receives arguments without marks.
+/// The secrets in a task's arguments. The arguments that an agent receives are not otherwise marked
+/// as secret.
 #[derive(Debug, Clone, Default)]
 pub struct TaskSecrets {
     /// Longest first. `None` if the controller did not list any.
@@ -57,7 +58,7 @@ impl TaskSecrets {
         self.within(name).into_iter().fold(name.to_owned(), |name, secret| name.replace(secret, MASK))
     }
 
-    /// Returns true if a text is a piece of a secret.
+    /// Returns true if `piece` is a substring of a secret.
     pub(super) fn include(&self, piece: &str) -> bool {
         self.texts.iter().flatten().any(|secret| secret.contains(piece))
     }

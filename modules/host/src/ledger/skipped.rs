@@ -19,7 +19,7 @@ pub struct SkippedTasks {
     visited_files: BTreeSet<String>,
 }
 
-/// A task as the playbook has it. In `name` and `target`, `*` replaces templates.
+/// A task as written in the playbook. In `name` and `target`, `*` replaces templates.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct SkippedTask {
@@ -35,7 +35,7 @@ pub struct SkippedTask {
     pub target: Option<String>,
 }
 
-/// What the ledger has of a task.
+/// The ledger's record of a task.
 pub(super) struct Recorded<'a> {
     pub(super) name: &'a str,
     pub(super) place: &'a str,
@@ -76,7 +76,7 @@ impl SkippedTasks {
         self.includes.insert(target.unwrap_or_default().to_owned());
     }
 
-    /// Notes that the task at `place` has run.
+    /// Records that the task at `place` has run.
     pub fn visit(&mut self, place: &str) {
         if !self.visited_files.contains(file_of(place)) {
             self.visited_files.insert(file_of(place).to_owned());

@@ -43,7 +43,8 @@ pub(crate) fn read() -> Result<Ledger, String> {
     Ok(ledger)
 }
 
-/// Changes this user's ledger. Returns `None` for a user without a home of their own, who has no ledger.
+/// Updates this user's ledger. Returns `None` for a user without a home directory, who has no
+/// ledger.
 pub(super) fn update<T>(change: impl FnOnce(&mut Ledger) -> T) -> Result<Option<T>, String> {
     let Some(file) = store::place(FILE_NAME) else { return Ok(None) };
     refuse_newer(&file)?;
@@ -65,7 +66,7 @@ impl Blobs for NoContent {
     }
 }
 
-/// Records a run that no agent is working for: one that was killed, or one that a program passes in format 1.
+/// Records a run that has no active agent: either it was killed, or a caller passes it in format 1.
 pub(crate) fn record_past_run(run: Run, declarations: &[Declaration], undone: &[Undone]) -> Result<(), String> {
     let mut host = Host::without_http(Box::new(NoContent));
     let settled: Vec<(Name, ResourceId)> = undone.iter().flat_map(super::version1::removed_resources).collect();
@@ -82,7 +83,7 @@ pub(crate) fn rename(project: &str, to: Option<&str>) -> Result<usize, String> {
         let own: Vec<(String, usize)> = own.map(|deployment| (deployment.host.clone(), deployment.tasks.len())).collect();
         for (host, to) in own.iter().filter_map(|(host, _)| Some((host, to?))) {
             let name = |project: &str| Name { project: project.to_owned(), host: host.clone() };
-            // The empty clone says that the user has assigned these tasks to the project.
+            // An empty clone means that the user explicitly assigned these tasks to the project.
             ledger.move_deployment(&name(project), &name(to), Some(String::new()));
         }
         ledger.deployments.retain(|deployment| to.is_some() || deployment.project != project);

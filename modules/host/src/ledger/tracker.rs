@@ -41,7 +41,7 @@ pub struct Declaration {
     pub(super) reads: IndexSet<ResourceId>,
 }
 
-/// What a task found of one resource, and did to it.
+/// The state in which a task found one resource, and what it changed.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Finding {
     pub(super) claim: Claim,
@@ -51,7 +51,7 @@ pub(super) struct Finding {
     pub(super) absent: bool,
     pub(super) changed: bool,
     pub(super) secret: bool,
-    /// True if the task has made sure of the whole content.
+    /// True if the task has enforced the entire content.
     pub(super) sets_content: bool,
     pub(super) removal: Removal,
     /// The file's mark before and after the task.
@@ -309,7 +309,7 @@ impl Host {
         Ok(())
     }
 
-    /// Notes a path that is about to be converged.
+    /// Records a path that is about to be converged.
     pub(crate) fn track_path(&mut self, path: &Path, desired: &Desired) -> Result<(), ModuleError> {
         if self.tracker().is_none() {
             return Ok(());
@@ -349,7 +349,7 @@ impl Host {
         Ok(())
     }
 
-    /// Notes a change to the path `at`, whose links are resolved.
+    /// Records a change to the path `at`, whose links are resolved.
     pub(crate) fn track_path_change(&mut self, at: &Path, change: &Change) {
         if let Some(tracker) = self.tracker() {
             let finding = tracker.path(at, &change.kind, Path::new(&change.name), change.action != Action::Create);
@@ -357,7 +357,7 @@ impl Host {
         }
     }
 
-    /// Notes a change to a path that a module makes by other means than `Files::converge`.
+    /// Records a change to a path that a module makes without `Files::converge`.
     pub(crate) fn track_external_path_change(&mut self, change: &Change) {
         if is_path_kind(&change.kind)
             && change.action != Action::Run
@@ -367,7 +367,7 @@ impl Host {
         }
     }
 
-    /// Notes a directory tree that a program has just created for the task.
+    /// Records a directory tree that a program has just created for the task.
     pub(crate) fn track_created_tree(&mut self, path: &Path) {
         let Ok(stat) = std::fs::symlink_metadata(path) else { return };
         let kind = if stat.is_dir() {

@@ -103,7 +103,7 @@ impl Ledger {
         }
     }
 
-    /// Returns the ledger in format 1, which has a part as its file.
+    /// Returns the ledger in format 1, which represents a part by its file.
     pub(crate) fn to_version1(&self) -> v1::Ledger {
         let tasks = self.deployments.iter().flat_map(|deployment| deployment.tasks.iter().map(move |task| task_of(deployment, task)));
         let tasks = tasks.filter(|task| !task.resources.is_empty()).collect();
@@ -177,7 +177,8 @@ pub(super) fn removed_resources(undone: &Undone) -> Vec<(Name, ResourceId)> {
     removed.map(|resource| (name.clone(), id_of(resource))).collect()
 }
 
-/// Returns a ledger whose first deployment has the task to undo, and whose others have what must stay.
+/// Returns a ledger whose first deployment holds the task to undo, and whose other deployments hold
+/// the resources to keep.
 pub(super) fn ledger_for_undo(undo: &Undo) -> Ledger {
     let dropped = v1::Task { dropped: Some(String::new()), ..undo.task.clone() };
     let other = |(resource, by): &(Resource, String)| {

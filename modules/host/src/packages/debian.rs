@@ -1,4 +1,4 @@
-//! Debian's packages: apt and dpkg, what waiting tasks want together, and what an interrupted installation left.
+//! Debian packages: apt and dpkg, batching across tasks, and repair of interrupted installations.
 
 mod ahead;
 pub(super) mod apt;

@@ -1,4 +1,4 @@
-//! Packages through dnf and yum, which tell themselves what a transaction would do.
+//! Manages packages with dnf and yum, which can both preview a transaction.
 
 mod ahead;
 
@@ -13,51 +13,55 @@ use protocol::value::Value;
 use std::collections::HashMap;
 use std::path::Path;
 
-/// How dnf is to act.
+/// Options for dnf.
 #[derive(Debug, Clone, Default)]
 pub struct DnfOptions {
-    /// Options in full, e.g. `--enablerepo=x`.
+    /// Additional command-line flags, such as `--enablerepo=x`.
     pub flags: Vec<String>,
-    /// Another root folder.
+    /// An alternative install root.
     pub root: Option<String>,
-    /// Accepts older versions than those installed.
+    /// If true, installed packages may be downgraded.
     pub allow_downgrade: bool,
-    /// Leaves out what is not installed.
+    /// If true, packages that are not installed are skipped.
     pub only_upgrade: bool,
-    /// Takes of the newer versions only those that mend something, e.g. `--security`.
+    /// Flags that limit upgrades to versions with fixes, such as `--security`.
     pub minimal: Vec<String>,
-    /// Fetches packages without installing them; the folder they go to, dnf's own where it is empty.
+    /// If set, packages are downloaded to this directory instead of being installed. An empty
+    /// string selects dnf's cache.
     pub download: Option<String>,
 }
 
-/// A package as dnf shows it in the table of a transaction.
+/// A row of dnf's transaction table.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Row {
     pub(super) action: Action,
-    /// Whether an older version takes the place of the one installed.
+    /// True for a downgrade.
     pub(super) older: bool,
     pub(super) name: String,
     pub(super) arch: String,
     pub(super) version: String,
 }
 
-/// Options that dnf 5 knows only behind the command that they are for (dnf5-changes-from-dnf4(7)); others take them there too.
-const OF_COMMAND: [&str; 7] = ["--allowerasing", "--best", "--nobest", "--downloadonly", "--downloaddir=", "--bugfix", "--security"];
+/// Options that dnf 5 accepts only after the subcommand (dnf5-changes-from-dnf4(7)). Other versions
+/// accept them there too.
+const SUBCOMMAND_OPTIONS: [&str; 7] = ["--allowerasing", "--best", "--nobest", "--downloadonly", "--downloaddir=", "--bugfix", "--security"];
 
-/// The architectures of packages that stand beside those of a 64-bit host under the same names.
-const FOREIGN: &[&str] = if cfg!(target_arch = "x86_64") { &["i686", "i586", "i386"] } else { &[] };
+/// The architectures whose packages can be installed alongside a 64-bit host's packages of the same
+/// name.
+const FOREIGN_ARCHITECTURES: &[&str] = if cfg!(target_arch = "x86_64") { &["i686", "i586", "i386"] } else { &[] };
 
-/// Whether an architecture is not the host's own.
+/// Returns true if an architecture is not the host's native one.
 pub(super) fn is_foreign(architecture: &str) -> bool {
-    FOREIGN.contains(&architecture)
+    FOREIGN_ARCHITECTURES.contains(&architecture)
 }
 
-/// Returns a package's name as plans and ledgers have it: with its architecture if that is not the host's own.
+/// Returns a package's name for plans and ledgers, which includes the architecture if it is
+/// foreign.
 fn label(name: &str, architecture: &str) -> String {
     if is_foreign(architecture) { format!("{name}.{architecture}") } else { name.to_owned() }
 }
 
-/// Whether dnf has never fetched a package list.
+/// Returns true if dnf has never fetched a package list.
 fn lacks_lists() -> bool {
     let all = std::fs::read_dir(cache_of_dnf()).into_iter().flatten().flatten();
     !all.into_iter().any(|entry| entry.path().is_dir())
@@ -83,7 +87,8 @@ impl Packages<'_> {
         let mut said: Vec<String> = Vec::new();
         match wanted {
             Wanted::Absent => {
-                // Groups and patterns are no package's name.
+                // Pass all names, because groups and patterns never match an installed package's
+                // name.
                 let done = self.transact(manager, "remove", names, options)?;
                 if done.is_empty() {
                     said.extend(missing.iter().filter(|name| !name.starts_with('@')).map(|name| format!("No match for argument: {name}")));
@@ -106,27 +111,28 @@ impl Packages<'_> {
         Ok(said)
     }
 
-    /// Upgrades packages that are installed; `*` means all.
+    /// Upgrades installed packages; `*` means all.
     pub fn upgrade_dnf(&mut self, manager: Manager, names: &[String], options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
         self.transact(manager, if options.minimal.is_empty() { "upgrade" } else { "upgrade-minimal" }, names, options)
     }
 
-    /// Removes packages that nothing needs any more.
+    /// Removes packages that are no longer needed.
     pub fn autoremove_dnf(&mut self, manager: Manager, options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
         self.transact(manager, "autoremove", &[], options)
     }
 
-    /// Returns true if a package or capability is installed, or would be by this plan. Groups, `.rpm` files and version comparisons that
-    /// the plan does not know count as missing, which leaves them to dnf.
+    /// Returns true if a package or capability is installed, or would be by this plan. Groups,
+    /// `.rpm` files and version comparisons that are not in the plan are treated as missing, so
+    /// that dnf resolves them.
     pub(super) fn has(&mut self, name: &str, options: &DnfOptions) -> Result<bool, ModuleError> {
-        // To rpm, a bare name means a package of any architecture.
-        if FOREIGN.iter().any(|architecture| self.planned(&label(name, architecture)).flatten().is_some()) {
+        // In rpm, a bare name matches a package of any architecture.
+        if FOREIGN_ARCHITECTURES.iter().any(|architecture| self.planned(&label(name, architecture)).flatten().is_some()) {
             return Ok(true);
         }
         if let Some(planned) = self.planned(name) {
             return Ok(planned.is_some());
         }
-        // Of files, groups and comparisons dnf knows more than rpm.
+        // Files, groups and version comparisons are better resolved by dnf than by rpm.
         if name.starts_with('@') || name.ends_with(".rpm") || name.contains(['<', '>', '=']) {
             return Ok(false);
         }
@@ -141,8 +147,8 @@ impl Packages<'_> {
         self.host.query(&Command { environment: untranslated_locale(), ..Command::new(argv) })
     }
 
-    /// Asks dnf what `verb` would do, records that as changes, and runs it unless this is a plan. Returns the lines of the module's
-    /// `results`.
+    /// Previews the dnf command `verb`, records its steps as changes, and runs it unless this is a
+    /// plan. Returns the lines of the module's `results`.
     fn transact(&mut self, manager: Manager, verb: &str, names: &[String], options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
         let mut names = names.to_vec();
         if names.is_empty() && verb != "autoremove" {
@@ -159,7 +165,7 @@ impl Packages<'_> {
         };
         if rows.iter().any(|row| row.older) && !options.allow_downgrade {
             let older: Vec<&str> = rows.iter().filter(|row| row.older).map(|row| row.name.as_str()).collect();
-            names.retain(|name| !older.iter().any(|older| asks_for(name, older)));
+            names.retain(|name| !older.iter().any(|older| refers_to(name, older)));
             rows = if names.is_empty() { Vec::new() } else { self.foresee(manager, verb, &names, options)?.unwrap_or_default() };
         }
         let planned: Vec<Row> = rows.into_iter().filter(|row| !self.already_planned(row)).collect();
@@ -183,7 +189,7 @@ impl Packages<'_> {
         if let Some(output) = self.host.perform(&command(manager, verb, &names, options, &["-y"]).whole())? {
             let now = self.versions(&planned, options)?;
             if !output.success() {
-                // It has looked at signatures and files before it began.
+                // Nothing changed: dnf checks signatures and files before it starts.
                 if now == before {
                     steps.iter().for_each(|_| self.host.take_back());
                 }
@@ -214,7 +220,7 @@ impl Packages<'_> {
         let output = self.ask(manager, |more| command(manager, verb, names, options, &[&["--assumeno"], more].concat()))?;
         let rows = parse_table(&output.text());
         let said = output.text() + &output.errors();
-        // What is asked with `--assumeno` ends in an error where there is something to do.
+        // With `--assumeno`, dnf exits with an error if there is anything to do.
         if output.success() || !rows.is_empty() || said.contains("Operation aborted") {
             return Ok(Some(rows));
         }
@@ -243,18 +249,18 @@ impl Packages<'_> {
         self.host.query(&command(&["-C", &logs, &cache]))
     }
 
-    /// Whether an earlier task of the same plan would have done this already.
+    /// Returns true if an earlier task of the same plan would already have performed this step.
     fn already_planned(&mut self, row: &Row) -> bool {
         self.is_planned(&row.label(), (row.action != Action::Delete).then_some(&row.version))
     }
 
-    /// The installed version of each package of a transaction, by its label.
+    /// Returns the installed version of each package in a transaction, by label.
     pub(super) fn versions(&mut self, rows: &[Row], options: &DnfOptions) -> Result<HashMap<String, String>, ModuleError> {
         let format = "%{NAME} %{ARCH} %|EPOCH?{%{EPOCH}:}:{}|%{VERSION}-%{RELEASE}\\n";
         let words = ["-q", "--qf", format, "--"].into_iter().chain(rows.iter().map(|row| row.name.as_str()));
         let text = self.rpm(&words.collect::<Vec<_>>(), options)?.text();
         let pair = |line: &str| {
-            // Others are said not to be installed, in more words than three.
+            // The line for a package that is not installed has more than three words.
             let [name, architecture, version] = line.split(' ').collect::<Vec<_>>()[..] else { return None };
             Some((label(name, architecture), version.to_owned()))
         };
@@ -292,7 +298,8 @@ impl Packages<'_> {
         }
     }
 
-    /// The packages or repositories that `list` of the module `dnf` asks for, as its results have them.
+    /// Lists the packages or repositories for the `dnf` module's `list` argument, in the format of
+    /// its results.
     pub fn list_dnf(&mut self, manager: Manager, what: &str, options: &DnfOptions) -> Result<Vec<Value>, ModuleError> {
         const FIELDS: [&str; 6] = ["name", "epoch", "version", "release", "arch", "repoid"];
         let look = |words: &[&str]| words.iter().map(|word| (*word).to_string()).collect::<Vec<_>>();
@@ -337,12 +344,13 @@ impl Packages<'_> {
 }
 
 impl Row {
-    /// Returns its name as plans and ledgers have it.
+    /// Returns the package's name for plans and ledgers.
     fn label(&self) -> String {
         label(&self.name, &self.arch)
     }
 
-    /// Whether it may be installed along with other tasks' packages, which are told apart by their bare names.
+    /// Returns true if the package can be batched with those of other tasks, which are identified
+    /// by their bare names.
     pub(super) fn is_new_and_native(&self) -> bool {
         self.action == Action::Create && !is_foreign(&self.arch)
     }
@@ -364,22 +372,24 @@ pub(super) fn command(manager: Manager, verb: &str, names: &[String], options: &
     let argv = [manager.name().to_owned()].into_iter().chain(more.iter().map(|word| (*word).to_owned()));
     let minimal = options.minimal.iter().filter(|_| verb == "upgrade-minimal").cloned();
     let all = argv.chain(root).chain(options.flags.iter().cloned()).chain(minimal);
-    let (own, argv): (Vec<String>, Vec<String>) = all.partition(|word| OF_COMMAND.iter().any(|option| word.starts_with(option)));
-    // Without a name, `upgrade` means all.
+    let (own, argv): (Vec<String>, Vec<String>) = all.partition(|word| SUBCOMMAND_OPTIONS.iter().any(|option| word.starts_with(option)));
+    // Without a name, `upgrade` applies to all packages.
     let names = names.iter().filter(|name| !(verb.starts_with("upgrade") && *name == "*")).cloned();
     Command { environment: untranslated_locale(), ..Command::new(argv.into_iter().chain([verb.to_owned()]).chain(own).chain(names)) }
 }
 
-/// Returns true if the output of a cache-only dnf or yum run says that the package lists are missing or at least a day old.
+/// Returns true if the output of a cache-only dnf or yum run shows that the package lists are
+/// missing or at least a day old.
 fn lacks_fresh_cache(said: &str) -> bool {
-    // `Last metadata expiration check: 2 days, 0:00:01 ago on …`: by itself dnf would fetch them anew.
+    // `Last metadata expiration check: 2 days, 0:00:01 ago on …`: a normal run would refresh the
+    // lists.
     let old = |line: &str| line.starts_with("Last metadata expiration check") && line.contains(" day");
-    // The second is yum's.
+    // The second message is yum's.
     said.contains("no cache for") || said.contains("no local cache of") || said.lines().any(old)
 }
 
-/// Whether a name, a name with a version or a package file's path means this package.
-fn asks_for(asked: &str, package: &str) -> bool {
+/// Returns true if a name, a versioned name or a package file's path refers to this package.
+fn refers_to(asked: &str, package: &str) -> bool {
     let asked = asked.rsplit('/').next().unwrap_or(asked);
     asked.strip_prefix(package).is_some_and(|rest| rest.is_empty() || rest.starts_with(['-', ' ', '.', '=', '<']))
 }
@@ -399,7 +409,7 @@ fn told(rows: &[Row], before: &HashMap<String, String>) -> Vec<String> {
     installed
 }
 
-/// The packages in the table that dnf and yum show before they ask.
+/// Parses the transaction table that dnf and yum print before they prompt.
 fn parse_table(text: &str) -> Vec<Row> {
     let mut rows: Vec<Row> = Vec::new();
     let mut section = None;
@@ -423,7 +433,7 @@ fn parse_table(text: &str) -> Vec<Row> {
         if words.first() == Some(&"replacing") {
             continue;
         }
-        // Where a name is long, the rest stands on the next line.
+        // After a long name, the row continues on the next line.
         if !line.starts_with("  ") {
             started.clear();
         }
@@ -512,7 +522,7 @@ mod tests {
             ("oneself", "one", false),
             ("two", "one", false),
         ] {
-            assert_eq!(asks_for(asked, package), means, "{asked} {package}");
+            assert_eq!(refers_to(asked, package), means, "{asked} {package}");
         }
     }
 }

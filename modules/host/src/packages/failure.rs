@@ -1,22 +1,23 @@
-//! Why a package manager failed: which package it was, and what that package's own script said. Managers print that in the middle of
-//! all else, and end with words that are the same for every failure.
+//! Extracts the cause of a package manager failure: the package, and the output of its script.
+//! Managers print this among all their other output, and end with the same generic message for
+//! every failure.
 
 use crate::Output;
 
-/// How many lines of a script are shown.
-const MOST: usize = 10;
+/// The maximum number of script output lines to show.
+const MAX_SCRIPT_LINES: usize = 10;
 
-/// A package that dpkg could not deal with.
+/// A package that dpkg failed to process.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Broken {
     /// Its name, or the path of its file.
     pub(super) package: String,
-    /// What was said of it.
+    /// The output that explains the failure.
     pub(super) why: String,
 }
 
-/// Lines with which dpkg begins to deal with a package or with something else.
-const STEPS: [&str; 12] = [
+/// Prefixes of the lines with which dpkg starts a new package or step.
+const STEP_PREFIXES: [&str; 12] = [
     "Setting up ",
     "Unpacking ",
     "Preparing to unpack ",
@@ -31,28 +32,29 @@ const STEPS: [&str; 12] = [
     "Fetched ",
 ];
 
-/// Reads `dpkg: error processing package NAME (--configure):` and the line after it, with what was printed since dpkg came to that package.
+/// Parses each `dpkg: error processing package NAME (--configure):` and the line after it, together
+/// with the output since dpkg started on that package.
 fn broken(said: &str) -> Vec<Broken> {
     let (mut found, mut since): (Vec<Broken>, Vec<&str>) = (Vec::new(), Vec::new());
     let mut lines = said.lines().peekable();
     while let Some(line) = lines.next() {
         let named = line.strip_prefix("dpkg: error processing ").and_then(|rest| rest.split_once(' ')).map(|(_, rest)| rest);
         let Some(package) = named.and_then(|rest| rest.split(" (--").next()) else {
-            match STEPS.iter().any(|step| line.starts_with(step)) {
+            match STEP_PREFIXES.iter().any(|step| line.starts_with(step)) {
                 true => since.clear(),
                 false => since.push(line.trim_end()),
             }
             continue;
         };
         since.retain(|line| !line.is_empty());
-        let mut why: Vec<&str> = since.split_off(since.len().saturating_sub(MOST));
+        let mut why: Vec<&str> = since.split_off(since.len().saturating_sub(MAX_SCRIPT_LINES));
         since.clear();
         while let Some(line) = lines.next_if(|line| line.starts_with(' ')) {
             why.push(line.trim());
         }
         let package = package.trim_end_matches(':').to_owned();
         match found.iter_mut().find(|known| known.package == package) {
-            // On another stream stands another part of it.
+            // The same error may appear partly on the other stream. Keep the longer version.
             Some(known) if known.why.len() >= why.join("\n").len() => {}
             Some(known) => known.why = why.join("\n"),
             None => found.push(Broken { package, why: why.join("\n") }),
@@ -61,7 +63,8 @@ fn broken(said: &str) -> Vec<Broken> {
     found
 }
 
-/// The packages that dpkg could not deal with. apt-get gives it a terminal, whose text it prints on its standard output.
+/// Returns the packages that dpkg failed to process. apt-get runs dpkg on a terminal, and copies
+/// that output to its own stdout.
 pub(super) fn broken_packages(output: &Output) -> Vec<Broken> {
     broken(&format!("{}\n{}", output.text(), output.errors()))
 }
@@ -76,24 +79,24 @@ pub(super) fn of_dpkg(output: &Output) -> Vec<String> {
     packages.into_iter().map(|Broken { package, why }| format!("the package {package}: {why}")).collect()
 }
 
-/// Lines that say that the script of a package failed, as rpm, apk and pacman write them.
-const FAILED: [&str; 4] = ["scriptlet failed", "script exited with error", "command failed to execute correctly", "failed to execute"];
-/// Lines before which stands nothing of it.
-const BEGUN: [&str; 8] = ["Running scriptlet", "Executing ", "installing ", "upgrading ", "removing ", "Installing", "Upgrading", "("];
+/// Markers of a failed package script in the output of rpm, apk and pacman.
+const SCRIPT_FAILURE_MARKERS: [&str; 4] = ["scriptlet failed", "script exited with error", "command failed to execute correctly", "failed to execute"];
+/// Prefixes of the lines that precede a script's output.
+const SCRIPT_START_PREFIXES: [&str; 8] = ["Running scriptlet", "Executing ", "installing ", "upgrading ", "removing ", "Installing", "Upgrading", "("];
 
 /// Extracts the output of failed package scripts from the output of a manager other than apt. Returns `None` if no script failed.
 pub(super) fn of_scripts(output: &Output) -> Option<String> {
     let of = |said: String| {
         let lines: Vec<&str> = said.lines().map(str::trim_end).collect();
-        let failed = |line: &&str| FAILED.iter().any(|mark| line.contains(mark));
+        let failed = |line: &&str| SCRIPT_FAILURE_MARKERS.iter().any(|mark| line.contains(mark));
         let at = lines.iter().position(failed)?;
         let end = lines.iter().rposition(failed).unwrap_or(at);
         let begun = lines[..at]
             .iter()
-            .rposition(|line| BEGUN.iter().any(|mark| line.trim_start().starts_with(mark)))
-            .unwrap_or(at.saturating_sub(MOST));
+            .rposition(|line| SCRIPT_START_PREFIXES.iter().any(|mark| line.trim_start().starts_with(mark)))
+            .unwrap_or(at.saturating_sub(MAX_SCRIPT_LINES));
         let told = lines[begun..=end].iter().filter(|line| !line.is_empty()).copied().collect::<Vec<_>>();
-        Some(told[told.len().saturating_sub(2 * MOST)..].join("\n"))
+        Some(told[told.len().saturating_sub(2 * MAX_SCRIPT_LINES)..].join("\n"))
     };
     let told: Vec<String> = [output.text(), output.errors()].into_iter().filter_map(of).collect();
     Some(told.join("\n")).filter(|told| !told.is_empty())

@@ -1,25 +1,29 @@
-//! The packages of a plan's later tasks, to be resolved along with those of the running one.
+//! Finds the packages of a plan's later tasks, so that they can be resolved together with those of
+//! the current task.
 //!
-//! The agent knows the tasks that were sent ahead. For the rest of the playbook it asks `engine`, which can only guess: some of those
-//! tasks never run, and their packages need not go together. So no result may depend on a guess, and guesses that do not pay are given up.
+//! The agent has the tasks that were sent ahead. For the rest of the playbook it queries the
+//! controller, which can only guess: some of those tasks never run, and their packages may
+//! conflict. No result may therefore depend on a guess, and guessing stops if it does not pay off.
 
 use super::{Manager, Packages};
 use crate::Command;
 
-/// How many tasks do without guesses, by the number of resolutions in a row that were of no use.
+/// The number of tasks for which guessing pauses, indexed by the number of consecutive useless
+/// resolutions.
 const PAUSES: [usize; 5] = [0, 0, 2, 4, 8];
 
-/// How well guesses have paid in this plan.
+/// Tracks whether guessing has paid off in this plan.
 #[derive(Default)]
 struct Backoff {
-    /// How many resolutions in a row have served fewer than two tasks.
+    /// The number of consecutive resolutions that served fewer than two tasks.
     misses: usize,
-    /// How many more tasks do without guesses.
+    /// The number of tasks left before guessing resumes.
     pause: usize,
 }
 
 impl Packages<'_> {
-    /// Whether any of these packages may have to be installed by this manager, as far as that can be told at a glance.
+    /// Returns true if a quick check suggests that this manager may have to install one of these
+    /// packages.
     pub fn may_be_new(&mut self, manager: Manager, names: &[String]) -> bool {
         let words: &[&str] = match manager {
             Manager::Apt => {
@@ -34,13 +38,14 @@ impl Packages<'_> {
         self.host.query(&Command::new(argv)).is_ok_and(|said| !said.success())
     }
 
-    /// Whether a plan has asked the manager for these packages already, along with those of all later tasks.
+    /// Returns true if a plan has already resolved these packages, together with those of all later
+    /// tasks.
     pub fn are_resolved_ahead(&self, names: &[String]) -> bool {
         names.iter().all(|name| self.is_simulated(name) || self.is_resolved(name))
     }
 
-    /// Returns what `engine` expects later tasks to install, but for the packages of tasks that wait here. Nothing in an apply, or while
-    /// guesses do not pay.
+    /// Returns the packages that the controller expects later tasks to install, except those of
+    /// tasks already queued here. Empty in an apply, or while guessing is paused.
     pub(super) fn guessed_packages(&mut self) -> Vec<String> {
         let backoff = self.host.kept.of::<Backoff>();
         let is_paused = backoff.pause > 0;
@@ -53,14 +58,16 @@ impl Packages<'_> {
         names
     }
 
-    /// Notes how many tasks a resolution with guesses has served. It takes about as long as two without.
+    /// Records how many tasks a resolution with guesses has served. It takes about as long as two
+    /// resolutions without guesses.
     pub(super) fn note_served(&mut self, tasks: usize) {
         let backoff = self.host.kept.of::<Backoff>();
         backoff.misses = if tasks < 2 { (backoff.misses + 1).min(PAUSES.len() - 1) } else { 0 };
         backoff.pause = backoff.pause.max(PAUSES[backoff.misses]);
     }
 
-    /// Gives up guesses for the rest of the plan, since the manager cannot resolve them.
+    /// Stops guessing for the rest of the plan, because the manager cannot resolve the guessed
+    /// packages.
     pub(super) fn stop_guessing(&mut self) {
         self.host.kept.of::<Backoff>().pause = usize::MAX;
     }

@@ -1,4 +1,5 @@
-//! What the package lists offer that apply fetches first: a plan fetches them into a folder of its own, and leaves the host's as they are.
+//! Fresh package lists for plans. If the apply would update the lists, the plan fetches them into a
+//! private directory and leaves the host's lists unchanged.
 
 use super::apt::plain;
 use super::{Manager, Packages, Program};
@@ -12,25 +13,26 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-/// Where apt keeps its lists.
+/// The directory of apt's package lists.
 pub(super) const LISTS: &str = "/var/lib/apt/lists";
-/// What apt touches when it has fetched them.
+/// The file that apt touches after a successful update.
 pub(super) const STAMP: &str = "/var/lib/apt/periodic/update-success-stamp";
-/// How many seconds a plan takes at most to fetch lists.
-const PATIENCE: u64 = 60;
-/// Programs of the host that wait for new lists are to hear nothing of a plan's.
-const SILENT: &str = "#clear APT::Update::Pre-Invoke;\n#clear APT::Update::Post-Invoke;\n#clear APT::Update::Post-Invoke-Success;\n";
+/// The timeout for fetching lists in a plan, in seconds.
+const FETCH_TIMEOUT_SECS: u64 = 60;
+/// Disables the host's update hooks, which must not run for a plan's private lists.
+const CLEAR_UPDATE_HOOKS: &str = "#clear APT::Update::Pre-Invoke;\n#clear APT::Update::Post-Invoke;\n#clear APT::Update::Post-Invoke-Success;\n";
 
 impl Packages<'_> {
-    /// When the package lists were last fetched, in seconds since 1970; 0 if never.
+    /// Returns the Unix time at which the package lists were last fetched; 0 if never.
     pub fn lists_fetched(&mut self) -> u64 {
         let age = |path: &str| std::fs::metadata(path).and_then(|m| m.modified()).ok();
         let newest = [STAMP, LISTS].iter().filter_map(|p| age(p)).max();
         newest.and_then(|t| t.duration_since(SystemTime::UNIX_EPOCH).ok()).map_or(0, |d| d.as_secs())
     }
 
-    /// Returns the private folder with fresh package lists for this plan, calling `fetch` to fill it on first use. Returns `None` in an
-    /// apply or drift check, if the plan updates no lists, or if the fetch failed.
+    /// Returns the private directory with fresh package lists for this plan, calling `fetch` to
+    /// fill it on first use. Returns `None` in an apply or drift check, if the plan updates no
+    /// lists, or if the fetch failed.
     fn folder_with_lists(
         &mut self,
         fetch: impl FnOnce(&mut Host, &Path) -> Result<bool, ModuleError>,
@@ -40,7 +42,8 @@ impl Packages<'_> {
         }
         if self.host.new_lists.is_none() {
             let folder = PrivateFolder::new()?;
-            // Managers fetch as a user of their own, who must find the way.
+            // Package managers download as a separate user, which must be able to traverse the
+            // directory.
             let open = fs::set_permissions(folder.path(), Permissions::from_mode(0o711));
             let fetched = open.is_ok() && fetch(self.host, folder.path())?;
             self.host.new_lists = Some(fetched.then_some(folder));
@@ -56,7 +59,7 @@ impl Packages<'_> {
                 return Ok(false);
             }
             let conf = folder.join("conf").display().to_string();
-            let words = ["timeout".into(), PATIENCE.to_string(), "apt-get".into(), "-q".into(), "update".into(), "-c".into(), conf];
+            let words = ["timeout".into(), FETCH_TIMEOUT_SECS.to_string(), "apt-get".into(), "-q".into(), "update".into(), "-c".into(), conf];
             // A plan does not wait long for a mirror.
             let patience = ["Acquire::Retries=0", "Acquire::http::Timeout=5", "Acquire::https::Timeout=5"];
             let patience = patience.into_iter().flat_map(|option| ["-o".to_string(), option.to_string()]);
@@ -77,31 +80,32 @@ impl Packages<'_> {
         };
         let options = |folder: &Path| [option.to_string(), folder.display().to_string()];
         let folder = self.folder_with_lists(|host, folder| {
-            // pacman looks for what is installed there too.
+            // pacman also reads its database of installed packages from this directory.
             if program.manager == Manager::Pacman && symlink("/var/lib/pacman/local", folder.join("local")).is_err() {
                 return Ok(false);
             }
             let words = options(folder).into_iter().chain(words.iter().map(|word| (*word).to_string()));
             let mut command = program.command(words.collect());
-            command.argv.splice(0..0, ["timeout".to_string(), PATIENCE.to_string()]);
+            command.argv.splice(0..0, ["timeout".to_string(), FETCH_TIMEOUT_SECS.to_string()]);
             Ok(host.query(&command)?.success())
         })?;
         Ok(folder.map(|folder| options(&folder).to_vec()).unwrap_or_default())
     }
 
-    /// Returns the private cache folder with this plan's freshly fetched dnf metadata, fetching it on first use. `None` if the host's own
-    /// cache is to be used.
+    /// Returns the private cache directory with this plan's freshly fetched dnf metadata, fetching
+    /// it on first use. `None` if the host's own cache is to be used.
     pub(super) fn lists_of_dnf(&mut self) -> Result<Option<PathBuf>, ModuleError> {
         self.folder_with_lists(|host, folder| {
             let set = |name: &str, folder: &Path| format!("--setopt={name}={}", folder.display());
-            let argv = ["timeout".into(), PATIENCE.to_string(), "dnf".into(), "-q".into()].into_iter();
+            let argv = ["timeout".into(), FETCH_TIMEOUT_SECS.to_string(), "dnf".into(), "-q".into()].into_iter();
             let argv = argv.chain([set("cachedir", folder), set("logdir", folder), "makecache".into()]);
             Ok(host.query(&Command { environment: plain(), ..Command::new(argv) })?.success())
         })
     }
 }
 
-/// Makes a folder ready for apt: what has not changed since the host fetched it is not fetched again.
+/// Prepares a directory for apt. It links to the host's lists, so that unchanged ones are not
+/// downloaded again.
 fn prepare(folder: &Path) -> io::Result<()> {
     let lists = folder.join("lists");
     let link = |entry: DirEntry| {
@@ -109,7 +113,7 @@ fn prepare(folder: &Path) -> io::Result<()> {
         if is_list { symlink(entry.path(), lists.join(entry.file_name())) } else { Ok(()) }
     };
     fs::create_dir_all(lists.join("partial"))?;
-    fs::write(folder.join("conf"), SILENT)?;
+    fs::write(folder.join("conf"), CLEAR_UPDATE_HOOKS)?;
     fs::read_dir(LISTS).map_or(Ok(()), |mut found| found.try_for_each(|entry| link(entry?)))
 }
 
@@ -118,7 +122,7 @@ fn apt_list_options(folder: &Path) -> Vec<String> {
     let folder = folder.display();
     let options = [
         format!("Dir::State::lists={folder}/lists"),
-        // This cache is of the lists alone, so it holds whatever status apt is shown.
+        // This cache depends only on the lists, so it is valid for any status file.
         format!("Dir::Cache::srcpkgcache={folder}/srcpkgcache.bin"),
         "Dir::Cache::pkgcache=".to_string(),
     ];

@@ -1,4 +1,4 @@
-//! Packages: which are installed in which version, through the manager that the host has.
+//! Manages installed packages and their versions through the host's package manager.
 
 mod debian;
 mod dnf;
@@ -25,19 +25,19 @@ use protocol::value::Value;
 pub use released::Waiting;
 use std::path::{Path, PathBuf};
 
-/// The kind's name in the overlay's memory; the state is the version, null once removed.
+/// The overlay's kind for packages. The state is the version, or null after removal.
 pub(crate) const KIND: &str = "package";
 
-/// The kind's name of what dpkg is to do with a package: `install`, `hold`, …
+/// The kind for dpkg selections, such as `install` or `hold`.
 pub const SELECTION: &str = "selection";
 
-/// Packages of a host.
+/// Access to a host's packages.
 pub struct Packages<'a> {
     host: &'a mut Host,
 }
 
 impl Host {
-    /// Packages.
+    /// Returns a handle for managing packages.
     pub fn packages(&mut self) -> Packages<'_> {
         Packages { host: self }
     }
@@ -56,7 +56,7 @@ pub enum Manager {
 }
 
 impl Manager {
-    /// Its name as `ansible_pkg_mgr` has it.
+    /// Returns the name used in `ansible_pkg_mgr`.
     pub fn name(self) -> &'static str {
         match self {
             Manager::Apt => "apt",
@@ -71,7 +71,8 @@ impl Manager {
     /// Detects the host's package manager by the programs that are installed.
     pub fn detect() -> Option<Manager> {
         let program = |paths: &[&str]| paths.iter().any(|p| Path::new(p).exists());
-        // Tools of other distributions may lie around: what dpkg keeps its status in is Debian's, whatever else is there.
+        // Other distributions' tools may be installed too. A Debian host with a dpkg status file
+        // uses apt regardless.
         if Path::new("/var/lib/dpkg/status").exists() && Path::new("/etc/debian_version").exists() && program(&["/usr/bin/apt-get"]) {
             return Some(Manager::Apt);
         }
@@ -88,12 +89,12 @@ impl Manager {
     }
 }
 
-/// What should be true of packages.
+/// The desired state of packages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Wanted {
-    /// Installed, in any version unless one is named.
+    /// Installed, in any version unless one is specified.
     Present,
-    /// Installed, in the newest version there is.
+    /// Installed, in the newest available version.
     Latest,
     /// Not installed.
     Absent,
@@ -102,16 +103,17 @@ pub enum Wanted {
 /// One package that a transaction touches.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Step {
-    /// The package; with its architecture if that is not the host's own: `libc6:i386`, `glibc.i686`.
+    /// The package name, with its architecture if that is foreign: `libc6:i386`, `glibc.i686`.
     pub name: String,
-    /// The version installed, if any.
+    /// The installed version, if any.
     pub before: Option<String>,
-    /// The version afterwards; `None` when it goes.
+    /// The new version; `None` for a removal.
     pub after: Option<String>,
-    /// Whether the version afterwards is known only once it is there; `after` is then the oldest that it may be, if that is known.
+    /// True if the new version is known only after installation. `after` is then the oldest
+    /// possible version, if known.
     pub unknown: bool,
-    /// Whether it comes from a repository without a name, as people make them for themselves: the distributions' rules of what packages
-    /// bring may not hold for it.
+    /// True if the package comes from an unnamed repository, typically a private one. It may not
+    /// follow the distribution's rules about what packages install.
     pub homemade: bool,
 }
 
@@ -120,7 +122,8 @@ impl Step {
         Value::unknown(format!("version of {}", self.name))
     }
 
-    /// Returns the step as a change. `open_before` stands for the version before it, where a plan does not know that.
+    /// Returns the step as a change. `open_before` replaces the previous version if the plan does
+    /// not know it.
     fn change(&self, open_before: Option<Value>) -> Change {
         let action = match (&self.before, &self.after, self.unknown) {
             (_, None, false) => Action::Delete,
@@ -137,10 +140,11 @@ impl Step {
     }
 }
 
-/// What a failure returns where a task would touch packages that the reviewed plan does not have: these, in words.
+/// The return value in which a failure describes the package changes that are missing from the
+/// reviewed plan.
 pub const UNREVIEWED: &str = "unreviewed_packages";
 
-/// Whether a reviewed plan has a step, as far as it could tell.
+/// Returns true if a reviewed plan includes a step, allowing for what the plan could not know.
 fn is_reviewed(reviewed: &ReviewedPackages, step: &Step) -> bool {
     let planned = reviewed.come.iter().find(|(name, _)| *name == step.name);
     match &step.after {
@@ -151,7 +155,7 @@ fn is_reviewed(reviewed: &ReviewedPackages, step: &Step) -> bool {
 }
 
 impl Packages<'_> {
-    /// Refuses what the reviewed plan does not have, before anything changes.
+    /// Rejects steps that are not in the reviewed plan, before anything changes.
     fn require_reviewed(&mut self, steps: &[Step]) -> Result<(), ModuleError> {
         if self.host.is_restricted() {
             return self.host.approve(&steps.iter().map(|step| step.change(None)).collect::<Vec<_>>());
@@ -169,7 +173,8 @@ impl Packages<'_> {
         Err(failure.hint("no package was touched; plan again, and have it reviewed").with(UNREVIEWED, others).into())
     }
 
-    /// Records each step, and remembers it in a plan. What a new package brings with it is not predicted: files, users, units.
+    /// Records each step as a change and, in a plan, in the overlay. The files, users and units of
+    /// a new package are not predicted.
     fn record(&mut self, steps: &[Step]) {
         self.record_asked(steps, &[]);
     }
@@ -182,8 +187,8 @@ impl Packages<'_> {
         }
         let foreseen = if self.host.is_live() { &[] } else { steps };
         let is_new = |step: &&Step| step.before.is_none() && (step.after.is_some() || step.unknown);
-        // Managers name what is needed before what needs it: where several may have brought a thing, the one that was asked for is told.
-        // dpkg keeps lists in archives alone.
+        // Managers list dependencies first. If several packages may provide something, the
+        // requested one is reported. dpkg has file lists only in package archives.
         let manager = Manager::detect().filter(|manager| *manager != Manager::Apt && foreseen.iter().any(|step| is_new(&step)));
         let mut lists = manager.map(|manager| FileLists::of(manager.name(), foreseen.iter().map(|step| &*step.name)));
         let elsewhere = self.files_elsewhere(foreseen.iter().filter(is_new));
@@ -204,7 +209,7 @@ impl Packages<'_> {
             let is_free = step.after.is_some() && !asked.iter().any(|asked| is_version_of(asked, &step.name));
             step.unknown |= is_free && (open || others);
             step.after = step.after.filter(|_| !(is_free && others));
-            // An earlier task of the plan may have left the version open.
+            // An earlier task of the plan may have left the version unknown.
             let open_before = self.host.remembered(KIND, &step.name).filter(|state| matches!(state, Value::Unknown(_)));
             self.host.record(step.change(open_before));
             if !self.host.is_live() {
@@ -221,8 +226,8 @@ impl Packages<'_> {
         if names.is_empty() { Vec::new() } else { self.host.blobs.package_files(names) }
     }
 
-    /// Notes in a plan's overlay that the package lists get updated here, so later packages may come in newer versions. Does nothing in an
-    /// apply.
+    /// Records in a plan's overlay that the package lists are updated at this point, so later
+    /// packages may get newer versions. Does nothing in an apply.
     fn expect_new_lists(&mut self) {
         self.host.needs_root(|| "update the package lists".to_owned());
         if !self.host.is_live() {
@@ -230,7 +235,8 @@ impl Packages<'_> {
         }
     }
 
-    /// Whether this plan fetches package lists before this, or runs a package manager, which may.
+    /// Returns true if this plan has already updated the package lists, or run a package manager
+    /// that may have.
     fn awaits_new_lists(&mut self) -> bool {
         let overlay = self.host.overlay();
         let is_manager = |word: &str| matches!(word, "apt" | "aptitude" | "dnf" | "yum" | "zypper" | "apk" | "pacman");
@@ -238,12 +244,13 @@ impl Packages<'_> {
         overlay.state(PACKAGE_LISTS, "").is_some() || overlay.programs().any(runs_one)
     }
 
-    /// Whether this plan changes which of several versions apt prefers.
+    /// Returns true if this plan changes apt's version preferences.
     fn awaits_other_preferences(&mut self) -> bool {
         self.host.overlay().nodes.keys().any(|path| path.starts_with("/etc/apt/preferences.d") || path == Path::new("/etc/apt/preferences"))
     }
 
-    /// Whether an earlier task of this plan would leave a package in this version, or without one.
+    /// Returns true if an earlier task of this plan would leave a package at this version, or
+    /// removed if `version` is `None`.
     fn is_planned(&mut self, name: &str, version: Option<&str>) -> bool {
         match self.host.remembered(KIND, name) {
             Some(Value::Unknown(_)) => version.is_some(),
@@ -268,19 +275,20 @@ impl Packages<'_> {
     }
 }
 
-/// Returns the name of a package without the architecture that apt or dnf put behind it.
+/// Strips apt's or dnf's architecture suffix from a package name.
 pub(crate) fn without_architecture(name: &str) -> &str {
     let of_dnf = || name.rsplit_once('.').filter(|(_, architecture)| dnf::is_foreign(architecture));
     name.split_once(':').or_else(of_dnf).map_or(name, |(name, _)| name)
 }
 
-/// Whether the words that ask for a package, `nginx=1.22.1-9` or `nginx-1.24.0`, say which version of this one it is to be.
+/// Returns true if a request such as `nginx=1.22.1-9` or `nginx-1.24.0` pins the version of the
+/// package `name`.
 fn is_version_of(asked: &str, name: &str) -> bool {
     let version = asked.strip_prefix(name).and_then(|rest| rest.strip_prefix(['=', '-']));
     version.is_some_and(|version| version.starts_with(|first: char| first.is_ascii_digit()) && !version.contains('*'))
 }
 
-/// The program's failure when no package has this name.
+/// Builds the error for an unknown package name.
 fn no_such_package(name: &str) -> Failure {
     Failure::new(format!("No package matching '{name}' is available"))
         .hint("is the name right for this distribution, and are the package lists there (`update_cache`)?")

@@ -1,4 +1,5 @@
-//! Packages through zypper, apk and pacman; of dnf and yum only their lists.
+//! Manages packages with zypper, apk and pacman. For dnf and yum, it only updates the package
+//! lists.
 
 use super::{Manager, Packages, Step, Wanted, did_not_converge, no_such_package};
 use crate::formats::xml::tree::{Reading, Tree};
@@ -10,23 +11,23 @@ use protocol::value::Value;
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, HashMap};
 
-/// How a manager other than apt is called.
+/// How to invoke a package manager other than apt.
 #[derive(Debug, Clone)]
 pub struct Program {
-    /// Which it is.
+    /// The package manager.
     pub manager: Manager,
-    /// The program, if it is not the manager's usual one.
+    /// The executable, if it is not the default.
     pub executable: Option<String>,
-    /// Options that every call gets, e.g. `--enablerepo=x`.
+    /// Options for every invocation, such as `--enablerepo=x`.
     pub options: Vec<String>,
-    /// Options of the command that installs, removes or upgrades, which stand after it.
+    /// Options that follow the install, remove or upgrade subcommand.
     pub of_command: Vec<String>,
-    /// Exit codes besides 0 with which it has done what it was told.
+    /// Exit codes other than 0 that mean success.
     pub done: Vec<i32>,
 }
 
 impl Packages<'_> {
-    /// Makes packages be as wanted, through a manager other than apt.
+    /// Installs, upgrades or removes packages with a manager other than apt.
     pub fn converge_with(&mut self, program: &Program, names: &[String], wanted: Wanted) -> Result<Option<Output>, ModuleError> {
         let manager = program.manager;
         self.mend_others(manager)?;
@@ -65,7 +66,7 @@ impl Packages<'_> {
         if left.is_empty() { Ok(Some(output)) } else { Err(did_not_converge(&left, wanted)) }
     }
 
-    /// Upgrades all that is installed, through a manager other than apt.
+    /// Upgrades all installed packages with a manager other than apt.
     pub fn upgrade_with(&mut self, program: &Program) -> Result<Option<Output>, ModuleError> {
         let mut steps: Vec<Step> = Vec::new();
         for (name, after) in self.upgradable(program)? {
@@ -79,7 +80,7 @@ impl Packages<'_> {
             Manager::Pacman => "-Su",
             _ => "update",
         };
-        self.carry_out(program, verb, &steps)
+        self.run_steps(program, verb, &steps)
     }
 
     /// Runs `zypper dist-upgrade`, which may also downgrade packages and change their vendor. Returns `None` in a plan or if there is
@@ -91,11 +92,11 @@ impl Packages<'_> {
         if !output.success() {
             return Err(self.host.premature(program.refused(&output, &[])));
         }
-        self.carry_out(program, verb, &summary(&output.text()))
+        self.run_steps(program, verb, &parse_zypper_summary(&output.text()))
     }
 
     /// Records `steps` as changes and runs the manager's command `verb`. Returns `None` in a plan or if there are no steps.
-    fn carry_out(&mut self, program: &Program, verb: &str, steps: &[Step]) -> Result<Option<Output>, ModuleError> {
+    fn run_steps(&mut self, program: &Program, verb: &str, steps: &[Step]) -> Result<Option<Output>, ModuleError> {
         if steps.is_empty() {
             return Ok(None);
         }
@@ -108,7 +109,7 @@ impl Packages<'_> {
         }
     }
 
-    /// Fetches the package lists of a manager other than apt. A plan leaves them as they are.
+    /// Updates the package lists of a manager other than apt. A plan leaves them unchanged.
     pub fn fetch_lists_with(&mut self, program: &Program) -> Result<(), ModuleError> {
         let words: &[&str] = match program.manager {
             Manager::Apt => &["update"],
@@ -122,7 +123,7 @@ impl Packages<'_> {
         self.perform(&command, &format!("{} cannot fetch the package lists", program.manager.name())).map(|_| ())
     }
 
-    /// Those of the names that are not installed.
+    /// Returns the given packages that are not installed.
     pub fn missing(&mut self, program: &Program, names: &[String]) -> Result<Vec<String>, ModuleError> {
         let installed = self.installed(program, names)?;
         let is_missing =
@@ -141,7 +142,7 @@ impl Packages<'_> {
         words: &[&str],
     ) -> Result<(), ModuleError> {
         for name in names {
-            // What a plan would install is asked for by name.
+            // A package that a plan would install is requested by name, so it is explicit.
             let is_to_be = !self.host.is_live() && self.installed(program, std::slice::from_ref(name))?.is_empty();
             let name = bare(program.manager, name);
             let observe = |host: &mut Host| {
@@ -155,14 +156,14 @@ impl Packages<'_> {
         Ok(())
     }
 
-    /// The version of each name that is installed.
+    /// Returns the version of each given package that is installed.
     pub(super) fn installed(&mut self, program: &Program, names: &[String]) -> Result<HashMap<String, String>, ModuleError> {
         let mut found = HashMap::new();
         for name in names {
             let argv: Vec<&str> = match program.manager {
                 Manager::Apk => vec!["apk", "info", "-e", "-v", "--", bare(program.manager, name)],
                 Manager::Pacman => vec![program.executable.as_deref().unwrap_or("pacman"), "-Q", "--", bare(program.manager, name)],
-                // What provides a name or a file counts as well.
+                // A package that provides the name or file also matches.
                 _ => vec!["rpm", "-q", "--whatprovides", "--qf", "%{VERSION}-%{RELEASE}\\n", "--", name],
             };
             let output = self.host.query(&Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) })?;
@@ -175,7 +176,7 @@ impl Packages<'_> {
         Ok(found)
     }
 
-    /// The packages for which there is a newer version, with that version where the manager tells.
+    /// Returns the upgradable packages, with the new version if the manager reports it.
     fn upgradable(&mut self, program: &Program) -> Result<HashMap<String, Option<String>>, ModuleError> {
         let words: Vec<String> = match program.manager {
             Manager::Apk => vec!["version".into(), "-l".into(), "<".into()],
@@ -189,7 +190,7 @@ impl Packages<'_> {
 }
 
 impl Program {
-    /// A manager's own program, with options that every call gets.
+    /// Uses the manager's default executable, with these options for every invocation.
     pub fn new(manager: Manager, options: Vec<String>) -> Program {
         Program { manager, executable: None, options, of_command: Vec::new(), done: Vec::new() }
     }
@@ -216,7 +217,7 @@ impl Program {
         Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) }
     }
 
-    /// Returns the subcommand, options and names that bring packages into the wanted state.
+    /// Returns the subcommand, options and names that put packages into the desired state.
     pub(super) fn verb(&self, wanted: Wanted, names: &[String]) -> Vec<String> {
         let words: &[&str] = match (self.manager, wanted) {
             (Manager::Apk, Wanted::Absent) => &["del"],
@@ -253,7 +254,7 @@ impl Program {
     }
 }
 
-/// A package's name without the version that a task may add.
+/// Strips any version constraint from a package name.
 pub(super) fn bare(manager: Manager, name: &str) -> &str {
     match manager {
         Manager::Apk => name.split(['=', '<', '>', '~', '@']).next().unwrap_or(name),
@@ -262,7 +263,7 @@ pub(super) fn bare(manager: Manager, name: &str) -> &str {
     }
 }
 
-/// The version out of what the manager's query printed.
+/// Parses the version from the output of the manager's query.
 fn version_of(manager: Manager, name: &str, text: &str) -> Option<String> {
     let line = text.lines().next()?.trim();
     let version = match manager {
@@ -274,7 +275,7 @@ fn version_of(manager: Manager, name: &str, text: &str) -> Option<String> {
 }
 
 /// Parses the XML of a zypper dry run into steps. Patches, products and patterns are skipped, as they are only names for packages.
-fn summary(xml: &str) -> Vec<Step> {
+fn parse_zypper_summary(xml: &str) -> Vec<Step> {
     let Ok(tree) = Tree::parse(xml, Reading::default()) else { return Vec::new() };
     let mut steps = BTreeMap::new();
     for (id, node) in tree.nodes.iter().enumerate() {
@@ -397,7 +398,7 @@ More about it.</solvable></to-install>
 <to-remove><solvable type="package" name="libold" edition="0-9" arch="x86_64"/></to-remove>
 </install-summary>
 </stream>"#;
-        let steps = summary(said).into_iter().map(|step| (step.name, step.before.unwrap_or_default(), step.after.unwrap_or_default()));
+        let steps = parse_zypper_summary(said).into_iter().map(|step| (step.name, step.before.unwrap_or_default(), step.after.unwrap_or_default()));
         let wanted = [("curl", "8.0-1", "8.2-1"), ("libnew", "", "1-1"), ("libold", "0-9", "")];
         assert_eq!(steps.collect::<Vec<_>>(), wanted.map(|(a, b, c)| (a.to_string(), b.to_string(), c.to_string())));
     }

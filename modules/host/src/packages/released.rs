@@ -1,5 +1,6 @@
-//! Released items for installing the packages of several tasks in one transaction. The agent does not use them: an earlier package may
-//! bring a pin, a repository or a script that decides how a later one is installed.
+//! Released items for installing the packages of several tasks in one transaction. The agent does
+//! not use them, because an earlier package may add a pin, a repository or a script that affects
+//! how a later one is installed.
 
 use super::Packages;
 use crate::Host;
@@ -7,13 +8,13 @@ use crate::state_files::journal_files::Beginning;
 use crate::state_files::pending_handlers;
 use protocol::messages::PendingHandler;
 
-/// A task that waits right behind the one at work, and asks for packages in the same way.
+/// A task that is queued directly after the current one, and requests packages in the same way.
 pub struct Waiting {
     /// The packages that it names.
     pub names: Vec<String>,
-    /// Handlers that its change notifies.
+    /// The handlers that it notifies if it changes something.
     pub owes: Vec<PendingHandler>,
-    /// What is written down when it begins.
+    /// The journal entry to write when it starts.
     pub beginning: Option<Beginning>,
 }
 
@@ -45,8 +46,8 @@ impl Packages<'_> {
         if is_live && !batch.has_failed { waiting } else { Vec::new() }
     }
 
-    /// Writes the journal entries and pending handlers of queued tasks before their packages are installed, so that the next run knows of
-    /// them if this one is interrupted.
+    /// Writes the journal entries and pending handlers of queued tasks before their packages are
+    /// installed, so that the next run finds them if this one is interrupted.
     pub fn begin(&mut self, tasks: impl Iterator<Item = Waiting>) {
         for task in tasks {
             task.beginning.into_iter().for_each(Beginning::write);

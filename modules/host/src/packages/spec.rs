@@ -1,13 +1,13 @@
-//! Packages as tasks name them to apt: `nginx`, `nginx=1.22.*`, `nginx>=1.22`.
+//! Package specs for apt, as written in tasks: `nginx`, `nginx=1.22.*`, `nginx>=1.22`.
 
 use super::dpkg::Installed;
 use super::{Step, without_architecture};
 
-/// A package as a task names it.
+/// A package name with an optional version constraint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Spec {
     pub(super) name: String,
-    /// What follows `=` (may hold `*`) or `>=`.
+    /// The version after `=` (true; may contain `*`) or after `>=` (false).
     pub(super) version: Option<(bool, String)>,
 }
 
@@ -22,7 +22,8 @@ impl Spec {
         }
     }
 
-    /// Returns true if apt-get cannot be given the version. It knows no `>=`, and of wildcards reliably only one `*` at the end.
+    /// Returns true if the version cannot be passed to apt-get, which does not support `>=` and
+    /// reliably handles only a single trailing `*`.
     pub(super) fn needs_version_lookup(&self) -> bool {
         match &self.version {
             Some((true, pattern)) => pattern.strip_suffix('*').unwrap_or(pattern).contains(['*', '?', '[']),
@@ -54,13 +55,14 @@ impl Spec {
         }
     }
 
-    /// Returns the name that the package has among `steps`: apt takes that of another architecture where the host's own has none.
+    /// Returns the package's name in `steps`. apt picks a foreign architecture if there is no
+    /// native package.
     pub(super) fn name_among<'a>(&'a self, steps: &'a [Step]) -> &'a str {
         let alike = steps.iter().map(|step| step.name.as_str()).filter(|name| without_architecture(name) == self.name);
         alike.min_by_key(|name| name.len()).unwrap_or(&self.name)
     }
 
-    /// The version installed of the package that has this name.
+    /// Returns the installed version of the package with this name.
     pub(super) fn installed(&self, installed: &Installed) -> Option<String> {
         installed.versions.get(&self.name).cloned()
     }

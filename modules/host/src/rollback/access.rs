@@ -1,7 +1,9 @@
-//! Who gets into this host: what decides that is kept before it changes, so that it can be put back where nobody gets in any more.
+//! Lockout protection: backs up everything that affects login access before it changes, so that it
+//! can be restored if logins stop working.
 //!
-//! Unlike what `revert_after` guards, nothing is planned first: the change itself is looked at as it happens. `engine` tries a new connection
-//! before its run ends. Without the controller, the host rolls back only what `evidence.rs` justifies.
+//! Unlike `revert_after`, this plans nothing in advance: each change is inspected as it happens.
+//! The controller tests a new connection before its run ends. Without the controller, the host
+//! rolls back only what `evidence.rs` justifies.
 
 use super::before::{self, Put, Turn};
 pub use super::deciding::may_decide;
@@ -25,66 +27,70 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-/// Seconds of silence, well over one heartbeat, after which the connection is probed. The rollback must come before ssh gives up at sixty.
+/// Seconds of silence, well over one heartbeat, after which the connection is probed. The rollback
+/// must happen before ssh times out at 60 seconds.
 const PROBE_AFTER_SECS: u64 = 25;
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
-/// Seconds after a firewall change from which a message of the controller proves that the change has not cut the connection.
+/// Seconds after a firewall change from which a message from the controller proves that the change
+/// has not cut the connection.
 const SETTLE_SECS: u64 = 5;
 /// When the last guarded change was made.
 static LAST_CHANGE: AtomicU64 = AtomicU64::new(0);
-/// When `engine` last said that it is there; 0 where it never does.
-static HEARD: AtomicU64 = AtomicU64::new(0);
+/// The time of the controller's last sign of life; 0 if it sends no heartbeats.
+static LAST_HEARTBEAT: AtomicU64 = AtomicU64::new(0);
 
-/// The file that tells what is kept here from what a task's own guard keeps. All of it goes once somebody has come in anew.
+/// The marker file that distinguishes lockout backups from those of a task's `revert_after` guard.
+/// They are all removed after a new login succeeds.
 pub(super) const KEPT_HERE: &str = "access";
 /// Marks a rollback that a controller has been informed of.
 pub(super) const REPORTED: &str = "reported";
 /// Seconds for which a new login can cancel a rollback that was scheduled when the session ended.
 const CANCEL_WITHIN_SECS: u64 = 10;
-/// The run whose changes this process keeps.
-static KEPT: OnceLock<String> = OnceLock::new();
+/// The run whose changes this process backs up.
+static GUARDED_RUN: OnceLock<String> = OnceLock::new();
 
-/// What is kept in this module run.
+/// The lockout tracking state of one module run.
 #[derive(Debug, Clone)]
 pub struct Access {
     id: String,
-    /// Whether anything changed that decides who gets in.
+    /// True if anything that affects logins has changed.
     pub changed: bool,
-    /// What decided when the first program ran.
+    /// The login state before the first command ran.
     before: Option<LoginState>,
 }
 
 impl Access {
-    /// Creates the lock-out tracking of one module run, under the id of the playbook run.
+    /// Creates the lockout tracking state of one module run, under the ID of the playbook run.
     pub fn of(id: String) -> Access {
         Access { id, changed: false, before: None }
     }
 }
 
-/// What decided when it was last looked at.
-static LAST: Mutex<Option<LoginState>> = Mutex::new(None);
+/// The most recent snapshot of the login state.
+static LAST_LOGIN_STATE: Mutex<Option<LoginState>> = Mutex::new(None);
 
 impl Host {
-    /// Turns on lock-out protection for the current module run: whatever affects logins is backed up under the id `run` before it changes.
+    /// Enables lockout protection for the current module run: whatever affects logins is backed up
+    /// under the ID `run` before it changes.
     pub fn keep_who_gets_in(&mut self, run: String) {
         self.current.set(Access::of(run));
     }
 
-    /// Backs up what a change is about to replace if it may lock users out; a failed backup is only a warning. A plan only notes whether
-    /// the change turns on a firewall.
+    /// Backs up what a change is about to replace if it may lock users out; a failed backup is only
+    /// a warning. A plan only records whether the change enables a firewall.
     pub(crate) fn watch(&mut self, change: &Change) {
         if !self.is_live() {
-            // A plan tells of it at its end, when all rules are known.
+            // A plan reports this at its end, once all rules are known.
             self.current.get_mut::<Access>().into_iter().for_each(|access| access.changed |= turns_on(change).is_some());
             return;
         }
         if self.current.get::<Access>().is_none() || !decides(change) {
             return;
         }
-        // What is asked meanwhile is not watched itself.
+        // Take the state out, so that the backup's own commands are not tracked.
         let Some(mut access) = self.current.take::<Access>() else { return };
         access.changed = true;
-        if let Err(ModuleError::Failed(failure)) = self.keep_access(&access.id, change) {
+        if let Err(ModuleError::Failed(failure)) = self.back_up_for_run(&access.id, change) {
             self.warn(format!("should this shut everybody out, it cannot be put back: {}", failure.message));
         }
         self.current.set(access);
@@ -101,15 +107,16 @@ impl Host {
     }
 
     fn login_state(&mut self, login: &Login) -> LoginState {
-        let last = LAST.lock().unwrap_or_else(PoisonError::into_inner).take().unwrap_or_default();
+        let last = LAST_LOGIN_STATE.lock().unwrap_or_else(PoisonError::into_inner).take().unwrap_or_default();
         let entrance = Entrance { user: &login.user, home: Path::new(&login.home), shell: Path::new(&login.shell), port: login.port };
         let now = LoginState::read(self, &entrance, &last);
-        *LAST.lock().unwrap_or_else(PoisonError::into_inner) = Some(now.clone());
+        *LAST_LOGIN_STATE.lock().unwrap_or_else(PoisonError::into_inner) = Some(now.clone());
         now
     }
 
-    /// Ends lock-out tracking for the module run, and returns true if anything that affects logins has changed. Saves the rollback of what
-    /// commands changed, found by comparing snapshots.
+    /// Ends lockout tracking for the module run, and returns true if anything that affects logins
+    /// has changed. Compares snapshots to find what commands changed, and saves the steps to roll
+    /// that back.
     pub fn take_access(&mut self) -> bool {
         let Some(access) = self.current.take::<Access>() else { return false };
         if access.changed {
@@ -153,17 +160,19 @@ impl Host {
         Ok(())
     }
 
-    /// Backs up what one change replaces, and adds its undo command to the lock-out rollback of the run `id`.
-    fn keep_access(&mut self, id: &str, change: &Change) -> Result<(), ModuleError> {
+    /// Backs up what one change replaces, and adds its undo command to the lockout rollback of the
+    /// run `id`.
+    fn back_up_for_run(&mut self, id: &str, change: &Change) -> Result<(), ModuleError> {
         self.add_rollback_steps(id, |host, folder, puts| host.keep_change(change, folder, puts))
     }
 
-    /// Backs up what a change replaces in `folder`, and appends its undo command to `puts`. For a command, only the firewall that it
-    /// touches is saved. Also notes a firewall that the change turns on.
+    /// Backs up what a change replaces in `folder`, and appends its undo command to `puts`. For a
+    /// command, only the firewall that it touches is saved. Also records any firewall that the
+    /// change enables.
     fn keep_change(&mut self, change: &Change, folder: &Path, puts: &mut Vec<Put>) -> Result<(), ModuleError> {
         let what = format!("{} {}", change.kind, change.name);
         match change.kind.as_str() {
-            // Nobody knows what else it does: doing it once more puts nothing back.
+            // The command's other effects are unknown, and running it again would not undo them.
             "command" => {
                 if let Some(backend) = program(&change.name).flatten()
                     && let Some(line) = self.keep_firewall(backend, folder, puts)?
@@ -235,9 +244,9 @@ pub fn report_rollbacks(once: bool) {
     }
 }
 
-/// Notes that the controller is alive now and sends heartbeats from here on.
+/// Records that the controller is alive, and will send heartbeats from now on.
 pub fn expect() {
-    HEARD.store(now().max(1), Ordering::Relaxed);
+    LAST_HEARTBEAT.store(now().max(1), Ordering::Relaxed);
 }
 
 /// Returns the start time of the sshd process that serves this login, in clock ticks since boot (proc(5)).
@@ -252,21 +261,23 @@ fn ticks() -> Option<u64> {
     uptime.split_whitespace().next()?.replace('.', "").parse().ok()
 }
 
-/// Settles the lock-out rollbacks that earlier runs left pending, once this run has the host to itself. If this login began after their
-/// last change, access works and they are cancelled, even if their process still waits. An older connection proves nothing: then an
-/// abandoned rollback runs at once, or one in progress is awaited, so that none happens during this run.
+/// Settles the lockout rollbacks that earlier runs left pending, once this run has exclusive use of
+/// the host. If this login started after their last change, access works and they are cancelled,
+/// even if their process is still waiting. An older connection proves nothing: in that case an
+/// abandoned rollback runs immediately, or one in progress is awaited, so that none happens during
+/// this run.
 pub fn come_in() {
     let (own, Some(all)) = (login_began(), store::place("guards")) else { return };
     for folder in fs::read_dir(&all).into_iter().flatten().flatten().map(|entry| entry.path()) {
         let kept = fs::read_to_string(folder.join(KEPT_HERE)).ok().and_then(|changed| changed.parse::<u64>().ok());
         let Some(changed) = kept else { continue };
-        // Whoever takes the token away decides.
+        // Whoever removes the token decides the outcome.
         if own.is_some_and(|own| changed < own) && !folder.join("begun").exists() {
             let _ = fs::remove_dir_all(&folder);
         } else if fs::rename(folder.join("left"), folder.join("begun")).is_ok() {
             run_rollback_script(&folder);
         } else {
-            // Somebody is at it.
+            // Another process may be running the rollback.
             let is_recent = |begun: fs::Metadata| begun.modified().ok()?.elapsed().ok().filter(|age| *age < super::PATIENCE);
             let mut left = fs::metadata(folder.join("begun")).ok().and_then(is_recent).map_or(Duration::ZERO, |age| super::PATIENCE - age);
             while !left.is_zero() && !folder.join("over").exists() {
@@ -279,7 +290,7 @@ pub fn come_in() {
 
 /// Updates the time of the controller's last sign of life, if `expect` has announced heartbeats.
 pub fn hear() {
-    if HEARD.load(Ordering::Relaxed) != 0 {
+    if LAST_HEARTBEAT.load(Ordering::Relaxed) != 0 {
         expect();
     }
 }
@@ -290,11 +301,11 @@ pub(crate) fn stand_by(id: &str) {
     LAST_CHANGE.store(now(), Ordering::Relaxed);
     // Caches the ports while the session's processes still exist.
     ssh_connection();
-    if KEPT.set(id.to_owned()).is_err() || HEARD.load(Ordering::Relaxed) == 0 {
+    if GUARDED_RUN.set(id.to_owned()).is_err() || LAST_HEARTBEAT.load(Ordering::Relaxed) == 0 {
         return;
     }
     let id = Lockout::ConnectionCut.rollback_id(id);
-    let is_silent = || now().saturating_sub(HEARD.load(Ordering::Relaxed)) >= PROBE_AFTER_SECS;
+    let is_silent = || now().saturating_sub(LAST_HEARTBEAT.load(Ordering::Relaxed)) >= PROBE_AFTER_SECS;
     std::thread::spawn(move || {
         loop {
             std::thread::sleep(Duration::from_secs(1));
@@ -319,20 +330,20 @@ fn pending_rollback(id: &str) -> Option<std::path::PathBuf> {
 /// once, so a later message from the controller clears them. Configuration files may be applied by any later command.
 fn may_have_cut_connection(id: &str) -> bool {
     let Some(folder) = pending_rollback(id) else { return false };
-    let was_heard_since = HEARD.load(Ordering::Relaxed) > LAST_CHANGE.load(Ordering::Relaxed) + SETTLE_SECS;
+    let was_heard_since = LAST_HEARTBEAT.load(Ordering::Relaxed) > LAST_CHANGE.load(Ordering::Relaxed) + SETTLE_SECS;
     let only_rules = store::read::<Vec<Put>>(&folder.join("puts.json")).is_ok_and(|puts| puts.iter().all(|put| put.turn == Turn::Firewall));
     !(was_heard_since && only_rules)
 }
 
 /// Returns the id of the run whose login changes this process would roll back, if it has saved any.
 pub(crate) fn kept_run() -> Option<String> {
-    KEPT.get().cloned()
+    GUARDED_RUN.get().cloned()
 }
 
 /// Handles a session that ended without the controller's stop message. The run's changes stay, unless there is evidence that they have
 /// locked the host. Their rollback is then scheduled, and a new login can still cancel it.
 pub fn left() {
-    let Some(id) = KEPT.get() else { return };
+    let Some(id) = GUARDED_RUN.get() else { return };
     for lockout in Lockout::ALL {
         let id = lockout.rollback_id(id);
         let Some(folder) = pending_rollback(&id).filter(|folder| !folder.join("begun").exists()) else { continue };
@@ -366,21 +377,21 @@ fn run_once(folder: &Path) {
 
 /// Runs the script `put-back` in `folder` with its output in `log`, and marks the rollback as over even if it fails.
 fn run_rollback_script(folder: &Path) {
-    // Who resumes the run looks again at what it did.
+    // Makes a resumed run check its finished steps again.
     let _ = store::place(store::PUT_BACK).map(File::create);
     let log = || File::options().create(true).append(true).open(folder.join("log")).map_or_else(|_| Stdio::null(), Stdio::from);
     let mut command = Command::new("/bin/sh");
     command.arg(folder.join("put-back")).current_dir("/").stdin(Stdio::null()).stdout(log()).stderr(log());
-    // What failed stands in the log; whether somebody gets in again is tried anyway.
+    // Failures are in the log. The login is tested again regardless.
     let _ = command.status();
     let _ = File::create(folder.join("over"));
 }
 
-/// Opens the SSH port in the firewall that the run `id` turned on. Returns the port and firewall in words, or `None` if there is no such
-/// firewall or opening fails.
+/// Opens the SSH port in the firewall that the run `id` enabled. Returns a description of the port
+/// and firewall, or `None` if there is no such firewall or opening fails.
 pub fn let_in(host: &mut Host, id: &str) -> Option<String> {
     let turned_on = fs::read_to_string(folder(id)?.join("turned-on")).ok()?;
-    // A ruleset of nftables is its owner's: it is put back as it was.
+    // An nftables ruleset is maintained by its author, so it is rolled back rather than amended.
     let backend = [Backend::Ufw, Backend::Firewalld, Backend::Iptables].into_iter().find(|backend| backend.name() == turned_on)?;
     let port = login().map_or(22, |login| login.port);
     host.begin(true, Vec::new());

@@ -1,4 +1,4 @@
-//! What was there before a change, as shell lines that put it back.
+//! Captures the state before a change as shell commands that restore it.
 
 use crate::command::quoted;
 use crate::{Command, Host};
@@ -9,7 +9,8 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-/// When a line runs: paths come first, since what follows reads them; rules of firewalls last, since services load others.
+/// The phase in which a command runs. Paths come first, because later phases read them. Firewall
+/// rules come last, because services load their own rules.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) enum Turn {
     Path,
@@ -18,16 +19,17 @@ pub(super) enum Turn {
     Firewall,
 }
 
-/// A line that puts something back.
+/// One rollback step.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(super) struct Put {
     pub(super) turn: Turn,
     pub(super) line: String,
-    /// The resource: kind and name.
+    /// The resource's kind and name.
     pub(super) what: String,
 }
 
-/// Returns true if a change can be rolled back. A command counts only with `again`, since running it once more applies what was restored.
+/// Returns true if a change can be rolled back. A command qualifies only with `again`, because
+/// running it again applies the restored state.
 pub(super) fn is_known(change: &Change, again: bool) -> bool {
     let known = ["file", "directory", "link", "unit", "service", "parameter", "mount", "port", "rule", "chain"];
     let firewalls = ["firewall", "firewall rule", "firewalld", "firewalld zone"];
@@ -38,7 +40,7 @@ pub(super) fn is_known(change: &Change, again: bool) -> bool {
 /// services, which keep their order.
 pub(super) fn script(puts: &[Put], folder: &Path) -> String {
     let folder = quoted(&folder.display().to_string());
-    // Only these have copies in the folder; among the others are users' own commands.
+    // Only these phases use backups in the directory. The others may contain users' own commands.
     let line = |put: &Put| if matches!(put.turn, Turn::Path | Turn::Firewall) { with_folder(&put.line, &folder) } else { put.line.clone() };
     let of = |turn: Turn| puts.iter().filter(move |put| put.turn == turn).map(line);
     let mut lines = ["#!/bin/sh", "# Puts back what was there before a change that shut engine out."].map(str::to_owned).to_vec();
@@ -52,7 +54,8 @@ pub(super) fn script(puts: &[Put], folder: &Path) -> String {
     format!("{}\n", lines.join("\n"))
 }
 
-/// Puts a folder in the place of each `{folder}` of a shell line, except within quotes, where the names of users' files stand.
+/// Replaces each `{folder}` in a shell command with a directory, except inside quotes, which
+/// contain users' file names.
 fn with_folder(line: &str, folder: &str) -> String {
     let (mut filled, mut quote, mut is_escaped) = (String::new(), None, false);
     for sign in line.chars() {
@@ -72,7 +75,8 @@ fn with_folder(line: &str, folder: &str) -> String {
 }
 
 impl Host {
-    /// Backs up what a change replaces in `folder`, and appends its undo command to `puts` unless that has it already.
+    /// Backs up what a change replaces in `folder`, and appends its undo command to `puts` unless
+    /// it is already there.
     pub(super) fn keep(&mut self, change: &Change, folder: &Path, puts: &mut Vec<Put>) -> Result<(), ModuleError> {
         let what = format!("{} {}", change.kind, change.name);
         if let Some(backend) = self.firewall_of(change)?
@@ -87,7 +91,7 @@ impl Host {
                     return Ok(());
                 }
                 let back = self.keep_path(change, folder, number)?;
-                // Nothing takes the place of an immutable file.
+                // An immutable file cannot be replaced.
                 let movable = format!("chattr -ia -- {} 2>/dev/null; ", quoted(&change.name));
                 (Turn::Path, Some(if field(change, "attributes").is_some() { movable + &back } else { back }))
             }
@@ -113,7 +117,7 @@ impl Host {
         if stat.is_dir() && change.action != Action::Delete {
             return Ok(format!("chown {}:{} -- {name}; chmod {:o} -- {name}", stat.uid(), stat.gid(), stat.mode() & 0o7777));
         }
-        // A link is followed by those who write through it: what it leads to is what changes.
+        // Writes follow the link, so it is the target that changes.
         let real = fs::canonicalize(&change.name).ok().filter(|_| stat.is_symlink() && change.kind == "file");
         let (from, name) =
             real.map_or_else(|| (change.name.clone(), name), |real| (real.display().to_string(), quoted(&real.display().to_string())));
@@ -122,7 +126,7 @@ impl Host {
         if stat.is_dir() {
             return Ok(format!("[ -e {name} ] || cp -a -- {{folder}}/{number} {name}"));
         }
-        // Whole or not at all, beside it first.
+        // Restore atomically, through a temporary copy next to the file.
         let beside = quoted(&format!("{from}.engine"));
         Ok(format!("cp -a -- {{folder}}/{number} {beside} && mv -f -- {beside} {name}"))
     }

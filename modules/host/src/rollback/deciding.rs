@@ -1,4 +1,5 @@
-//! Which changes decide who gets into a host: those of sshd, accounts, `sudo`, the network and firewalls.
+//! Identifies the changes that affect login access: those to sshd, accounts, `sudo`, the network
+//! and firewalls.
 
 use super::login::{Login, login};
 use crate::firewall::Backend;
@@ -27,7 +28,7 @@ const NETWORK_PATHS: &[&str] = &[
 const SSH_SERVER_PATHS: &[&str] =
     &["/etc/default/ssh", "/etc/ssh/ssh_host_", "/etc/ssh/sshd_config", "/etc/sysconfig/sshd", "/etc/systemd/system/ssh", "/usr/sbin/sshd"];
 
-/// Prefixes of the paths that decide who may log in and use `sudo`.
+/// Prefixes of the paths that control who may log in and use `sudo`.
 const LOGIN_PATHS: &[&str] = &[
     "/etc/doas",
     "/etc/group",
@@ -61,11 +62,11 @@ pub(super) fn is_ssh_server_path(path: &str) -> bool {
     is_among(SSH_SERVER_PATHS, path)
 }
 
-/// Of `/etc/ssh`, what only those read who go from here to other hosts.
-const OF_CLIENTS: [&str; 3] = ["/etc/ssh/moduli", "/etc/ssh/ssh_config", "/etc/ssh/ssh_known_hosts"];
+/// The files in `/etc/ssh` that only matter for outgoing connections.
+const SSH_CLIENT_PATHS: [&str; 3] = ["/etc/ssh/moduli", "/etc/ssh/ssh_config", "/etc/ssh/ssh_known_hosts"];
 
-/// Packages without which nobody gets in, or gets any further.
-const PACKAGES: [&str; 7] = ["dropbear", "openssh", "openssh-server", "opendoas", "sssd", "sudo", "sudo-ldap"];
+/// Packages that are needed to log in or to escalate privileges.
+const LOGIN_PACKAGES: [&str; 7] = ["dropbear", "openssh", "openssh-server", "opendoas", "sssd", "sudo", "sudo-ldap"];
 
 const NETWORK_UNITS: &[&str] = &[
     "NetworkManager",
@@ -83,7 +84,7 @@ const NETWORK_UNITS: &[&str] = &[
 
 const SSH_SERVER_UNITS: &[&str] = &["dropbear", "ssh", "ssh.socket", "sshd", "sshd.socket"];
 
-/// Programs that change it, with the firewall that they change.
+/// Programs that can affect login access, each with the firewall that it changes, if any.
 const PROGRAMS: [(&str, Option<Backend>); 23] = [
     ("authselect", None),
     ("chage", None),
@@ -110,12 +111,13 @@ const PROGRAMS: [(&str, Option<Backend>); 23] = [
     ("wg-quick", None),
 ];
 
-/// Words with which those programs only look.
-const LOOKS: [&str; 15] =
+/// Arguments that make those programs read-only.
+const READ_ONLY_ARGS: [&str; 15] =
     ["-C", "-L", "-S", "-nL", "-nvL", "-vnL", "addr", "is-active", "is-enabled", "is-failed", "link", "list", "route", "show", "status"];
 
-/// Words with which they change something: a line may look first.
-const CHANGES: [&str; 24] = [
+/// Arguments that make them change something. A command line may query first and then make a
+/// change.
+const MUTATING_ARGS: [&str; 24] = [
     "-A",
     "-D",
     "-F",
@@ -148,7 +150,7 @@ pub(super) fn decides(change: &Change) -> bool {
     let becomes =
         |field: &str, words: &[&str]| change.fields.iter().any(|f| f.name == field && f.after.as_str().is_some_and(|w| words.contains(&w)));
     match change.kind.as_str() {
-        "file" | "directory" | "link" => path_affects_login(name) || !creates && holds_what_decides(name),
+        "file" | "directory" | "link" => path_affects_login(name) || !creates && contains_login_path(name),
         "unit" | "service" => unit_affects_login(name),
         "firewall" => !becomes("state", &["disabled"]) && !change.fields.iter().any(|field| field.name == "logging"),
         "firewall rule" => !(creates && ["allow ", "limit ", "route "].iter().any(|word| name.starts_with(word))),
@@ -158,13 +160,14 @@ pub(super) fn decides(change: &Change) -> bool {
         "port" => change.action == Action::Delete,
         "connection" => true,
         "parameter" => name.starts_with("net.ipv4.conf.") || name.starts_with("net.ipv6."),
-        // It refuses what no rule lets in as soon as it is there, at least where it comes from Debian.
+        // As soon as it is installed, firewalld rejects traffic that no rule allows, at least on
+        // Debian.
         "package" => {
-            change.action == Action::Delete && PACKAGES.contains(&crate::packages::without_architecture(name))
+            change.action == Action::Delete && LOGIN_PACKAGES.contains(&crate::packages::without_architecture(name))
                 || creates && name == "firewalld"
         }
         "user" => name == "root" || login().is_none_or(|login| login.user == name),
-        // sshd and sudo may ask for it.
+        // The sshd and sudo configurations may refer to the group.
         "group" => !creates,
         "command" => program(name).is_some(),
         _ => false,
@@ -173,13 +176,13 @@ pub(super) fn decides(change: &Change) -> bool {
 
 /// Returns true if a path configures sshd, accounts, `sudo`, the network or a firewall, or is the login user's shell, home or `.ssh`.
 fn path_affects_login(path: &str) -> bool {
-    // A link on the way leads to the same file.
+    // A link in a parent directory may lead to the same file.
     let name = Path::new(path);
     let real = name.parent().and_then(|folder| fs::canonicalize(folder).ok()).zip(name.file_name()).map(|(folder, name)| folder.join(name));
     let is_own = |path: &Path, home: &Path| path == home || path.starts_with(home.join(".ssh"));
     let decides = |path: &Path| {
         let text = path.to_string_lossy();
-        let of_clients = OF_CLIENTS.iter().any(|start| text.starts_with(start));
+        let of_clients = SSH_CLIENT_PATHS.iter().any(|start| text.starts_with(start));
         let of_login = |login: &Login| {
             let home = Path::new(&login.home);
             path == Path::new(&login.shell) || is_own(path, home) || fs::canonicalize(home).is_ok_and(|home| is_own(path, &home))
@@ -189,8 +192,9 @@ fn path_affects_login(path: &str) -> bool {
     decides(name) || real.is_some_and(|real| decides(&real))
 }
 
-/// Returns true if a folder contains, at any depth, a path that affects logins; removing or closing the folder takes that away too.
-fn holds_what_decides(folder: &str) -> bool {
+/// Returns true if a directory contains, at any depth, a path that affects logins. Removing the
+/// directory or restricting its permissions affects that path too.
+fn contains_login_path(folder: &str) -> bool {
     let is_below = |path: &str| Path::new(path).starts_with(folder);
     guarded_paths().any(is_below) || login().is_some_and(|login| is_below(&login.home) || is_below(&login.shell))
 }
@@ -219,9 +223,9 @@ fn unit_affects_login(name: &str) -> bool {
 pub(super) fn program(line: &str) -> Option<Option<Backend>> {
     let words = || line.split(|c: char| c.is_whitespace() || "'\"`;&|()".contains(c)).filter(|word| !word.is_empty());
     let looks = |word: &str| {
-        LOOKS.contains(&word) || ["--list", "--query", "--get", "--state", "--version"].iter().any(|start| word.starts_with(start))
+        READ_ONLY_ARGS.contains(&word) || ["--list", "--query", "--get", "--state", "--version"].iter().any(|start| word.starts_with(start))
     };
-    if words().any(looks) && !words().any(|word| CHANGES.contains(&word)) {
+    if words().any(looks) && !words().any(|word| MUTATING_ARGS.contains(&word)) {
         return None;
     }
     let manager = words().any(|word| matches!(word, "systemctl" | "service"));

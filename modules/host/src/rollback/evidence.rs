@@ -21,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 pub(super) enum Lockout {
     /// Packets of the SSH connection no longer get through.
     ConnectionCut,
-    /// No SSH server listens any more.
+    /// No SSH server is listening.
     SshServerDown,
 }
 

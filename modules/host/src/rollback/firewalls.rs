@@ -1,4 +1,4 @@
-//! The rules of a firewall before a change, as shell lines that put them back.
+//! Captures a firewall's rules before a change, as shell commands that restore them.
 
 use super::before::Put;
 use crate::command::quoted;
@@ -8,8 +8,9 @@ use protocol::change::Change;
 use protocol::outcome::ModuleError;
 use std::path::Path;
 
-/// Units that load rules when they start. Nobody may know what is in their files by now: what the kernel has is kept, too.
-const LOADERS: [(&str, Backend); 6] = [
+/// Units that load rules when they start. Their files may no longer match the active rules, so the
+/// kernel's rules are backed up too.
+const RULE_LOADING_UNITS: [(&str, Backend); 6] = [
     ("nftables", Backend::Nftables),
     ("iptables", Backend::Iptables),
     ("ip6tables", Backend::Iptables),
@@ -18,21 +19,21 @@ const LOADERS: [(&str, Backend); 6] = [
     ("firewalld", Backend::Firewalld),
 ];
 
-/// Tables that iptables has made hold rules which only it can read again.
-const NFT_KEEP: &str = "mkdir -p {folder}/nft && nft list tables | while read -r _ family table; do \
+/// Tables created by iptables contain rules that only iptables can restore.
+const NFT_SAVE: &str = "mkdir -p {folder}/nft && nft list tables | while read -r _ family table; do \
     nft list table $family $table 2>&1 >/dev/null | grep -q iptables-nft || nft list table $family $table >{folder}/nft/$family-$table.nft; \
     done; for program in iptables ip6tables; do $program-save >{folder}/nft/$program 2>/dev/null; done; true";
-const NFT_AGAIN: &str = "{ echo flush ruleset; cat {folder}/nft/*.nft; } | nft -f -; \
+const NFT_RESTORE: &str = "{ echo flush ruleset; cat {folder}/nft/*.nft; } | nft -f -; \
     for program in iptables ip6tables; do [ ! -s {folder}/nft/$program ] || $program-restore <{folder}/nft/$program; done";
 
-const FIREWALLD_AGAIN: &str = "rm -rf /etc/firewalld; cp -a {folder}/firewalld /etc/firewalld";
+const FIREWALLD_RESTORE: &str = "rm -rf /etc/firewalld; cp -a {folder}/firewalld /etc/firewalld";
 
 impl Host {
-    /// The firewall that a change is about.
+    /// Returns the firewall that a change affects, if any.
     pub(super) fn firewall_of(&mut self, change: &Change) -> Result<Option<Backend>, ModuleError> {
         let unit = change.name.strip_suffix(".service").unwrap_or(&change.name);
         match change.kind.as_str() {
-            "unit" | "service" => Ok(LOADERS.iter().find(|(name, _)| *name == unit).map(|(_, backend)| *backend)),
+            "unit" | "service" => Ok(RULE_LOADING_UNITS.iter().find(|(name, _)| *name == unit).map(|(_, backend)| *backend)),
             "rule" | "chain" => Ok(Some(Backend::Iptables)),
             "firewall" | "firewall rule" => Ok(Some(Backend::Ufw)),
             "firewalld" | "firewalld zone" => Ok(Some(Backend::Firewalld)),
@@ -41,8 +42,9 @@ impl Host {
         }
     }
 
-    /// Backs up all rules of a firewall in `folder`, since they depend on each other, and returns the shell command that restores them.
-    /// Returns `None` if `puts` has it already or there is nothing to save with.
+    /// Backs up all rules of a firewall in `folder`, since they depend on each other, and returns
+    /// the shell command that restores them. Returns `None` if `puts` already has that command, or
+    /// if no tool for saving the rules is installed.
     pub(super) fn keep_firewall(&mut self, backend: Backend, folder: &Path, puts: &[Put]) -> Result<Option<String>, ModuleError> {
         let file = |name: &str| folder.join(name).display().to_string();
         let lines: Vec<(String, String)> = match backend {
@@ -50,23 +52,24 @@ impl Host {
                 .iter()
                 .filter(|program| self.has_program(&format!("{program}-save")))
                 .map(|program| {
-                    // Where there were no rules, nothing is saved: then the new ones are to go all the same.
+                    // With no rules, the save command prints nothing, but the rollback must still
+                    // remove new rules.
                     let none = r"printf '*filter\n:INPUT ACCEPT\n:FORWARD ACCEPT\n:OUTPUT ACCEPT\nCOMMIT\n'";
                     let keep = format!("{{ {none}; {program}-save; }} >{}", quoted(&file(program)));
                     (keep, format!("{program}-restore <{{folder}}/{program}"))
                 })
                 .collect(),
-            Backend::Nftables => vec![(NFT_KEEP.replace("{folder}", &quoted(&folder.display().to_string())), NFT_AGAIN.into())],
+            Backend::Nftables => vec![(NFT_SAVE.replace("{folder}", &quoted(&folder.display().to_string())), NFT_RESTORE.into())],
             Backend::Ufw => {
                 let was_on = self.query(&Command::new(["ufw", "status"]))?.text().contains("Status: active");
                 let again = if was_on { "ufw --force enable; ufw reload" } else { "ufw --force disable" };
                 let keep = format!("cp -a /etc/ufw {}; cp -a /etc/default/ufw {}", quoted(&file("ufw")), quoted(&file("ufw.default")));
                 vec![(keep, format!("cp -a {{folder}}/ufw/. /etc/ufw/; cp -a {{folder}}/ufw.default /etc/default/ufw; {again}"))]
             }
-            // What is kept already is older, and its daemon takes a while to tell what else holds.
-            Backend::Firewalld if puts.iter().any(|put| put.line.starts_with(FIREWALLD_AGAIN)) => return Ok(None),
+            // The existing backup is older, and querying the daemon for its runtime rules is slow.
+            Backend::Firewalld if puts.iter().any(|put| put.line.starts_with(FIREWALLD_RESTORE)) => return Ok(None),
             Backend::Firewalld => {
-                let mut again = vec![FIREWALLD_AGAIN.to_string()];
+                let mut again = vec![FIREWALLD_RESTORE.to_string()];
                 if self.query(&Command::new(["firewall-cmd", "--state"]))?.success() {
                     again.push("firewall-cmd --complete-reload".into());
                     again.extend(self.until_next_start()?);

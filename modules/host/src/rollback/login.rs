@@ -1,4 +1,4 @@
-//! The login by which `engine` came in.
+//! The SSH login that the controller used.
 
 use crate::accounts::parse_passwd;
 use crate::state_files::run_lock::ancestors;
@@ -6,12 +6,12 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::sync::OnceLock;
 
-/// How `engine` came in.
+/// The user and port of the controller's login.
 pub(super) struct Login {
     pub user: String,
     pub home: String,
     pub shell: String,
-    /// The port at which sshd took the connection.
+    /// The port on which sshd accepted the connection.
     pub port: u16,
 }
 
@@ -22,7 +22,7 @@ pub(super) fn login() -> Option<&'static Login> {
     let find = || {
         let around = ancestors(std::process::id());
         let is_sshd = |id: &&u32| fs::read_to_string(format!("/proc/{id}/comm")).is_ok_and(|name| name.starts_with("sshd"));
-        // The one that serves a login runs as whoever logged in.
+        // The sshd process that serves a login runs as the logged-in user.
         let uid = fs::metadata(format!("/proc/{}", around.iter().find(is_sshd)?)).ok()?.uid();
         let user = parse_passwd(&fs::read_to_string("/etc/passwd").ok()?).into_iter().find(|user| user.uid == uid)?;
         let port = ssh_connection().map_or(22, |connection| connection.server_port);

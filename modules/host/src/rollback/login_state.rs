@@ -1,4 +1,5 @@
-//! What decides who gets in, as it is: held against what it was before a program ran of which nobody knows what it does.
+//! Snapshots of everything that affects login access, compared before and after commands whose
+//! effects are unknown.
 
 use super::before::{Put, Turn};
 use crate::Host;
@@ -11,18 +12,18 @@ use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Files that decide, and folders all of whose files do.
+/// Files that affect logins, and directories in which every file does.
 const FILES: [&str; 7] =
     ["/etc/doas.conf", "/etc/hosts.allow", "/etc/hosts.deny", "/etc/nologin", "/etc/security/access.conf", "/etc/sudoers", "/run/nologin"];
 const FOLDERS: [&str; 5] = ["/etc/doas.d", "/etc/pam.d", "/etc/ssh", "/etc/ssh/sshd_config.d", "/etc/sudoers.d"];
-/// Programs without which nobody gets in, or gets any further.
+/// Programs that are needed to log in or to escalate privileges.
 const PROGRAMS: [&str; 6] = ["/bin/su", "/bin/sh", "/usr/bin/doas", "/usr/bin/sudo", "/usr/sbin/sshd", "/usr/lib/openssh/sshd-session"];
-/// Of a user's `.ssh`: what sshd reads there.
-const OF_SSHD: [&str; 3] = ["authorized_keys", "authorized_keys2", "rc"];
-/// Larger files are none of these.
-const MOST: u64 = 1 << 20;
+/// The files that sshd reads from a user's `.ssh`.
+const USER_SSHD_FILES: [&str; 3] = ["authorized_keys", "authorized_keys2", "rc"];
+/// Larger files are not login configuration, so their content is not saved.
+const MAX_SAVED_FILE_BYTES: u64 = 1 << 20;
 
-/// Who came in, and where.
+/// The logged-in user and the SSH port.
 pub(super) struct Entrance<'a> {
     pub(super) user: &'a str,
     pub(super) home: &'a Path,
@@ -30,10 +31,10 @@ pub(super) struct Entrance<'a> {
     pub(super) port: u16,
 }
 
-/// A path that decides.
+/// A snapshot of one path.
 #[derive(Debug, Clone)]
 struct Entry {
-    /// What tells without reading it that nobody has written to it.
+    /// Detects writes without reading the file.
     stamp: [i64; 4],
     owner: [u32; 3],
     is_folder: bool,
@@ -50,7 +51,7 @@ impl Entry {
     fn read(path: &Path, meta: &Metadata, same: Option<&Entry>) -> Entry {
         let stamp = stamp(meta);
         let known = same.filter(|same| same.stamp == stamp).map(|same| same.content.clone());
-        let reads = meta.is_file() && meta.size() <= MOST && !PROGRAMS.iter().any(|program| path == Path::new(program));
+        let reads = meta.is_file() && meta.size() <= MAX_SAVED_FILE_BYTES && !PROGRAMS.iter().any(|program| path == Path::new(program));
         let read = || if reads { fs::read(path).ok().map(Arc::new) } else { None };
         let owner = [meta.uid(), meta.gid(), meta.mode() & 0o7777];
         Entry { stamp, owner, is_folder: meta.is_dir(), content: known.unwrap_or_else(read) }
@@ -62,17 +63,17 @@ fn stamp(meta: &Metadata) -> [i64; 4] {
     [meta.ino().cast_signed(), meta.size().cast_signed(), meta.ctime(), meta.ctime_nsec()]
 }
 
-/// All that decides.
+/// A snapshot of everything that affects logins.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct LoginState {
     paths: BTreeMap<PathBuf, Entry>,
-    /// Of whoever came in, and root: a line that makes the account as it is.
+    /// For the logged-in user and root: the command that restores the account.
     accounts: BTreeMap<String, String>,
-    /// What tells without reading them that nobody has written to the files of accounts.
+    /// Detects writes to the account databases without reading them.
     databases: Vec<Option<[i64; 4]>>,
-    /// Whether something listens where sshd took the connection.
+    /// True if something is listening on the port of the SSH connection.
     listens: bool,
-    /// Counts the changes of the kernel's rules, as nftables has them.
+    /// The nftables generation number, which counts changes to the kernel's rules.
     rules: Option<u32>,
 }
 
@@ -87,7 +88,7 @@ impl LoginState {
         let ssh = entrance.home.join(".ssh");
         let below = |folder: &&str| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
         let all = FILES.iter().chain(&FOLDERS).chain(&PROGRAMS).map(PathBuf::from);
-        let all = all.chain(FOLDERS.iter().flat_map(below)).chain(OF_SSHD.iter().map(|name| ssh.join(name)));
+        let all = all.chain(FOLDERS.iter().flat_map(below)).chain(USER_SSHD_FILES.iter().map(|name| ssh.join(name)));
         let all = all.chain([ssh.clone(), entrance.home.to_path_buf(), entrance.shell.to_path_buf()]);
         let entry = |path: PathBuf| {
             let meta = fs::metadata(&path).ok()?;
@@ -119,7 +120,7 @@ impl LoginState {
     pub(super) fn keep(&self, now: &LoginState, folder: &Path, puts: &mut Vec<Put>) -> Result<(), ModuleError> {
         let mut restarts = self.listens && !now.listens;
         let mut names: Vec<&PathBuf> = self.paths.keys().chain(now.paths.keys()).collect();
-        // Lines of paths run from the last to the first: what a folder holds comes before it here.
+        // Path steps run in reverse order, so a directory's content is added before the directory.
         names.sort();
         names.dedup();
         for path in names.into_iter().rev() {
@@ -135,7 +136,7 @@ impl LoginState {
                 Some(before) => before.line(&name, folder, puts.len())?,
             };
             let what = format!("{} {name}", if before.or(after).is_some_and(|entry| entry.is_folder) { "directory" } else { "file" });
-            // What was kept first is what was there.
+            // The first backup holds the original state.
             if !puts.iter().any(|put| put.turn == Turn::Path && put.what == what) {
                 puts.push(Put { turn: Turn::Path, line, what });
             }
@@ -163,7 +164,7 @@ impl Entry {
         let copy = folder.join(number.to_string());
         let write = || fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&copy)?.write_all(content);
         write().map_err(|e| ModuleError::failed(format!("cannot write {}: {e}", copy.display())))?;
-        // Whole or not at all, beside it first. It may be somebody's link.
+        // Restore atomically, through a temporary copy next to the file. The path may be a link.
         Ok(format!(
             "at=$(readlink -f -- {name}) && cp -- {{folder}}/{number} \"$at.engine\" && {} && mv -f -- \"$at.engine\" \"$at\"",
             owned("\"$at.engine\"").replace("; ", " && ")
@@ -171,12 +172,12 @@ impl Entry {
     }
 }
 
-/// Whether a TCP port has a listener. The kernel looks through its listeners alone when it is asked for them; to read `/proc/net/tcp`, it goes
-/// through a table of all connections, which takes milliseconds.
+/// Returns true if a TCP port has a listener. A netlink query scans only the listening sockets,
+/// whereas reading `/proc/net/tcp` scans all connections, which takes milliseconds.
 pub(super) fn listens(port: u16) -> bool {
     // `AF_INET` and `AF_INET6`.
     for family in [2, 10] {
-        match is_listener_there(family, port) {
+        match query_listener(family, port) {
             Some(true) => return true,
             Some(false) => {}
             None => return listens_by_table(port),
@@ -185,7 +186,7 @@ pub(super) fn listens(port: u16) -> bool {
     false
 }
 
-/// Whether proc(5)'s files of TCP connections have one with the state 0A there.
+/// Returns true if the TCP tables in proc(5) list a socket on this port in state 0A (listening).
 fn listens_by_table(port: u16) -> bool {
     let port = format!(":{port:04X}");
     ["/proc/net/tcp", "/proc/net/tcp6"].iter().filter_map(|file| fs::read_to_string(file).ok()).any(|table| {
@@ -194,12 +195,13 @@ fn listens_by_table(port: u16) -> bool {
     })
 }
 
-/// Asks the kernel through sock_diag(7) whether a TCP port of this address family has a listener; `None` if it cannot tell.
-fn is_listener_there(family: u8, port: u16) -> Option<bool> {
+/// Queries the kernel through sock_diag(7) for a listener on a TCP port of this address family;
+/// `None` if the query fails.
+fn query_listener(family: u8, port: u16) -> Option<bool> {
     const SOCK_DIAG_BY_FAMILY: u16 = 20;
     const DONE: u16 = 3;
-    // A head of netlink (length, type, flags for a request of all that fit, number, sender), then family, protocol, nothing more to tell, state
-    // 10, and of the sockets' addresses only the local port.
+    // A netlink header (length, type, dump request flags, sequence number, sender), followed by the
+    // family, the protocol, no extensions, state 10, and a socket ID with only the local port set.
     let mut question = Vec::new();
     question.extend(72_u32.to_ne_bytes());
     question.extend(SOCK_DIAG_BY_FAMILY.to_ne_bytes());
@@ -217,17 +219,19 @@ fn is_listener_there(family: u8, port: u16) -> Option<bool> {
     }
 }
 
-/// Returns the generation number of the kernel's nftables ruleset, which every rule change raises, including those of iptables-nft:
-/// `NFT_MSG_GETGEN` of `linux/netfilter/nf_tables.h`. `None` if the query fails; only root may ask.
+/// Returns the generation number of the kernel's nftables ruleset (`NFT_MSG_GETGEN` in
+/// `linux/netfilter/nf_tables.h`). Every rule change increments it, including those of
+/// iptables-nft. `None` if the query fails; it requires root.
 fn rules() -> Option<u32> {
-    // A head of netlink (length, type, flags, number, sender) and one of netfilter (family, version, resource).
+    // A netlink header (length, type, flags, sequence number, sender) and a netfilter header
+    // (family, version, resource).
     let mut question = Vec::new();
     question.extend(20_u32.to_ne_bytes());
     question.extend((10_u16 << 8 | 16).to_ne_bytes());
     question.extend(1_u16.to_ne_bytes());
     question.extend([0; 12]);
     let answer = crate::calls::ask_firewall(&question)?;
-    // After the heads comes the attribute with the number: length 8, type 1.
+    // The headers are followed by the generation attribute: length 8, type 1.
     let is_number = answer.len() >= 28
         && answer[4..6] == (10_u16 << 8 | 15).to_ne_bytes()
         && answer[20..24] == [8_u16.to_ne_bytes(), 1_u16.to_ne_bytes()].concat()[..];
@@ -243,7 +247,7 @@ mod tests {
         for address in ["127.0.0.1:0", "[::1]:0"] {
             let Ok(listener) = std::net::TcpListener::bind(address) else { continue };
             let port = listener.local_addr().unwrap().port();
-            // A connection keeps the port busy, but nobody listens there any more.
+            // A connection keeps the port in use after the listener is closed.
             let client = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
             let served = listener.accept().unwrap();
             assert!(listens(port) && listens_by_table(port), "{address}");

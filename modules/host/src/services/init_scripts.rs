@@ -1,4 +1,4 @@
-//! Services of OpenRC and sysvinit, through their scripts.
+//! Manages OpenRC and sysvinit services through their init scripts.
 
 use crate::overlay::makers::HostObject;
 use crate::services::systemd::Run;
@@ -29,7 +29,8 @@ impl Init {
     fn control(self, name: &str, verb: &str) -> Command {
         match self {
             Init::Openrc => Command::new(["rc-service", "--", name, verb]),
-            // On hosts of systemd `service` asks that, which knows of a script only what it did itself.
+            // On systemd hosts, `service` delegates to systemd, which only tracks the script
+            // actions that it ran itself.
             Init::Sysvinit if is_installed("service") && !Path::new("/run/systemd/system").exists() => {
                 Command::new(["service", name, verb])
             }
@@ -42,7 +43,7 @@ impl Init {
         let words = |words: &[&str]| Command::new(words.iter().copied().chain(runlevels.iter().map(String::as_str)));
         match self {
             Init::Openrc => vec![words(&["rc-update", if enabled { "add" } else { "delete" }, name])],
-            // It only turns links on and off that are there.
+            // `update-rc.d enable` only toggles existing links, so create them first.
             Init::Sysvinit if is_installed("update-rc.d") && enabled => {
                 vec![Command::new(["update-rc.d", name, "defaults"]), words(&["update-rc.d", name, "enable"])]
             }
@@ -56,41 +57,41 @@ impl Init {
     }
 }
 
-/// Returns true if a program of this name is in one of the standard `bin` and `sbin` folders.
+/// Returns true if a program of this name is in one of the standard `bin` and `sbin` directories.
 fn is_installed(name: &str) -> bool {
     ["/usr/sbin", "/sbin", "/usr/bin", "/bin"].iter().any(|folder| Path::new(folder).join(name).exists())
 }
 
-/// What a service is: whether it runs and whether it starts with the system.
+/// A service's state: whether it is running, and whether it starts at boot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct State {
     running: bool,
     enabled: bool,
 }
 
-/// What a service should be.
+/// The desired state of a service.
 #[derive(Debug, Clone)]
 pub struct Service {
-    /// Whose script it is.
+    /// The init system.
     pub init: Init,
-    /// Its name.
+    /// The service name.
     pub name: String,
-    /// Whether it runs.
+    /// The desired run state.
     pub run: Option<Run>,
-    /// Whether it starts with the system.
+    /// Whether it starts at boot.
     pub enabled: Option<bool>,
-    /// The runlevels in which it does; by default the script's own. OpenRC wants one.
+    /// The runlevels in which it starts; by default, those in the script. OpenRC requires one.
     pub runlevels: Vec<String>,
-    /// Text by which to find its process, where the script cannot tell.
+    /// A string to look for in process command lines, if the script cannot report its status.
     pub pattern: Option<String>,
-    /// Arguments for its script.
+    /// Extra arguments for the script.
     pub arguments: Vec<String>,
     /// Seconds between stop and start of a restart; `None` leaves the restart to the script.
     pub pause: Option<u64>,
 }
 
 impl Host {
-    /// Makes a service of OpenRC or sysvinit run and start with the system, as desired.
+    /// Converges the run state and boot setting of an OpenRC or sysvinit service.
     pub fn converge_service(&mut self, service: &Service) -> Result<(), ModuleError> {
         let Service { init, name, run, enabled, .. } = service;
         if name.starts_with('-') || name.contains('/') {
@@ -101,7 +102,7 @@ impl Host {
             self.record(Change::new(Action::Update, KIND, name).field("enabled", state.enabled, enabled));
             let doing = format!("cannot {} {name}", if enabled { "enable" } else { "disable" });
             for command in init.enable(name, enabled, &service.runlevels) {
-                self.service_act(command, &doing)?;
+                self.run_service_command(command, &doing)?;
             }
             state.enabled = enabled;
         }
@@ -122,7 +123,7 @@ impl Host {
             for verb in verbs {
                 let mut command = init.control(name, verb);
                 command.argv.extend(service.arguments.iter().cloned());
-                self.service_act(command, &format!("cannot {verb} {name}"))?;
+                self.run_service_command(command, &format!("cannot {verb} {name}"))?;
                 if verb == "stop" && pause.is_some() {
                     self.rest(std::time::Duration::from_secs(pause.unwrap_or_default()))?;
                 }
@@ -135,7 +136,7 @@ impl Host {
             return Ok(());
         }
         let now = self.service_state(service)?;
-        // A pattern may be that of a process which comes later.
+        // The process that matches a pattern may not have started yet.
         if now.enabled != state.enabled || service.pattern.is_none() && now.running != state.running {
             return Err(ModuleError::failed(format!(
                 "the service {name} did not converge: its script reported no error, but its state is another"
@@ -145,7 +146,7 @@ impl Host {
     }
 
     /// Runs a changing command, except in a plan, and fails with the message `doing` if it does not succeed.
-    fn service_act(&mut self, command: Command, doing: &str) -> Result<(), ModuleError> {
+    fn run_service_command(&mut self, command: Command, doing: &str) -> Result<(), ModuleError> {
         self.perform(&command)?.map(|o| o.require(doing)).transpose().map(|_| ())
     }
 
@@ -164,7 +165,7 @@ impl Host {
             });
         }
         let running = match &service.pattern {
-            Some(pattern) => runs_like(pattern),
+            Some(pattern) => has_matching_process(pattern),
             None => self.query(&init.control(name, "status"))?.success(),
         };
         let enabled = match init {
@@ -174,7 +175,7 @@ impl Host {
                     Init::Openrc => Path::new("/etc/runlevels").join(level).join(name).symlink_metadata().is_ok(),
                     Init::Sysvinit => starts_in(level, name),
                 };
-                // It is to start in all of them, or in none.
+                // The service must be enabled in all of the runlevels, or in none.
                 if service.enabled == Some(false) { runlevels.iter().any(starts) } else { runlevels.iter().all(starts) }
             }
         };
@@ -182,8 +183,8 @@ impl Host {
     }
 }
 
-/// Whether a process has this text in its command line.
-fn runs_like(pattern: &str) -> bool {
+/// Returns true if a process has this string in its command line.
+fn has_matching_process(pattern: &str) -> bool {
     let Ok(entries) = std::fs::read_dir("/proc") else { return false };
     let own = std::process::id().to_string();
     entries.flatten().map(|e| e.file_name().to_string_lossy().into_owned()).any(|pid| {
@@ -193,10 +194,10 @@ fn runs_like(pattern: &str) -> bool {
     })
 }
 
-/// The runlevels in which services of sysvinit run.
+/// The runlevels in which sysvinit services run.
 const LEVELS: [&str; 4] = ["2", "3", "4", "5"];
 
-/// Whether a runlevel has a start link (`S01name`) of the service.
+/// Returns true if a runlevel has a start link (`S01name`) for the service.
 fn starts_in(level: &str, name: &str) -> bool {
     let Ok(entries) = std::fs::read_dir(format!("/etc/rc{level}.d")) else { return false };
     let starts = |file: &str| file.strip_prefix('S').is_some_and(|f| f.trim_start_matches(|c: char| c.is_ascii_digit()) == name);

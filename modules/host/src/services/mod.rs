@@ -1,4 +1,4 @@
-//! Services: units of systemd, and scripts of OpenRC and sysvinit.
+//! Services: systemd units, and OpenRC and sysvinit scripts.
 
 pub mod init_scripts;
 pub mod systemd;

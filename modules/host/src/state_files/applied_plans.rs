@@ -1,34 +1,35 @@
-//! Which saved plans were applied here: a plan is applied once, however many copies of it there are.
+//! Tracks the saved plans applied on this host, so that a plan is applied only once, however many
+//! copies of it exist.
 
 use crate::state_files::store;
 use protocol::messages::PlanUse;
 use serde::{Deserialize, Serialize};
 
-/// How many are remembered.
-const MOST: usize = 200;
+/// The maximum number of plans to remember.
+const MAX_PLANS: usize = 200;
 
 /// A saved plan that was applied.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct Applied {
-    /// What tells it from others.
+    /// The plan's ID.
     plan: String,
     /// The run that applied it.
     run: String,
-    /// When.
+    /// When it was applied.
     when: String,
-    /// Who did.
+    /// Who applied it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     by: String,
-    /// Whether all of it was done, on every host that it is for.
+    /// True if it was applied completely, on all of its hosts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     whole: bool,
 }
 
-/// Records that the run `run` applies a saved plan on this host. If another run has applied it already, records nothing and returns when
-/// and by whom.
+/// Records that the run `run` applies a saved plan on this host. If another run has already applied
+/// it, records nothing and returns when and by whom.
 ///
 /// # Errors
-/// Where and why it cannot be written.
+/// Returns the path and the reason if the file cannot be written.
 pub fn use_up(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<String>, String> {
     let file = store::place("plans.json").ok_or("there is no home folder to write to")?;
     let mut earlier = None;
@@ -39,7 +40,7 @@ pub fn use_up(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<Stri
         }
         None => {
             all.push(Applied { plan: plan.into(), run: run.into(), when: when.into(), by: by.into(), whole: false });
-            let spare = all.len().saturating_sub(MOST);
+            let spare = all.len().saturating_sub(MAX_PLANS);
             all.drain(..spare);
         }
     };
@@ -47,10 +48,11 @@ pub fn use_up(plan: &str, run: &str, when: &str, by: &str) -> Result<Option<Stri
     Ok(earlier)
 }
 
-/// Returns when, by whom and whether completely a saved plan was applied on this host; `None` if it was not.
+/// Returns when, by whom and whether completely a saved plan was applied on this host; `None` if it
+/// was not.
 ///
 /// # Errors
-/// Where and why that cannot be read.
+/// Returns the path and the reason if the file cannot be read.
 pub fn find(plan: &str) -> Result<Option<PlanUse>, String> {
     let Some(file) = store::place("plans.json") else { return Ok(None) };
     let all: Vec<Applied> = store::read(&file)?;
@@ -58,10 +60,10 @@ pub fn find(plan: &str) -> Result<Option<PlanUse>, String> {
     Ok(found.map(|Applied { when, by, whole, .. }| PlanUse { when, by, whole }))
 }
 
-/// Writes down that all of a plan was done, on every host that it is for.
+/// Records that a plan was applied completely, on all of its hosts.
 ///
 /// # Errors
-/// Where and why it cannot be written.
+/// Returns the path and the reason if the file cannot be written.
 pub fn finish(plan: &str) -> Result<(), String> {
     let Some(file) = store::place("plans.json") else { return Ok(()) };
     let write = |all: &mut Vec<Applied>| all.iter_mut().filter(|applied| applied.plan == plan).for_each(|applied| applied.whole = true);

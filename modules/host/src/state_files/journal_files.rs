@@ -1,4 +1,4 @@
-//! What code that changes the host needs of the journal.
+//! The parts of the journal that are needed by code that changes the host.
 
 use super::store;
 use std::fs::{self, File};
@@ -15,7 +15,7 @@ pub struct Beginning {
 
 impl Beginning {
     pub(crate) fn write(mut self) {
-        // Without the entry, a resumed run does not count what was begun as a change.
+        // Without the entry, a resumed run does not count the interrupted step as a change.
         let _ = self.file.write_all(&self.line);
     }
 }

@@ -1,8 +1,9 @@
-//! What stands on a host only for a moment: files beside those that they are about to replace, and folders for what programs read. Each is
-//! gone when its work is done, unless this process is killed before: then the next run that changes the host removes it.
+//! Tracks temporary files and directories on a host: files staged next to those they will replace,
+//! and directories with input for programs. Each is removed after use. If this process is killed
+//! first, the next run that changes the host removes it.
 //!
-//! Where such a file is stands in the folder `temporary` of the program's: as a link, since a link is there at once and whole, whatever
-//! happens. Its name tells whose it is.
+//! Each temporary file is registered as a symlink under `temporary` in the state directory, because
+//! creating a link is atomic. The link's name identifies the owning process.
 
 use crate::state_files::{run_lock, store};
 use std::fs;
@@ -12,7 +13,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// Where links are kept by this process; nowhere as long as it only looks.
+/// The directory for this process's links. It is unset while the process is read-only.
 static FOLDER: OnceLock<Option<PathBuf>> = OnceLock::new();
 static COUNT: AtomicU64 = AtomicU64::new(0);
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
@@ -30,7 +31,8 @@ fn process_tag() -> &'static str {
     })
 }
 
-/// Returns the scope in which PIDs are unique: the short boot id and, since containers count anew, the PID namespace.
+/// Returns the scope in which PIDs are unique: the short boot ID and, since containers have their
+/// own PIDs, the PID namespace.
 fn place() -> String {
     let namespace = fs::read_link("/proc/self/ns/pid").unwrap_or_default();
     let digits: String = namespace.to_string_lossy().chars().filter(char::is_ascii_digit).collect();
@@ -49,7 +51,7 @@ fn is_gone(name: &str, entry: &Path) -> bool {
     let (id, began, of) = (parts.next(), parts.next(), parts.next().unwrap_or_default());
     let (place, boot) = (place(), boot());
     let of_boot = of.split('.').next().unwrap_or_default();
-    // Names without a namespace are of older versions.
+    // Names without a namespace come from older versions.
     if !boot.is_empty() && (of == place || of == boot) {
         let now = id.and_then(|id| run_lock::began(id.parse().ok()?));
         return now.is_none() || now != began.and_then(|began| began.parse().ok());
@@ -62,12 +64,12 @@ fn is_old(entry: &Path) -> bool {
     made.and_then(|made| made.elapsed().ok()).is_some_and(|age| age > DAY)
 }
 
-/// Turns on the tracking of temporary files, as this process may change the host from here on.
+/// Enables the tracking of temporary files, because this process may change the host from now on.
 pub fn watch() {
     FOLDER.get_or_init(folder);
 }
 
-/// Tells where a file stands for a moment, until it is dropped.
+/// The registration of a temporary file, which is removed on drop.
 #[derive(Debug, Default)]
 pub(crate) struct Moment(Option<PathBuf>);
 
@@ -78,24 +80,26 @@ pub(crate) fn note(path: &Path) -> Moment {
     let Ok(path) = std::path::absolute(path) else { return Moment::default() };
     let link = folder.join(format!("{}-{}", process_tag(), COUNT.fetch_add(1, Ordering::Relaxed)));
     let make = || std::os::unix::fs::symlink(&path, &link);
-    // Where it cannot be written, only a killed process leaves something.
+    // If the link cannot be created, the file is left behind only if this process is killed.
     let made = make().or_else(|_| fs::create_dir_all(folder).and_then(|()| make()));
     Moment(made.ok().map(|()| link))
 }
 
 impl Drop for Moment {
     fn drop(&mut self) {
-        // A link that stays leads to nothing.
+        // A leftover link is dangling and harmless.
         let _ = self.0.take().map(fs::remove_file);
     }
 }
 
-/// Returns a new, unique name for a temporary folder, which identifies this process as its owner.
+/// Returns a new, unique name for a temporary directory, which identifies this process as its
+/// owner.
 pub(crate) fn name() -> String {
     format!("engine-{}-{}", process_tag(), COUNT.fetch_add(1, Ordering::Relaxed))
 }
 
-/// Returns the directories that may hold temporary folders: the system's, and this program's own if that is private to this user.
+/// Returns the possible parents of temporary directories: the system's, and this executable's own
+/// directory if it is private to this user.
 pub(crate) fn folders() -> Vec<PathBuf> {
     let user = rustix::process::geteuid().as_raw();
     let is_private = |folder: &PathBuf| fs::metadata(folder).is_ok_and(|meta| meta.uid() == user && meta.mode() & 0o777 == 0o700);
@@ -103,7 +107,7 @@ pub(crate) fn folders() -> Vec<PathBuf> {
     std::iter::once(std::env::temp_dir()).chain(beside).collect()
 }
 
-/// Removes the temporary files and folders that dead processes left behind.
+/// Removes the temporary files and directories that dead processes left behind.
 pub fn clear() {
     if let Some(folder) = folder() {
         clear_in(&folder);
@@ -112,12 +116,12 @@ pub fn clear() {
     for entry in folders().iter().filter_map(|folder| fs::read_dir(folder).ok()).flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let Some(name) = name.strip_prefix("engine-").filter(|name| name.split('-').take(2).all(is_number)) else { continue };
-        // Those of older versions tell only the number of their process, and when they were made.
+        // Names from older versions contain only the PID and the creation time.
         let tells_boot = name.matches('-').count() > 1;
         let gone =
             if tells_boot { is_gone(name, &entry.path()) } else { !name.split('-').next().is_some_and(exists) && is_old(&entry.path()) };
         if gone && fs::symlink_metadata(entry.path()).is_ok_and(|meta| meta.is_dir() && meta.uid() == user) {
-            // What stays is in nobody's way.
+            // A leftover directory is harmless.
             let _ = fs::remove_dir_all(entry.path());
         }
     }
@@ -141,16 +145,16 @@ fn clear_in(folder: &Path) {
             Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(e),
             _ => Ok(()),
         };
-        // A disk that is read-only now may take it later.
+        // Keep the link on failure: a disk that is read-only now may be writable later.
         if gone.is_ok() {
             let _ = fs::remove_file(&link);
         }
     }
-    // Others may have something there.
+    // This fails if other processes still have links there.
     let _ = fs::remove_dir(folder);
 }
 
-/// Removes the folder that tracks temporary files if it is empty; for when this process is done.
+/// Removes the tracking directory if it is empty. Call it when this process is done.
 pub fn leave() {
     if let Some(Some(folder)) = FOLDER.get() {
         let _ = fs::remove_dir(folder);

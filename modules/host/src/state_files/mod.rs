@@ -1,4 +1,4 @@
-//! The files that the program keeps on a host, apart from the ledger and the journal, which build on these.
+//! The state files on a host, apart from the ledger and the journal, which build on this module.
 
 pub mod applied_plans;
 pub(crate) mod journal_files;

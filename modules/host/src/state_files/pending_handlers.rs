@@ -1,8 +1,9 @@
-//! Handlers that were notified and have not run: written down before the change that notifies them, so that whatever happens to
-//! the run, the connection or this machine, the next run knows of them.
+//! Handlers that were notified and have not run. They are recorded before the change that notifies
+//! them, so that the next run finds them whatever happens to the run, the connection or the host.
 //!
-//! Each user has one `handlers.json` in the state directory. Rewriting it for every handler would take quadratic time, so updates to a large
-//! file are appended to `handlers.log`, which is merged into it once it is as large itself, and at the end of the run.
+//! Each user has one `handlers.json` in the state directory. Rewriting it for every handler would
+//! take quadratic time, so updates to a large file are appended to `handlers.log`. The log is
+//! merged into the file once it is equally large, and at the end of the run.
 
 use crate::state_files::store;
 use protocol::messages::PendingHandler;
@@ -35,7 +36,7 @@ pub fn known(changes: bool) -> Vec<PendingHandler> {
     let Some(file) = place() else { return Vec::new() };
     read(&file).unwrap_or_else(|why| {
         let why = format!("which handlers earlier runs notified and did not come to is not known: {why}");
-        // What cannot be moved is told of, too.
+        // Report the problem even if the file cannot be moved.
         if !changes || store::set_aside(&file, &why).is_err() {
             store::note(why);
         }
@@ -43,18 +44,19 @@ pub fn known(changes: bool) -> Vec<PendingHandler> {
     })
 }
 
-/// Appends the handlers that are not in the file yet, and syncs it. A damaged file is set aside and replaced.
+/// Appends the handlers that are not in the file yet, and syncs it. A damaged file is set aside and
+/// replaced.
 ///
 /// # Errors
-/// The system's words, with the file.
+/// Returns the path and the OS error.
 pub(crate) fn add(file: &Path, more: &[PendingHandler]) -> Result<(), String> {
     update(file, Update::Add(more.to_vec()))
 }
 
-/// Removes handlers that have run from the file of pending ones.
+/// Removes handlers that have run from the file of pending handlers.
 ///
 /// # Errors
-/// The system's words, with the file.
+/// Returns the path and the OS error.
 pub fn settle(file: &Path, done: &[PendingHandler]) -> Result<(), String> {
     update(file, Update::Remove(done.to_vec()))
 }

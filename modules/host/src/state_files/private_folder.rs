@@ -1,30 +1,31 @@
-//! Folders for what nobody else may see, which last no longer than their use.
+//! Temporary directories that only the current user can access.
 
 use crate::calls::runs_programs;
 use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
 
-/// A folder of this user alone, removed with what is in it.
+/// A private temporary directory, removed with its content on drop.
 pub struct PrivateFolder(PathBuf);
 
 impl PrivateFolder {
-    /// Where it is.
+    /// Returns its path.
     pub fn path(&self) -> &Path {
         &self.0
     }
 
-    /// Creates a temporary folder with mode 0700, which is removed on drop.
+    /// Creates a temporary directory with mode 0700, which is removed on drop.
     ///
     /// # Errors
-    /// If the system does not let it.
+    /// The directory cannot be created.
     pub fn new() -> Result<PrivateFolder, ModuleError> {
         PrivateFolder::below(&std::env::temp_dir())
     }
 
-    /// Creates a private temporary folder, if possible on a file system that allows executing programs.
+    /// Creates a private temporary directory, if possible on a file system that allows executing
+    /// programs.
     ///
     /// # Errors
-    /// If the system does not let it.
+    /// The directory cannot be created.
     pub(crate) fn for_programs() -> Result<PrivateFolder, ModuleError> {
         let usual = std::env::temp_dir();
         let folders = super::leftovers::folders();

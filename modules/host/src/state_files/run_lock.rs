@@ -1,11 +1,14 @@
-//! Who changes this host: one run at a time for each user, so that no two work against each other.
+//! The run lock: only one run per user may change this host at a time, so that runs cannot
+//! conflict.
 //!
-//! `lock.json` in the program's folder names the processes of the run that has the lock: several, where several hosts of an inventory
-//! are one machine. A process that is gone, killed or from before the last boot, holds nothing; nor does one whose connection is dead without
-//! its having heard of it, as when a controller lost its network: who wants the lock ends it.
+//! `lock.json` in the state directory lists the processes of the run that holds the lock. There can
+//! be several if multiple inventory hosts are the same machine. A process that has exited, was
+//! killed or predates the last boot does not hold the lock. Neither does one whose connection has
+//! silently died, for example because the controller lost its network: the next run that needs the
+//! lock kills it.
 //!
-//! `/proc` tells which process is which. Where it cannot be read, a socket does that a process has as long as it lives, under a name of its
-//! run's.
+//! Processes are identified through `/proc`. If that is unreadable, each process shows that it is
+//! alive by binding a socket named after its run.
 
 use crate::calls::placeless;
 use crate::state_files::store;
@@ -17,44 +20,48 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-/// Seconds after which a run that says nothing any more is taken for gone. It says something every [`protocol::messages::BEAT`].
-const DEAF: u64 = 60;
+/// Seconds without a heartbeat after which a run is considered dead. It sends one every
+/// [`protocol::messages::BEAT`].
+const HEARTBEAT_TIMEOUT_SECS: u64 = 60;
 
 /// A process that holds the lock.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct Held {
     claim: RunIdentity,
     process: u32,
-    /// When the process began, in ticks since the boot: numbers of processes come again.
+    /// The process's start time in ticks since boot, because PIDs are reused.
     began: u64,
     boot: String,
-    /// When its run last said something, in seconds since the boot; those of older versions say nothing.
+    /// The time of the run's last heartbeat, in seconds since boot. Older versions send no
+    /// heartbeats.
     #[serde(default = "always")]
     heard: u64,
-    /// The program that comes to its end though its run is gone, or that outlives its agent if that is killed.
+    /// The program that is left to finish although its run is gone, or that outlives its agent if
+    /// the agent is killed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     doing: Option<String>,
-    /// The process that has started that program; 0 for agents themselves.
+    /// The PID of the agent that started that program; 0 for agents themselves.
     #[serde(default)]
     agent: u32,
 }
 
-/// What `/proc` tells of a process.
+/// A process's details from `/proc`.
 struct Process {
     parent: u32,
     began: u64,
     dead: bool,
 }
 
-/// Where the system tells of its processes.
+/// The path of the proc file system.
 #[derive(Clone, Copy)]
 struct Processes<'a>(&'a Path);
 
-const ALL: &str = "/proc";
-/// The variable in which the programs of tasks find the processes around them, where `/proc` does not tell of those.
-const AROUND: &str = "ENGINE_AROUND";
-/// What tells others that this process lives, once for each run that it works for.
-static SIGNS: Mutex<Vec<(String, UnixDatagram)>> = Mutex::new(Vec::new());
+const PROC_PATH: &str = "/proc";
+/// The environment variable that passes ancestor PIDs to a task's programs if `/proc` is
+/// unavailable.
+const ANCESTORS_VARIABLE: &str = "ENGINE_AROUND";
+/// The sockets that show that this process is alive, one for each run that it serves.
+static LIVENESS_SOCKETS: Mutex<Vec<(String, UnixDatagram)>> = Mutex::new(Vec::new());
 
 /// Returns the abstract socket address that shows that a process of a run is alive; it vanishes with the process.
 fn liveness_address(run: &str, process: u32) -> io::Result<SocketAddr> {
@@ -63,9 +70,9 @@ fn liveness_address(run: &str, process: u32) -> io::Result<SocketAddr> {
 
 /// Binds an abstract socket by which others can see, without `/proc`, that this process is alive and works for `run`.
 pub fn show(run: &str) {
-    let mut signs = SIGNS.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut signs = LIVENESS_SOCKETS.lock().unwrap_or_else(PoisonError::into_inner);
     if signs.iter().all(|(known, _)| known != run) {
-        // Without it, `/proc` has to tell.
+        // If binding fails, other processes must rely on `/proc`.
         let socket = liveness_address(run, std::process::id()).and_then(|name| UnixDatagram::bind_addr(&name));
         signs.extend(socket.ok().map(|socket| (run.to_owned(), socket)));
     }
@@ -75,19 +82,19 @@ fn place() -> Option<PathBuf> {
     store::place_until_boot("lock.json")
 }
 
-/// Takes the lock for a run until [`release`], unless another has it.
+/// Takes the lock for a run until [`release`], unless another run holds it.
 pub fn take(claim: &RunIdentity) -> LockAnswer {
-    match place().map_or(Ok(None), |file| take_in(&file, claim, Processes(Path::new(ALL)))) {
+    match place().map_or(Ok(None), |file| take_in(&file, claim, Processes(Path::new(PROC_PATH)))) {
         Ok(Some(Held { claim, doing, .. })) => LockAnswer { holder: Some(claim), doing, ..LockAnswer::default() },
         Ok(None) => LockAnswer::default(),
         Err(why) => LockAnswer { trouble: Some(why), ..LockAnswer::default() },
     }
 }
 
-/// Gives back what this process holds.
+/// Releases this process's hold on the lock.
 pub fn release() {
     if let Some(file) = place().filter(|file| file.exists()) {
-        // What stays is seen to be of a process that is gone.
+        // A leftover entry is recognised as belonging to a dead process.
         let _ = change(&file, |all| all.retain(|held| held.process != std::process::id()));
     }
 }
@@ -95,7 +102,7 @@ pub fn release() {
 /// Edits the lock file's entries if it exists, ignoring errors.
 fn amend(with: impl FnOnce(&mut Vec<Held>)) {
     if let Some(file) = place().filter(|file| file.exists()) {
-        // Where it cannot be written, it could not be taken either.
+        // If the file is not writable, the lock could not have been taken either.
         let _ = change(&file, with);
     }
 }
@@ -137,15 +144,15 @@ fn always() -> u64 {
     u64::MAX
 }
 
-/// Seconds since the boot, without those that the machine slept.
+/// Returns the seconds since boot, excluding time spent suspended.
 pub(crate) fn now() -> u64 {
     rustix::time::clock_gettime(rustix::time::ClockId::Monotonic).tv_sec.unsigned_abs()
 }
 
-/// Kills a lock holder that has had no heartbeat for `DEAF` seconds, and returns true if it did. One with a running child is spared, as its
-/// controller may only be asleep.
+/// Kills a lock holder that has had no heartbeat for `HEARTBEAT_TIMEOUT_SECS` seconds, and returns true if it did. A
+/// holder with a running child is spared, because its controller may only be suspended.
 fn kill_if_stale(held: &Held, processes: Processes<'_>) -> bool {
-    let deaf = number(held.process).filter(|_| held.process != std::process::id() && now().saturating_sub(held.heard) > DEAF);
+    let deaf = to_pid(held.process).filter(|_| held.process != std::process::id() && now().saturating_sub(held.heard) > HEARTBEAT_TIMEOUT_SECS);
     let deaf = deaf.filter(|_| processes.tell() && !processes.works(held.process));
     deaf.is_some_and(|id| rustix::process::kill_process(id, rustix::process::Signal::KILL).is_ok())
 }
@@ -158,9 +165,9 @@ fn take_in(file: &Path, claim: &RunIdentity, processes: Processes<'_>) -> Result
     let mut holder = None;
     show(&claim.run);
     change(file, |all| {
-        // One of the two may not have been able to read which boot it is.
+        // Either process may have been unable to read the boot ID.
         all.retain(|held| (held.boot == boot || held.boot.is_empty() || boot.is_empty()) && processes.have(held));
-        // A task may apply playbooks of its own: what runs within a run does not wait for it.
+        // A task may apply playbooks itself. A nested run does not wait for the outer one.
         let around = processes.around(own);
         let is_same = |held: &&Held| (&held.claim.run, &held.claim.by) == (&claim.run, &claim.by) || around.contains(&held.process);
         all.retain(|held| is_same(&held) || !kill_if_stale(held, processes));
@@ -183,13 +190,13 @@ pub(crate) fn boot() -> String {
 }
 
 /// Converts a process id to a `Pid`; `None` if it is out of range.
-fn number(id: u32) -> Option<Pid> {
+fn to_pid(id: u32) -> Option<Pid> {
     i32::try_from(id).ok().and_then(Pid::from_raw)
 }
 
 impl Processes<'_> {
-    /// Reads a process's state, parent and start time: fields 3, 4 and 22 of `/proc/PID/stat` (proc(5)), after a name that may hold
-    /// anything.
+    /// Reads a process's state, parent and start time: fields 3, 4 and 22 of `/proc/PID/stat`
+    /// (proc(5)). They follow the name, which may contain any character.
     fn find(self, id: u32) -> Option<Process> {
         let stat = std::fs::read_to_string(self.0.join(id.to_string()).join("stat")).ok()?;
         let fields: Vec<&str> = stat.get(stat.rfind(')')? + 1..)?.split_whitespace().collect();
@@ -210,8 +217,8 @@ impl Processes<'_> {
         match self.find(held.process) {
             Some(now) if held.began != 0 => !now.dead && now.began == held.began,
             None if held.began != 0 && self.tell() => false,
-            // A program that is to come to its end was started in a session of its own.
-            _ if held.agent != 0 => number(held.process).is_some_and(|id| rustix::process::getsid(Some(id)) == Ok(id)),
+            // A program that must not be interrupted was started in its own session.
+            _ if held.agent != 0 => to_pid(held.process).is_some_and(|id| rustix::process::getsid(Some(id)) == Ok(id)),
             _ => {
                 let answers = |name| UnixDatagram::unbound()?.connect_addr(&name);
                 liveness_address(&held.claim.run, held.process).and_then(answers).is_ok()
@@ -226,10 +233,10 @@ impl Processes<'_> {
         others.any(|other| other.parent == id && !other.dead)
     }
 
-    /// Returns the ancestors of a process, parent first; without `/proc`, those that the variable `AROUND` lists.
+    /// Returns the ancestors of a process, parent first; without `/proc`, those that the variable `ANCESTORS_VARIABLE` lists.
     fn around(self, id: u32) -> Vec<u32> {
         if !self.tell() {
-            let told = std::env::var(AROUND).unwrap_or_default();
+            let told = std::env::var(ANCESTORS_VARIABLE).unwrap_or_default();
             return told.split(',').filter_map(|id| id.parse().ok()).collect();
         }
         let parent = |id: &u32| self.find(*id).map(|process| process.parent).filter(|parent| *parent > 0);
@@ -237,21 +244,21 @@ impl Processes<'_> {
     }
 }
 
-/// When a process began, in ticks since the boot; `None` where it is gone.
+/// Returns a process's start time in ticks since boot; `None` if it has exited.
 pub(crate) fn began(id: u32) -> Option<u64> {
-    Processes(Path::new(ALL)).find(id).filter(|process| !process.dead).map(|process| process.began)
+    Processes(Path::new(PROC_PATH)).find(id).filter(|process| !process.dead).map(|process| process.began)
 }
 
 pub(crate) fn ancestors(id: u32) -> Vec<u32> {
-    Processes(Path::new(ALL)).around(id)
+    Processes(Path::new(PROC_PATH)).around(id)
 }
 
 /// Returns the environment variable that lists this process and its ancestors for a task's programs; `None` if they can read `/proc`
 /// instead.
 pub(crate) fn surroundings() -> Option<(&'static str, String)> {
-    let (own, processes) = (std::process::id(), Processes(Path::new(ALL)));
+    let (own, processes) = (std::process::id(), Processes(Path::new(PROC_PATH)));
     let all = || std::iter::once(own).chain(processes.around(own)).map(|id| id.to_string()).collect::<Vec<_>>();
-    (!processes.tell()).then(|| (AROUND, all().join(",")))
+    (!processes.tell()).then(|| (ANCESTORS_VARIABLE, all().join(",")))
 }
 
 #[cfg(test)]
@@ -267,15 +274,15 @@ mod tests {
     }
 
     fn take_in(file: &Path, claim: &RunIdentity) -> Result<Option<RunIdentity>, String> {
-        super::take_in(file, claim, Processes(Path::new(ALL))).map(|held| held.map(|held| held.claim))
+        super::take_in(file, claim, Processes(Path::new(PROC_PATH))).map(|held| held.map(|held| held.claim))
     }
 
     fn process(id: u32) -> Option<Process> {
-        Processes(Path::new(ALL)).find(id)
+        Processes(Path::new(PROC_PATH)).find(id)
     }
 
     fn works(id: u32) -> bool {
-        Processes(Path::new(ALL)).works(id)
+        Processes(Path::new(PROC_PATH)).works(id)
     }
 
     fn child_of(id: u32) -> rustix::process::Pid {

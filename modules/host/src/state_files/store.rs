@@ -1,7 +1,7 @@
-//! What the program keeps on a host for a user: one JSON file each for what is owed and what is managed.
+//! A user's JSON state files on a host, such as pending handlers and the ledger.
 //!
-//! They stand in `engine` below `$XDG_STATE_HOME`; without that below `/var/lib` for root (`/run` for what ends with the boot) and
-//! `~/.local/state` for others.
+//! They are stored in `engine` under `$XDG_STATE_HOME`. If that is unset, root uses `/var/lib`
+//! (`/run` for state that ends at reboot) and other users use `~/.local/state`.
 
 use crate::formats::shell::words_of;
 use rustix::fs::FlockOperation;
@@ -14,7 +14,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
-/// The file whose time tells when something was last put back here: what a run did before that may not stand any more.
+/// The file whose mtime is the time of the last rollback on this host. Anything that a run did
+/// before then may have been reverted.
 pub(crate) const PUT_BACK: &str = "put-back";
 
 /// Returns the path of this user's state file `name`; `None` without a home.
@@ -22,8 +23,9 @@ pub(crate) fn place(name: &str) -> Option<PathBuf> {
     state_path("/var/lib", name)
 }
 
-/// Returns the path of a state file that means nothing after a reboot. Root's is under `/run`; other users have no such folder that every
-/// login finds, so theirs is that of `place`.
+/// Returns the path of a state file that is meaningless after a reboot. Root's is under `/run`.
+/// Other users have no such directory that is shared by all of their logins, so theirs is the same
+/// as for `place`.
 pub(crate) fn place_until_boot(name: &str) -> Option<PathBuf> {
     state_path("/run", name)
 }
@@ -39,8 +41,8 @@ fn state_path(roots: &str, name: &str) -> Option<PathBuf> {
     Some(folder.join("engine").join(name))
 }
 
-/// Returns true if a home is the user's own. Those of services, such as `www-data`, often belong to root or are not there: then nothing is
-/// kept for this user.
+/// Returns true if the user owns this home directory. The homes of service accounts such as
+/// `www-data` often belong to root or do not exist, and no state is stored for such users.
 fn is_own(home: &Path) -> bool {
     fs::metadata(home).is_ok_and(|home| home.uid() == rustix::process::geteuid().as_raw())
 }
@@ -48,7 +50,8 @@ fn is_own(home: &Path) -> bool {
 /// Reads a JSON state file; returns the default value if it is missing.
 ///
 /// # Errors
-/// Where it is there and cannot be read, its path and why: what it held is unknown then, and not nothing.
+/// Returns the path and the reason if the file exists but cannot be read. Its content is then
+/// unknown, not empty.
 pub(crate) fn read<T: DeserializeOwned + Default>(file: &Path) -> Result<T, String> {
     let unreadable = |why: String| format!("{} cannot be read: {why}", file.display());
     let bytes = match fs::read(file) {
@@ -62,7 +65,7 @@ pub(crate) fn read<T: DeserializeOwned + Default>(file: &Path) -> Result<T, Stri
     serde_json::from_slice(&bytes).map_err(|e| unreadable(format!("it is damaged ({e})")))
 }
 
-/// What the user should know of files that cannot be read, and was not told yet.
+/// Notices about unreadable files that have not been shown to the user yet.
 static NOTICES: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 /// Queues a notice for the user, unless it is a duplicate; `take_notices` returns it.
@@ -78,13 +81,14 @@ pub fn take_notices() -> Vec<String> {
     std::mem::take(&mut *NOTICES.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-/// What tells files that were set aside from others.
+/// The marker in the names of files that were set aside.
 pub(crate) const DAMAGED: &str = ".damaged-";
 
-/// Renames an unreadable state file to `NAME.damaged-TIME`, and queues a notice with the reason `why`.
+/// Renames an unreadable state file to `NAME.damaged-TIME`, and queues a notice with the reason
+/// `why`.
 ///
 /// # Errors
-/// When it cannot be moved.
+/// The file cannot be renamed.
 pub(crate) fn set_aside(file: &Path, why: &str) -> io::Result<()> {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
     let mut name = file.as_os_str().to_owned();
@@ -94,11 +98,11 @@ pub(crate) fn set_aside(file: &Path, why: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// Edits a JSON state file atomically, under a lock, and syncs it to disk. The file is removed if the result `is_empty`; an unreadable one
-/// is set aside first.
+/// Edits a JSON state file atomically, under a lock, and syncs it to disk. The file is removed if
+/// the result `is_empty`; an unreadable one is set aside first.
 ///
 /// # Errors
-/// The system's words, with the file.
+/// Returns the path and the OS error.
 pub(crate) fn change<T>(file: &Path, with: impl FnOnce(&mut T), is_empty: impl FnOnce(&T) -> bool) -> Result<(), String>
 where
     T: Serialize + DeserializeOwned + Default + Clone + PartialEq,
@@ -117,7 +121,7 @@ where
     rewrite(file, with, is_empty, false)
 }
 
-/// Edits a JSON state file atomically under a lock on its folder; `lasts` syncs it to disk.
+/// Edits a JSON state file atomically under a lock on its directory; `lasts` syncs it to disk.
 fn rewrite<T>(file: &Path, with: impl FnOnce(&mut T), is_empty: impl FnOnce(&T) -> bool, lasts: bool) -> Result<(), String>
 where
     T: Serialize + DeserializeOwned + Default + Clone + PartialEq,

@@ -1,4 +1,5 @@
-//! Block devices, and files that stand for them: which names are one device, and what is on it before something is written there.
+//! Block devices and image files: resolves their names, and checks their content before they are
+//! overwritten.
 
 use super::mount_table::{MountPoint, is_from, mount_points, unescaped};
 use crate::calls::{device_number, device_parts};
@@ -12,25 +13,27 @@ use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// What this plan expects to be on devices by now.
+/// The overlay's kind for the signatures that a plan expects on devices.
 const KIND: &str = "device";
-/// Signatures of tables of partitions, by the names that libblkid has for them.
-const TABLES: [&str; 12] = ["dos", "gpt", "PMBR", "mac", "sun", "sgi", "bsd", "solaris_x86", "unixware", "ultrix", "atari", "aix"];
-/// The names of devices in fstab(5) that are no paths, each with the folder in which udev links them.
+/// libblkid's names for partition table signatures.
+const PARTITION_TABLE_SIGNATURES: [&str; 12] = ["dos", "gpt", "PMBR", "mac", "sun", "sgi", "bsd", "solaris_x86", "unixware", "ultrix", "atari", "aix"];
+/// The device tags in fstab(5), each with the directory of its udev links.
 const TAGS: [(&str, &str); 4] =
     [("UUID=", "by-uuid"), ("LABEL=", "by-label"), ("PARTUUID=", "by-partuuid"), ("PARTLABEL=", "by-partlabel")];
 
-/// A device, whatever it is called.
+/// The identity of a device, independent of its name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Device {
     /// A block device by its number.
     Block(u64),
-    /// A file that stands for one, by its own device and inode; a loop device that shows all of it is the same.
+    /// An image file, by its device and inode numbers. A loop device that covers the whole file has
+    /// the same identity.
     Image(u64, u64),
 }
 
 impl Device {
-    /// What is at a path, links followed; `None` for what is neither a block device nor a file.
+    /// Returns the device at a path, following links; `None` if it is neither a block device nor a
+    /// file.
     pub(crate) fn at(path: &Path) -> Option<Device> {
         let there = fs::metadata(path).ok()?;
         match there.file_type() {
@@ -40,11 +43,11 @@ impl Device {
         }
     }
 
-    /// The device that a name stands for: a path, or `UUID=…` and the like as fstab has them, where udev has linked it.
+    /// Resolves a path, or an fstab tag such as `UUID=…` for which udev has created a link.
     pub(crate) fn named(name: &str) -> Option<Device> {
-        match tagged(name) {
+        match split_tag(name) {
             Some((_, links, value)) => {
-                // As udev writes what cannot stand in the name of a file.
+                // Escape special characters as udev does.
                 let link = value.replace('\\', "\\x5c").replace('/', "\\x2f").replace(' ', "\\x20");
                 Device::at(&Path::new("/dev/disk").join(links).join(link))
             }
@@ -67,21 +70,22 @@ impl Device {
     }
 }
 
-/// Splits a name such as `UUID=…` into its tag, its folder in `/dev/disk` and its value; `None` for a path.
-fn tagged(name: &str) -> Option<(&'static str, &'static str, &str)> {
+/// Splits a name such as `UUID=…` into its tag, its directory in `/dev/disk` and its value; `None`
+/// for a path.
+fn split_tag(name: &str) -> Option<(&'static str, &'static str, &str)> {
     let (tag, links) = TAGS.into_iter().find(|(tag, _)| name.starts_with(tag))?;
     Some((tag, links, name[tag.len()..].trim_matches('"')))
 }
 
-/// Returns the sysfs folder of a block device.
+/// Returns the sysfs directory of a block device.
 fn folder(number: u64) -> PathBuf {
     let (major, minor) = device_parts(number);
     PathBuf::from(format!("/sys/dev/block/{major}:{minor}"))
 }
 
-/// Whether a signature is that of a table of partitions.
+/// Returns true if a signature belongs to a partition table.
 pub fn is_table(signature: &str) -> bool {
-    TABLES.contains(&signature)
+    PARTITION_TABLE_SIGNATURES.contains(&signature)
 }
 
 /// Describes libblkid signatures in words, for messages.
@@ -93,13 +97,14 @@ pub fn described(signatures: &[String]) -> String {
         "crypto_LUKS" => "an encrypted volume (crypto_LUKS)".to_string(),
         other => other.to_string(),
     };
-    // A table of the kind `gpt` brings the protective one along.
+    // A `gpt` table always includes a protective MBR.
     let told = signatures.iter().filter(|kind| *kind != "PMBR" || signatures.len() == 1);
     told.map(word).collect::<Vec<_>>().join(" and ")
 }
 
-/// The signatures that `wipefs --parsable` lists, each once: of the columns the type is the last.
-fn listed(text: &str) -> Vec<String> {
+/// Returns the distinct signatures in the output of `wipefs --parsable`, whose last column is the
+/// type.
+fn parse_signatures(text: &str) -> Vec<String> {
     let mut found: Vec<String> = Vec::new();
     for line in text.lines().filter(|line| !line.starts_with('#')) {
         let kind = line.rsplit(',').next().unwrap_or_default().trim().to_string();
@@ -111,22 +116,23 @@ fn listed(text: &str) -> Vec<String> {
 }
 
 impl Host {
-    /// The device that a name stands for: a path, or `UUID=…` and the like as fstab has them; `None` where there is none.
+    /// Resolves a path or an fstab tag such as `UUID=…`; `None` if there is no such device.
     pub(crate) fn device(&mut self, name: &str) -> Option<Device> {
         Device::named(name).or_else(|| {
-            // Where udev does not run there are no links.
-            let (tag, _, value) = tagged(name)?;
+            // Without udev, there are no links.
+            let (tag, _, value) = split_tag(name)?;
             let said = self.query(&Command::new(["findfs".to_string(), format!("{tag}{value}")])).ok()?;
             Device::at(Path::new(said.text().trim())).filter(|_| said.success())
         })
     }
 
-    /// Whether two names stand for one device.
+    /// Returns true if two names refer to the same device.
     pub(crate) fn is_one_device(&mut self, one: &str, other: &str) -> bool {
         one == other || self.device(one).is_some_and(|device| self.device(other) == Some(device))
     }
 
-    /// The name that the kernel has for a block device, where that leads to it; else the path as it is.
+    /// Returns the path with the kernel's name for a block device, if that path refers to the same
+    /// device. Otherwise returns `path`.
     pub fn kernel_name(&self, path: &Path) -> PathBuf {
         let number = |path: &Path| fs::metadata(path).ok().filter(|there| there.file_type().is_block_device()).map(|there| there.rdev());
         let Some(found) = number(path) else { return path.to_path_buf() };
@@ -135,7 +141,8 @@ impl Host {
         name.filter(|name| number(name) == Some(found)).unwrap_or_else(|| path.to_path_buf())
     }
 
-    /// Whether this plan makes a device: a logical volume or a partition that the host does not have yet.
+    /// Returns true if this plan creates the device: a logical volume or partition that does not
+    /// exist yet.
     pub fn is_planned_device(&mut self, path: &str) -> bool {
         if self.is_live() || Path::new(path).exists() {
             return false;
@@ -144,7 +151,7 @@ impl Host {
         let overlay = self.overlay();
         let volume = |name: &str| {
             let (group, volume) = name.strip_suffix(" size")?.split_once('/')?;
-            // As LVM names them: a hyphen of the name is written twice.
+            // LVM doubles the hyphens in a name.
             let mapped = format!("/dev/mapper/{}-{}", group.replace('-', "--"), volume.replace('-', "--"));
             Some(path == format!("/dev/{group}/{volume}") || path == mapped)
         };
@@ -153,7 +160,7 @@ impl Host {
             let between = if disk.ends_with(|last: char| last.is_ascii_digit()) { "p" } else { "" };
             Some(path == format!("{disk}{between}{number}"))
         };
-        // What a group that the plan makes will have is known only then, and new.
+        // Any volume in a group that the plan creates is new, and is known only after apply.
         let grouped = |name: &str| {
             let group = name.strip_suffix(" devices")?;
             Some(path.starts_with(&format!("/dev/{group}/")) || path.starts_with(&format!("/dev/mapper/{}-", group.replace('-', "--"))))
@@ -163,10 +170,11 @@ impl Host {
             || overlay.states_of("partition").any(|(name, state)| there(state) && partition(name) == Some(true))
     }
 
-    /// Every signature on a device, by libblkid's names, or what this plan would have put there.
+    /// Returns libblkid's names for all signatures on a device, or those that this plan would have
+    /// written.
     ///
     /// # Errors
-    /// When it cannot be told: then nothing may be written there.
+    /// The signatures cannot be read. The device must not be written to in that case.
     pub fn signatures(&mut self, device: &str) -> Result<Vec<String>, ModuleError> {
         let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
         if let Some(planned) = self.remembered(KIND, &known) {
@@ -179,7 +187,7 @@ impl Host {
             return Err(self.missing_program("wipefs", "it tells what is on a device: install the package `util-linux`, or `wipefs`"));
         }
         let said = self.query(&Command::new(["wipefs", "--parsable", "--", device]))?;
-        Ok(listed(&said.require(&format!("cannot tell what is on {device}"))?.text()))
+        Ok(parse_signatures(&said.require(&format!("cannot tell what is on {device}"))?.text()))
     }
 
     /// Returns true if this plan has rewritten the device's signatures, as by making a new file system on it.
@@ -188,7 +196,8 @@ impl Host {
         self.remembered(KIND, &known).is_some()
     }
 
-    /// Whether this plan has made a device a physical volume of LVM, which LVM does not know of yet.
+    /// Returns true if this plan has made a device an LVM physical volume, so LVM does not list it
+    /// yet.
     pub fn is_planned_physical(&mut self, device: &str) -> bool {
         let known = Device::at(Path::new(device)).map_or_else(|| device.to_string(), Device::key);
         self.remembered(KIND, &known).is_some_and(|planned| planned == Value::list([Value::str("LVM2_member")]))
@@ -200,10 +209,11 @@ impl Host {
         self.foresee(KIND, &known, Value::list(signatures.iter().map(|name| Value::str(*name))));
     }
 
-    /// Checks that a device may be overwritten, and returns the signatures on it that would be lost.
+    /// Checks that a device may be overwritten, and returns the signatures on it that would be
+    /// lost.
     ///
     /// # Errors
-    /// It is in use, whatever `force` says; or it has signatures and `force` is false.
+    /// The device is in use, regardless of `force`; or it has signatures and `force` is false.
     pub fn claim_device(&mut self, device: &str, force: bool) -> Result<Vec<String>, ModuleError> {
         self.require_unused(device)?;
         let found = self.signatures(device)?;
@@ -214,17 +224,19 @@ impl Host {
         Err(self.unless_prevented(failure.hint("is it the right device? `force: true` gives up what is on it")))
     }
 
-    /// Refuses a device that is mounted, used as swap or part of something else, as a whole or by one of its partitions.
+    /// Fails if a device or one of its partitions is mounted, used as swap or part of another
+    /// device.
     ///
     /// # Errors
-    /// Says what uses it.
+    /// The message describes how the device is used.
     pub fn require_unused(&mut self, device: &str) -> Result<(), ModuleError> {
         let Some(why) = self.use_of(device) else { return Ok(()) };
         let failure = Failure::new(format!("{device} is in use: {why}"));
         Err(self.unless_prevented(failure.hint("take it out of use first, if it is the right device")))
     }
 
-    /// Returns, in words, how a device or image file is in use (mounted, swap, part of another device); `None` if it is unused.
+    /// Describes how a device or image file is in use (mounted, swap, part of another device);
+    /// `None` if it is unused.
     pub(crate) fn use_of(&mut self, device: &str) -> Option<String> {
         let there = fs::metadata(device).ok()?;
         let mounts = mount_points();
@@ -234,7 +246,7 @@ impl Host {
         if is_swap(&there) {
             return Some("it is used as swap".into());
         }
-        // Loop devices that show the file, or a part of it.
+        // Check the loop devices backed by all or part of the file.
         let loops = fs::read_dir("/sys/block").into_iter().flatten().flatten().map(|entry| entry.path());
         let shows = |path: &PathBuf| {
             let file = fs::read(path.join("loop/backing_file")).ok();
@@ -245,16 +257,17 @@ impl Host {
         numbers.into_iter().find_map(|number| self.use_of_number(number, &mounts, true))
     }
 
-    /// Refuses to remove a device that is mounted or used as swap, itself or by what stands on it.
+    /// Fails if a device that is to be removed, or a device built on it, is mounted or used as
+    /// swap.
     ///
     /// # Errors
-    /// Says where it is mounted.
+    /// The message names the mount point.
     pub fn require_unmounted(&mut self, device: &str) -> Result<(), ModuleError> {
         let mut pending: Vec<u64> =
             fs::metadata(device).ok().filter(|there| there.file_type().is_block_device()).map(|there| there.rdev()).into_iter().collect();
         let mounts = mount_points();
         while let Some(number) = pending.pop() {
-            if let Some(how) = self.served_as(number, &mounts) {
+            if let Some(how) = self.direct_use(number, &mounts) {
                 let failure = Failure::new(format!("cannot remove {device}: it is {how}"));
                 return Err(self.unless_prevented(failure.hint("take it out of use first, if it is the right one")));
             }
@@ -264,8 +277,8 @@ impl Host {
         Ok(())
     }
 
-    /// Where a block device itself is mounted, or that it is swapped to.
-    fn served_as(&mut self, number: u64, mounts: &[MountPoint]) -> Option<String> {
+    /// Describes where a block device itself is mounted, or that it is used as swap.
+    fn direct_use(&mut self, number: u64, mounts: &[MountPoint]) -> Option<String> {
         for point in mounts.iter().filter(|point| is_from(point, number)) {
             let planned = self.remembered("mount", &point.path.display().to_string());
             if planned.is_none_or(|state| !matches!(state, Value::Null)) {
@@ -277,14 +290,14 @@ impl Host {
         is_swap(&there).then(|| "used as swap".to_string())
     }
 
-    /// Returns, in words, how a block device or one of its partitions is in use. `whole` is false for a partition of the device asked
-    /// about.
+    /// Describes how a block device or one of its partitions is in use. `whole` is false for a
+    /// partition of the original device.
     fn use_of_number(&mut self, number: u64, mounts: &[MountPoint], whole: bool) -> Option<String> {
         let folder = folder(number);
         let path = fs::canonicalize(&folder).unwrap_or_else(|_| folder.clone());
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let it = if whole { "it".to_string() } else { format!("its part {name}") };
-        if let Some(how) = self.served_as(number, mounts) {
+        if let Some(how) = self.direct_use(number, mounts) {
             return Some(format!("{it} is {how}"));
         }
         if let Some(holder) = fs::read_dir(folder.join("holders")).into_iter().flatten().flatten().next() {
@@ -299,7 +312,8 @@ impl Host {
         }
         let is_planned = |state: &Value| matches!(state, Value::Null);
         let unmounts = !self.is_live() && self.overlay().states_of("mount").any(|(_, state)| is_planned(state));
-        // The kernel gives a device away for one use alone: so it shows what is mounted where this process cannot look.
+        // An exclusive open fails if the device is in use, which reveals mounts that this process
+        // cannot see.
         let alone =
             fs::OpenOptions::new().read(true).custom_flags(rustix::fs::OFlags::EXCL.bits() as i32).open(Path::new("/dev").join(&name));
         let busy = alone.is_err_and(|error| error.kind() == std::io::ErrorKind::ResourceBusy);
@@ -315,14 +329,14 @@ impl Host {
     }
 }
 
-/// The number of a block device that the kernel has in this folder.
+/// Reads a block device's number from its sysfs directory.
 fn number_in(path: &Path) -> Option<u64> {
     let text = fs::read_to_string(path.join("dev")).ok()?;
     let (major, minor) = text.trim().split_once(':')?;
     Some(device_number(major.parse().ok()?, minor.parse().ok()?))
 }
 
-/// Whether the kernel swaps to a file or device.
+/// Returns true if a file or device is in use as swap.
 fn is_swap(there: &fs::Metadata) -> bool {
     let table = fs::read("/proc/swaps").unwrap_or_default();
     let names = table.split(|byte| *byte == b'\n').skip(1).filter_map(|line| line.split(|byte| byte.is_ascii_whitespace()).next());
@@ -340,10 +354,10 @@ mod tests {
 
     #[test]
     fn what_wipefs_lists() {
-        // As util-linux 2.38 and 2.23 write it.
-        assert_eq!(listed("0x438,a66f,,ext4\n0x1fe,,,dos\n0x200,,,dos\n"), ["ext4", "dos"]);
-        assert_eq!(listed("# offset,uuid,label,type\n0xff6,d804,,swap\n"), ["swap"]);
-        assert_eq!(listed(""), [""; 0]);
+        // The formats of util-linux 2.38 and 2.23.
+        assert_eq!(parse_signatures("0x438,a66f,,ext4\n0x1fe,,,dos\n0x200,,,dos\n"), ["ext4", "dos"]);
+        assert_eq!(parse_signatures("# offset,uuid,label,type\n0xff6,d804,,swap\n"), ["swap"]);
+        assert_eq!(parse_signatures(""), [""; 0]);
         assert_eq!(described(&["dos".into(), "ext4".into()]), "a table of partitions (dos) and ext4");
     }
 

@@ -1,4 +1,4 @@
-//! What the kernel holds that can be set: parameters, and the host's name.
+//! Kernel settings: parameters and the hostname.
 
 use crate::{Command, Host, Output};
 use protocol::change::{Action, Change};
@@ -21,7 +21,7 @@ impl Host {
         self.perform(&Command::new(["sysctl".to_string(), "-w".into(), format!("{name}={value}")]))
     }
 
-    /// Makes the kernel's name for this host be this one.
+    /// Sets the kernel's hostname if it differs.
     pub fn converge_hostname(&mut self, name: &str) -> Result<(), ModuleError> {
         const KIND: &str = "hostname";
         let kernel = || rustix::system::uname().nodename().to_string_lossy().into_owned();

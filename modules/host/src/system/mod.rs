@@ -1,4 +1,4 @@
-//! Devices, mounts, the kernel and settings that only programs can change.
+//! Devices, mounts, the kernel, and settings that are managed through external programs.
 
 pub mod devices;
 pub mod kernel;

@@ -1,4 +1,5 @@
-//! Whether what is mounted is what a line of fstab declares, whatever names both have; and the proof of what is to take its place.
+//! Compares a mount with an fstab line, regardless of how each names its source, and tests a
+//! replacement mount in advance.
 
 use super::devices::Device;
 use super::mount_table::{MountPoint, is_one, mount_points};
@@ -7,27 +8,28 @@ use crate::calls::device_parts;
 use protocol::outcome::{Failure, ModuleError};
 use std::path::{Path, PathBuf};
 
-/// Types that are mounted from another machine, under the name that they were asked for by.
-const REMOTE: [&str; 6] = ["nfs", "nfs4", "cifs", "smb3", "fuse.glusterfs", "fuse.sshfs"];
+/// Network file system types, which report their source as it was requested.
+const NETWORK_FS_TYPES: [&str; 6] = ["nfs", "nfs4", "cifs", "smb3", "fuse.glusterfs", "fuse.sshfs"];
 
 impl Mounts<'_> {
-    /// Whether what is mounted is another thing than the line declares. `renamed`: the line has just changed, so a source that is not there
-    /// is not taken for the one that is mounted.
+    /// Returns true if the mounted source differs from the one that the line declares. `renamed`
+    /// means that the line has just changed, so a missing source is not assumed to be the mounted
+    /// one.
     pub(super) fn is_other(&mut self, now: &Mounted, line: &Line, renamed: bool) -> bool {
         let path = Path::new(&line.path);
         if self.host.remembered(KIND, &line.path).is_some() {
             return now.source != line.source && !self.host.is_one_device(&now.source, &line.source);
         }
-        let point = top(path);
+        let point = topmost_mount(path);
         if line.bind() {
-            // Both sides of a bind mount are one folder, or one file.
+            // Both sides of a bind mount are the same directory or file.
             return !is_one(path, Path::new(&line.source));
         }
         if !is_type(&now.fstype, &line.fstype) {
             return true;
         }
         let named = |text: &str| text.replace(":/", ":").trim_end_matches('/').to_string();
-        if REMOTE.contains(&now.fstype.as_str()) {
+        if NETWORK_FS_TYPES.contains(&now.fstype.as_str()) {
             return named(&now.source) != named(&line.source);
         }
         let Some(point) = point.filter(|point| device_parts(point.device).0 != 0 || now.source.starts_with("/dev/")) else {
@@ -38,21 +40,23 @@ impl Mounts<'_> {
             _ => Some(Device::numbered(point.device)),
         };
         match self.host.device(&line.source) {
-            // A part of the file system is mounted where all of it is to be; btrfs shows its subvolumes in this way.
+            // Only a subdirectory is mounted instead of the whole file system. This is normal for
+            // btrfs subvolumes.
             Some(wanted) => there.is_some_and(|there| there != wanted) || point.root != Path::new("/") && now.fstype != "btrfs",
             None => renamed && now.source != line.source,
         }
     }
 
-    /// Describes the source of a mount for messages; a bind mount of a subfolder reads `FOLDER of SOURCE`.
+    /// Describes the source of a mount for messages; a bind mount of a subdirectory reads
+    /// `DIRECTORY of SOURCE`.
     pub(super) fn shown_source(&self, now: &Mounted) -> String {
-        match top(Path::new(&now.path)).filter(|point| point.root != Path::new("/")) {
+        match topmost_mount(Path::new(&now.path)).filter(|point| point.root != Path::new("/")) {
             Some(point) => format!("{} of {}", point.root.display(), now.source),
             None => now.source.clone(),
         }
     }
 
-    /// Refuses to unmount what other file systems are mounted in.
+    /// Fails if other file systems are mounted below `path`.
     pub(super) fn require_nothing_below(&mut self, path: &Path) -> Result<(), ModuleError> {
         let at = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
         let Some(below) = self.host.mounts_within(&at).into_iter().find(|other| *other != at) else { return Ok(()) };
@@ -60,7 +64,7 @@ impl Mounts<'_> {
         Err(self.host.unless_prevented(failure.hint("unmount that first")))
     }
 
-    /// Refuses a folder or device to mount that is not there.
+    /// Fails if the directory or device to mount does not exist.
     pub(super) fn require_source(&mut self, line: &Line) -> Result<(), ModuleError> {
         let source = &line.source;
         let is_path = line.bind() && source.starts_with('/') || source.starts_with("/dev/");
@@ -71,17 +75,18 @@ impl Mounts<'_> {
         Err(self.host.unless_prevented(failure.hint("is its name right, and is it made before?")))
     }
 
-    /// Test-mounts a line at a temporary folder and unmounts it again, so that the mount that it is to replace stays if it fails. Does
-    /// nothing in a plan or for a bind mount of a file.
+    /// Test-mounts a line at a temporary directory and unmounts it again, so that the existing
+    /// mount is kept if the new one fails. Does nothing in a plan or for a bind mount of a file.
     pub(super) fn prove(&mut self, line: &Line) -> Result<(), ModuleError> {
         if !self.host.is_live() {
             return Ok(());
         }
-        let folder = Trial::new()?;
+        let folder = TestMountPoint::new()?;
         let place = folder.0.display().to_string();
         let mut source = line.source.clone();
         if line.bind() && Path::new(&source).is_file() {
-            // A file is mounted on a file: that it is there is all that can be told before.
+            // A file can only be mounted on a file, so only its existence can be checked in
+            // advance.
             return Ok(());
         }
         if line.bind() {
@@ -93,30 +98,31 @@ impl Mounts<'_> {
     }
 }
 
-/// What is mounted last at a path.
-fn top(path: &Path) -> Option<MountPoint> {
+/// Returns the topmost mount at a path.
+fn topmost_mount(path: &Path) -> Option<MountPoint> {
     let real = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
     mount_points().into_iter().rev().find(|point| point.path == real)
 }
 
-/// An empty folder to mount something at. It is never removed with what it holds: that may be what is mounted.
-struct Trial(PathBuf);
+/// An empty directory for a test mount. It is never removed recursively, because the file system
+/// may still be mounted.
+struct TestMountPoint(PathBuf);
 
-impl Trial {
-    fn new() -> Result<Trial, ModuleError> {
+impl TestMountPoint {
+    fn new() -> Result<TestMountPoint, ModuleError> {
         use std::os::unix::fs::DirBuilderExt;
         let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default().as_nanos();
         let base = ["/run", "/tmp"].into_iter().find(|base| Path::new(base).is_dir()).unwrap_or("/");
         let path = Path::new(base).join(format!("engine-mount-{}-{now}", std::process::id()));
         let made = std::fs::DirBuilder::new().mode(0o700).create(&path);
         made.map_err(|e| ModuleError::failed(format!("cannot make the folder {}: {e}", path.display())))?;
-        Ok(Trial(path))
+        Ok(TestMountPoint(path))
     }
 }
 
-impl Drop for Trial {
+impl Drop for TestMountPoint {
     fn drop(&mut self) {
-        // It fails, and harms nothing, should something still be mounted there.
+        // This fails harmlessly if something is still mounted there.
         let _ = std::fs::remove_dir(&self.0);
     }
 }

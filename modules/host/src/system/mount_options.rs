@@ -14,7 +14,7 @@ const FLAGS: [(&str, &[&str]); 8] = [
     ("sync", &["async"]),
 ];
 
-/// File systems that are read-only whatever their options say.
+/// File systems that are read-only regardless of their options.
 const READ_ONLY_TYPES: [&str; 5] = ["iso9660", "udf", "squashfs", "erofs", "cramfs"];
 
 /// The kernel rounds the size of a tmpfs up to whole pages.

@@ -1,4 +1,4 @@
-//! What the kernel says is mounted, in this process's own tree of files: paths are bytes here.
+//! The kernel's mount table for this process's mount namespace, with paths as raw bytes.
 
 use crate::Host;
 use crate::calls::{device_number, device_parts};
@@ -7,22 +7,23 @@ use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
-/// One line of /proc/self/mountinfo, as proc_pid_mountinfo(5) tells.
+/// One line of `/proc/self/mountinfo`; see proc_pid_mountinfo(5).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct MountPoint {
-    /// Where.
+    /// The mount point.
     pub(crate) path: PathBuf,
-    /// The number of the device; its major part is 0 for what has none, such as tmpfs and btrfs.
+    /// The device number. The major number is 0 for file systems without a device number of their
+    /// own, such as tmpfs and btrfs.
     pub(crate) device: u64,
-    /// The folder of its file system that shows there: `/` unless it is a part of one.
+    /// The directory of the file system that is mounted: `/` unless only a subtree is.
     pub(crate) root: PathBuf,
-    /// What was mounted: a device, `host:/export`, …
+    /// The source, such as a device or `host:/export`.
     pub(crate) source: OsString,
-    /// Type of file system.
+    /// The file system type.
     pub(crate) fstype: OsString,
 }
 
-/// All that is mounted, in the order in which it came; nothing where the kernel cannot be asked.
+/// Returns all mounts in the order in which they were mounted; empty if the table cannot be read.
 pub(crate) fn mount_points() -> Vec<MountPoint> {
     parse(&table().unwrap_or_default())
 }
@@ -35,7 +36,7 @@ pub(crate) fn table() -> std::io::Result<Vec<u8>> {
 fn parse(table: &[u8]) -> Vec<MountPoint> {
     let point = |line: &[u8]| {
         let fields: Vec<&[u8]> = line.split(|byte| *byte == b' ').collect();
-        // Between the options and the type stand fields that newer kernels may add to.
+        // There is a variable number of optional fields between the options and the type.
         let after = fields.iter().position(|field| *field == b"-")?;
         let (major, minor) = std::str::from_utf8(fields.get(2)?).ok()?.split_once(':')?;
         let text = |at: usize| fields.get(at).map(|field| OsString::from_vec(unescaped(field)));
@@ -72,7 +73,8 @@ pub(crate) fn unescaped(raw: &[u8]) -> Vec<u8> {
 }
 
 impl Host {
-    /// The places at or below a path without links where something is mounted, or would be by this plan.
+    /// Returns the mount points at or below `at`, which must contain no links, including those that
+    /// this plan would mount.
     pub fn mounts_within(&mut self, at: &Path) -> Vec<PathBuf> {
         let mut found: Vec<PathBuf> = mount_points().into_iter().map(|point| point.path).filter(|path| path.starts_with(at)).collect();
         if !self.is_live() {
@@ -91,7 +93,7 @@ impl Host {
     }
 }
 
-/// Whether two names lead to one file or folder, as both sides of a bind mount do.
+/// Returns true if two paths refer to the same file or directory, as both sides of a bind mount do.
 pub fn is_one(one: &Path, other: &Path) -> bool {
     use std::os::unix::fs::MetadataExt;
     let number = |path: &Path| std::fs::metadata(path).map(|there| (there.dev(), there.ino())).ok();

@@ -1,4 +1,4 @@
-//! Mounted file systems and the lines of fstab.
+//! Mounted file systems and fstab entries.
 
 use super::devices::Device;
 use super::mount_options;
@@ -14,13 +14,13 @@ use std::path::{Path, PathBuf};
 
 pub(super) const KIND: &str = "mount";
 
-/// Mounts of a host.
+/// Access to a host's mounts.
 pub struct Mounts<'a> {
     pub(super) host: &'a mut Host,
 }
 
 impl Host {
-    /// Mounted file systems and fstab.
+    /// Returns a handle for managing mounts and fstab.
     pub fn mounts(&mut self) -> Mounts<'_> {
         Mounts { host: self }
     }
@@ -29,13 +29,13 @@ impl Host {
 /// One mounted file system.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mounted {
-    /// Where.
+    /// The mount point.
     pub path: String,
-    /// What: a device, `host:/export`, …
+    /// The source, such as a device or `host:/export`.
     pub source: String,
-    /// Type of file system.
+    /// The file system type.
     pub fstype: String,
-    /// Its options, those of the file system included.
+    /// The mount options, including those of the file system.
     pub options: String,
 }
 
@@ -82,13 +82,14 @@ impl Line {
         }
     }
 
-    /// Whether a line of fstab is about the same mount as what is wanted; swap has no path of its own.
+    /// Returns true if this line describes the same mount as `wanted`. Swap has no mount point, so
+    /// it is matched by its source.
     fn same(&self, wanted: &Line) -> bool {
         let path = |l: &Line| if l.path == "/" { l.path.clone() } else { l.path.trim_end_matches('/').to_string() };
         path(self) == path(wanted) && (self.fstype != "swap" || wanted.source == "none" || self.is_from(wanted))
     }
 
-    /// Whether both name the same device, in whatever words.
+    /// Returns true if both lines refer to the same device, even by different names.
     fn is_from(&self, wanted: &Line) -> bool {
         self.source == wanted.source || Device::named(&self.source).is_some_and(|device| Device::named(&wanted.source) == Some(device))
     }
@@ -109,7 +110,7 @@ fn escape(text: &str) -> String {
     text.chars().map(|c| if means(c) { format!("\\{:03o}", c as u32) } else { c.to_string() }).collect()
 }
 
-/// Reads /proc/self/mountinfo.
+/// Parses `/proc/self/mountinfo`.
 pub fn parse_mountinfo(text: &str) -> Vec<Mounted> {
     let mounted = |line: &str| {
         let (before, after) = line.split_once(" - ")?;
@@ -128,15 +129,15 @@ pub fn parse_mountinfo(text: &str) -> Vec<Mounted> {
     text.lines().filter_map(mounted).collect()
 }
 
-/// Puts a line in the place of the one for the same mount, or at the end; unless `keep`, takes it out.
-/// Comments, blank lines and the lines of other mounts stay as they are.
+/// Replaces the line for the same mount, or appends a new one. If `keep` is false, removes it
+/// instead. Comments, blank lines and the lines of other mounts are preserved.
 fn edit(lines: &mut Lines, wanted: &Line, keep: bool) -> Result<(), ModuleError> {
     let (mut placed, mut at) = (false, 0);
     while let Some(text) = lines.text(at) {
         match Line::parse(text).filter(|line| line.same(wanted)) {
             None => at += 1,
             Some(found) if keep && !placed => {
-                // The same in other words stays as it is.
+                // Leave an equivalent line as it is formatted.
                 if found != *wanted {
                     lines.set(at, &wanted.text()?)?;
                 }
@@ -149,7 +150,7 @@ fn edit(lines: &mut Lines, wanted: &Line, keep: bool) -> Result<(), ModuleError>
 }
 
 impl Mounts<'_> {
-    /// What is mounted at a path now, or would be by this plan; the last one if there are several.
+    /// Returns the current or planned mount at a path; the topmost one if there are several.
     pub fn mounted(&mut self, path: &Path) -> Result<Option<Mounted>, ModuleError> {
         let name = path.to_string_lossy().into_owned();
         if let Some(state) = self.host.remembered(KIND, &name) {
@@ -245,7 +246,8 @@ impl Mounts<'_> {
     /// Remounts a file system on which some of the line's options are not in force. It is never unmounted for that.
     fn restore_options(&mut self, line: &Line, now: &Mounted) -> Result<(), ModuleError> {
         let missing = mount_options::not_in_force(now, &line.options);
-        // The helper of a FUSE file system decides which options reach the kernel, and cannot remount.
+        // The helper of a FUSE file system decides which options reach the kernel, and cannot
+        // remount.
         if missing.is_empty() || now.fstype.starts_with("fuse") {
             return Ok(());
         }
@@ -274,7 +276,7 @@ impl Mounts<'_> {
         self.mount(line, None, again)
     }
 
-    /// Applies the line's options to what is mounted, every time.
+    /// Remounts the file system with the line's options, unconditionally.
     pub fn remount(&mut self, line: &Line) -> Result<(), ModuleError> {
         if self.mounted(Path::new(&line.path))?.is_none() {
             let failure = Failure::new(format!("cannot remount {}: nothing is mounted there", line.path));
@@ -284,7 +286,7 @@ impl Mounts<'_> {
         self.act(&["mount", "-o", &format!("remount,{}", line.options), "--", &line.path], &format!("Error remounting {}", line.path))
     }
 
-    /// Makes it not be mounted.
+    /// Unmounts the file system if it is mounted.
     pub fn unmount(&mut self, line: &Line) -> Result<(), ModuleError> {
         self.host.declare(KIND, &*line.path, true);
         let path = Path::new(&line.path);
@@ -296,7 +298,7 @@ impl Mounts<'_> {
         self.act(&["umount", "--", &line.path], &format!("Error unmounting {}", line.path))?;
         self.remember(line, false);
         if !self.host.is_live() {
-            // Nobody can look into the folder itself before.
+            // The directory underneath cannot be inspected until it is unmounted.
             let by = format!("the folder under the mount {}", line.path);
             return self.host.replace_directory(path, Some(&by));
         }
@@ -337,7 +339,8 @@ impl Mounts<'_> {
     }
 }
 
-/// Whether what is mounted is of this type: the kernel has names of its own for what helpers and newer versions mount.
+/// Returns true if a mounted type matches the wanted one. The kernel reports different names for
+/// mount helpers and newer protocol versions.
 pub(super) fn is_type(mounted: &str, wanted: &str) -> bool {
     let plain = |name: &str| name.trim_start_matches("fuse.").to_string();
     matches!(wanted, "auto" | "none")

@@ -1,4 +1,5 @@
-//! Settings that only programs of the host can read and make: a selection of dpkg, a rule of iptables, a kernel's module, …
+//! Settings that are read and changed through external programs, such as dpkg selections, iptables
+//! rules and kernel modules.
 
 use crate::overlay::makers::HostObject;
 use crate::{Command, Host, Output};
@@ -8,25 +9,25 @@ use protocol::value::Value;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-/// Which setting: the words with which changes show it.
+/// Identifies a setting, as shown in changes.
 #[derive(Debug, Clone, Copy)]
 pub struct Setting<'a> {
-    /// What it is, e.g. `selection`.
+    /// The resource kind, such as `selection`.
     pub kind: &'a str,
-    /// Which one, e.g. a package's name.
+    /// The resource name, such as a package name.
     pub name: &'a str,
-    /// What of it differs, e.g. `state`.
+    /// The field that changes, such as `state`.
     pub field: &'a str,
 }
 
-/// What came of converging a setting.
+/// The result of converging a setting.
 #[derive(Debug, Default)]
 pub struct Settled {
-    /// What it was.
+    /// The previous value.
     pub before: Value,
-    /// Whether it differed from what is wanted.
+    /// True if it differed from the desired value.
     pub differed: bool,
-    /// What the programs said that made it so; empty in a plan.
+    /// The output of the commands that changed it; empty in a plan.
     pub outputs: Vec<Output>,
 }
 
@@ -43,18 +44,18 @@ impl Host {
         }
         let taken = self.taken();
         match observe(self) {
-            // What tells of it may still come, and bring a setting with it.
+            // The program that reports the setting may still be installed, along with a value.
             Err(ModuleError::Unknown(why)) if taken.is_some() => Ok(Value::unknown(why)),
             Ok(_) if self.taken() != taken => Ok(Value::unknown(format!("the {} {}", setting.kind, setting.name))),
             observed => observed,
         }
     }
 
-    /// Makes a setting have the value that is wanted, null being that there is none: observes, records what differs, runs
-    /// the programs, and observes again.
+    /// Converges a setting to `wanted`, where null means absent: reads it, records the difference,
+    /// runs the commands, and reads it again.
     ///
     /// # Errors
-    /// What the programs say, and "did not converge" when they were content and it still differs.
+    /// A command fails, or the setting still differs afterwards ("did not converge").
     pub fn converge_setting(
         &mut self,
         setting: Setting<'_>,
@@ -73,8 +74,8 @@ impl Host {
         })
     }
 
-    /// Converges a setting as `converge_setting` does, but by the closure `work`, which gets the previous value and is not called in a
-    /// plan.
+    /// Like `converge_setting`, but makes the change with the closure `work`, which receives the
+    /// previous value and is not called in a plan.
     pub fn settle(
         &mut self,
         setting: Setting<'_>,
@@ -110,11 +111,12 @@ impl Host {
         Ok(Settled { before, differed: true, outputs })
     }
 
-    /// Records the changes of several resources and runs the one command that makes them all; returns `None` in a plan. `of` is their kind
-    /// and field, and each step is a name with its value before and after.
+    /// Records the changes of several resources and runs the one command that makes them all;
+    /// returns `None` in a plan. `of` is their kind and field, and each step is a name with its
+    /// value before and after.
     ///
     /// # Errors
-    /// What the program says.
+    /// The command fails.
     pub fn converge_together(
         &mut self,
         of: (&str, &str),
@@ -126,7 +128,8 @@ impl Host {
         self.perform(&command.clone().whole())?.map(|output| output.require(doing)).transpose()
     }
 
-    /// Records that resources of a kind change, by name, with a field before and after.
+    /// Records changes to several resources of one kind. Each step is a name with the field's value
+    /// before and after.
     pub fn record_together(&mut self, (kind, field): (&str, &str), steps: &[(String, Value, Value)]) {
         for (name, before, after) in steps {
             let action = match (before, after) {
@@ -159,7 +162,8 @@ impl Host {
         }
     }
 
-    /// Whether the host has a program; where a module run guesses, one that may still come counts.
+    /// Returns true if the host has a program. If the module is running on assumptions, a program
+    /// that an earlier task may install also counts.
     pub fn has_program(&self, program: &str) -> bool {
         self.finds_program(program) || self.supposes() && self.overlay.provider_of(HostObject::Program(program)).is_some()
     }

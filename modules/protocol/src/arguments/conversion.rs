@@ -1,4 +1,4 @@
-//! The types that arguments have, read with Ansible's coercions.
+//! The argument types, parsed with Ansible's coercions.
 
 use super::{FromValue, Kind, path_names};
 use crate::byte_text;
@@ -24,7 +24,7 @@ impl FromValue for String {
         match value.reveal() {
             Value::Str(s) => Ok(s.to_string()),
             Value::Int(_) | Value::Float(_) | Value::Bool(_) => Ok(value.reveal().to_string()),
-            // Ansible turns containers into text as well; Python's form is what users of it see.
+            // Ansible also converts containers to strings, and its users expect Python's format.
             v @ (Value::List(_) | Value::Map(_)) => Ok(v.to_string()),
             v => Err(expected("string", v)),
         }
@@ -34,7 +34,8 @@ impl FromValue for String {
     }
 }
 
-/// A path: `~` is the user's home, `$NAME` a variable of the environment, as in Ansible's arguments of type path.
+/// A path. As in Ansible's `path` type, `~` expands to the user's home and `$NAME` to an
+/// environment variable.
 impl FromValue for PathBuf {
     const KIND: Kind = Kind::of("path");
 
@@ -44,7 +45,7 @@ impl FromValue for PathBuf {
             return Err("must be a path, not empty".into());
         }
         let path = expand_path(&text, path_names::variable, path_names::home);
-        // A name that is no text came out of a result, such as that of `find`, and leads there again.
+        // A non-UTF-8 name comes from a result such as that of `find`. Restore its original bytes.
         Ok(PathBuf::from(OsString::from_vec(byte_text::restored(&path))))
     }
     fn blank() -> Self {
@@ -52,7 +53,7 @@ impl FromValue for PathBuf {
     }
 }
 
-/// A user's home folder, by `/etc/passwd`.
+/// Returns a user's home directory from `/etc/passwd`.
 #[expect(clippy::disallowed_methods, reason = "arguments are read before there is a host")]
 pub fn home_of(user: &str) -> Option<String> {
     let text = String::from_utf8_lossy(&std::fs::read("/etc/passwd").ok()?).into_owned();
@@ -89,18 +90,18 @@ fn expand_path(text: &str, variable: impl Fn(&str) -> Option<String>, home_of: i
     out + rest
 }
 
-/// Text that a task has to name, though it may be null, as where a lookup found nothing.
+/// A required string that may be null, for example if a lookup found nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Nullable(Option<String>);
 
 impl Nullable {
-    /// Whether the task said `null`.
+    /// Returns true if the task specified `null`.
     pub fn is_null(&self) -> bool {
         self.0.is_none()
     }
 }
 
-/// The text; empty for null.
+/// The string; empty for null.
 impl std::ops::Deref for Nullable {
     type Target = str;
     fn deref(&self) -> &str {
@@ -241,7 +242,7 @@ impl<T: FromValue> FromValue for Option<T> {
     }
 }
 
-/// A list; as in Ansible a lone scalar is a list of one, and text splits at its commas.
+/// A list. As in Ansible, a single scalar is a list of one, and a string is split at commas.
 impl<T: FromValue> FromValue for Vec<T> {
     const KIND: Kind = T::KIND.listed();
     const CHOICES: &'static [&'static str] = T::CHOICES;
@@ -249,7 +250,7 @@ impl<T: FromValue> FromValue for Vec<T> {
     fn from_value(value: &Value) -> Result<Self, String> {
         items(value, T::from_value)
     }
-    /// Nothing is named, and so there is nothing to do.
+    /// Null is an empty list, so there is nothing to do.
     fn from_null() -> Result<Self, String> {
         Ok(Vec::new())
     }

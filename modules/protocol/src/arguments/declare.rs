@@ -1,28 +1,29 @@
-//! The macros by which modules declare their arguments, and types of a few words.
+//! The macros with which modules declare their arguments and choice types.
 
 /// Declares a module's arguments.
 ///
 /// ```
 /// protocol::arguments! {
 ///     pub struct Args {
-///         /// Where the file is.
+///         /// The path of the file.
 ///         path ["dest", "name"]: String,
 ///         /// Lines to keep.
 ///         lines: u64 = 10,
-///         /// Who owns it.
+///         /// The owner of the file.
 ///         owner: Option<String>,
-///         /// A name that is a keyword of Rust.
+///         /// An argument whose name is a Rust keyword.
 ///         kind as "type": Option<String>,
 ///         /// Limits, in a dictionary whose keys are declared as well.
 ///         limits: Option<protocol::value::Map> {
-///             /// How many lines at most.
+///             /// The maximum number of lines.
 ///             lines: Option<u64>,
 ///         },
 ///     }
 /// }
 /// ```
-/// `T` is required, `Option<T>` may be missing, `T = default` has a default. What stands in braces after a type are the options of its
-/// dictionaries: the module finds them under their first names, with values of their types, and others are refused.
+/// `T` is required, `Option<T>` is optional, and `T = default` has a default. Braces after a type
+/// declare the suboptions of its dictionaries. The module receives them under their canonical
+/// names, coerced to their types; undeclared keys are rejected.
 #[macro_export]
 macro_rules! arguments {
     (@default) => { None };
@@ -77,7 +78,7 @@ macro_rules! arguments {
     };
 }
 
-/// Declares an argument type whose values are some words.
+/// Declares an argument type with a fixed set of string values.
 ///
 /// ```
 /// protocol::choices! {
@@ -92,7 +93,7 @@ macro_rules! choices {
         #[doc = "The words that the argument allows."]
         $vis enum $name { $( $(#[$vmeta])* #[doc = concat!("`", $first, "`")] $variant ),* }
         impl $name {
-            /// The word in a task.
+            /// Returns the value as written in a task.
             $vis fn word(self) -> &'static str {
                 match self { $( Self::$variant => $first ),* }
             }

@@ -1,4 +1,4 @@
-//! Options of dictionaries inside of arguments: known, typed and coerced as the arguments themselves.
+//! Suboptions of dictionary arguments, which are validated and coerced like top-level arguments.
 
 use super::conversion::items;
 use super::{Argument, ArgumentError, FromValue, chosen, find, nearest};
@@ -6,7 +6,7 @@ use crate::value::{Map, Value};
 use std::borrow::Cow;
 use std::path::PathBuf;
 
-/// Refuses options that are not declared, in whichever argument they stand, with the nearest declared one.
+/// Rejects undeclared suboptions in any argument, and suggests the closest declared one.
 pub(super) fn refuse_unknown(module: &str, given: &Map, declared: &[Argument]) -> Result<(), ArgumentError> {
     for argument in declared.iter().filter(|argument| !argument.kind.options.is_empty()) {
         let Some((name, value)) = find(given, argument) else { continue };
@@ -16,12 +16,12 @@ pub(super) fn refuse_unknown(module: &str, given: &Map, declared: &[Argument]) -
     Ok(())
 }
 
-/// The first option under `path` that is not declared.
+/// Returns the error for the first undeclared suboption under `path`.
 fn unknown(module: &str, path: &str, value: &Value, options: &[Argument]) -> Option<ArgumentError> {
     let given = match value.reveal() {
         Value::List(items) => return items.iter().find_map(|item| unknown(module, path, item, options)),
         Value::Map(given) => given,
-        // A text may be a template; whether it fits is told when it is read.
+        // A string may be a template. Its type is checked when it is parsed.
         _ => return None,
     };
     let names = || options.iter().flat_map(|option| std::iter::once(&option.name).chain(option.aliases)).copied();
@@ -52,13 +52,13 @@ pub(super) fn typed<'v>(argument: &Argument, value: &'v Value) -> Result<Cow<'v,
 /// Coerces a value, or each item of a list, to the argument's declared type.
 fn read(argument: &Argument, value: &Value) -> Result<Value, String> {
     match argument.kind.lists {
-        0 => one(argument, value),
-        _ => items(value, |item| one(argument, item)).map(Value::from),
+        0 => coerce_single(argument, value),
+        _ => items(value, |item| coerce_single(argument, item)).map(Value::from),
     }
 }
 
 /// Coerces a single value to the argument's declared type or choices.
-fn one(argument: &Argument, value: &Value) -> Result<Value, String> {
+fn coerce_single(argument: &Argument, value: &Value) -> Result<Value, String> {
     let Argument { kind, choices, .. } = argument;
     if !choices.is_empty() {
         return chosen(value, choices).map(|at| Value::str(choices[at]));
@@ -69,18 +69,18 @@ fn one(argument: &Argument, value: &Value) -> Result<Value, String> {
         "number" => f64::from_value(value)?.into(),
         "path" => PathBuf::from_value(value)?.display().to_string().into(),
         "string" => String::from_value(value)?.into(),
-        "dictionary" if !kind.options.is_empty() => dictionary(kind.options, &Map::from_value(value)?)?,
+        "dictionary" if !kind.options.is_empty() => coerce_dictionary(kind.options, &Map::from_value(value)?)?,
         "dictionary" => Map::from_value(value)?.into(),
-        // Some take a name as well as a dictionary.
+        // Some arguments accept either a name or a dictionary.
         _ => match value.as_map().filter(|_| !kind.options.is_empty()) {
-            Some(given) => dictionary(kind.options, given)?,
+            Some(given) => coerce_dictionary(kind.options, given)?,
             None => value.clone(),
         },
     })
 }
 
 /// Coerces a dictionary's suboptions to their types under their canonical names. Fails if a required one is missing.
-fn dictionary(options: &[Argument], given: &Map) -> Result<Value, String> {
+fn coerce_dictionary(options: &[Argument], given: &Map) -> Result<Value, String> {
     let mut out = Map::default();
     for option in options {
         match find(given, option) {

@@ -1,4 +1,4 @@
-//! What `~`, `~NAME` and `$NAME` stand for in the paths that a module is given.
+//! The values of `~`, `~NAME` and `$NAME` in a module's path arguments.
 
 use super::home_of;
 use std::cell::RefCell;
@@ -7,29 +7,30 @@ thread_local! {
     static NAMES: RefCell<PathNames> = RefCell::default();
 }
 
-/// What paths may name beside the environment and the users of this process: a task has variables of its own, and a plan knows users who are
-/// still to be made.
+/// Variables and users for path expansion, in addition to those of this process. A task has its own
+/// environment, and a plan has users that do not exist yet.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PathNames {
-    /// Variables with their values. The last of a name counts.
+    /// Variable names and values. If a name is repeated, the last value wins.
     pub variables: Vec<(String, String)>,
-    /// Users with their home folders.
+    /// User names and home directories.
     pub homes: Vec<(String, String)>,
 }
 
-/// Brings back what was known before, whatever becomes of the work.
-struct Before(PathNames);
+/// Restores the previous names on drop, even after a panic.
+struct RestoreGuard(PathNames);
 
-impl Drop for Before {
+impl Drop for RestoreGuard {
     fn drop(&mut self) {
         NAMES.set(std::mem::take(&mut self.0));
     }
 }
 
 impl PathNames {
-    /// Runs `work` with these variables and home folders in effect for expanding path arguments on this thread.
+    /// Runs `work` with these variables and home directories in effect for expanding path arguments
+    /// on this thread.
     pub fn during<T>(self, work: impl FnOnce() -> T) -> T {
-        let _before = Before(NAMES.replace(self));
+        let _before = RestoreGuard(NAMES.replace(self));
         work()
     }
 }
@@ -39,12 +40,12 @@ fn last(pairs: &[(String, String)], name: &str) -> Option<String> {
     pairs.iter().rev().find(|(known, _)| known == name).map(|(_, value)| value.clone())
 }
 
-/// The value of a variable.
+/// Returns the value of a variable.
 pub(super) fn variable(name: &str) -> Option<String> {
     NAMES.with_borrow(|names| last(&names.variables, name)).or_else(|| std::env::var(name).ok())
 }
 
-/// The home folder of a user.
+/// Returns a user's home directory.
 pub(super) fn home(user: &str) -> Option<String> {
     NAMES.with_borrow(|names| last(&names.homes, user)).or_else(|| home_of(user))
 }

@@ -1,18 +1,20 @@
-//! Names that are near to others: what somebody who mistyped one may have meant.
+//! Suggests corrections for mistyped names.
 
-/// The name among `known` nearest to `wrong`, if one is near enough to be meant.
+/// Returns the name in `known` that is closest to `wrong`, if any is close enough.
 pub fn nearest<'a>(wrong: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let near = |name: &'a str| Some((distance_up_to(1 + name.len().max(wrong.len()) / 4, wrong, name)?, name));
     known.into_iter().filter_map(near).min_by_key(|(d, _)| *d).map(|(_, name)| name)
 }
 
-/// Whether `wrong` is one slip of a finger away from a name: a letter more, less, another one, or two exchanged.
+/// Returns true if `wrong` is a single typo away from `name`: one letter added, removed or
+/// replaced, or two swapped.
 pub fn is_slip(wrong: &str, name: &str) -> bool {
     wrong.len() > 2 && distance_up_to(1, wrong, name) == Some(1)
 }
 
-/// Returns the distance if it is at most `most`. Each edit mends at most one letter too many and one too few, so counting letters rules out
-/// nearly all names at a fraction of the cost: a playbook may call hundreds of modules that are not installed.
+/// Returns the distance if it is at most `most`. Each edit fixes at most one extra and one missing
+/// letter, so counting letters cheaply rules out nearly all names. This matters because a playbook
+/// may call hundreds of modules that are not installed.
 fn distance_up_to(most: usize, a: &str, b: &str) -> Option<usize> {
     let mut surplus = [0_isize; 32];
     for (text, sign) in [(a, 1), (b, -1)] {

@@ -1,4 +1,4 @@
-//! Tests of what stands in `ledger.rs`.
+//! Tests for `ledger.rs`.
 
 use super::*;
 
@@ -30,8 +30,8 @@ fn seen(identity: &str, resources: &[&str], changed: bool) -> Seen {
     Seen { record, module: "copy".into(), args, environment: Vec::new(), changed, resources: resources.iter().map(resource).collect() }
 }
 
-/// Each task as `resources since/set`, and when it was dropped.
-fn told(ledger: &Ledger) -> Vec<String> {
+/// Formats each task as `resources since/set`, followed by the run that dropped it.
+fn summarize(ledger: &Ledger) -> Vec<String> {
     let task = |task: &Task| {
         let names: Vec<&str> = task.resources.iter().map(|r| r.name.as_str()).collect();
         let dropped = task.dropped.as_ref().map(|run| format!(" dropped {run}")).unwrap_or_default();
@@ -44,15 +44,15 @@ fn told(ledger: &Ledger) -> Vec<String> {
 fn what_is_declared_is_kept_with_its_runs() {
     let mut ledger = Ledger::default();
     ledger.close(run("1", true), vec![seen("a", &["/a"], true), seen("b", &["/b"], true)]);
-    assert_eq!(told(&ledger), ["/a 1/1", "/b 1/1"]);
+    assert_eq!(summarize(&ledger), ["/a 1/1", "/b 1/1"]);
     ledger.close(run("2", true), vec![seen("a", &["/a"], false), seen("other words", &["/b"], true)]);
-    assert_eq!(told(&ledger), ["/a 1/1", "/b 1/2"]);
+    assert_eq!(summarize(&ledger), ["/a 1/1", "/b 1/2"]);
     ledger.close(run("3", false), vec![seen("a", &["/a"], false)]);
-    assert_eq!(told(&ledger), ["/a 1/1", "/b 1/2"], "an incomplete run drops nothing");
+    assert_eq!(summarize(&ledger), ["/a 1/1", "/b 1/2"], "an incomplete run drops nothing");
     ledger.close(run("4", true), vec![seen("a", &["/a"], false)]);
-    assert_eq!(told(&ledger), ["/b 1/2 dropped 4", "/a 1/1"]);
+    assert_eq!(summarize(&ledger), ["/b 1/2 dropped 4", "/a 1/1"]);
     ledger.close(run("5", true), vec![seen("a", &["/a"], false), seen("c", &["/b"], false)]);
-    assert_eq!(told(&ledger), ["/a 1/1", "/b 1/2"], "declared again, and unchanged since the second run");
+    assert_eq!(summarize(&ledger), ["/a 1/1", "/b 1/2"], "declared again, and unchanged since the second run");
     let before = ledger.clone();
     ledger.close(run("6", true), vec![seen("c", &["/b"], false), seen("a", &["/a"], false)]);
     assert_eq!(ledger, before, "nothing is new");
@@ -64,7 +64,7 @@ fn a_task_that_tells_its_resources_only_when_it_changes_them_keeps_them() {
     let mut ledger = Ledger::default();
     ledger.close(run("1", true), vec![seen("a", &["/a"], true)]);
     ledger.close(run("2", true), vec![seen("a", &[], false), seen("looks only", &[], false)]);
-    assert_eq!(told(&ledger), ["/a 1/1"]);
+    assert_eq!(summarize(&ledger), ["/a 1/1"]);
     ledger.close(run("3", true), vec![seen("a", &["/a"], false), seen("b", &["/b", "/b/c"], true)]);
     let before = ledger.clone();
     ledger.close(run("4", true), vec![seen("a", &["/a"], false), seen("b", &["/b/c"], false)]);
@@ -76,11 +76,11 @@ fn other_arguments_of_a_task_that_tells_nothing_give_nothing_up() {
     let mut ledger = Ledger::default();
     ledger.close(run("1", true), vec![seen("a", &["/a"], true), seen("b", &["/b"], true)]);
     ledger.close(run("2", true), vec![seen("a waits longer", &[], false), seen("b waits longer", &[], false)]);
-    assert_eq!(told(&ledger), ["/a 1/1", "/b 1/1"]);
+    assert_eq!(summarize(&ledger), ["/a 1/1", "/b 1/1"]);
     let fewer = vec![seen("b waits", &[], false)];
     assert_eq!(ledger.clone().undeclared(&run("3", true), fewer).0.len(), 2, "it may be either");
     ledger.close(run("3", true), vec![seen("a waits longer", &[], false)]);
-    assert_eq!(told(&ledger), ["/b 1/1 dropped 3", "/a 1/1"]);
+    assert_eq!(summarize(&ledger), ["/b 1/1 dropped 3", "/a 1/1"]);
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn what_the_last_task_left_is_kept() {
     };
     let mut ledger = Ledger::default();
     ledger.close(run("1", true), vec![seen("a", &["/a", "/b"], true), gone("not a", "/a"), gone("not c", "/c"), seen("c", &["/c"], true)]);
-    assert_eq!(told(&ledger), ["/b 1/1", "/a 1/1", "/c 1/1"]);
+    assert_eq!(summarize(&ledger), ["/b 1/1", "/a 1/1", "/c 1/1"]);
     assert_eq!(ledger.tasks.iter().map(|t| t.resources[0].absent).collect::<Vec<_>>(), [false, true, false]);
 }
 
@@ -103,7 +103,7 @@ fn other_projects_and_hosts_are_left_alone() {
     ledger.close(Run { project: "other".into(), ..run("2", true) }, Vec::new());
     let elsewhere = Run { hosts: vec![HostRun { host: "db".into(), ..run("", true).hosts[0].clone() }], ..run("3", true) };
     ledger.close(elsewhere, Vec::new());
-    assert_eq!(told(&ledger), ["/a 1/1"]);
+    assert_eq!(summarize(&ledger), ["/a 1/1"]);
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn what_is_declared_no_longer_is_told_before_it_is_written_down() {
     let left = gone[0].resources.clone();
     ledger.forget(&Undone { task: gone[0].clone(), left });
     ledger.forget(&Undone { task: gone[1].clone(), left: Vec::new() });
-    assert_eq!(told(&ledger), ["/a 1/1 dropped 3", "/a 2/2", "/c 1/1"]);
+    assert_eq!(summarize(&ledger), ["/a 1/1 dropped 3", "/a 2/2", "/c 1/1"]);
 }
 
 #[test]

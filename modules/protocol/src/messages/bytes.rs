@@ -1,4 +1,4 @@
-//! Bytes as one MessagePack value, where serde's own way is a list of numbers.
+//! Serialises bytes as a single MessagePack value, instead of serde's default list of numbers.
 
 use serde::de::{Error, SeqAccess, Visitor};
 use serde::{Deserializer, Serializer};
@@ -7,7 +7,7 @@ use std::fmt;
 /// For `serde(with)`.
 ///
 /// # Errors
-/// Those of the format.
+/// Returns the serialiser's errors.
 pub fn serialize<S: Serializer>(bytes: &[u8], s: S) -> Result<S::Ok, S::Error> {
     s.serialize_bytes(bytes)
 }
@@ -15,7 +15,7 @@ pub fn serialize<S: Serializer>(bytes: &[u8], s: S) -> Result<S::Ok, S::Error> {
 /// For `serde(with)`.
 ///
 /// # Errors
-/// If these are no bytes.
+/// The value is not a byte sequence.
 pub fn deserialize<'de, D: Deserializer<'de>>(d: D) -> Result<Vec<u8>, D::Error> {
     struct Bytes;
     impl<'de> Visitor<'de> for Bytes {

@@ -1,21 +1,22 @@
-//! How messages travel: as frames of MessagePack.
+//! The wire format: MessagePack frames.
 //!
-//! A frame is a length (u32, little endian, at most [`FRAME_LIMIT`]) and that many bytes of MessagePack. What `engine` sends may be compressed
-//! with zstd: the length's highest bit tells.
+//! A frame is a length (u32, little endian, at most [`FRAME_LIMIT`]) followed by that many bytes of
+//! MessagePack. The controller may compress a frame with zstd, which is indicated by the highest
+//! bit of the length.
 
 use super::OUTPUT_LIMIT;
 use serde::{Deserialize, Serialize};
 use std::io::{self, Read, Write};
 
-/// The largest frame either side accepts, bytes: room for all that is kept of what a program prints. Larger content travels in several
-/// `Blob` frames.
+/// The maximum frame size in bytes, large enough for all of a program's captured output. Larger
+/// content is split into several `Blob` frames.
 pub const FRAME_LIMIT: usize = 2 * OUTPUT_LIMIT + (16 << 20);
-/// The size of the pieces that content travels in, at most.
+/// The maximum size of a content chunk.
 pub const PIECE: usize = 1 << 20;
-/// In a frame's length: its message is compressed.
-const COMPRESSED: u32 = 1 << 31;
-/// From so many bytes on a message is compressed: less fits in a few packets anyway.
-const WORTH_COMPRESSING: usize = 4096;
+/// The bit in a frame's length that marks a compressed message.
+const COMPRESSED_FLAG: u32 = 1 << 31;
+/// The minimum size of a message to compress. Smaller ones fit in a few packets anyway.
+const MIN_COMPRESSED_BYTES: usize = 4096;
 
 /// Writes one frame and flushes.
 pub fn write_frame<T: Serialize>(to: &mut impl Write, message: &T) -> io::Result<()> {
@@ -24,12 +25,13 @@ pub fn write_frame<T: Serialize>(to: &mut impl Write, message: &T) -> io::Result
     to.flush()
 }
 
-/// One frame's bytes, length first.
+/// Encodes a message as a frame, including its length prefix.
 pub fn encode<T: Serialize>(message: &T) -> io::Result<Vec<u8>> {
     encode_with_room(message, 0)
 }
 
-/// The same for a message that carries `content` bytes, for which room is made at once: a frame that grows is copied, and ends twice as large.
+/// Like [`encode`], but preallocates room for `content` bytes. A growing buffer would be copied,
+/// and could end up twice as large.
 pub fn encode_with_room<T: Serialize>(message: &T, content: usize) -> io::Result<Vec<u8>> {
     // Most messages fit.
     let mut bytes = Vec::with_capacity(512 + content);
@@ -43,14 +45,15 @@ pub fn encode_with_room<T: Serialize>(message: &T, content: usize) -> io::Result
     Ok(bytes)
 }
 
-/// The same frame with its message compressed, where that makes it smaller. Only `engine` compresses: the agent carries nothing for it.
+/// Compresses a frame's message if that makes it smaller. Only the controller compresses, so the
+/// agent does not include a compressor.
 pub fn compressed(frame: Vec<u8>) -> Vec<u8> {
     let message = frame.get(4..).unwrap_or_default();
-    if message.len() < WORTH_COMPRESSING {
+    if message.len() < MIN_COMPRESSED_BYTES {
         return frame;
     }
     match zstd::bulk::compress(message, 1) {
-        Ok(small) if small.len() < message.len() / 16 * 15 => [&(small.len() as u32 | COMPRESSED).to_le_bytes()[..], &small].concat(),
+        Ok(small) if small.len() < message.len() / 16 * 15 => [&(small.len() as u32 | COMPRESSED_FLAG).to_le_bytes()[..], &small].concat(),
         _ => frame,
     }
 }
@@ -70,7 +73,7 @@ pub fn read_frame<T: for<'de> Deserialize<'de>>(from: &mut impl Read) -> io::Res
         other => other?,
     }
     let length = u32::from_le_bytes(length);
-    let (is_compressed, length) = (length & COMPRESSED != 0, (length & !COMPRESSED) as usize);
+    let (is_compressed, length) = (length & COMPRESSED_FLAG != 0, (length & !COMPRESSED_FLAG) as usize);
     if length > FRAME_LIMIT {
         return Err(io::Error::new(io::ErrorKind::InvalidData, format!("a message of {length} bytes exceeds the limit of {FRAME_LIMIT}")));
     }
@@ -82,7 +85,7 @@ pub fn read_frame<T: for<'de> Deserialize<'de>>(from: &mut impl Read) -> io::Res
     decode(&bytes).map(Some)
 }
 
-/// Reads a message from a frame's content.
+/// Decodes a message from a frame's payload.
 pub fn decode<T: for<'de> Deserialize<'de>>(bytes: &[u8]) -> io::Result<T> {
     rmp_serde::from_slice(bytes).map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e))
 }
@@ -118,7 +121,7 @@ mod tests {
             state = state.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
             (state >> 24) as u8
         };
-        let plain = [vec![b'x'; WORTH_COMPRESSING / 2], (0..PIECE).map(|_| noise()).collect()];
+        let plain = [vec![b'x'; MIN_COMPRESSED_BYTES / 2], (0..PIECE).map(|_| noise()).collect()];
         for data in plain {
             assert_eq!(compressed(blob(data.clone())), blob(data));
         }
@@ -147,7 +150,7 @@ mod tests {
         let too_long = (FRAME_LIMIT as u32 + 1).to_le_bytes();
         for bytes in [&too_long[..], &[5, 0, 0, 0, 1][..], &[1, 0, 0, 0, 0xc1][..], &[1, 0, 0, 0x80, 0xc1][..], &[1, 0][..]] {
             let mut from = bytes;
-            // A length that is cut off is the end of the stream: the other side died.
+            // A truncated length is the end of the stream: the other side has died.
             let read = read_frame::<ToAgent>(&mut from);
             assert!(matches!(read, Err(_) | Ok(None)), "{bytes:?}");
         }

@@ -1,4 +1,4 @@
-//! What `engine` asks of a module run.
+//! The controller's request to run a module.
 
 use super::{PendingHandler, bytes};
 use crate::change::Named;
@@ -10,146 +10,159 @@ use std::path::PathBuf;
 /// One module run.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Request {
-    /// Chosen by `engine`; the response carries it.
+    /// The request ID, chosen by the controller and repeated in the response.
     pub id: u64,
-    /// Short name of the module.
+    /// The module's short name.
     pub module: String,
     /// Its arguments, rendered, without secret marks.
     pub args: Map,
-    /// Whether to change the host; otherwise changes stay in the overlay's memory.
+    /// If true, the host is changed. Otherwise changes are only recorded in the overlay.
     pub live: bool,
-    /// Whether the overlay forgets first: a task that only looks, in a run that changes.
+    /// If true, the overlay is cleared first. Set for a check-mode task in an apply.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fresh: bool,
-    /// What tells the task from others that declare the same things elsewhere, in every run; empty where nothing does.
+    /// A stable ID that distinguishes the task from others that declare the same resources
+    /// elsewhere; empty if there is none.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub declarer: String,
-    /// Whether nothing that the run has planned so far, on any host, changes anything: what fails now will fail then.
+    /// True if the run has not yet planned a change on any host, so a failure now would also occur
+    /// in the apply.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub first: bool,
-    /// Whether this is done for real in a run that plans (`check_mode: false`): what is planned stays remembered.
+    /// True for a task that really runs during a plan (`check_mode: false`). The overlay is
+    /// preserved.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub aside: bool,
-    /// Whether its author says that what it runs changes nothing: a plan, which does not run it, still knows all of the host.
+    /// True if the task's author declares that its command changes nothing. A plan does not run it,
+    /// but the host's state remains known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub looks: bool,
-    /// Environment variables of the task.
+    /// The task's environment variables.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub environment: Vec<(String, String)>,
-    /// Where relative paths and programs of the task start; none for where the agent did.
+    /// The task's working directory; `None` for the agent's own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub folder: Option<PathBuf>,
-    /// Seconds after which the module is given up; 0 for no limit.
+    /// The module's timeout in seconds; 0 for no limit.
     pub timeout: u64,
-    /// Handlers that a change of this task notifies: written down before it.
+    /// The handlers that this task notifies. They are recorded before its first change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub owes: Vec<PendingHandler>,
-    /// What the ledger keeps of the task; none for what is not kept.
+    /// The task's details for the ledger; `None` if it is not recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub record: Option<Record>,
-    /// Whether its arguments hold a secret: then so do the files that it writes.
+    /// True if its arguments contain a secret, which makes the files that it writes secret too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub secret: bool,
-    /// Whether nobody looks at what it returns, but only at what it changed: values that take long to find out may stay out.
+    /// True if only its changes are used, not its return values, so expensive values may be
+    /// omitted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unseen: bool,
-    /// Whether the ledger says it: content that is named by hash cannot be had.
+    /// True if the task is replayed from the ledger, so content that is referenced by digest is
+    /// unavailable.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub remembered: bool,
-    /// The task to undo, in place of doing one.
+    /// A task to undo, instead of running a module.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undo: Option<Box<Undo>>,
-    /// Where it stands among others; none for what is never refused.
+    /// Its position in the queue; `None` for a request that is never refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub turn: Option<QueuePosition>,
-    /// Under which name the host keeps what decides who gets in, before this changes it; none where nobody came in by ssh.
+    /// The ID under which the host backs up whatever affects login access before changing it;
+    /// `None` unless the connection uses SSH.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub access: Option<String>,
-    /// Puts back what this changes, unless a fresh connection disarms it.
+    /// A timer that rolls back the task's changes unless a new connection disarms it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guard: Option<RollbackTimer>,
-    /// What this is done for: a task that is for none of it is planned, and not done. `None` for all.
+    /// The targeted resources. A task that manages none of them is only planned, not applied.
+    /// `None` targets everything.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub only: Option<Vec<Named>>,
-    /// Where the host writes down what comes of it, for a run that resumes this one; none for what is not kept.
+    /// Identifies the step in the host's journal, so that the run can be resumed; `None` if it is
+    /// not journalled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub step: Option<Box<Step>>,
-    /// In a plan: that [`crate::value::GAP`] stands for some values in the arguments, and what these depend on.
+    /// In a plan: set if [`crate::value::GAP`] replaces some values in the arguments, and describes
+    /// what they depend on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gaps: Option<String>,
-    /// What may be shown of the text that it writes, if that holds secrets.
+    /// The redacted form of the text that the task writes, if that text contains secrets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub covered: Option<String>,
-    /// What a reviewed plan has of packages for this task: no others may come or go. `None` where anything may.
+    /// The package changes that the reviewed plan has for this task; no others are allowed. `None`
+    /// if they are unrestricted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub packages: Option<ReviewedPackages>,
 }
 
-/// The packages that a reviewed plan has for a task.
+/// The package changes that a reviewed plan has for a task.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReviewedPackages {
-    /// Those that come, each with its version, where the plan could tell that.
+    /// The packages to install, each with its version if the plan could determine it.
     pub come: Vec<(String, Option<String>)>,
-    /// Those that go.
+    /// The packages to remove.
     pub go: Vec<String>,
-    /// Whether others may come along, since one comes in a version that the plan could not tell.
+    /// True if additional packages are allowed, because the plan could not determine one package's
+    /// version.
     pub open: bool,
 }
 
-/// Where a request stands among those that `engine` has for a host. One that was asked ahead of its turn is refused once another step
-/// has failed that it did not know of.
+/// A request's position among the controller's requests for a host. A request that was sent ahead
+/// of its turn is refused if another step has failed since it was made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QueuePosition {
     /// The number of its step.
     pub number: u64,
-    /// How many failures were known when it was made.
+    /// The number of failures known when it was made.
     pub failures: u64,
-    /// Whether steps before it were not over.
+    /// True if earlier steps had not finished yet.
     pub ahead: bool,
 }
 
-/// How long a change may shut `engine` out before the host puts back what was there.
+/// How long a change may lock the controller out before the host rolls it back.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RollbackTimer {
-    /// Its name: tasks that share one are put back together.
+    /// The timer's ID. Tasks that share an ID are rolled back together.
     pub id: String,
-    /// How many seconds.
+    /// The timeout in seconds.
     pub seconds: u64,
-    /// Whether a command is run once more when all else is as it was, since it only applies what is there.
+    /// If true, a command is run again after everything else is restored, because it only applies
+    /// the existing configuration.
     pub again: bool,
 }
 
 /// A step of a run that changes hosts.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Step {
-    /// The run that it is written down for: this one, or the one that this one resumes.
+    /// The run under which it is journalled: this run, or the one that it resumes.
     pub run: String,
-    /// For which project.
+    /// The project.
     pub project: String,
-    /// For which host of the inventory.
+    /// The inventory host.
     pub host: String,
-    /// What names it in every run of the same tasks.
+    /// An ID that is the same in every run of the same tasks.
     pub id: String,
-    /// Whether it may have been finished before its run broke off.
+    /// True if it may have finished before its run was interrupted.
     pub resumes: bool,
-    /// Whether this only asks if it was finished.
+    /// If true, the request only checks whether the step has finished.
     pub asks: bool,
-    /// Closes what came of it, where that is secret; else empty.
+    /// The key that encrypts the step's result if it is secret; otherwise empty.
     #[serde(with = "bytes")]
     pub key: Vec<u8>,
 }
 
-/// A task that is to be undone.
+/// A task to undo.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Undo {
     /// The task.
     pub task: Task,
-    /// The files that go with it, of all tasks.
+    /// The files of all tasks that are removed along with it.
     pub files: Vec<String>,
-    /// Whether packages go too.
+    /// If true, packages are removed too.
     pub packages: bool,
-    /// What others still declare, and who does.
+    /// The resources that another project or host still declares, each with that owner.
     pub others: Vec<(Resource, String)>,
-    /// Whether it is only disturbed, to see whether that is mended.
+    /// If true, drift is only introduced, to test whether it is repaired.
     pub disturbs: bool,
 }

@@ -19,7 +19,7 @@ fn is_decimal(text: &str) -> bool {
 }
 
 impl Value {
-    /// Returns the integer of any size that `decimal` spells, or `None` if it is not a decimal integer.
+    /// Parses a decimal integer of any size; `None` if `decimal` is not one.
     pub fn integer(decimal: &str) -> Option<Value> {
         if let Ok(small) = decimal.parse() {
             return Some(Value::Int(small));

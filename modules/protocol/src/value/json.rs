@@ -1,14 +1,14 @@
-//! JSON whose numbers no machine word holds, such as those of keys and certificates.
+//! Parses JSON with integers beyond 64 bits, such as those in keys and certificates.
 
 use super::Value;
 use std::borrow::Cow;
 
-/// Reads JSON text; whole numbers beyond 64 bits become texts of their digits.
+/// Parses JSON text. Integers beyond 64 bits become strings of their digits.
 ///
 /// # Errors
-/// If it is no JSON.
+/// The text is not valid JSON.
 pub fn json(text: &str) -> Result<serde_json::Value, serde_json::Error> {
-    serde_json::from_str(&without_giants(text, ""))
+    serde_json::from_str(&quote_big_integers(text, ""))
 }
 
 /// Prefixes the digits of a big integer while it passes through the JSON parser as a string.
@@ -17,7 +17,7 @@ const INTEGER_TAG_AS_JSON: &str = "\\u0000integer";
 
 /// Parses JSON text into a value in which integers of any size are integers.
 pub(super) fn parse(text: &str) -> Result<Value, serde_json::Error> {
-    let tagged = without_giants(text, INTEGER_TAG_AS_JSON);
+    let tagged = quote_big_integers(text, INTEGER_TAG_AS_JSON);
     let value = Value::from_json(&serde_json::from_str(&tagged)?);
     Ok(if tagged.len() == text.len() { value } else { restore_integers(&value) })
 }
@@ -33,11 +33,11 @@ fn restore_integers(value: &Value) -> Value {
     }
 }
 
-/// More digits than any number of 64 bits has for sure.
-const SAFE: usize = 18;
+/// An integer with up to this many digits always fits in 64 bits.
+const MAX_SAFE_DIGITS: usize = 18;
 
 /// Rewrites each integer beyond 64 bits as a string of `prefix` and its digits. The JSON parser would round it to a float.
-fn without_giants<'t>(text: &'t str, prefix: &str) -> Cow<'t, str> {
+fn quote_big_integers<'t>(text: &'t str, prefix: &str) -> Cow<'t, str> {
     let bytes = text.as_bytes();
     let (mut out, mut copied, mut at) = (String::new(), 0, 0);
     while at < bytes.len() {
@@ -49,7 +49,7 @@ fn without_giants<'t>(text: &'t str, prefix: &str) -> Cow<'t, str> {
         } else if bytes[at] == b'-' || bytes[at].is_ascii_digit() {
             let length = bytes[at..].iter().take_while(|b| b.is_ascii_digit() || b"+-.eE".contains(b)).count();
             let number = &text[at..at + length];
-            if length > SAFE && number.bytes().all(|b| b == b'-' || b.is_ascii_digit()) && number.parse::<i64>().is_err() {
+            if length > MAX_SAFE_DIGITS && number.bytes().all(|b| b == b'-' || b.is_ascii_digit()) && number.parse::<i64>().is_err() {
                 out += &text[copied..at];
                 out += &format!("\"{prefix}{number}\"");
                 copied = at + length;
@@ -63,7 +63,7 @@ fn without_giants<'t>(text: &'t str, prefix: &str) -> Cow<'t, str> {
 
 #[cfg(test)]
 mod tests {
-    use super::without_giants;
+    use super::quote_big_integers;
 
     #[test]
     fn only_numbers_without_a_place_are_quoted() {
@@ -78,7 +78,7 @@ mod tests {
             ),
             ("99999999999999999999", "\"99999999999999999999\""),
         ] {
-            assert_eq!(without_giants(text, ""), wanted);
+            assert_eq!(quote_big_integers(text, ""), wanted);
         }
     }
 }

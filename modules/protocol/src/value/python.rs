@@ -1,9 +1,10 @@
-//! Values as Python shows them, since playbooks were written against its `str()` and `repr()`.
+//! Formats values as Python does, because playbooks rely on its `str()` and `repr()`.
 
 use super::Value;
 use std::fmt;
 
-/// Text as Python's `str()` shows it: text bare, `True`, `None`, containers with quoted items.
+/// Formats like Python's `str()`: unquoted strings, `True`, `None`, and containers with quoted
+/// items.
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -13,7 +14,8 @@ impl fmt::Display for Value {
     }
 }
 
-/// The lines of a text as Python's `splitlines()` divides it, also at carriage returns and separators of other kinds.
+/// Splits a string like Python's `splitlines()`, which also splits at carriage returns and other
+/// line separators.
 pub fn lines(text: &str) -> Vec<&str> {
     let is_end = |c: char| matches!(c, '\n' | '\r' | '\x0b' | '\x0c' | '\x1c'..='\x1e' | '\u{85}' | '\u{2028}' | '\u{2029}');
     let mut found = Vec::new();
@@ -33,7 +35,7 @@ pub fn lines(text: &str) -> Vec<&str> {
 }
 
 impl Value {
-    /// The name of its type in Python; what is not known or secret counts as text.
+    /// Returns the Python type name. Unknown and secret values are reported as `str`.
     pub fn python_type(&self) -> &'static str {
         match self {
             big if big.as_big_integer().is_some() => "int",
@@ -83,7 +85,7 @@ impl Value {
     }
 }
 
-/// A float as Python's `repr()` prints it: `1.0`, `1e+16`, `inf`.
+/// Formats a float like Python's `repr()`: `1.0`, `1e+16`, `inf`.
 pub fn python_float(x: f64) -> String {
     if x.is_nan() {
         return "nan".into();
@@ -101,7 +103,8 @@ pub fn python_float(x: f64) -> String {
     format!("{x:?}")
 }
 
-/// Text as Python's `repr()` quotes it: single quotes unless only those occur.
+/// Quotes a string like Python's `repr()`: with single quotes, unless it contains single quotes and
+/// no double quotes.
 pub fn python_quoted(text: &str) -> String {
     let quote = if text.contains('\'') && !text.contains('"') { '"' } else { '\'' };
     let mut out = String::with_capacity(text.len() + 2);

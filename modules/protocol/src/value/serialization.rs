@@ -1,4 +1,4 @@
-//! Values on the wire: as MessagePack and JSON see them, unknown and secret marks kept.
+//! Serialises values as MessagePack and JSON, with marker keys for unknown and secret values.
 
 use super::{Map, Value};
 use serde::de::{self, MapAccess, SeqAccess, Visitor};
@@ -7,10 +7,10 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 use std::sync::Arc;
 
-/// Keys that mark unknown and secret values on the wire; no playbook's key starts with a NUL.
+/// Keys that mark unknown and secret values on the wire. No key in a playbook starts with NUL.
 const UNKNOWN: &str = "\0unknown";
 const SECRET: &str = "\0secret";
-/// The key of what may be shown of a secret; it stands before that.
+/// The key of a secret's displayable form. It precedes the secret's key.
 const SHOWN: &str = "\0shown";
 /// The key that marks the digits of an integer beyond 64 bits.
 const INTEGER: &str = "\0integer";
@@ -47,7 +47,7 @@ impl Serialize for Value {
                 map.serialize_entry(UNKNOWN, what.as_ref())?;
                 map.end()
             }
-            // What people can read is no wire.
+            // Human-readable formats are output, not the wire, so secrets are redacted.
             Value::Secret(_) if s.is_human_readable() => s.serialize_str("(sensitive)"),
             Value::Secret(v) => {
                 let mut map = s.serialize_map(Some(1 + usize::from(v.shown().is_some())))?;

@@ -1,16 +1,19 @@
-//! Closes and opens what a host keeps of secret results: only who began the run has the key.
+//! Encrypts and decrypts the secret results in a host's journal. Only the user who started the run
+//! has the key.
 
 use crate::state_files::store;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::rand::{SecureRandom, SystemRandom};
 
-/// The key of the user that this process runs as, on this machine; made when it is first asked for. `None` where none can be kept.
+/// Returns the current user's key on this machine, generating it on first use. `None` if no key can
+/// be stored.
 pub fn own_key() -> Option<Vec<u8>> {
     let file = store::place("key")?;
     let make = |key: &mut Vec<u8>| {
         if key.len() != 32 {
             *key = vec![0; 32];
-            // Without random numbers it is empty, and the next asks again.
+            // If no random numbers are available, the key stays empty and the next call tries
+            // again.
             SystemRandom::new().fill(key).unwrap_or_else(|_| key.clear());
         }
     };

@@ -1,4 +1,5 @@
-//! Packages that later tasks ask for, simulated along with those of the first: apt takes as long for one package as for twenty.
+//! Simulates the packages of later tasks together with those of the current task, because apt takes
+//! as long for one package as for twenty.
 
 use super::apt::{is_missing, is_refused};
 use super::joint::{Joint, MOST, is_plain, not_upgraded};
@@ -8,13 +9,14 @@ use crate::{Command, Output};
 use protocol::outcome::ModuleError;
 use std::collections::HashSet;
 
-/// How often apt is asked: it names unknown packages first, and those that do not go together only when all are known.
-const TRIES: usize = 3;
+/// The maximum number of simulations. apt reports unknown packages first, and conflicts only once
+/// all packages are known.
+const MAX_ATTEMPTS: usize = 3;
 
-/// The words of a command before its packages, and the names of these.
+/// A command's arguments before the packages, and the package names.
 type PlainInstall<'a> = (&'a [String], Vec<&'a str>);
 
-/// What one simulation told of the packages of several tasks.
+/// The result of one simulation for the packages of several tasks.
 #[derive(Debug, Default)]
 pub(crate) struct Simulated {
     /// The command without its packages.
@@ -23,14 +25,15 @@ pub(crate) struct Simulated {
     lists: u64,
     /// The packages that were held at their version.
     held: HashSet<String>,
-    /// How many packages apt leaves without their upgrade.
+    /// The number of packages that apt reports as not upgraded.
     not_upgraded: usize,
-    /// How many tasks have had their share of it; `None` if it has no guesses in it.
+    /// The number of tasks that have used a share of this simulation; `None` if it includes no
+    /// guessed packages.
     served: Option<usize>,
     pub(super) joint: Joint,
 }
 
-/// What apt said when it failed for some of the packages of several tasks, each with the command without its packages.
+/// The output of failed multi-task simulations, each with its command minus the packages.
 #[derive(Default)]
 struct Refusals(Vec<(Vec<String>, Output)>);
 
@@ -65,22 +68,23 @@ impl Packages<'_> {
         Ok(share.map(|share| Output { stdout: joint.printed(&share, &own, *not_upgraded).into_bytes(), ..Output::default() }))
     }
 
-    /// Whether a plan has simulated this package along with those of all later tasks.
+    /// Returns true if a plan has simulated this package together with those of all later tasks.
     pub(in crate::packages) fn is_simulated(&self, name: &str) -> bool {
         let simulated = self.host.kept.get::<Simulated>().filter(|simulated| simulated.served.is_some());
         simulated.is_some_and(|simulated| simulated.joint.knows(name))
     }
 
-    /// In a plan, returns what apt has said to the command `words` if it has none of one of these packages: asking again would find no
-    /// more. An apply reports apt's words for its task alone.
+    /// In a plan, returns the earlier output of the command `words` if it reported one of these
+    /// packages as missing, since a retry would fail the same way. An apply reports apt's output
+    /// for the current task alone.
     fn refusal(&mut self, words: &[String], names: &[&str]) -> Option<Output> {
         let refusals = &self.host.of_plan.get::<Refusals>().filter(|_| !self.host.is_live())?.0;
         let is_of_these = |(command, said): &&(Vec<String>, Output)| command == words && names.iter().any(|name| is_missing(name, said));
         refusals.iter().find(is_of_these).map(|(_, said)| said.clone())
     }
 
-    /// Splits a command that installs the new packages `todo` by their bare names into its first words and these names. Returns `None` for
-    /// any other command.
+    /// Splits a command that installs the new packages `todo` by bare name into its leading
+    /// arguments and those names. Returns `None` for any other command.
     pub(super) fn split_plain_install<'a>(
         &mut self,
         command: &'a Command,
@@ -89,14 +93,15 @@ impl Packages<'_> {
         let installed = self.expected()?;
         let own: Vec<&str> = todo.iter().map(|spec| spec.name.as_str()).collect();
         let (words, names) = command.argv.split_at(command.argv.len().saturating_sub(own.len()));
-        // What is there and only has to be configured is no step of a transaction: it is the matter of the task that names it.
+        // A package that is unpacked and only needs configuring is not a transaction step. The task
+        // that names it handles it.
         let is_new = |name: &&str| is_plain(name) && !installed.versions.contains_key(*name) && !installed.is_unfinished(name);
         let is_plain_install = words.ends_with(&["install".into(), "--".into()]) && names == own && own.iter().all(is_new);
         Ok(is_plain_install.then_some((words, own)))
     }
 
-    /// Simulates one transaction for `own` and the packages of later tasks, and keeps it. `words` is `command` without packages. Returns
-    /// false if no later task is known to want anything new.
+    /// Simulates and caches one transaction for `own` and the packages of later tasks. `words` is
+    /// `command` without packages. Returns false if no later task is known to need a new package.
     fn simulate_later(&mut self, command: &Command, words: &[String], own: &[&str]) -> Result<bool, ModuleError> {
         if let Some(served) = self.host.kept.take::<Simulated>().and_then(|earlier| earlier.served) {
             self.note_served(served);
@@ -127,17 +132,18 @@ impl Packages<'_> {
         Ok(names.iter().copied().chain(new.filter(|name| self.refusal(words, &[name]).is_none()).take(MOST)).collect())
     }
 
-    /// Simulates one transaction for the packages `asked`, but for those that apt refuses. `words` is `command` without packages.
+    /// Simulates one transaction for the packages `asked`, except those that apt rejects. `words`
+    /// is `command` without packages.
     fn simulate_all(&mut self, command: &Command, words: &[String], asked: &[&str]) -> Result<Simulated, ModuleError> {
         let (mut left, mut said) = (asked.to_vec(), String::new());
-        for _ in 0..TRIES {
+        for _ in 0..MAX_ATTEMPTS {
             let argv = words.iter().cloned().chain(left.iter().map(ToString::to_string));
             let output = self.foresee_apt(&Command { argv: argv.collect(), ..command.clone() })?;
             if output.success() {
                 said = output.text();
                 break;
             }
-            // A repository that an earlier task adds is not there yet in a plan.
+            // In a plan, a repository that an earlier task adds does not exist yet.
             let count = left.len();
             left.retain(|name| !is_refused(name, &output));
             self.host.of_plan.of::<Refusals>().0.push((words.to_vec(), output));

@@ -1,4 +1,4 @@
-//! Packages through apt and dpkg.
+//! Manages packages with apt and dpkg.
 
 mod architectures;
 mod package_file;
@@ -18,35 +18,36 @@ use protocol::outcome::{Failure, ModuleError};
 use std::collections::HashMap;
 use std::time::{Duration, SystemTime};
 
-/// How apt-get is to act.
+/// Options for apt-get.
 #[derive(Debug, Clone, Default)]
 pub struct AptOptions {
-    /// Options of dpkg, e.g. `force-confold`.
+    /// dpkg options, such as `force-confold`.
     pub dpkg_options: Vec<String>,
-    /// Whether recommended packages come too; `None` as the host is configured.
+    /// Whether to install recommended packages; `None` uses the host's configuration.
     pub install_recommends: Option<bool>,
-    /// The release that wins.
+    /// The preferred release.
     pub default_release: Option<String>,
-    /// Options in full, e.g. `--allow-downgrades`.
+    /// Additional command-line flags, such as `--allow-downgrades`.
     pub flags: Vec<String>,
     /// Seconds to wait for dpkg's lock.
     pub lock_timeout: u64,
-    /// Whether packages are removed with their configuration.
+    /// If true, configuration files are removed along with their packages.
     pub purge: bool,
-    /// Whether packages that nothing needs any more go too.
+    /// If true, packages that are no longer needed are also removed.
     pub autoremove: bool,
-    /// Upgrades only what is installed.
+    /// If true, only installed packages are upgraded, and no new ones are installed.
     pub only_upgrade: bool,
-    /// What /usr/sbin/policy-rc.d answers meanwhile, so that services do not start.
+    /// The exit code of `/usr/sbin/policy-rc.d` while apt-get runs, used to prevent services from
+    /// starting.
     pub policy_rc_d: Option<i64>,
 }
 
-/// How often fetching the lists is tried again.
+/// The retry policy for updating the package lists.
 #[derive(Debug, Clone, Copy)]
 pub struct Retries {
-    /// How often.
+    /// The maximum number of retries.
     pub times: u64,
-    /// Seconds at most in between.
+    /// The maximum delay between attempts, in seconds.
     pub longest: u64,
 }
 
@@ -56,20 +57,21 @@ impl Default for Retries {
     }
 }
 
-/// How far an upgrade goes.
+/// The kind of upgrade.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Upgrade {
-    /// Removes nothing.
+    /// Never removes packages.
     Safe,
-    /// Removes what stands in the way.
+    /// Removes packages if the upgrade requires it.
     Full,
 }
 
 pub(in crate::packages) const STATUS: &str = "/var/lib/dpkg/status";
 
 impl Packages<'_> {
-    /// Runs `apt-get update`, with retries, unless the lists are younger than `valid_for` seconds. Returns true if it did or, in a plan,
-    /// would. `record` reports it as a change of its own, for tasks that ask for nothing else.
+    /// Runs `apt-get update`, with retries, unless the lists are newer than `valid_for` seconds.
+    /// Returns true if it ran or, in a plan, would run. `record` reports the update as a change,
+    /// for tasks that request nothing else.
     pub fn fetch_lists(&mut self, valid_for: u64, retries: Retries, options: &AptOptions, record: bool) -> Result<bool, ModuleError> {
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         if valid_for > 0 && self.lists_fetched() + valid_for > now {
@@ -103,9 +105,10 @@ impl Packages<'_> {
         Ok(true)
     }
 
-    /// Installs, upgrades or removes packages with apt, and returns its output, or `None` if nothing ran. A name may carry a version:
-    /// `nginx=1.22.1-9`, `nginx=1.22.*`, or `nginx>=1.22`. `lists_to_come`: the package lists would be fetched first, so a plan accepts
-    /// packages that apt cannot find yet.
+    /// Installs, upgrades or removes packages with apt, and returns its output, or `None` if
+    /// nothing ran. A name may include a version: `nginx=1.22.1-9`, `nginx=1.22.*`, or
+    /// `nginx>=1.22`. `lists_to_come` means that the package lists would be updated first, so a
+    /// plan accepts packages that apt cannot find yet.
     pub fn converge_apt(
         &mut self,
         names: &[String],
@@ -156,7 +159,8 @@ impl Packages<'_> {
             }
             let known: Vec<String> = match wanted {
                 Wanted::Absent => {
-                    // Only a pattern with an architecture in it means packages of others.
+                    // A pattern matches foreign-architecture packages only if it includes an
+                    // architecture.
                     let is_meant = |name: &&String| installed.name_of(name) == *name && (spec.name.contains(':') || !name.contains(':'));
                     installed.versions.keys().filter(is_meant).cloned().collect()
                 }
@@ -176,7 +180,7 @@ impl Packages<'_> {
         Ok(specs)
     }
 
-    /// Which of the packages are not as wanted.
+    /// Returns the packages that are not in the desired state.
     fn todo(&mut self, specs: &[Spec], wanted: Wanted, options: &AptOptions) -> Result<Vec<Spec>, ModuleError> {
         let installed = self.dpkg()?;
         // Earlier tasks of the plan may install a package that provides the name.
@@ -193,7 +197,8 @@ impl Packages<'_> {
                 None if provided.contains(&spec) && is_virtual(spec) => Some(String::new()),
                 None => spec.installed(&installed),
             };
-            // Its version is known only after apply where it is empty: it was just installed, or it is provided.
+            // An empty version is known only after apply: the package was just installed, or the
+            // name is provided by another package.
             match (wanted, &has) {
                 (Wanted::Absent, None) if !(options.purge && installed.configured.contains(&spec.name)) => {}
                 (Wanted::Absent, _) => todo.push(spec.clone()),
@@ -212,22 +217,23 @@ impl Packages<'_> {
         Ok(todo)
     }
 
-    /// Returns those packages, each given with its installed version, for which apt's best matching version is another one. Fails if that
-    /// version does not meet the spec.
+    /// Returns the packages whose installed version, given in `asked`, differs from apt's best
+    /// matching version. Fails if that version does not satisfy the spec.
     fn newer(&mut self, asked: Vec<(Spec, Option<String>)>, options: &AptOptions) -> Result<Vec<Spec>, ModuleError> {
         let policy = self.policy(&asked.iter().map(|(spec, _)| spec).collect::<Vec<_>>(), options)?;
         let mut newer = Vec::new();
         for (spec, version) in asked {
             let known = policy.get(&spec.name).cloned().unwrap_or_default();
             let candidate = match &spec.version {
-                // The highest version that fits, whatever apt would choose by itself.
+                // Use the highest matching version, regardless of apt's own candidate.
                 Some((true, _)) => {
                     known.versions.iter().filter(|v| spec.accepts(v)).max_by(|a, b| crate::packages::others::compare(a, b)).cloned()
                 }
                 _ => known.candidate,
             };
             let Some(candidate) = candidate else {
-                // Lists that are yet to be fetched may have it; otherwise apt-get reports what is missing.
+                // A pending list update may provide it; otherwise apt-get reports the missing
+                // package.
                 newer.extend(version.is_none_or(|installed| !spec.accepts(&installed)).then_some(spec));
                 continue;
             };
@@ -257,14 +263,14 @@ impl Packages<'_> {
         self.host.warn(format!("another package of this host is not ready: {}: {}", other.package, other.why));
     }
 
-    /// The command that tells what apt-get would do.
+    /// Builds the command that simulates an apt-get run.
     fn simulation(&mut self, options: &AptOptions, words: &[&str]) -> Result<Command, ModuleError> {
         let mut simulation = self.apt_get(options, words);
         simulation.argv.splice(1..1, ["--simulate".to_string()].into_iter().chain(self.lists_of_apt()?));
         Ok(simulation)
     }
 
-    /// Leaves out what earlier tasks of the same plan would have done already.
+    /// Drops the steps that earlier tasks of the same plan would already have performed.
     fn not_planned_yet(&mut self, steps: Vec<Step>) -> Vec<Step> {
         steps.into_iter().filter(|step| !self.is_planned(&step.name, step.after.as_deref())).collect()
     }
@@ -302,13 +308,13 @@ pub(in crate::packages) fn plain() -> Vec<(String, String)> {
     vec![("LC_ALL".into(), "C.UTF-8".into())]
 }
 
-/// The failure of apt-get, with the packages that it failed for.
+/// Builds the error for a failed apt-get run, naming the packages that failed.
 fn apt_failed(verb: &str, output: &Output) -> ModuleError {
     let failure = Failure::new(format!("apt-get {verb} failed: {}", failure::of_dpkg(output).join("\n")));
     failure.with("rc", output.code).with("stdout", output.text()).with("stderr", output.errors()).into()
 }
 
-/// The failure when no version of a package fits.
+/// Builds the error for a package that has no matching version.
 fn no_candidate(spec: &Spec) -> Failure {
     Failure::new(format!("no available installation candidate for {}", spec.written()))
         .hint("`apt-cache policy` on the host shows what there is")

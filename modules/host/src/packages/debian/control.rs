@@ -1,24 +1,25 @@
-//! What a version of a package says of others: deb-control(5), and chapter 7 of the Debian Policy.
+//! The relationships that a package version declares. See deb-control(5) and chapter 7 of the
+//! Debian Policy.
 
 use crate::packages::others::compare;
 use std::cmp::Ordering;
 
-/// The sections of packages that only collect others (`APT::Never-MarkAuto-Sections`, as Debian and Ubuntu set it).
-const COLLECTING: [&str; 2] = ["metapackages", "tasks"];
+/// The sections of metapackages (`APT::Never-MarkAuto-Sections`, as set by Debian and Ubuntu).
+const METAPACKAGE_SECTIONS: [&str; 2] = ["metapackages", "tasks"];
 
-/// A package as another one names it: `libc6 (>= 2.34)`.
+/// A reference to a package, such as `libc6 (>= 2.34)`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Relation {
     pub(super) name: String,
-    /// The operator and the version, if not every version will do.
+    /// The version constraint, if any: an operator and a version.
     pub(super) bound: Option<(String, String)>,
 }
 
-/// Packages of which one is enough, the preferred first.
+/// A dependency with its alternatives, in order of preference.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Need {
     pub(super) any: Vec<Relation>,
-    /// Whether it is only recommended.
+    /// True if it is only a recommendation.
     pub(super) recommended: bool,
 }
 
@@ -29,11 +30,11 @@ pub(super) struct Control {
     pub(super) version: String,
     pub(super) needs: Vec<Need>,
     pub(super) provides: Vec<Relation>,
-    /// What it conflicts with or breaks.
+    /// Its `Conflicts` and `Breaks` relations.
     excludes: Vec<Relation>,
     /// The name and the version of its source package.
     pub(super) source: (String, String),
-    /// Whether it only collects others.
+    /// True if it is a metapackage.
     pub(super) is_metapackage: bool,
 }
 
@@ -46,7 +47,7 @@ pub(super) fn field(paragraph: &str, name: &str) -> String {
 }
 
 impl Relation {
-    /// Parses `python3:any (>= 3.9)`, leaving out the architecture.
+    /// Parses `python3:any (>= 3.9)`, dropping the architecture.
     fn parse(text: &str) -> Relation {
         let (name, bound) = text.split_once('(').map_or((text, None), |(name, rest)| (name, rest.split(')').next()));
         let bound = bound.map(str::trim).map(|bound| {
@@ -56,10 +57,10 @@ impl Relation {
         Relation { name: name.trim().split(':').next().unwrap_or_default().to_owned(), bound }
     }
 
-    /// Whether this version of the named package will do.
+    /// Returns true if this version of the named package satisfies the constraint.
     pub(super) fn accepts(&self, version: &str) -> bool {
         let Some((operator, bound)) = &self.bound else { return true };
-        // `<` and `>` are old ways to write `<=` and `>=`.
+        // `<` and `>` are obsolete spellings of `<=` and `>=`.
         match compare(version, bound) {
             Ordering::Less => operator.starts_with('<'),
             Ordering::Equal => !matches!(operator.as_str(), "<<" | ">>"),
@@ -69,7 +70,7 @@ impl Relation {
 }
 
 impl Control {
-    /// A version of which nothing else is known.
+    /// Creates an entry with only a name and a version.
     pub(super) fn bare(name: &str, version: &str) -> Control {
         Control { name: name.into(), version: version.into(), source: (name.into(), version.into()), ..Control::default() }
     }
@@ -89,18 +90,19 @@ impl Control {
         if let Some(Relation { name, bound }) = relations("Source").pop() {
             control.source = (name, bound.map_or_else(|| control.version.clone(), |(_, version)| version));
         }
-        control.is_metapackage = COLLECTING.contains(&field("Section").rsplit('/').next().unwrap_or_default());
+        control.is_metapackage = METAPACKAGE_SECTIONS.contains(&field("Section").rsplit('/').next().unwrap_or_default());
         control
     }
 
-    /// Whether it is the package that `relation` names, or provides it. Where a version is asked for, only a provided version counts.
+    /// Returns true if this package is, or provides, the one that `relation` names. Only a
+    /// versioned `Provides` can satisfy a version constraint.
     pub(super) fn meets(&self, relation: &Relation) -> bool {
         let will_do = |own: &Relation| own.bound.as_ref().map_or(relation.bound.is_none(), |(_, version)| relation.accepts(version));
         (self.name == relation.name && relation.accepts(&self.version))
             || self.provides.iter().any(|own| own.name == relation.name && will_do(own))
     }
 
-    /// Whether the two cannot be on one host.
+    /// Returns true if the two packages cannot be installed together.
     pub(super) fn clashes_with(&self, other: &Control) -> bool {
         let excludes = |one: &Control, two: &Control| one.excludes.iter().any(|relation| two.meets(relation));
         self.name != other.name && (excludes(self, other) || excludes(other, self))

@@ -1,4 +1,4 @@
-//! Reads /var/lib/dpkg/status and what apt-get prints.
+//! Parses `/var/lib/dpkg/status` and apt-get's output.
 
 use crate::packages::apt::STATUS;
 use crate::packages::repair::{JOURNAL, journal};
@@ -14,28 +14,29 @@ use std::time::SystemTime;
 /// States in which dpkg leaves a package whose installation was interrupted, or whose script failed (dpkg(1)).
 const UNFINISHED: [&str; 5] = [" half-installed", " unpacked", " half-configured", " triggers-awaited", " triggers-pending"];
 
-/// What dpkg knows. Packages have apt's names: `libc6` is of the host's own architecture or of `all`, and `libc6:i386` of another one.
+/// dpkg's package database. Packages use apt's names: `libc6` has the native architecture or `all`,
+/// and `libc6:i386` a foreign one.
 #[derive(Debug, Clone, Default)]
 pub(in crate::packages) struct Installed {
-    /// The host's own architecture, which is that of dpkg.
+    /// The native architecture, taken from the `dpkg` package.
     pub(super) native: Option<String>,
-    /// The names, without the architecture, of the packages of other architectures that it knows.
+    /// The names of the known foreign-architecture packages, without the architecture.
     pub(in crate::packages) foreign: HashSet<String>,
-    /// Version of each installed package; those of the host's own architecture also as `name:arch`.
+    /// The version of each installed package. Native packages are also listed as `name:arch`.
     pub(in crate::packages) versions: HashMap<String, String>,
     /// Names that installed packages provide.
     pub(in crate::packages) provided: HashSet<String>,
-    /// The same names by the package that provides them, as `name:arch`.
+    /// The same names, grouped by the providing package (`name:arch`).
     pub(in crate::packages) providers: Vec<(String, Vec<String>)>,
     /// Packages held at their version.
     pub(in crate::packages) held: HashSet<String>,
-    /// Packages removed but for their configuration.
+    /// Removed packages whose configuration files remain.
     pub(in crate::packages) configured: HashSet<String>,
-    /// Packages that are there, with their version, but not ready for use.
+    /// Half-installed or unconfigured packages, with their versions.
     pub(in crate::packages) unfinished: Vec<(String, String)>,
 }
 
-/// The fields that matter of one paragraph in dpkg's status file.
+/// The relevant fields of one paragraph in dpkg's status file.
 #[derive(Default)]
 struct Record<'a> {
     name: &'a str,
@@ -50,7 +51,8 @@ impl Record<'_> {
     fn all(text: &str) -> Vec<Record<'_>> {
         let (mut all, mut record) = (Vec::new(), Record::default());
         for line in text.lines().chain([""]) {
-            // Most lines are of other fields, which their first letter tells sooner than a search for the colon.
+            // Most lines belong to other fields. Checking the first letter is faster than searching
+            // for the colon.
             let (field, place) = match line.as_bytes() {
                 [] => {
                     all.extend(Some(std::mem::take(&mut record)).filter(|record| !record.name.is_empty()));
@@ -88,7 +90,8 @@ impl Installed {
         paragraphs.for_each(|paragraph| Record::all(&paragraph).into_iter().for_each(|record| self.take(record, true)));
     }
 
-    /// Returns what dpkg knows once these packages, each by apt's name, have such a paragraph, or are gone.
+    /// Returns the database after `changes`. Each change has apt's package name and the new
+    /// paragraph, or `None` for a removal.
     pub(in crate::packages) fn after<'a>(&self, changes: impl Iterator<Item = (&'a str, Option<&'a str>)> + Clone) -> Installed {
         let (mut after, native) = (self.clone(), self.architecture().unwrap_or_default());
         let names = changes.clone().flat_map(|(name, _)| [name.to_owned(), format!("{name}:all"), format!("{name}:{native}")]);
@@ -101,24 +104,25 @@ impl Installed {
         after
     }
 
-    /// Whether a package of this name is installed, or an installed one provides the name.
+    /// Returns true if a package of this name is installed, or an installed package provides the
+    /// name.
     pub(in crate::packages) fn has(&self, name: &str) -> bool {
         self.versions.contains_key(name) || self.provided.contains(name)
     }
 
-    /// Returns the host's own architecture, which is that of dpkg.
+    /// Returns the native architecture, taken from the `dpkg` package.
     pub(in crate::packages) fn architecture(&self) -> Option<&str> {
         self.native.as_deref()
     }
 
-    /// Returns apt's name of a package that may be written with its architecture: without that, if it is the host's own.
+    /// Returns apt's name for a package, which omits the architecture if it is native.
     pub(in crate::packages) fn name_of<'a>(&self, written: &'a str) -> &'a str {
         let Some((name, architecture)) = written.split_once(':') else { return written };
         let is_own = ["", "all", "any", "native"].contains(&architecture) || self.architecture().is_none_or(|own| own == architecture);
         if is_own { name } else { written }
     }
 
-    /// Whether a package is there, but not ready for use.
+    /// Returns true if a package is half-installed or unconfigured.
     pub(in crate::packages) fn is_unfinished(&self, name: &str) -> bool {
         self.unfinished.iter().any(|(unfinished, _)| unfinished == name)
     }
@@ -132,7 +136,7 @@ impl Installed {
             .collect()
     }
 
-    /// Takes note of one package. With `again`, it replaces what was noted of that package.
+    /// Adds one package. If `again` is true, it replaces the package's existing entry.
     fn take(&mut self, Record { name, status, version, arch, provides }: Record<'_>, again: bool) {
         let (bare, full) = (name, format!("{name}:{arch}"));
         let name = self.name_of(&full);
@@ -167,7 +171,8 @@ impl Installed {
     }
 }
 
-/// What dpkg knew when its files were as these times and sizes say: reading them takes longer than most tasks.
+/// dpkg's cached status, valid while its files have these times, sizes and inodes. Reading them
+/// takes longer than most tasks.
 #[derive(Debug)]
 pub(crate) struct DpkgStatus {
     files: [(Option<SystemTime>, u64, u64); 2],
@@ -186,12 +191,13 @@ impl Packages<'_> {
         }
         let text =
             std::fs::read(STATUS).map_err(|e| Failure::new(format!("cannot read {STATUS}: {e}")).hint("is this a Debian-like host?"))?;
-        // Checking text is many times faster than mending it, which hardly any file needs.
+        // Validating UTF-8 is many times faster than a lossy conversion, which is rarely needed.
         let mut installed = Installed::parse(&str::from_utf8(&text).map_or_else(|_| String::from_utf8_lossy(&text), Into::into));
         let journal = journal();
         installed.amend(&journal);
         let installed = Arc::new(installed);
-        // While dpkg works, or after it was stopped, it writes to files that are there already.
+        // A running or interrupted dpkg writes to existing journal files, which the cache key would
+        // not detect.
         match journal.is_empty() {
             true => self.host.kept.set(DpkgStatus { files, installed: Arc::clone(&installed) }),
             false => drop(self.host.kept.take::<DpkgStatus>()),
@@ -200,7 +206,8 @@ impl Packages<'_> {
     }
 }
 
-/// Reads the steps out of `apt-get --simulate`: lines `Inst NAME [OLD] (NEW …)` and `Remv NAME [OLD]`, `Purg NAME [OLD]`.
+/// Parses the steps in the output of `apt-get --simulate`: `Inst NAME [OLD] (NEW …)`,
+/// `Remv NAME [OLD]` and `Purg NAME [OLD]`.
 pub(in crate::packages) fn parse_simulation(text: &str) -> Vec<Step> {
     let mut steps: Vec<Step> = Vec::new();
     for line in text.lines() {
@@ -220,51 +227,52 @@ pub(in crate::packages) fn parse_simulation(text: &str) -> Vec<Step> {
     steps
 }
 
-/// The archive of a package, where apt has kept one.
+/// Returns the path of a package's archive, if it is in apt's cache.
 pub(in crate::packages) fn archive_in_cache(name: &str) -> Option<PathBuf> {
     let start = format!("{name}_");
     let is_of_package = |path: &PathBuf| path.file_name().is_some_and(|file| file.to_string_lossy().starts_with(&start));
     std::fs::read_dir(ARCHIVES).into_iter().flatten().flatten().map(|entry| entry.path()).filter(is_of_package).max()
 }
 
-/// Returns the paths outside `/usr` of those of the named packages that dpkg has installed.
+/// Returns the paths outside `/usr` of each named package that is installed.
 pub fn installed_files(names: &[String]) -> Vec<PackageFiles> {
     let installed = Installed::parse(&String::from_utf8_lossy(&std::fs::read(STATUS).unwrap_or_default()));
-    // Of a package that was removed, the list tells only what stayed.
+    // The list of a removed package contains only its remaining files.
     let is_here = |name: &&String| installed.versions.contains_key(*name);
     let list = |name: &String| {
         let of_architecture =
             || installed.versions.keys().find(|known| known.strip_prefix(name.as_str()).is_some_and(|rest| rest.starts_with(':')));
         let read = |name: &str| std::fs::read(format!("{LISTS}/{name}.list")).ok();
-        // Only the lists of packages that may be there for several architectures are called by theirs.
+        // A list's file name includes the architecture only if the package can be installed for
+        // several architectures.
         let listed = read(name).or_else(|| read(of_architecture()?)).or_else(|| read(without_architecture(name)))?;
         Some(PackageFiles { name: name.clone(), paths: parse_installed(&String::from_utf8_lossy(&listed)) })
     };
     names.iter().filter(is_here).filter_map(list).collect()
 }
 
-/// Where dpkg keeps the list of each package (deb-files, dpkg(1)).
+/// The directory of dpkg's per-package file lists (deb-files, dpkg(1)).
 const LISTS: &str = "/var/lib/dpkg/info";
 
-/// Reads a path a line, with `/.` for the root.
+/// Parses a file list: one path per line, with `/.` for the root.
 fn parse_installed(text: &str) -> Vec<String> {
     let paths = text.lines().filter(|path| path.starts_with('/') && !path.starts_with("/usr/"));
     paths.map(|path| if path == "/." { "/" } else { path }.to_owned()).collect()
 }
 
-/// Where apt keeps the archives that it has fetched.
+/// apt's cache of downloaded archives.
 const ARCHIVES: &str = "/var/cache/apt/archives";
 
-/// What apt could install of one package.
+/// The installable versions of one package.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(in crate::packages) struct Policy {
-    /// The version it would choose.
+    /// The version that apt would choose.
     pub(in crate::packages) candidate: Option<String>,
-    /// Every version there is.
+    /// All available versions.
     pub(in crate::packages) versions: Vec<String>,
 }
 
-/// Reads `apt-cache policy`, by name.
+/// Parses the output of `apt-cache policy`, by package name.
 pub(in crate::packages) fn parse_policy(text: &str) -> HashMap<String, Policy> {
     let mut found: HashMap<String, Policy> = HashMap::new();
     let mut name = None;

@@ -1,7 +1,9 @@
-//! Hears from the run of apt-get that installs what it is about to do, before dpkg begins. A simulation beforehand would tell the same, but
-//! have apt read its lists and work it all out twice.
+//! Obtains the steps of an installation from the apt-get run itself, before dpkg starts. A prior
+//! simulation would give the same steps, but apt would read its lists and resolve dependencies
+//! twice.
 //!
-//! The hook is one of `DPkg::Pre-Install-Pkgs`, in version 3 of its protocol (apt.conf(5)): if it fails, apt-get ends without calling dpkg.
+//! This uses a `DPkg::Pre-Install-Pkgs` hook with protocol version 3 (apt.conf(5)). If the hook
+//! fails, apt-get exits without calling dpkg.
 
 use super::dpkg::Installed;
 use crate::command::gate::{Gate, Passage};
@@ -9,19 +11,21 @@ use crate::packages::Packages;
 use crate::{Command, Output};
 use protocol::outcome::ModuleError;
 
-/// The hook is a shell function, as apt looks for its settings under the first word of its command.
+/// The hook is a shell function, because apt looks up a hook's options by the first word of its
+/// command.
 const HOOK: &str = "engine_hook";
-/// Leaves out apt's configuration, which comes first and may hold passwords.
+/// Drops apt's configuration, which comes first and may contain passwords.
 const ONLY_STEPS: &str = "sed '1,/^$/d'";
 
-/// Turns the lines of the hook's protocol into those that `apt-get --simulate` prints. Each has the name, the old version with its
-/// architecture and kind of multiarch, a sign, the same of the new version, and what is done.
-fn as_simulated(told: &str, installed: &Installed) -> String {
+/// Converts the hook protocol to the format of `apt-get --simulate`. Each input line has the name,
+/// the old version with its architecture and multiarch type, a comparison sign, the same fields for
+/// the new version, and the action.
+fn to_simulation_format(told: &str, installed: &Installed) -> String {
     let line = |line: &str| {
         let [name, old, old_arch, _, _, new, new_arch, _, action] = line.splitn(9, ' ').collect::<Vec<_>>()[..] else { return None };
         let full = format!("{name}:{}", if new == "-" { old_arch } else { new_arch });
         let name = installed.name_of(&full);
-        // Of a package that left only its configuration, a simulation tells no version.
+        // A simulation prints no version for a package of which only configuration files remain.
         let is_there = installed.versions.contains_key(name) || installed.is_unfinished(name);
         let old = if old == "-" || !is_there { String::new() } else { format!(" [{old}]") };
         Some(match action {
@@ -34,14 +38,15 @@ fn as_simulated(told: &str, installed: &Installed) -> String {
 }
 
 impl Packages<'_> {
-    /// Whether apt-get can be stopped before dpkg begins. Not with a time limit: what is not done by then is left to come to its end, and
-    /// nobody would let it through.
+    /// Returns true if apt-get can be paused before dpkg starts. That is not possible with a time
+    /// limit: a command that times out is left to finish, and nothing would release the hook.
     pub(super) fn may_hook(&self) -> bool {
         self.host.is_live() && self.host.time_left().is_none()
     }
 
-    /// Runs the apt-get `command`, and asks `decide` before dpkg begins whether it may take these steps, which are given as a simulation
-    /// prints them. Returns how far it came and its output, or `None` if the hook does not work on this host: nothing was installed then.
+    /// Runs the apt-get `command`, and calls `decide` before dpkg starts to approve its steps,
+    /// which are passed in simulation format. Returns how far the command got and its output.
+    /// Returns `None`, with nothing installed, if the hook does not work on this host.
     pub(super) fn run_hooked(
         &mut self,
         command: &Command,
@@ -54,7 +59,7 @@ impl Packages<'_> {
         let mut is_understood = true;
         let (passage, output) = self.host.perform_through(gate, &command, |host, told| {
             let mut packages = host.packages();
-            let steps = as_simulated(told, &*packages.dpkg()?);
+            let steps = to_simulation_format(told, &*packages.dpkg()?);
             is_understood = !steps.is_empty() && steps.lines().count() == told.trim_end().lines().count();
             Ok(is_understood && decide(&mut packages, &steps)?)
         })?;
@@ -75,7 +80,7 @@ mod tests {
             lib 1 amd64 same < 1:2 amd64 same /var/cache/apt/archives/lib_1%3a2_amd64.deb\nlib - - none < 1:2 i386 same /srv/lib.deb\n\
             shop - - none < 3 all none /srv/my packages/shop.deb\nshop - - none < 3 all none **CONFIGURE**\n\n";
         assert_eq!(
-            as_simulated(told, &installed),
+            to_simulation_format(told, &installed),
             "Remv clock [1]\nRemv gone\nInst lib [1] (1:2)\nInst lib:i386 (1:2)\nInst shop (3)\nConf shop (3)\n"
         );
     }

@@ -1,7 +1,8 @@
-//! One transaction of apt for the packages of several tasks, and the share that each task has in it.
+//! One apt transaction for the packages of several tasks, and each task's share of it.
 //!
-//! apt tells what comes and goes, but not for whose sake. That follows from what the packages say of each other. Where apt could have decided
-//! otherwise for one task alone, that task gets no share, and apt is asked for it by itself.
+//! apt reports which packages are installed and removed, but not why. The reasons are derived from
+//! the packages' relationships. If apt might have decided differently for one task alone, that task
+//! gets no share, and apt is run for it separately.
 
 mod choices;
 
@@ -14,55 +15,61 @@ use crate::packages::{Packages, Step};
 use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-/// How many packages are asked for at once.
+/// The maximum number of packages in one batch.
 pub(super) const MOST: usize = 200;
-/// From this version on, apt upgrades what is installed of a source package along with any other part of it (apt's changelog).
-const UPGRADES_BY_SOURCE: &str = "2.5.2";
+/// Since this version, apt upgrades all installed packages built from the same source package
+/// together (see apt's changelog).
+const UPGRADES_BY_SOURCE_SINCE: &str = "2.5.2";
 
 /// What apt would do for the packages of several tasks.
 #[derive(Debug, Default)]
 pub(super) struct Joint {
     /// The packages that tasks asked for.
     asked: HashSet<String>,
-    /// What was installed before, with its version, and what that provides.
+    /// The versions of the packages installed before the transaction, and the names that they
+    /// provide.
     installed: HashMap<String, String>,
     provided: HashSet<String>,
-    /// What comes, is upgraded or goes, in apt's order; nothing where it cannot be shared out.
+    /// The packages to install, upgrade or remove, in apt's order. Empty if the transaction cannot
+    /// be split into shares.
     touched: Vec<Touched>,
-    /// The places in `touched` of the packages that have or provide a name, before or after.
+    /// For each name, the indexes in `touched` of the packages that have or provide it, before or
+    /// after the transaction.
     by_name: HashMap<String, Vec<usize>>,
-    /// Whether recommended packages come too.
+    /// True if recommended packages are installed too.
     recommends: bool,
-    /// The package that apt takes for a name unless something speaks against it; filled in only where a plan needs it.
+    /// The package that apt picks for each name by default. Only filled in if a plan needs it.
     offers: HashMap<String, choices::Offer>,
 }
 
-/// A package that comes, is upgraded or goes.
+/// A package that is installed, upgraded or removed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Touched {
     name: String,
     before: Option<Control>,
     after: Option<Control>,
-    /// The lines of a simulation that tell of it.
+    /// The simulation's output lines for this package.
     lines: Vec<String>,
 }
 
-/// The places in [`Joint::touched`] of what is one task's.
+/// The indexes in [`Joint::touched`] of one task's packages.
 pub(super) type Share = BTreeSet<usize>;
 
-/// Whether a task names a package and nothing else of it (Debian Policy 5.6.1).
+/// Returns true for a bare package name, without a version, architecture or pattern (Debian Policy
+/// 5.6.1).
 pub(super) fn is_plain(name: &str) -> bool {
     name.len() > 1 && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '+' | '-' | '.'))
 }
 
-/// Returns how many packages apt says that it leaves without their upgrade.
+/// Returns the "not upgraded" count from apt's output.
 pub(super) fn not_upgraded(said: &str) -> usize {
     let count = |line: &str| line.strip_suffix(" not upgraded.")?.rsplit(' ').next()?.parse().ok();
     said.lines().find_map(count).unwrap_or_default()
 }
 
 impl Joint {
-    /// Parses steps as `apt-get --simulate` prints them. Nothing can be shared out if there is a downgrade or another architecture.
+    /// Parses steps in the format of `apt-get --simulate`. A transaction with a downgrade or a
+    /// foreign architecture cannot be split into shares.
     fn parse(said: &str, asked: &[&str], installed: &Installed) -> Joint {
         let mut lines: HashMap<&str, Vec<String>> = HashMap::new();
         for line in said.lines() {
@@ -81,12 +88,12 @@ impl Joint {
         Joint { asked, installed: installed.with_unfinished(), provided: installed.provided.clone(), touched, ..Joint::default() }
     }
 
-    /// Returns the versions that come or go.
+    /// Returns the versions that are installed or removed.
     fn versions(&self) -> impl Iterator<Item = &Control> {
         self.touched.iter().flat_map(|touched| touched.before.iter().chain(&touched.after))
     }
 
-    /// Fills in what these versions say of other packages, from their paragraphs.
+    /// Fills in the relationships of these versions from their control paragraphs.
     fn learn<'a>(&mut self, paragraphs: impl Iterator<Item = &'a str>) {
         let controls = paragraphs.map(Control::parse);
         let mut controls: HashMap<_, _> = controls.map(|control| ((control.name.clone(), control.version.clone()), control)).collect();
@@ -103,7 +110,8 @@ impl Joint {
         }
     }
 
-    /// Gives up sharing out if apt does something for a reason that is not known here: no task would tell of it.
+    /// Disables sharing if one of apt's steps has no known reason, because no task would report
+    /// that step.
     fn require_reasons(&mut self) {
         let asked = self.asked.iter().flat_map(|name| self.called(name)).filter(|at| self.touched[*at].before.is_none());
         let needs = self.touched.iter().flat_map(|touched| self.needs_of(touched)).filter(|need| !self.is_met(need, &|_| false));
@@ -117,7 +125,8 @@ impl Joint {
         }
     }
 
-    /// Whether the transaction still fits a host that has these packages: nothing but parts of it has happened since.
+    /// Returns true if the transaction is still valid for a host with the packages `there`: all
+    /// changes since then are part of it.
     pub(super) fn fits(&self, there: &HashMap<String, String>) -> bool {
         let after = |name: &str| self.place(name.split(':').next().unwrap_or_default()).map(|at| &self.touched[at].after);
         let has_come =
@@ -131,7 +140,7 @@ impl Joint {
         self.installed.get(name)
     }
 
-    /// Whether the transaction was asked for a package, or has it in it anyway.
+    /// Returns true if a package was requested, or is otherwise part of the transaction.
     pub(super) fn knows(&self, name: &str) -> bool {
         self.asked.contains(name) || self.place(name).is_some()
     }
@@ -145,23 +154,25 @@ impl Joint {
         self.called(name).find(|at| self.touched[*at].name == name)
     }
 
-    /// Returns the places of the packages that have or provide a name, before or after.
+    /// Returns the indexes of the packages that have or provide a name, before or after the
+    /// transaction.
     fn called(&self, name: &str) -> impl Iterator<Item = usize> + use<'_> {
         self.by_name.get(name).into_iter().flatten().copied()
     }
 
-    /// Returns the places of the packages that come and meet one of these relations.
+    /// Returns the indexes of the incoming packages that satisfy one of these relations.
     fn able(&self, any: &[Relation]) -> Share {
         let meets = |at: usize, relation: &Relation| self.touched[at].after.as_ref().is_some_and(|after| after.meets(relation));
         any.iter().flat_map(|relation| self.called(&relation.name).filter(move |at| meets(*at, relation))).collect()
     }
 
-    /// Returns the needs that apt tries to meet for a version that comes.
+    /// Returns the dependencies that apt tries to satisfy for an incoming version.
     fn needs_of<'a>(&'a self, touched: &'a Touched) -> impl Iterator<Item = &'a Need> {
-        touched.after.iter().flat_map(|after| &after.needs).filter(|need| self.counts(need, touched))
+        touched.after.iter().flat_map(|after| &after.needs).filter(|need| self.is_pursued(need, touched))
     }
 
-    /// Whether a need is met once the transaction has dealt with the packages for which `is_done` holds.
+    /// Returns true if a dependency is satisfied once the transaction has processed the packages
+    /// for which `is_done` is true.
     fn is_met(&self, need: &Need, is_done: &dyn Fn(&str) -> bool) -> bool {
         need.any.iter().any(|relation| {
             let meets = |control: &Option<Control>| control.as_ref().is_some_and(|control| control.meets(relation));
@@ -177,15 +188,17 @@ impl Joint {
         })
     }
 
-    /// Whether apt tries to meet a need of a version that comes. A recommendation that the host did without stays unmet at an upgrade.
-    fn counts(&self, need: &Need, touched: &Touched) -> bool {
+    /// Returns true if apt tries to satisfy this dependency of an incoming version. An upgrade
+    /// leaves a previously unsatisfied recommendation unsatisfied.
+    fn is_pursued(&self, need: &Need, touched: &Touched) -> bool {
         let is_same = |old: &&Need| old.recommended && old.any.iter().any(|old| need.any.iter().any(|new| new.name == old.name));
         let mut earlier = touched.before.iter().flat_map(|before| &before.needs).filter(is_same);
         !need.recommended || (self.recommends && earlier.all(|old| self.is_met(old, &|_| false)))
     }
 
-    /// Returns the place of what apt has brought for a need, or `Some(None)` if it is only recommended and not to be had. Returns `None` if
-    /// apt might have taken another package for one task alone.
+    /// Returns the index of the package that apt chose for a dependency, or `Some(None)` for an
+    /// unavailable recommendation. Returns `None` if apt might have chosen another package for one
+    /// task alone.
     fn chosen_for(&self, need: &Need) -> Option<Option<usize>> {
         let able = |relation: &Relation| self.able(std::slice::from_ref(relation)).into_iter().collect::<Vec<_>>();
         let Some((rank, found)) = need.any.iter().map(able).enumerate().find(|(_, found)| !found.is_empty()) else {
@@ -193,28 +206,32 @@ impl Joint {
         };
         let direct = self.place(&need.any[rank].name).filter(|at| found.contains(at));
         let chosen = direct.or(if let [only] = found[..] { Some(only) } else { None })?;
-        // Without the task that asks for it by name, apt might have taken another one.
+        // Without the task that requests it by name, apt might have chosen another package.
         let is_preferred = rank == 0 && direct.is_some();
         (is_preferred || !self.asked.contains(&self.touched[chosen].name)).then_some(Some(chosen))
     }
 
-    /// Whether the installed version of `other` cannot stay once apt has dealt with `cause`.
+    /// Returns true if the installed version of `other` cannot remain once apt has processed
+    /// `cause`.
     fn displaces(&self, cause: &Touched, other: &Touched, is_done: &dyn Fn(&str) -> bool) -> bool {
         let Some(installed) = &other.before else { return false };
         let clashes = cause.after.as_ref().is_some_and(|after| after.clashes_with(installed));
         let was_met = |need: &&Need| cause.before.as_ref().is_some_and(|before| need.any.iter().any(|relation| before.meets(relation)));
         let loses = installed.needs.iter().filter(|need| !need.recommended).filter(was_met).any(|need| !self.is_met(need, is_done));
         let is_sibling = cause.after.as_ref().zip(other.after.as_ref()).is_some_and(|(one, two)| one.source == two.source);
-        clashes || loses || (is_sibling && self.installed.get("apt").is_some_and(|apt| compare(apt, UPGRADES_BY_SOURCE).is_ge()))
+        clashes || loses || (is_sibling && self.installed.get("apt").is_some_and(|apt| compare(apt, UPGRADES_BY_SOURCE_SINCE).is_ge()))
     }
 
-    /// Returns the share of a task that asks for the new packages `own`: these, and what has to come or go with them. `is_done` tells which
-    /// packages earlier tasks have dealt with. Returns `None` if the transaction does not show what apt would do for the task alone.
+    /// Returns the share of a task that requests the new packages `own`: those packages, and
+    /// everything that must be installed or removed with them. `is_done` identifies the packages
+    /// that earlier tasks have processed. Returns `None` if the transaction does not show what apt
+    /// would do for the task alone.
     pub(super) fn share_of(&self, own: &[&str], is_done: impl Fn(&str) -> bool) -> Option<Share> {
         let is_new = |at: &usize| self.touched[*at].before.is_none();
         let mut share: Share = own.iter().map(|name| self.place(name).filter(is_new)).collect::<Option<_>>()?;
         let mut names: HashSet<&str> = share.iter().map(|at| self.touched[*at].name.as_str()).collect();
-        // What has to give way is looked for only when all that is needed has come, which may take its place.
+        // Look for displaced packages only after adding all dependencies, because a dependency may
+        // replace what they need.
         let (mut needy, mut causes): (Vec<usize>, Vec<usize>) = (share.iter().copied().collect(), Vec::new());
         loop {
             while let Some(at) = needy.pop() {
@@ -242,8 +259,8 @@ impl Joint {
         Some(share)
     }
 
-    /// Builds the output that `apt-get --simulate` would print for a share, of which `own` were asked for. `not_upgraded` is apt's count for
-    /// the whole transaction.
+    /// Builds the output that `apt-get --simulate` would print for a share. `own` are the requested
+    /// packages, and `not_upgraded` is apt's count for the whole transaction.
     pub(super) fn printed(&self, share: &Share, own: &[&str], not_upgraded: usize) -> String {
         let touched = || share.iter().map(|at| &self.touched[*at]);
         let named = |is: &dyn Fn(&Touched) -> bool| touched().filter(|one| is(one)).map(|one| one.name.as_str()).collect::<BTreeSet<_>>();
@@ -270,7 +287,8 @@ impl Joint {
 }
 
 impl Packages<'_> {
-    /// Reads the steps `said` that `command` would take for the packages `asked`, and looks up what these packages say of each other.
+    /// Parses the steps that `command` would take for the packages `asked` from its output `said`,
+    /// and looks up the relationships between those packages.
     pub(super) fn joint(&mut self, said: &str, asked: &[&str], command: &[String]) -> Result<Joint, ModuleError> {
         let mut joint = Joint::parse(said, asked, &*self.expected()?);
         if joint.touched.is_empty() {
@@ -279,13 +297,14 @@ impl Packages<'_> {
         let versions: Vec<String> = joint.versions().map(|control| format!("{}={}", control.name, control.version)).collect();
         joint.learn(self.paragraphs(&versions)?.iter().flatten().map(|paragraph| &**paragraph));
         let are_recommended = joint.versions().flat_map(|control| &control.needs).any(|need| need.recommended);
-        joint.recommends = are_recommended && self.takes_recommended(command)?;
+        joint.recommends = are_recommended && self.installs_recommends(command)?;
         joint.require_reasons();
         Ok(joint)
     }
 
-    /// Whether recommended packages come too: as the command says, else as the host is configured.
-    fn takes_recommended(&mut self, words: &[String]) -> Result<bool, ModuleError> {
+    /// Returns true if recommended packages are installed too. The command's options override the
+    /// host's configuration.
+    fn installs_recommends(&mut self, words: &[String]) -> Result<bool, ModuleError> {
         if words.iter().any(|word| word == "--no-install-recommends") {
             return Ok(false);
         }
@@ -293,7 +312,7 @@ impl Packages<'_> {
             return Ok(true);
         }
         let command = Command::new(["apt-config", "shell", "RECOMMENDS", "APT::Install-Recommends/b"]);
-        // It is on unless configured otherwise: then nothing is printed.
+        // The option is on by default, and nothing is printed if it is not configured.
         Ok(!self.host.query(&Command { environment: plain(), ..command })?.text().contains("'false'"))
     }
 }

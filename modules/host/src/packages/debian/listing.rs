@@ -1,7 +1,8 @@
-//! What apt-get would do, from its lists of what comes and goes (`--print-uris -V`, apt-get(8)).
+//! Predicts apt-get's steps from the package lists that `--print-uris -V` prints (apt-get(8)).
 //!
-//! `--simulate` decides the same, and then goes through all packages that it knows for each step: that takes three to ten times as long.
-//! So the lists are asked for, and put into the words of a simulation. Where they are not plain, apt simulates after all.
+//! `--simulate` makes the same decisions, but then scans all known packages for each step, which
+//! takes three to ten times as long. So the lists are requested instead and converted to simulation
+//! format. If they are ambiguous, a real simulation is run.
 
 use super::apt::plain;
 use super::dpkg::Installed;
@@ -10,32 +11,35 @@ use crate::{Command, Output};
 use protocol::outcome::ModuleError;
 use std::collections::HashMap;
 
-/// What stands in place of `--simulate`. apt would remove damaged archives from its cache, so it is shown none.
-const LISTS: [&str; 4] = ["--print-uris", "-V", "-o", "Dir::Cache::archives=/nonexistent/"];
-/// How the line ends in which apt counts what it would do.
-const COUNTED: &str = " not upgraded.";
+/// The arguments that replace `--simulate`. The cache directory is hidden, because apt would remove
+/// damaged archives from it.
+const LISTING_ARGS: [&str; 4] = ["--print-uris", "-V", "-o", "Dir::Cache::archives=/nonexistent/"];
+/// The end of apt's summary line.
+const SUMMARY_SUFFIX: &str = " not upgraded.";
 
-/// How apt says that what is installed does not go together, before anything is asked of it.
-const BROKEN: &str = "E: Unmet dependencies. Try";
+/// apt's error if the installed packages already have broken dependencies.
+const BROKEN_DEPENDENCIES: &str = "E: Unmet dependencies. Try";
 
-/// What apt has listed.
+/// apt's parsed listing.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Listing {
-    /// Its words up to the line that counts, as they are without `-V`.
+    /// The output up to the summary line, as it would be without `-V`.
     words: String,
-    /// What goes, each with the verb of a simulation; then what comes or is upgraded. Names keep their architecture.
+    /// The removals, each with its simulation verb, followed by installations and upgrades. Names
+    /// keep their architecture.
     steps: Vec<(&'static str, Step)>,
 }
 
 impl Listing {
-    /// Parses apt's output. Returns `None` unless all that it counts is new, upgraded or removed, and was found in the lists.
+    /// Parses apt's output. Returns `None` unless every package in the summary is new, upgraded or
+    /// removed, and was found in the lists.
     fn parse(said: &str, installed: &Installed) -> Option<Listing> {
         let (mut listing, mut heading, mut is_in_list) = (Listing::default(), "", false);
         let there = installed.with_unfinished();
         for line in said.lines() {
             let Some(entry) = line.strip_prefix("   ") else {
                 listing.words += &format!("{}{line}\n", if std::mem::take(&mut is_in_list) { "\n" } else { "" });
-                if line.ends_with(COUNTED) {
+                if line.ends_with(SUMMARY_SUFFIX) {
                     return listing.is_counted_by(line).then_some(listing);
                 }
                 heading = line;
@@ -61,7 +65,8 @@ impl Listing {
         None
     }
 
-    /// Whether `line` counts just these steps, and nothing that is installed again or downgraded.
+    /// Returns true if the summary `line` counts exactly these steps, with no reinstalls or
+    /// downgrades.
     fn is_counted_by(&self, line: &str) -> bool {
         let count = |is: fn(&Step) -> bool| self.steps.iter().filter(|(_, step)| is(step)).count();
         let upgraded = count(|step| step.before.is_some() && step.after.is_some());
@@ -69,8 +74,9 @@ impl Listing {
         line.starts_with(&format!("{upgraded} upgraded, {new} newly installed, {removed} to remove and "))
     }
 
-    /// Returns what a simulation would print, but for the order of steps: the packages that `command` names come last, after what they
-    /// need. `places` has where those packages come from whose repository has no name, by `name version`.
+    /// Returns what a simulation would print, except for the order of steps: the packages that
+    /// `command` names come last, after their dependencies. `places` maps `name version` to the
+    /// server for packages from unnamed repositories.
     fn into_simulation(mut self, command: &[String], places: &HashMap<String, String>) -> String {
         let is_named = |step: &Step| command.iter().any(|word| word.split('=').next() == Some(&step.name));
         self.steps.sort_by_cached_key(|(_, step)| (step.after.is_some(), is_named(step)));
@@ -88,8 +94,8 @@ impl Listing {
     }
 }
 
-/// Returns the package lists whose `Release` gives them neither label nor archive, from the output of `apt-cache policy`: each as apt
-/// describes it, with the server that it comes from.
+/// Parses the output of `apt-cache policy` for package lists whose `Release` file has neither a
+/// label nor an archive. Maps apt's description of each list to its server.
 fn nameless(policy: &str) -> HashMap<String, String> {
     let mut found = HashMap::new();
     let mut lines = policy.lines().skip(1).take_while(|line| line.starts_with(' ')).map(str::trim).peekable();
@@ -105,15 +111,17 @@ fn nameless(policy: &str) -> HashMap<String, String> {
 }
 
 impl Packages<'_> {
-    /// Returns what the command `simulation`, which has `--simulate` among its words, would print after the earlier tasks of a plan.
+    /// Returns what the command `simulation`, which includes `--simulate`, would print after the
+    /// earlier tasks of a plan.
     pub(in crate::packages) fn foresee_apt(&mut self, simulation: &Command) -> Result<Output, ModuleError> {
         if let Some(status) = self.planned_status()? {
             let mut later = simulation.clone();
             later.argv.splice(1..1, status.options.iter().cloned());
             let expected = self.expected()?;
             let said = self.list_steps(&later, &expected)?;
-            // The status lacks packages that apt's lists do not have, and others may need these.
-            if !said.errors().contains(BROKEN) {
+            // The planned status omits packages that are not in apt's lists, and other packages may
+            // depend on them.
+            if !said.errors().contains(BROKEN_DEPENDENCIES) {
                 return Ok(said);
             }
         }
@@ -121,29 +129,30 @@ impl Packages<'_> {
         self.list_steps(simulation, &installed)
     }
 
-    /// Returns what `simulation` prints on a host that has the packages `installed`; mostly without running it as it is.
+    /// Returns what `simulation` would print on a host with the packages `installed`, usually
+    /// without running a real simulation.
     fn list_steps(&mut self, simulation: &Command, installed: &Installed) -> Result<Output, ModuleError> {
-        // Only a simulation tells that a package comes from a file.
+        // Only a real simulation shows that a package comes from a file.
         if simulation.argv.iter().skip_while(|word| *word != "--").any(|word| word.starts_with('/')) {
             return self.host.query(simulation);
         }
         let argv = simulation
             .argv
             .iter()
-            .flat_map(|word| if word == "--simulate" { LISTS.map(String::from).to_vec() } else { vec![word.clone()] });
+            .flat_map(|word| if word == "--simulate" { LISTING_ARGS.map(String::from).to_vec() } else { vec![word.clone()] });
         let listed = self.host.query(&Command { argv: argv.collect(), ..simulation.clone() })?;
         let said = listed.text();
-        if !listed.success() && !said.lines().any(|line| line.ends_with(COUNTED)) {
-            // It has failed before it came to what the two do differently.
+        if !listed.success() && !said.lines().any(|line| line.ends_with(SUMMARY_SUFFIX)) {
+            // The command failed before the point at which a simulation would differ.
             return Ok(listed);
         }
         let Some(listing) = Listing::parse(&said, installed).filter(|_| listed.success()) else { return self.host.query(simulation) };
-        let places = if self.host.is_live() { HashMap::new() } else { self.places_of_homemade(&listing)? };
+        let places = if self.host.is_live() { HashMap::new() } else { self.unnamed_repository_servers(&listing)? };
         Ok(Output { stdout: listing.into_simulation(&simulation.argv, &places).into_bytes(), ..listed })
     }
 
-    /// Returns the server of each listed package that comes from a repository without a name, by `name version`.
-    fn places_of_homemade(&mut self, listing: &Listing) -> Result<HashMap<String, String>, ModuleError> {
+    /// Returns the server of each listed package from an unnamed repository, by `name version`.
+    fn unnamed_repository_servers(&mut self, listing: &Listing) -> Result<HashMap<String, String>, ModuleError> {
         let names: Vec<&str> = listing.steps.iter().filter(|(verb, _)| *verb == "Inst").map(|(_, step)| step.name.as_str()).collect();
         if names.is_empty() {
             return Ok(HashMap::new());
@@ -161,7 +170,7 @@ impl Packages<'_> {
         let mut places = HashMap::new();
         for offer in offers.lines() {
             if let [name, version, list] = offer.splitn(3, " | ").map(str::trim).collect::<Vec<_>>()[..] {
-                // Of several lists that have a version, the first counts.
+                // If several lists have a version, the first one wins.
                 places.entry(format!("{name} {version}")).or_insert_with(|| nameless.get(list).cloned());
             }
         }
@@ -197,7 +206,7 @@ mod tests {
 
     #[test]
     fn lists_that_do_not_add_up_are_of_no_use() {
-        for (what, other) in [("1 upgraded", "2 upgraded"), ("installed, 2", "installed, 1 downgraded, 2"), ("NEW", "NEUE"), (COUNTED, ".")]
+        for (what, other) in [("1 upgraded", "2 upgraded"), ("installed, 2", "installed, 1 downgraded, 2"), ("NEW", "NEUE"), (SUMMARY_SUFFIX, ".")]
         {
             assert_eq!(Listing::parse(&LISTED.replace(what, other), &installed()), None, "{other}");
         }

@@ -1,4 +1,4 @@
-//! Which packages apt keeps for their own sake, and which for others'.
+//! apt's marks for manually and automatically installed packages.
 
 use super::control::Control;
 use super::dpkg::Installed;
@@ -13,9 +13,9 @@ use protocol::value::Value;
 use std::collections::{BTreeMap, HashSet};
 
 const EXTENDED_STATES: &str = "/var/lib/apt/extended_states";
-/// The name in the overlay's memory of what came with other packages.
+/// The overlay's state key for package marks.
 const MARK: &str = "package mark";
-/// How a package was installed: for the sake of others, or for its own.
+/// The two marks: installed as a dependency, or on request.
 const AUTOMATIC: &str = "automatically";
 const MANUAL: &str = "manually";
 
@@ -26,18 +26,19 @@ fn automatic(states: &str, installed: &Installed) -> HashSet<String> {
 }
 
 impl Packages<'_> {
-    /// Records that a package which came for another one's sake counts as installed manually from now on.
+    /// Records that an automatically installed package is now marked as manually installed.
     pub(in crate::packages) fn record_mark(&mut self, name: &str) {
         self.host.record(Change::new(Action::Update, KIND, name).field("installed", AUTOMATIC, MANUAL));
     }
 
-    /// In a plan: notes which of the packages that come or go by `steps` would be there only for the sake of those of `todo`.
+    /// In a plan, records the marks of the packages that `steps` installs or removes. Dependencies
+    /// of `todo` are marked as automatic.
     pub(in crate::packages) fn expect_marks(&mut self, steps: &[Step], todo: &[Spec]) -> Result<(), ModuleError> {
         if self.host.is_live() {
             return Ok(());
         }
         let named: Vec<&str> = todo.iter().map(|spec| spec.name_among(steps)).collect();
-        // For a name that only stands for a package, apt takes that one as asked for.
+        // For a virtual package name, apt marks the provider as manually installed.
         let provided: Vec<&&str> = named.iter().filter(|name| !steps.iter().any(|step| step.name == **name)).collect();
         let planned = if provided.is_empty() { Planned::new() } else { self.planned_packages()? };
         let provides = |paragraph: &str| Control::parse(paragraph).provides.iter().any(|own| provided.contains(&&own.name.as_str()));
@@ -46,7 +47,7 @@ impl Packages<'_> {
             let mark = if is_named || step.after.is_none() { MANUAL } else { AUTOMATIC };
             self.host.overlay().set_state(MARK, &step.name, mark.into());
         }
-        // Where a metapackage has to go, apt keeps what it has collected.
+        // If a metapackage has to be removed, apt keeps its dependencies.
         let give_way = steps.iter().filter(|step| step.after.is_none() && !named.contains(&step.name.as_str()));
         let versions: Vec<String> = give_way.filter_map(|step| Some(format!("{}={}", step.name, step.before.as_ref()?))).collect();
         let gone = self.paragraphs(&versions)?.into_iter().flatten().map(|paragraph| Control::parse(&paragraph));
@@ -56,8 +57,10 @@ impl Packages<'_> {
         Ok(())
     }
 
-    /// Returns apt's `extended_states` after the earlier tasks of a plan; `None` if they mark nothing. Unless the status that apt is
-    /// shown `is_complete`, nothing new counts as automatic: `autoremove` would take what a package needs that the status lacks.
+    /// Returns apt's `extended_states` after the earlier tasks of a plan; `None` if they mark
+    /// nothing. Unless the status passed to apt `is_complete`, no new package is marked as
+    /// automatic, because `autoremove` would remove the dependencies of a package that the status
+    /// omits.
     pub(super) fn planned_marks(&mut self, installed: &Installed, is_complete: bool) -> Option<String> {
         let marks: BTreeMap<String, Value> = self.planned_states(MARK).into_iter().collect();
         if marks.is_empty() {

@@ -1,5 +1,6 @@
-//! dpkg's status as the earlier tasks of a plan would leave it. apt is shown a copy with their packages in it (`Dir::State::status`,
-//! apt.conf(5)), and so decides as it will when these tasks have run: what has to give way, and what need not come any more.
+//! dpkg's status as the earlier tasks of a plan would leave it. apt gets a copy that includes their
+//! packages (`Dir::State::status`, apt.conf(5)), so it resolves removals and already satisfied
+//! dependencies as it will once those tasks have run.
 
 use super::apt::{STATUS, plain};
 use super::control::field;
@@ -12,23 +13,24 @@ use protocol::value::Value;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-/// The name in the overlay's memory of what apt has said that it would install: the version under apt's name of the package, null for one
-/// that goes. The plan may show the version as open, but apt needs one to go on from.
+/// The overlay's state key for the versions that apt resolved, by apt's package name; null for a
+/// removal. The plan may show a version as unknown, but later simulations need a concrete one.
 const RESOLVED: &str = "resolved package";
-/// The fields of package lists that dpkg's status does not have, or that decide nothing.
-const LEFT_OUT: [&str; 9] = ["Description", "Filename", "MD5sum", "SHA1", "SHA256", "SHA512", "Size", "Status", "Tag"];
+/// The package list fields that are not in dpkg's status, or that do not affect resolution.
+const OMITTED_FIELDS: [&str; 9] = ["Description", "Filename", "MD5sum", "SHA1", "SHA256", "SHA512", "Size", "Status", "Tag"];
 
-/// What `apt-cache show` has printed, by `name=version`; `None` for a version that it does not know, such as that of a package file.
+/// The cached output of `apt-cache show`, by `name=version`; `None` for a version that apt cannot
+/// find, such as that of a package file.
 #[derive(Default)]
 struct Paragraphs(HashMap<String, Option<Arc<str>>>);
 
-/// The paragraphs of packages that come or are upgraded, and `None` for those that go, by apt's name of each.
+/// The paragraphs of packages to install or upgrade, by apt's package name; `None` for removals.
 pub(super) type Planned = BTreeMap<String, Option<Arc<str>>>;
 
-/// Files that apt reads in place of the host's own, for as long as this lives.
+/// Temporary files that apt reads instead of the host's own. They are deleted on drop.
 pub(super) struct PlannedStatus {
     _folder: PrivateFolder,
-    /// The options that lead apt to them.
+    /// The options that point apt at the files.
     pub(super) options: Vec<String>,
 }
 
@@ -37,20 +39,21 @@ pub(super) fn name_in(paragraph: &str, installed: &Installed) -> String {
     installed.name_of(&format!("{}:{}", field(paragraph, "Package"), field(paragraph, "Architecture"))).to_owned()
 }
 
-/// Turns a paragraph of a package list into that of an installed package.
+/// Converts a package list paragraph to the status paragraph of an installed package.
 fn as_installed(paragraph: &str) -> String {
     let mut is_kept = true;
     let kept = paragraph.lines().filter(|line| {
         if !line.starts_with([' ', '\t']) {
-            is_kept = !LEFT_OUT.iter().any(|name| line.strip_prefix(name).is_some_and(|rest| rest.starts_with([':', '-'])));
+            is_kept = !OMITTED_FIELDS.iter().any(|name| line.strip_prefix(name).is_some_and(|rest| rest.starts_with([':', '-'])));
         }
         is_kept && !line.is_empty()
     });
     kept.flat_map(|line| [line, "\n"]).chain(["Status: install ok installed"]).collect()
 }
 
-/// Returns the text `status` with the `planned` packages in place of its own, and with what dpkg is to do with packages by `selections`.
-fn amended(status: &str, planned: &Planned, selections: &HashMap<String, String>, installed: &Installed) -> String {
+/// Returns `status` with the `planned` packages replacing its own entries, and with `selections`
+/// applied.
+fn amend_status(status: &str, planned: &Planned, selections: &HashMap<String, String>, installed: &Installed) -> String {
     let own = status.split("\n\n").map(|paragraph| paragraph.trim_matches('\n')).filter(|paragraph| !paragraph.is_empty());
     let stays = own.filter(|paragraph| !planned.contains_key(&name_in(paragraph, installed)));
     let mut text = String::with_capacity(status.len());
@@ -68,7 +71,8 @@ fn amended(status: &str, planned: &Planned, selections: &HashMap<String, String>
 }
 
 impl Packages<'_> {
-    /// In a plan: notes the steps that a simulation has `said`, for later ones to go on from.
+    /// In a plan, records the steps in a simulation's output `said`, so that later simulations
+    /// build on them.
     pub(in crate::packages) fn expect_steps(&mut self, said: &str) {
         for line in said.lines().filter(|_| !self.host.is_live()).collect::<Vec<_>>() {
             let version = line.split_once(" (").and_then(|(_, rest)| rest.split([' ', ')']).next());
@@ -80,8 +84,8 @@ impl Packages<'_> {
         }
     }
 
-    /// Returns the paragraphs of these versions, each given as `name=version`, as dpkg would have them. apt is asked only for those that it
-    /// was not asked for before.
+    /// Returns the status paragraphs of these versions, each given as `name=version`. apt is only
+    /// queried for versions that are not cached.
     pub(super) fn paragraphs(&mut self, versions: &[String]) -> Result<Vec<Option<Arc<str>>>, ModuleError> {
         let known = &self.host.of_plan.of::<Paragraphs>().0;
         let new: Vec<String> = versions.iter().filter(|version| !known.contains_key(*version)).cloned().collect();
@@ -100,7 +104,8 @@ impl Packages<'_> {
         Ok(versions.iter().map(|version| known.get(version).cloned().flatten()).collect())
     }
 
-    /// Returns what the earlier tasks of a plan do to packages, but for versions that apt's lists do not have. Nothing in an apply.
+    /// Returns the package changes of a plan's earlier tasks, except for versions that are not in
+    /// apt's lists. Empty in an apply.
     pub(super) fn planned_packages(&mut self) -> Result<Planned, ModuleError> {
         let resolved = self.planned_states(RESOLVED);
         let (come, go): (Vec<_>, Vec<_>) = resolved.into_iter().partition(|(_, version)| *version != Value::Null);
@@ -109,7 +114,7 @@ impl Packages<'_> {
         Ok(come.map(|((name, _), paragraph)| (name, paragraph)).chain(go.into_iter().map(|(name, _)| (name, None))).collect())
     }
 
-    /// Returns what a plan remembers under `kind`, by name. Nothing in an apply.
+    /// Returns the plan's overlay states of this `kind`, by name. Empty in an apply.
     pub(super) fn planned_states(&mut self, kind: &str) -> Vec<(String, Value)> {
         if self.host.is_live() {
             return Vec::new();
@@ -117,14 +122,16 @@ impl Packages<'_> {
         self.host.overlay().states_of(kind).map(|(name, state)| (name.to_owned(), state.clone())).collect()
     }
 
-    /// Returns what the earlier tasks of a plan tell dpkg to do with packages: `hold`, `install`, …
+    /// Returns the dpkg selections, such as `hold` or `install`, that the earlier tasks of a plan
+    /// set.
     fn planned_selections(&mut self) -> HashMap<String, String> {
-        // A setting is remembered under its name and that of its field.
+        // A setting's key consists of its name and its field name.
         let of_package = |(key, state): (String, Value)| Some((key.split(' ').next()?.to_owned(), state.as_str()?.to_owned()));
         self.planned_states(SELECTION).into_iter().filter_map(of_package).collect()
     }
 
-    /// Returns what dpkg would know after the earlier tasks of a plan; in an apply, what it knows.
+    /// Returns dpkg's database as it would be after the earlier tasks of a plan; in an apply, the
+    /// real one.
     pub(in crate::packages) fn expected(&mut self) -> Result<Arc<Installed>, ModuleError> {
         let (installed, planned, selections) = (self.dpkg()?, self.planned_packages()?, self.planned_selections());
         if planned.is_empty() && selections.is_empty() {
@@ -137,8 +144,8 @@ impl Packages<'_> {
         Ok(Arc::new(expected))
     }
 
-    /// Writes the status and the marks that the earlier tasks of a plan would leave. Returns `None` if they change nothing of these, or
-    /// the host has no room for the files.
+    /// Writes the status and marks that the earlier tasks of a plan would leave. Returns `None` if
+    /// they change neither, or if the files cannot be written.
     pub(super) fn planned_status(&mut self) -> Result<Option<PlannedStatus>, ModuleError> {
         let (installed, planned) = (self.dpkg()?, self.planned_packages()?);
         let is_complete = planned.len() == self.planned_states(RESOLVED).len();
@@ -148,8 +155,9 @@ impl Packages<'_> {
         }
         let write = || {
             let folder = PrivateFolder::new().ok()?;
-            let status = amended(&String::from_utf8_lossy(&std::fs::read(STATUS).ok()?), &planned, &selections, &installed);
-            // apt would put the planned packages into the host's own cache. It makes one in memory just as fast.
+            let status = amend_status(&String::from_utf8_lossy(&std::fs::read(STATUS).ok()?), &planned, &selections, &installed);
+            // apt would write the planned packages to the host's cache. An in-memory cache is just
+            // as fast to build.
             let mut options = vec!["-o".to_owned(), "Dir::Cache::pkgcache=".to_owned()];
             for (name, text) in [("status", status)].into_iter().chain(marks.map(|marks| ("extended_states", marks))) {
                 let path = folder.path().join(name);
@@ -181,7 +189,7 @@ mod tests {
         let status = there.map(|(name, architecture)| one(name, architecture, 1, "install")).concat();
         let planned = [("lib".into(), Some(one("lib", "amd64", 2, "install").trim().into())), ("old".into(), None)].into();
         assert_eq!(
-            amended(&status, &planned, &[("kept".into(), "hold".into())].into(), &Installed::parse(&one("dpkg", "amd64", 1, "install"))),
+            amend_status(&status, &planned, &[("kept".into(), "hold".into())].into(), &Installed::parse(&one("dpkg", "amd64", 1, "install"))),
             [one("lib", "i386", 1, "install"), one("kept", "all", 1, "hold"), one("lib", "amd64", 2, "install")].concat()
         );
     }

@@ -1,4 +1,5 @@
-//! What a package manager that was stopped in the middle left on a host, by a power failure say: brought to its end before anything else.
+//! Recovers from an interrupted package manager, for example after a power failure, before any
+//! other package operation.
 
 use crate::Command;
 use crate::command::words_of;
@@ -13,20 +14,22 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::time::Duration;
 
-/// dpkg's journal: files whose names are numbers stand there while it works, and when it was stopped. apt-get refuses to do anything then.
+/// dpkg's journal. It contains numbered files while dpkg runs, or after it was interrupted. apt-get
+/// then refuses to run.
 pub(in crate::packages) const JOURNAL: &str = "/var/lib/dpkg/updates";
 const DPKG_LOCK: &str = "/var/lib/dpkg/lock";
-/// pacman's lock is a file, which stays when it is killed.
+/// pacman's lock file, which remains if pacman is killed.
 const PACMAN_LOCK: &str = "/var/lib/pacman/db.lck";
 
 const POLICY: &str = "/usr/sbin/policy-rc.d";
-/// What tells our `policy-rc.d` from others.
-const OURS: &str = "# Of engine, for the time of one installation.";
+/// The marker that identifies our `policy-rc.d`.
+const POLICY_MARKER: &str = "# Of engine, for the time of one installation.";
 
-/// A shell line that runs the program `"$@"` while `policy-rc.d` answers with `$0`, so that services do not start.
+/// Returns a shell script that runs the program `"$@"` while `policy-rc.d` exits with `$0`, so that
+/// services do not start.
 pub(in crate::packages) fn under_policy() -> String {
     format!(
-        r#"p={POLICY}; grep -qs '^{OURS}' "$p" || [ ! -e "$p" ] || mv -f "$p" "$p.engine" || exit; printf '#!/bin/sh\n{OURS}\nexit %s\n' "$0" >"$p" && chmod 755 "$p" || exit; "$@"; s=$?; if [ -e "$p.engine" ]; then mv -f "$p.engine" "$p"; else rm -f "$p"; fi; exit $s"#
+        r#"p={POLICY}; grep -qs '^{POLICY_MARKER}' "$p" || [ ! -e "$p" ] || mv -f "$p" "$p.engine" || exit; printf '#!/bin/sh\n{POLICY_MARKER}\nexit %s\n' "$0" >"$p" && chmod 755 "$p" || exit; "$@"; s=$?; if [ -e "$p.engine" ]; then mv -f "$p.engine" "$p"; else rm -f "$p"; fi; exit $s"#
     )
 }
 
@@ -47,8 +50,8 @@ fn is_dpkg_locked() -> bool {
 }
 
 impl Packages<'_> {
-    /// Finishes an interrupted dpkg run with `dpkg --configure -a`, and restores `policy-rc.d`. An apply waits up to `patience` seconds for
-    /// dpkg's lock; nothing is done if it stays held.
+    /// Finishes an interrupted dpkg run with `dpkg --configure -a`, and restores `policy-rc.d`. An
+    /// apply waits up to `patience` seconds for dpkg's lock, and does nothing if it is still held.
     pub(in crate::packages) fn mend_dpkg(&mut self, dpkg_options: &[String], patience: u64) -> Result<(), ModuleError> {
         const LINE: &str = "dpkg --configure -a";
         if !Path::new(STATUS).exists() {
@@ -56,14 +59,14 @@ impl Packages<'_> {
         }
         let mut waited = 0;
         while is_dpkg_locked() {
-            // A plan waits for nobody, and apt-get says who has the lock.
+            // A plan never waits. apt-get will report which process holds the lock.
             if !self.host.is_live() || waited >= patience {
                 return Ok(());
             }
             self.host.pause(Duration::from_secs(1))?;
             waited += 1;
         }
-        self.put_back_policy()?;
+        self.restore_policy()?;
         if journal().is_empty() || self.host.remembered("command", LINE).is_some() {
             return Ok(());
         }
@@ -83,7 +86,7 @@ impl Packages<'_> {
         environment.push(("DEBIAN_FRONTEND".into(), "noninteractive".into()));
         let done = self.host.perform(&Command { environment, ..Command::new(argv).whole() })?;
         if let Some(output) = done.filter(|output| !output.success()) {
-            // Whether that stands in the way of the task is seen when it is done.
+            // If this blocks the task, the task itself will fail.
             self.host.warn(format!("`{LINE}` did not end all of it: {}", crate::packages::failure::of_dpkg(&output).join("\n")));
         }
         Ok(())
@@ -91,8 +94,8 @@ impl Packages<'_> {
 
     /// Removes the temporary `policy-rc.d` that an interrupted installation left, and restores the original, if any. Does nothing in a
     /// plan.
-    fn put_back_policy(&mut self) -> Result<(), ModuleError> {
-        let is_ours = fs::read_to_string(POLICY).is_ok_and(|text| text.lines().any(|line| line == OURS));
+    fn restore_policy(&mut self) -> Result<(), ModuleError> {
+        let is_ours = fs::read_to_string(POLICY).is_ok_and(|text| text.lines().any(|line| line == POLICY_MARKER));
         if !is_ours || !self.host.is_live() {
             return Ok(());
         }

@@ -1,8 +1,10 @@
-//! In a plan, packages that later tasks ask for are resolved along with those of the first: dnf takes as long for one package as for twenty.
+//! In a plan, resolves the packages of later tasks together with those of the current task, because
+//! dnf takes as long for one package as for twenty.
 //!
-//! Its table tells what comes, but not for whose sake. That follows from what the packages require and provide
-//! (<https://rpm-software-management.github.io/rpm/manual/dependencies.html>). Where dnf could have decided otherwise for one task alone,
-//! that task is resolved by itself.
+//! dnf's table shows which packages are installed, but not why. The reasons are derived from what
+//! the packages require and provide
+//! (<https://rpm-software-management.github.io/rpm/manual/dependencies.html>). If dnf might have
+//! decided differently for one task alone, that task is resolved separately.
 
 use super::{DnfOptions, Row, command, parse_table};
 use crate::packages::{Manager, Packages};
@@ -10,45 +12,47 @@ use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
-/// How many packages are resolved at once.
-const MOST: usize = 200;
-/// For fewer, asking for each is no slower than asking for all and then for their dependencies.
-const FEWEST: usize = 3;
-/// For how many required files dnf is asked who brings them: each is a question of its own.
-const FILES: usize = 4;
-/// How dnf-repoquery(8) is to print a package.
+/// The maximum number of later packages in one batch.
+const MAX_BATCH_PACKAGES: usize = 200;
+/// With fewer packages, separate queries are no slower than one batch query plus the dependency
+/// query.
+const MIN_BATCH_PACKAGES: usize = 3;
+/// The maximum number of required files whose providers are looked up. Each needs a separate query.
+const MAX_FILE_LOOKUPS: usize = 4;
+/// The output format for dnf-repoquery(8).
 const FORMAT: &str = "--qf==%{name}\\n=provides\\n%{provides}\\n=requires\\n%{requires}\\n=recommends\\n%{recommends}\\n=\\n";
 
-/// What dnf said of the packages of several tasks.
+/// dnf's resolution for the packages of several tasks.
 #[derive(Debug, Default)]
 struct Resolved {
-    /// The options, and the folder of the package lists if the plan has fetched new ones.
+    /// The options, and the directory of the package lists if the plan has fetched new ones.
     given: (Vec<String>, Option<PathBuf>),
     /// The packages that tasks asked for.
     asked: HashSet<String>,
-    /// What comes; nothing where the answer is of no use.
-    coming: Vec<Coming>,
-    /// The capabilities that installed packages provide as well as some that come.
+    /// The packages to install. Empty if the resolution is unusable.
+    coming: Vec<IncomingPackage>,
+    /// The capabilities that both installed and incoming packages provide.
     installed: HashSet<String>,
-    /// Whether dnf is known to take recommended packages along.
+    /// True if dnf is known to install recommended packages.
     recommends: bool,
-    /// How many tasks have had their rows of it; `None` if it has no guesses in it.
+    /// The number of tasks that have used this resolution; `None` if it includes no guessed
+    /// packages.
     served: Option<usize>,
 }
 
-/// A package that comes, with the names of its capabilities.
+/// An incoming package, with the names of its capabilities.
 #[derive(Debug)]
-struct Coming {
+struct IncomingPackage {
     row: Row,
     provides: HashSet<String>,
     requires: Vec<String>,
     recommends: Vec<String>,
 }
 
-impl Coming {
+impl IncomingPackage {
     /// Pairs each row of a transaction with its provides, requires and recommends, parsed from `repoquery` output. Returns `None` if the
     /// output lacks one of the packages.
-    fn all(rows: Vec<Row>, printed: &str) -> Option<Vec<Coming>> {
+    fn all(rows: Vec<Row>, printed: &str) -> Option<Vec<IncomingPackage>> {
         let mut lists: HashMap<(&str, &str), Vec<String>> = HashMap::new();
         let (mut name, mut list) = ("", "");
         for line in printed.lines().filter(|line| !line.is_empty()) {
@@ -56,7 +60,8 @@ impl Coming {
                 Some(title) if name.is_empty() => name = title,
                 Some("") => (name, list) = ("", ""),
                 Some(title) => list = title,
-                // A condition such as `(a if b)` stays whole; other lines lose their version.
+                // Keep conditions such as `(a if b)` intact, and strip the version from other
+                // lines.
                 None if line.starts_with('(') => lists.entry((name, list)).or_default().push(line.to_owned()),
                 None => lists.entry((name, list)).or_default().extend(line.split(' ').next().map(str::to_owned)),
             }
@@ -64,14 +69,14 @@ impl Coming {
         let coming = |row: Row| {
             let of = |list: &str| lists.get(&(row.name.as_str(), list)).cloned();
             let provides = of("provides")?.into_iter().collect();
-            Some(Coming { provides, requires: of("requires").unwrap_or_default(), recommends: of("recommends").unwrap_or_default(), row })
+            Some(IncomingPackage { provides, requires: of("requires").unwrap_or_default(), recommends: of("recommends").unwrap_or_default(), row })
         };
         rows.into_iter().map(coming).collect()
     }
 }
 
 impl Resolved {
-    /// The places in `coming` of those that provide a capability.
+    /// Returns the indexes in `coming` of the packages that provide a capability.
     fn providers(&self, capability: &str) -> Vec<usize> {
         (0..self.coming.len()).filter(|at| self.coming[*at].provides.contains(capability)).collect()
     }
@@ -82,16 +87,18 @@ impl Resolved {
         let place = |name: &String| self.coming.iter().position(|coming| coming.row.name == *name);
         let mut come: BTreeSet<usize> = own.iter().map(place).collect::<Option<_>>()?;
         let mut left: Vec<usize> = come.iter().copied().collect();
-        // Whether these bring anything is not known, unless all that could come for them does so anyway.
+        // Dependencies with an uncertain effect. They are harmless only if all of their possible
+        // providers are installed anyway.
         let mut doubtful: Vec<Vec<usize>> = Vec::new();
         while let Some(at) = left.pop() {
-            let Coming { requires, recommends, .. } = &self.coming[at];
+            let IncomingPackage { requires, recommends, .. } = &self.coming[at];
             for (need, counts) in requires.iter().map(|need| (need, true)).chain(recommends.iter().map(|need| (need, self.recommends))) {
                 if need.starts_with('(') {
                     doubtful.extend(words_of_condition(need).map(|word| self.providers(word)));
                     continue;
                 }
-                // For a word such as `smtp-server` there are packages to choose from; rpm's own names, as of libraries, have one.
+                // A virtual name such as `smtp-server` has several possible providers. rpm's
+                // generated names, such as those of libraries, have one.
                 let is_unique = |only: usize| self.coming[only].row.name == *need || need.contains(['(', '/']) || need.contains(".so");
                 match self.providers(need)[..] {
                     [only] if counts && is_unique(only) && !self.installed.contains(need) => left.extend(come.insert(only).then_some(only)),
@@ -103,11 +110,12 @@ impl Resolved {
         is_sure.then(|| come.into_iter().map(|at| self.coming[at].row.clone()).collect())
     }
 
-    /// Returns true if each package that comes was asked for, or is named by another one. One that `Supplements` brings is neither.
+    /// Returns true if each incoming package was requested, or is named by another one. A package
+    /// pulled in by `Supplements` is neither.
     fn is_explained(&self) -> bool {
         let mut come: Vec<usize> = self.asked.iter().flat_map(|name| self.providers(name)).collect();
         let mut next = 0;
-        while let Some(Coming { requires, recommends, .. }) = come.get(next).map(|at| &self.coming[*at]) {
+        while let Some(IncomingPackage { requires, recommends, .. }) = come.get(next).map(|at| &self.coming[*at]) {
             let words = requires.iter().chain(recommends).flat_map(|need| words_of_condition(need));
             for at in words.flat_map(|word| self.providers(word)) {
                 come.extend((!come.contains(&at)).then_some(at));
@@ -118,7 +126,8 @@ impl Resolved {
     }
 }
 
-/// The words of a dependency such as `(a >= 2 or (b(x86-64) if c))`, without the brackets that group them.
+/// Returns the words of a dependency such as `(a >= 2 or (b(x86-64) if c))`, without the grouping
+/// parentheses.
 fn words_of_condition(condition: &str) -> impl Iterator<Item = &str> {
     condition.split(' ').map(|word| {
         let word = word.trim_start_matches('(');
@@ -127,14 +136,16 @@ fn words_of_condition(condition: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// Returns true if a task names a package and nothing else: no version, group, file, URL or pattern.
+/// Returns true for a bare package name, as opposed to a versioned name, group, file, URL or
+/// pattern.
 fn is_plain(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_alphanumeric()) && name.chars().all(|c| c.is_ascii_alphanumeric() || "+-._".contains(c))
 }
 
 impl Packages<'_> {
-    /// Returns dnf's install transaction for `names` in a plan, derived from a cached resolution that also covers later tasks' packages;
-    /// runs that first if worthwhile. Returns `None` if the task has to ask dnf itself.
+    /// In a plan, returns dnf's install transaction for `names`, derived from a cached resolution
+    /// that also covers later tasks' packages; runs that first if worthwhile. Returns `None` if the
+    /// task has to query dnf itself.
     pub(super) fn resolved_ahead(&mut self, names: &[String], options: &DnfOptions) -> Result<Option<Vec<Row>>, ModuleError> {
         if self.host.is_live() || options.root.is_some() || !names.iter().all(|name| is_plain(name)) {
             return Ok(None);
@@ -151,12 +162,13 @@ impl Packages<'_> {
         Ok(rows)
     }
 
-    /// Whether a plan has resolved this package along with those of all later tasks.
+    /// Returns true if a plan has resolved this package together with those of all later tasks.
     pub(in crate::packages) fn is_resolved(&self, name: &str) -> bool {
         self.host.of_plan.get::<Resolved>().is_some_and(|resolved| resolved.served.is_some() && resolved.asked.contains(name))
     }
 
-    /// Resolves `names` along with the packages of later tasks. Returns `None` if these are too few.
+    /// Resolves `names` together with the packages of later tasks. Returns `None` if there are too
+    /// few of them.
     fn resolve_later(&mut self, names: &[String], options: &DnfOptions) -> Result<Option<Resolved>, ModuleError> {
         if let Some(served) = self.host.of_plan.get_mut::<Resolved>().and_then(|earlier| earlier.served.take()) {
             self.note_served(served);
@@ -164,7 +176,7 @@ impl Packages<'_> {
         let (waiting, guessed) = (self.host.packages_later.clone(), self.guessed_packages());
         let certain = self.with_later(names, &waiting, options)?;
         let all = self.with_later(&certain, &guessed, options)?;
-        let is_worth = |asked: &[String]| asked.len() >= names.len() + FEWEST - 1;
+        let is_worth = |asked: &[String]| asked.len() >= names.len() + MIN_BATCH_PACKAGES - 1;
         if all.len() > certain.len() && is_worth(&all) {
             if let Some(resolved) = self.resolve(&all, options)? {
                 return Ok(Some(Resolved { asked: all.into_iter().collect(), served: Some(0), ..resolved }));
@@ -181,12 +193,12 @@ impl Packages<'_> {
     /// Returns `names` followed by those of `later` that are neither installed nor planned; dnf would upgrade the installed ones.
     fn with_later(&mut self, names: &[String], later: &[String], options: &DnfOptions) -> Result<Vec<String>, ModuleError> {
         let later = later.iter().filter(|name| is_plain(name) && !names.contains(name) && self.planned(name).flatten().is_none());
-        let later: BTreeSet<String> = later.take(MOST).cloned().collect();
+        let later: BTreeSet<String> = later.take(MAX_BATCH_PACKAGES).cloned().collect();
         let installed = self.provided(later.iter(), options)?;
         Ok(names.iter().cloned().chain(later.into_iter().filter(|name| !installed.contains(name))).collect())
     }
 
-    /// Those of the capabilities that installed packages provide.
+    /// Returns the given capabilities that installed packages provide.
     fn provided<'n>(&mut self, names: impl Iterator<Item = &'n String>, options: &DnfOptions) -> Result<HashSet<String>, ModuleError> {
         let names: Vec<&str> = names.map(String::as_str).collect();
         if names.is_empty() {
@@ -202,10 +214,10 @@ impl Packages<'_> {
     fn resolve(&mut self, asked: &[String], options: &DnfOptions) -> Result<Option<Resolved>, ModuleError> {
         let mut install = |names: &[String]| self.ask_dnf("install", "--assumeno", names, options);
         let mut said = install(asked)?;
-        // Such a package may come from a repository that an earlier task adds.
+        // An unknown package may come from a repository that an earlier task adds.
         let unknown: Vec<&str> = said.lines().filter_map(|line| line.strip_prefix("No match for argument: ")).collect();
         let found: Vec<String> = asked.iter().filter(|name| !unknown.contains(&name.as_str())).cloned().collect();
-        if (FEWEST..asked.len()).contains(&found.len()) {
+        if (MIN_BATCH_PACKAGES..asked.len()).contains(&found.len()) {
             said = install(&found)?;
         }
         let rows = parse_table(&said);
@@ -213,7 +225,7 @@ impl Packages<'_> {
             return Ok(None);
         }
         let words: Vec<String> = [FORMAT.to_owned(), "--".to_owned()].into_iter().chain(rows.iter().map(Row::full)).collect();
-        let Some(coming) = Coming::all(rows, &self.ask_dnf("repoquery", "-q", &words, options)?) else { return Ok(None) };
+        let Some(coming) = IncomingPackage::all(rows, &self.ask_dnf("repoquery", "-q", &words, options)?) else { return Ok(None) };
         let recommends = said.contains("\nInstalling weak dependencies:");
         let mut resolved = Resolved { coming, recommends, asked: found.into_iter().collect(), ..Resolved::default() };
         if !self.add_file_provides(&mut resolved, options)? {
@@ -225,16 +237,17 @@ impl Packages<'_> {
         Ok(resolved.is_explained().then_some(resolved))
     }
 
-    /// Adds each required file that the host lacks to the provides of the incoming packages that contain it, which do not list it
-    /// themselves. Returns false if more than `FILES` files would have to be looked up.
+    /// Adds each required file that the host lacks to the provides of the incoming packages that
+    /// contain it, because they do not list it themselves. Returns false if more than `MAX_FILE_LOOKUPS` files
+    /// would have to be looked up.
     fn add_file_provides(&mut self, resolved: &mut Resolved, options: &DnfOptions) -> Result<bool, ModuleError> {
         let needs = resolved.coming.iter().flat_map(|coming| coming.requires.iter().chain(&coming.recommends));
         let files: BTreeSet<String> = needs.filter(|need| need.starts_with('/')).cloned().collect();
         let (there, missing): (Vec<String>, Vec<String>) = files.into_iter().partition(|file| Path::new(file).exists());
-        // One that is there is needed of nobody who comes.
+        // A file that already exists is no reason to install an incoming package.
         resolved.coming.iter_mut().for_each(|coming| coming.provides.retain(|capability| !there.contains(capability)));
         let open: Vec<String> = missing.into_iter().filter(|file| resolved.providers(file).is_empty()).collect();
-        if open.len() > FILES {
+        if open.len() > MAX_FILE_LOOKUPS {
             return Ok(false);
         }
         for file in open {
@@ -267,7 +280,7 @@ mod tests {
                 &format!("={name}\n=provides\n{name} = 1-1\n{}\n=requires\n{}\n=recommends\n{}\n=\n\n", lists[0], lists[1], lists[2]);
             rows.push(Row { action: Action::Create, older: false, name: name.into(), arch: "noarch".into(), version: "1-1".into() });
         }
-        Resolved { coming: Coming::all(rows, &printed).unwrap(), ..Resolved::default() }
+        Resolved { coming: IncomingPackage::all(rows, &printed).unwrap(), ..Resolved::default() }
     }
 
     fn names_for(resolved: &Resolved, name: &str) -> Option<String> {

@@ -1,10 +1,11 @@
-//! Names of units by their files: which one a name is an alias of, and which links lead to a unit.
+//! Looks up units by their files: the unit behind an alias, and the links to a unit.
 
 use super::{Scope, Units};
 use std::path::{Path, PathBuf};
 
 impl Units<'_> {
-    /// The unit that would take this name if it were enabled: it says so in `Alias=`. While it is disabled, systemd does not know the name.
+    /// Returns the unit that lists this name in `Alias=`. systemd does not recognise the alias
+    /// while that unit is disabled.
     pub(super) fn owner_of_alias(&mut self, name: &str) -> Option<String> {
         let kind = name.rsplit_once('.')?.1;
         for folder in self.folders() {
@@ -21,7 +22,8 @@ impl Units<'_> {
         None
     }
 
-    /// The links by which other units want or require this one; they may have outlived its own file.
+    /// Returns the links by which other units want or require this one. They may remain after its
+    /// unit file is removed.
     pub(super) fn links(&mut self, name: &str) -> Vec<PathBuf> {
         let folder = match self.scope {
             Scope::System => PathBuf::from("/etc/systemd/system"),
@@ -34,7 +36,7 @@ impl Units<'_> {
         wanting.map(|entry| folder.join(entry).join(name)).filter(|link| matches!(files.stat(link), Ok(Some(_)))).collect()
     }
 
-    /// The unit's file as this run sees it: on the host, or written by the plan.
+    /// Returns the content of the unit's file, including one that only the plan has written.
     pub(super) fn unit_file(&mut self, name: &str) -> Option<String> {
         let template = name.split_once('@').map(|(stem, rest)| format!("{stem}@.{}", rest.rsplit('.').next().unwrap_or("service")));
         for folder in self.folders() {
@@ -47,7 +49,7 @@ impl Units<'_> {
         None
     }
 
-    /// Where files of units are, the strongest first.
+    /// Returns the unit file directories, in order of precedence.
     fn folders(&self) -> Vec<PathBuf> {
         let folders: &[&str] = match self.scope {
             Scope::System => &[
@@ -64,7 +66,7 @@ impl Units<'_> {
     }
 }
 
-/// Whether a unit's file names an alias (systemd.unit(5), "[Install] section options").
+/// Returns true if a unit file declares this alias (systemd.unit(5), "[Install] section options").
 fn is_alias(text: &str, name: &str) -> bool {
     let names = text.lines().filter_map(|line| line.trim().strip_prefix("Alias")?.trim_start().strip_prefix('='));
     names.flat_map(str::split_whitespace).any(|alias| alias == name)

@@ -1,8 +1,8 @@
-//! Asks systemd for single properties, in the protocol of the D-Bus Specification: a fraction of what a run of `systemctl` takes, which has
-//! systemd tell all that it knows.
+//! Reads individual systemd properties over D-Bus. This takes a fraction of the time of
+//! `systemctl`, which fetches all properties.
 //!
-//! The way over the system bus is the faster one, since systemd sets up all its interfaces anew for each connection to its own socket. That
-//! one serves where the bus does not.
+//! The system bus is faster than systemd's private socket, because systemd sets up all of its
+//! interfaces again for each private connection. The private socket is the fallback.
 
 use super::Unit;
 use std::io::{self, Read, Write};
@@ -10,51 +10,54 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
 
-/// The socket that systemd keeps for root.
-const PRIVATE: &str = "/run/systemd/private";
+/// systemd's private socket, for root only.
+const PRIVATE_SOCKET: &str = "/run/systemd/private";
 const SYSTEM_BUS: &str = "/run/dbus/system_bus_socket";
-/// Links that systemd keeps while the bus runs. Without one, connecting would start the bus, or reach that of a container's host.
-const BUS_RUNS: [&str; 2] = ["/run/systemd/units/invocation:dbus.service", "/run/systemd/units/invocation:dbus-broker.service"];
-/// The manager's own object.
+/// Links that systemd maintains while the bus is running. Without one, connecting would start the
+/// bus, or reach the bus of a container's host.
+const BUS_INVOCATION_LINKS: [&str; 2] = ["/run/systemd/units/invocation:dbus.service", "/run/systemd/units/invocation:dbus-broker.service"];
+/// The object path of the systemd manager.
 pub(super) const MANAGER: &str = "/org/freedesktop/systemd1";
-/// Longer than systemd takes where a host is busy.
-const PATIENCE: Duration = Duration::from_secs(5);
-/// A bus that takes longer is left aside.
-const PATIENCE_WITH_BUS: Duration = Duration::from_secs(1);
-/// More than any property holds.
-const MOST: usize = 1 << 20;
-/// Kinds of messages.
+/// Long enough for systemd to respond on a busy host.
+const PRIVATE_SOCKET_TIMEOUT: Duration = Duration::from_secs(5);
+/// If the bus takes longer, the private socket is used instead.
+const BUS_TIMEOUT: Duration = Duration::from_secs(1);
+/// Larger than any property.
+const MAX_MESSAGE_BYTES: usize = 1 << 20;
+/// Message types.
 const RETURN: u8 = 2;
 const ERROR: u8 = 3;
-/// The flag that keeps a bus from starting whom a message is for.
+/// The flag that prevents the bus from starting a message's recipient.
 const NO_AUTO_START: u8 = 2;
 
-/// Reads the named properties of a systemd D-Bus object; those that it does not have are empty.
+/// Reads the named properties of a systemd D-Bus object. Missing properties are empty.
 ///
 /// # Errors
-/// For other users than root, and where no systemd runs.
+/// Fails for users other than root, and if systemd is not running.
 pub(super) fn ask(object: &str, interface: &str, names: &[&str]) -> io::Result<Unit> {
-    let has_bus = rustix::process::geteuid().is_root() && BUS_RUNS.iter().any(|link| Path::new(link).is_symlink());
-    ask_at(has_bus.then_some(Path::new(SYSTEM_BUS)), Path::new(PRIVATE), (object, interface), names)
+    let has_bus = rustix::process::geteuid().is_root() && BUS_INVOCATION_LINKS.iter().any(|link| Path::new(link).is_symlink());
+    ask_at(has_bus.then_some(Path::new(SYSTEM_BUS)), Path::new(PRIVATE_SOCKET), (object, interface), names)
 }
 
-/// Asks over the system `bus`, if there is one and it tells all; else at systemd's `private` socket.
+/// Queries the system `bus` if there is one. Falls back to systemd's `private` socket unless the
+/// bus returns every property.
 fn ask_at(bus: Option<&Path>, private: &Path, (object, interface): (&str, &str), names: &[&str]) -> io::Result<Unit> {
     let over_bus = |socket| {
-        let mut bus = Bus::greet(UnixStream::connect(socket).ok()?, PATIENCE_WITH_BUS).ok()?;
+        let mut bus = Bus::greet(UnixStream::connect(socket).ok()?, BUS_TIMEOUT).ok()?;
         bus.call(&hello()).ok()??;
-        // An error may be the bus's own, such as that systemd has left it, and says nothing of the property then.
+        // An error may come from the bus itself, for example if systemd has disconnected, so it
+        // does not prove that the property is missing.
         names.iter().map(|name| Some(((*name).to_owned(), bus.property(object, interface, name).ok()??))).collect()
     };
     if let Some(properties) = bus.and_then(over_bus) {
         return Ok(Unit { properties });
     }
-    let mut manager = Bus::greet(UnixStream::connect(private)?, PATIENCE)?;
+    let mut manager = Bus::greet(UnixStream::connect(private)?, PRIVATE_SOCKET_TIMEOUT)?;
     let properties = names.iter().map(|name| Ok(((*name).to_owned(), manager.property(object, interface, name)?.unwrap_or_default())));
     Ok(Unit { properties: properties.collect::<io::Result<_>>()? })
 }
 
-/// A connection to the system's manager, or to the bus that leads there.
+/// A connection to the systemd manager, directly or through the bus.
 struct Bus {
     stream: UnixStream,
 }
@@ -76,14 +79,14 @@ impl Bus {
         if said.starts_with(b"OK") { Ok(Bus { stream }) } else { Err(io::Error::other("systemd refuses the connection")) }
     }
 
-    /// A property as `systemctl show` would print it, as far as texts, numbers, switches and lists of texts go; `None` where the answer
-    /// is an error.
+    /// Reads a string, number, boolean or string list property, formatted as by `systemctl show`;
+    /// `None` if the reply is an error.
     fn property(&mut self, object: &str, interface: &str, name: &str) -> io::Result<Option<String>> {
         let body = self.call(&get(object, &format!("org.freedesktop.systemd1.{interface}"), name))?;
         body.map(|body| text(&body).ok_or_else(|| io::Error::other("systemd's answer cannot be read"))).transpose()
     }
 
-    /// Sends a call and returns the body of its answer; `None` for an error.
+    /// Sends a method call and returns the body of its reply; `None` for an error.
     fn call(&mut self, message: &[u8]) -> io::Result<Option<Vec<u8>>> {
         self.stream.write_all(message)?;
         loop {
@@ -91,7 +94,7 @@ impl Bus {
             self.stream.read_exact(&mut head)?;
             let number = |at: usize| u32::from_le_bytes([head[at], head[at + 1], head[at + 2], head[at + 3]]) as usize;
             let (body, fields) = (number(4), number(12).next_multiple_of(8));
-            if head[0] != b'l' || body + fields > MOST {
+            if head[0] != b'l' || body + fields > MAX_MESSAGE_BYTES {
                 return Err(io::Error::other("systemd's answer cannot be read"));
             }
             let mut rest = vec![0; fields + body];
@@ -99,7 +102,7 @@ impl Bus {
             match head[1] {
                 RETURN => return Ok(Some(rest.split_off(fields))),
                 ERROR => return Ok(None),
-                // What it tells everybody.
+                // Ignore signals.
                 _ => {}
             }
         }
@@ -126,7 +129,7 @@ fn get(object: &str, interface: &str, name: &str) -> Vec<u8> {
     call("org.freedesktop.systemd1", object, ("org.freedesktop.DBus.Properties", "Get"), &[interface, name])
 }
 
-/// Encodes the call of a method whose arguments are texts.
+/// Encodes a method call with string arguments.
 fn call(destination: &str, object: &str, (interface, method): (&str, &str), arguments: &[&str]) -> Vec<u8> {
     let mut fields = Vec::new();
     let kinds = "s".repeat(arguments.len());
@@ -208,7 +211,7 @@ fn text(body: &[u8]) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// A message that returns a value: a head without fields, and the body.
+    /// Builds a reply: a header without fields, followed by the body.
     fn answer(kind: u8, body: &[u8]) -> Vec<u8> {
         let mut message = vec![b'l', kind, 0, 1];
         for number in [body.len() as u32, 1, 0] {
@@ -218,7 +221,8 @@ mod tests {
         message
     }
 
-    /// Takes one connection at a socket, and gives these answers to its calls, each after a signal.
+    /// Accepts one connection on a socket and replies to its calls with `answers`, each preceded by
+    /// a signal.
     fn serve(socket: &Path, answers: Vec<(u8, Vec<u8>)>) -> std::thread::JoinHandle<()> {
         let listener = std::os::unix::net::UnixListener::bind(socket).unwrap();
         std::thread::spawn(move || {

@@ -1,4 +1,4 @@
-//! Makes a unit be as it is desired: masked, enabled, running.
+//! Converges a unit's masked, enabled and running state.
 
 use super::*;
 use crate::files::FileKind;
@@ -68,7 +68,7 @@ impl Units<'_> {
     pub(super) fn mask(&mut self, name: &str, unit: &mut Unit, desired: &DesiredUnit) -> Result<(), ModuleError> {
         let Some(masked) = desired.masked.filter(|m| *m != unit.masked()) else { return Ok(()) };
         if masked && self.scope == Scope::System {
-            // A mask is a link in the place of this file.
+            // A mask is a link at this file's path.
             let own = Path::new("/etc/systemd/system").join(name);
             if self.host.files().stat(&own)?.is_some_and(|stat| stat.kind == FileKind::File) {
                 let failure =
@@ -77,7 +77,7 @@ impl Units<'_> {
             }
         }
         let verb = if masked { "mask" } else { "unmask" };
-        // An alias in /etc is a link in the place of the mask, which only `--force` replaces.
+        // An alias in `/etc` is a link at the mask's path, which only `--force` replaces.
         let words: &[&str] = if desired.force && masked { &[verb, "--force", name] } else { &[verb, name] };
         let change = Change::new(Action::Update, KIND, name).field("masked", !masked, masked);
         self.host.approve([&change])?;
@@ -91,13 +91,14 @@ impl Units<'_> {
         Ok(())
     }
 
-    /// Stops a unit that has no unit file and removes the links that enable it, as desired. Fails as not found if it is to be started or
-    /// enabled, or if nothing is left of it and the ledger does not know it.
+    /// Stops a unit that has no unit file and removes the links that enable it, as desired. Fails
+    /// as not found if it is to be started or enabled, or if nothing is left of it and it is not in
+    /// the ledger.
     pub(super) fn take_away(&mut self, name: &str, mut unit: Unit, desired: &DesiredUnit) -> Result<Converged, ModuleError> {
         let only_takes = matches!(desired.run, None | Some(Run::Stopped)) && desired.enabled != Some(true);
         let links = if desired.enabled == Some(false) { self.links(name) } else { Vec::new() };
         let there = unit.stoppable() || !links.is_empty();
-        // What an earlier run has taken away is as it should be.
+        // A unit that an earlier run removed is already in the desired state.
         if !only_takes || !there && !self.host.is_in_ledger(KIND, name) {
             return Err(self.not_found(name));
         }
@@ -129,7 +130,7 @@ impl Units<'_> {
             return self.disable_masked(name);
         }
         let before = match (unit.property("UnitFileState"), self.scope) {
-            // Scripts of sysvinit, and global units, are known to `is-enabled` alone.
+            // Only `is-enabled` reports the state of sysvinit scripts and global units.
             ("generated" | "", _) | (_, Scope::Global) if self.host.remembered(KIND, &self.key(name)).is_none() => {
                 Some(self.systemctl(&["is-enabled", name])?.success())
             }
@@ -184,8 +185,8 @@ impl Units<'_> {
         self.host.foresee(ENABLED_BY_PLAN, &key, Value::Bool(enabled));
     }
 
-    /// Whether the units are enabled that a unit names in `Also=`, for one that is not enabled itself. One that names none is enabled by
-    /// a link of another name.
+    /// For an indirect unit, returns true if the units in its `Also=` are enabled. If it lists
+    /// none, it is enabled through a link of another name.
     fn companions_enabled(&mut self, name: &str) -> Result<bool, ModuleError> {
         let text = self.unit_file(name).unwrap_or_default();
         let also: Vec<&str> = text.lines().filter_map(|l| l.trim().strip_prefix("Also=")).flat_map(str::split_whitespace).collect();

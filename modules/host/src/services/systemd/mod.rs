@@ -1,4 +1,5 @@
-//! Units of systemd: observed with `systemctl show`, compared as a whole, started, stopped, enabled and masked.
+//! systemd units: reads their state with `systemctl show`, compares it as a whole, and starts,
+//! stops, enables and masks them.
 
 mod aliases;
 mod bus;
@@ -15,77 +16,78 @@ use protocol::value::Value;
 pub use show::{Properties, Unit, full_name};
 use std::path::{Path, PathBuf};
 
-/// Which manager a unit belongs to.
+/// The service manager that a unit belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Scope {
-    /// The system's.
+    /// The system manager.
     #[default]
     System,
-    /// The manager of the user who runs this.
+    /// The current user's manager.
     User,
-    /// The managers of all users: enabling only.
+    /// The managers of all users. Only enabling is supported.
     Global,
 }
 
-/// What a unit should do.
+/// The desired run state of a unit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Run {
-    /// Run.
+    /// Running.
     Started,
-    /// Not run.
+    /// Not running.
     Stopped,
-    /// Be started anew, every time.
+    /// Restarted on every run.
     Restarted,
-    /// Read its configuration anew, every time; started if it does not run.
+    /// Reloaded on every run, or started if it is not running.
     Reloaded,
 }
 
-/// What should be true of a unit; `None` leaves it as it is.
+/// The desired state of a unit. `None` leaves a property unchanged.
 #[derive(Debug, Clone, Default)]
 pub struct DesiredUnit {
-    /// Whether it runs.
+    /// The run state.
     pub run: Option<Run>,
-    /// Whether it starts with the system.
+    /// Whether it starts at boot.
     pub enabled: Option<bool>,
-    /// Whether nothing may start it.
+    /// Whether it is masked, so that it cannot be started.
     pub masked: Option<bool>,
-    /// Replaces symbolic links that stand in the way of enabling.
+    /// If true, symbolic links that conflict with enabling the unit are replaced.
     pub force: bool,
-    /// Does not wait for it.
+    /// If true, systemctl does not wait for the operation to finish.
     pub no_block: bool,
 }
 
-/// A unit that is as it was desired.
+/// The result of converging a unit.
 pub struct Converged {
-    /// As it was found.
+    /// The state before.
     pub found: Unit,
-    /// As it is now.
+    /// The state afterwards.
     pub unit: Unit,
 }
 
-/// Units of a host.
+/// Access to a host's systemd units.
 pub struct Units<'a> {
     host: &'a mut Host,
     scope: Scope,
 }
 
-/// The kind's name in the overlay's memory.
+/// The overlay's kind for units.
 const KIND: &str = "unit";
 
 impl Host {
-    /// Units of systemd.
+    /// Returns a handle for managing systemd units.
     pub fn units(&mut self, scope: Scope) -> Units<'_> {
         Units { host: self, scope }
     }
 
-    /// Whether systemd runs this host.
+    /// Returns true if the host was booted with systemd.
     pub fn runs_systemd(&self) -> bool {
         Path::new("/run/systemd/system").is_dir()
     }
 }
 
 impl Units<'_> {
-    /// Whether there is no manager to ask, only files: in a chroot, or where the environment says so.
+    /// Returns true if only unit files are available and no manager is running: in a chroot, or if
+    /// `SYSTEMD_OFFLINE` is set to true.
     pub fn offline(&mut self) -> Result<bool, ModuleError> {
         if self.scope != Scope::System {
             return Ok(false);
@@ -99,20 +101,21 @@ impl Units<'_> {
         Ok(self.systemctl(&["show"])?.errors().contains("Running in chroot, ignoring"))
     }
 
-    /// The unit as its manager sees it, or as this plan has left it.
+    /// Returns the unit's state according to its manager, or as this plan has left it.
     ///
     /// # Errors
-    /// `ModuleError::Unknown` in a plan, when there is no such unit yet but something that came before may bring it.
+    /// `ModuleError::Unknown` in a plan, if the unit does not exist yet but an earlier task may
+    /// install it.
     pub fn observe(&mut self, name: &str) -> Result<Unit, ModuleError> {
         let key = self.key(name);
         if let Some(state) = self.host.remembered(KIND, &key) {
             return Ok(from_value(&state));
         }
         let unit = if self.offline()? { self.by_files(name)? } else { self.show(name)? };
-        // What runs is there, though its file may be gone.
+        // A running unit exists even if its file was removed.
         if unit.exists() || unit.stoppable() {
-            let unit = self.perhaps_started(name, unit);
-            return Ok(self.perhaps_changed(name, unit));
+            let unit = self.mark_possibly_started(name, unit);
+            return Ok(self.mark_possibly_changed(name, unit));
         }
         if let Some(own) = self.owner_of_alias(name) {
             let mut unit = self.observe(&own)?;
@@ -134,7 +137,7 @@ impl Units<'_> {
     }
 
     /// In a plan, marks an inactive unit's running state as unknown if an earlier planned package of a similar name may start it.
-    fn perhaps_started(&mut self, name: &str, mut unit: Unit) -> Unit {
+    fn mark_possibly_started(&mut self, name: &str, mut unit: Unit) -> Unit {
         let may_start = !unit.running() && matches!(unit.property("UnitFileState"), "enabled" | "disabled");
         if may_start && !self.host.is_live() && self.scope == Scope::System {
             let by = self.host.overlay().package_with(HostObject::Unit(name)).map(str::to_owned);
@@ -147,7 +150,7 @@ impl Units<'_> {
     }
 
     /// In a plan, marks a unit's state as unknown if an earlier task may change it.
-    fn perhaps_changed(&mut self, name: &str, mut unit: Unit) -> Unit {
+    fn mark_possibly_changed(&mut self, name: &str, mut unit: Unit) -> Unit {
         let is_predicted = !self.host.is_live() && self.scope == Scope::System && alias_target(name, &unit).is_none();
         if let Some(by) = self.host.overlay().possible_change_of_unit(name).filter(|_| is_predicted) {
             unit.properties.shift_remove("ActiveState");
@@ -157,10 +160,11 @@ impl Units<'_> {
         unit
     }
 
-    /// Reads only a unit's id and its load, active and file state over D-Bus, which is much faster than all properties. Returns `None`
-    /// unless this is an apply on a system unit whose result nobody reads, or if the query fails.
-    fn glance(&mut self, name: &str) -> Result<Option<Unit>, ModuleError> {
-        // A plan remembers units as a whole.
+    /// Reads only a unit's ID and its load, active and file state over D-Bus, which is much faster
+    /// than reading all properties. Returns `None` unless this is an apply on a system unit whose
+    /// result is unused, or if the query fails.
+    fn read_basic_state(&mut self, name: &str) -> Result<Option<Unit>, ModuleError> {
+        // A plan stores all of a unit's properties.
         if !self.host.unseen || !self.host.is_live() || self.scope != Scope::System || self.offline()? {
             return Ok(None);
         }
@@ -176,15 +180,16 @@ impl Units<'_> {
         Ok(Unit::parse(&format!("LoadState={load}\nActiveState=unknown\nUnitFileState={state}")))
     }
 
-    /// Makes the unit be what is desired; records one change with all that differs, and one for a restart or reload.
+    /// Converges a unit to the desired state, and records the differences and any restart or reload
+    /// as changes.
     pub fn converge(&mut self, name: &str, desired: &DesiredUnit) -> Result<Converged, ModuleError> {
-        let mut unit = match self.glance(name)? {
+        let mut unit = match self.read_basic_state(name)? {
             Some(unit) => unit,
             None => self.observe(name)?,
         };
         if !unit.exists() && self.host.is_live() {
             if self.unit_file(name).is_some() {
-                // The manager keeps what it once looked for in vain until it reads its files again.
+                // The manager caches failed lookups until it reloads its unit files.
                 self.read_anew()?;
             }
             unit = self.observe(name)?;
@@ -248,8 +253,8 @@ impl Units<'_> {
         Ok(())
     }
 
-    /// Returns the first of `files` that changed after the unit was started, searching folders recursively. `None` if there is none or the
-    /// unit is not running.
+    /// Returns the first of `files` that changed after the unit was started, searching directories
+    /// recursively. `None` if there is none or the unit is not running.
     pub fn newer_than_start(&mut self, unit: &Unit, files: &[PathBuf]) -> Result<Option<PathBuf>, ModuleError> {
         let Some(started) = unit.started_at().filter(|_| unit.running()) else { return Ok(None) };
         let clock = |id| {
@@ -272,7 +277,7 @@ impl Units<'_> {
             return Ok(true);
         }
         for stat in [self.host.files().stat(path)?, self.host.files().stat_followed(path)?].into_iter().flatten() {
-            // A time to come says that the clock was set back, not that the file is new.
+            // A time in the future means that the clock was set back, not that the file is new.
             if (from..=to).contains(&stat.times.2) {
                 return Ok(true);
             }
@@ -405,5 +410,6 @@ fn from_value(state: &Value) -> Unit {
     Unit { properties }
 }
 
-/// The property by which a plan knows a unit that something else is to bring, and what that is. Others tell what the plan made of it.
+/// A pseudo-property that marks a unit which an earlier task of the plan may install, and names
+/// that task's action. The unit's other properties hold what the plan has set.
 const BROUGHT_BY: &str = "(brought by)";

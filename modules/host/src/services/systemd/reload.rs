@@ -1,8 +1,9 @@
-//! Lets a manager read its unit files again, where something may have changed since it last did.
+//! Reloads a manager's unit files if something may have changed since its last reload.
 //!
-//! A reload runs every generator and reads every unit: a tenth of a second of processor time, more than all else that starting a
-//! service takes. So the system's manager is asked when it last began one (`UnitsLoadTimestampMonotonic`, systemd 250), and left
-//! alone if nothing that it or its generators read is newer. Whatever is in doubt leads to a reload.
+//! A reload runs every generator and reads every unit. That takes a tenth of a second of CPU time,
+//! more than the rest of starting a service. So the system manager is asked when its last reload
+//! began (`UnitsLoadTimestampMonotonic`, systemd 250), and the reload is skipped if nothing that it
+//! or its generators read is newer. If in doubt, it is reloaded.
 
 use super::{Command, DesiredUnit, KIND, Scope, Unit, Units, bus};
 use crate::calls::device_of;
@@ -15,8 +16,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// What generators read, and unit files, besides the manager's own list of folders.
-const READ: [&str; 8] = [
+/// Generator inputs and unit files, in addition to the manager's own `UnitPath`.
+const INPUT_PATHS: [&str; 8] = [
     "/etc",
     "/lib/systemd/system",
     "/usr/lib/systemd/system",
@@ -26,18 +27,18 @@ const READ: [&str; 8] = [
     "/usr/share/containers/systemd",
     "/boot/loader",
 ];
-/// Many certificates and links to programs, which are no generator's business.
-const ASIDE: [&str; 3] = ["/etc/alternatives", "/etc/pki", "/etc/ssl"];
-/// Written by the manager itself and its generators.
-const WRITTEN: [&str; 2] = ["/run/systemd/generator", "/run/systemd/transient"];
-/// More entries than this take as long to look at as a reload.
-const MOST: usize = 20_000;
-/// What the manager is asked of itself: facts tell the first two.
-const ASKED: [&str; 5] = ["Version", "Features", "UnitsLoadTimestamp", "UnitsLoadTimestampMonotonic", "UnitPath"];
-/// A file's time is that of the last tick of the kernel's clock.
-const TICK: f64 = 0.012;
+/// Large directories of certificates and program links, which no generator reads.
+const IGNORED_PATHS: [&str; 3] = ["/etc/alternatives", "/etc/pki", "/etc/ssl"];
+/// Paths that the manager and its generators write.
+const GENERATED_PATHS: [&str; 2] = ["/run/systemd/generator", "/run/systemd/transient"];
+/// Checking more entries than this takes as long as a reload.
+const MAX_ENTRIES: usize = 20_000;
+/// The manager properties to query. The first two are used for facts.
+const MANAGER_PROPERTIES: [&str; 5] = ["Version", "Features", "UnitsLoadTimestamp", "UnitsLoadTimestampMonotonic", "UnitPath"];
+/// The resolution of file timestamps in seconds: one tick of the kernel's clock.
+const TICK_SECS: f64 = 0.012;
 
-/// What systemd last said of itself.
+/// The cached properties of the systemd manager.
 #[derive(Clone)]
 struct Manager(Option<Unit>);
 
@@ -48,20 +49,22 @@ impl Units<'_> {
         if self.is_up_to_date()? { Ok(()) } else { self.read_anew() }
     }
 
-    /// Runs `daemon-reload` if needed before a unit is converged, first enabling the unit if it is disabled and is to be enabled.
+    /// Runs `daemon-reload` if needed before a unit is converged, first enabling the unit if it is
+    /// disabled and is to be enabled.
     ///
-    /// Enabling ends with the same: a unit that is to be enabled is not read twice. The reload comes a tick after the links, so that
-    /// the next look at them tells that they have been read.
+    /// Enabling normally ends with its own reload, so this avoids reloading twice. The reload
+    /// starts one tick after the links are created, so that the next check sees them as already
+    /// loaded.
     pub fn reload_manager_for(&mut self, name: &str, desired: &DesiredUnit) -> Result<(), ModuleError> {
         if self.is_up_to_date()? {
             return Ok(());
         }
         let plainly = desired.enabled == Some(true) && desired.masked.is_none() && !desired.force;
-        // What `is-enabled` says comes from the files, not from what the manager has read.
+        // `is-enabled` reads the files, not the manager's loaded state.
         if self.host.is_live() && plainly && self.systemctl(&["is-enabled", name])?.text().trim() == "disabled" {
             self.host.record(Change::new(Action::Update, KIND, name).field("enabled", false, true));
             self.act(&["enable", "--no-reload", name], &format!("cannot enable {name}"))?;
-            std::thread::sleep(Duration::from_secs_f64(TICK));
+            std::thread::sleep(Duration::from_secs_f64(TICK_SECS));
         }
         self.read_anew()
     }
@@ -71,22 +74,24 @@ impl Units<'_> {
         self.act(&["daemon-reload"], "cannot reload the manager's unit files")
     }
 
-    /// Whether the manager is the system's, and nothing that it reads changed since it last began to read.
+    /// Returns true if this is the system manager, and nothing that it reads has changed since its
+    /// last reload began.
     fn is_up_to_date(&mut self) -> Result<bool, ModuleError> {
         if !self.host.is_live() || self.scope != Scope::System {
             return Ok(false);
         }
-        // What was heard of it earlier in this run is true still, or errs towards a reload: ask again before that.
+        // The cached time is either still correct or errs towards a reload, so query again before
+        // reloading.
         let heard = self.host.kept.get::<Manager>().cloned().and_then(|Manager(manager)| manager);
         Ok(heard.is_some_and(|manager| has_read_all(&manager)) || self.ask_manager()?.is_some_and(|manager| has_read_all(&manager)))
     }
 
-    /// Queries and caches the system manager's properties in `ASKED`, such as its version and last reload time. Returns `None` if none runs
-    /// or it is too old to tell.
+    /// Queries and caches the system manager's properties in `MANAGER_PROPERTIES`, such as its version and last
+    /// reload time. Returns `None` if no manager is running or it is too old to report them.
     pub fn ask_manager(&mut self) -> Result<Option<Unit>, ModuleError> {
-        let manager = match bus::ask(bus::MANAGER, "Manager", &ASKED) {
+        let manager = match bus::ask(bus::MANAGER, "Manager", &MANAGER_PROPERTIES) {
             Ok(mut manager) => {
-                // In microseconds; `systemctl` says it in seconds.
+                // D-Bus returns microseconds; `systemctl` prints seconds.
                 let read = manager.property("UnitsLoadTimestamp").parse::<u64>().unwrap_or_default();
                 manager.properties.insert("UnitsLoadTimestamp".into(), format!("@{}", read as f64 / 1e6));
                 manager
@@ -98,38 +103,40 @@ impl Units<'_> {
         Ok(manager)
     }
 
-    /// Reads the manager's properties in `ASKED` with `systemctl show`; empty if that fails.
+    /// Reads the manager's properties in `MANAGER_PROPERTIES` with `systemctl show`; empty if that fails.
     fn ask_by_systemctl(&mut self) -> Result<Unit, ModuleError> {
         let mut command = Command::new(["systemctl", "show", "--timestamp=unix"]);
-        command.argv.extend(ASKED.iter().map(|name| format!("--property={name}")));
+        command.argv.extend(MANAGER_PROPERTIES.iter().map(|name| format!("--property={name}")));
         command.environment.push(("LC_ALL".into(), "C".into()));
         let output = self.host.query(&command)?;
         Ok(if output.success() { Unit::parse(&output.text()) } else { Unit::default() })
     }
 }
 
-/// Whether nothing that a manager reads changed since it last began to read.
+/// Returns true if nothing that a manager reads has changed since its last reload began.
 fn has_read_all(manager: &Unit) -> bool {
     let Some(read) = last_read(manager) else { return false };
-    let named = manager.property("UnitPath").split_whitespace().map(Path::new).chain(READ.iter().map(Path::new));
-    // Many of them are the same, or within each other: `/lib/systemd` is `/usr/lib/systemd`.
-    let mut folders: Vec<PathBuf> = named.filter(|folder| !is_written(folder)).filter_map(|folder| folder.canonicalize().ok()).collect();
+    let named = manager.property("UnitPath").split_whitespace().map(Path::new).chain(INPUT_PATHS.iter().map(Path::new));
+    // Many of these are identical or nested: `/lib/systemd` is `/usr/lib/systemd`.
+    let mut folders: Vec<PathBuf> = named.filter(|folder| !is_generated(folder)).filter_map(|folder| folder.canonicalize().ok()).collect();
     folders.sort();
     folders.dedup_by(|folder, before| folder.starts_with(before));
     let shown = Path::new("/proc").metadata().map_or(0, |proc| proc.dev());
-    let aside = ASIDE.iter().filter_map(|folder| Path::new(folder).metadata().ok()).map(|folder| (folder.dev(), folder.ino())).collect();
-    let mut look = Look { time: read - TICK, shown, aside, left: MOST };
+    let aside = IGNORED_PATHS.iter().filter_map(|folder| Path::new(folder).metadata().ok()).map(|folder| (folder.dev(), folder.ino())).collect();
+    let mut look = ChangeSearch { time: read - TICK_SECS, shown, aside, left: MAX_ENTRIES };
     folders.iter().all(|folder| look.is_older(folder))
 }
 
-/// Whether the manager and its generators write there themselves.
-fn is_written(path: &Path) -> bool {
-    WRITTEN.iter().any(|own| path.as_os_str().as_encoded_bytes().starts_with(own.as_bytes()))
+/// Returns true if the manager or its generators write to this path.
+fn is_generated(path: &Path) -> bool {
+    GENERATED_PATHS.iter().any(|own| path.as_os_str().as_encoded_bytes().starts_with(own.as_bytes()))
 }
 
-/// When the manager last began to read, in seconds of this host's clock; `None` if it does not say, or the clock was set since.
+/// Returns the Unix time at which the manager's last reload began; `None` if it is not reported, or
+/// the clock has been set since.
 ///
-/// A clock that was set by less than a second cannot be told from one that is only told in whole seconds, so the earlier time counts.
+/// A clock adjustment of under a second is indistinguishable from a timestamp in whole seconds, so
+/// the earlier time is used.
 fn last_read(manager: &Unit) -> Option<f64> {
     let since_boot = Duration::from_micros(manager.property("UnitsLoadTimestampMonotonic").parse().ok().filter(|&at| at > 0)?);
     let told: f64 = manager.property("UnitsLoadTimestamp").strip_prefix('@')?.parse().ok()?;
@@ -142,25 +149,28 @@ fn last_read(manager: &Unit) -> Option<f64> {
     (told - 0.1..told + 1.1).contains(&read).then_some(read.min(told))
 }
 
-/// A look for what changed since a time.
-struct Look {
+/// A search for files that changed since a given time.
+struct ChangeSearch {
     time: f64,
-    /// The device of /proc. What the kernel shows there is made when it is looked at, and is nobody's configuration: /etc/mtab leads there.
+    /// The device of `/proc`. Its files are generated on access and are not configuration, but
+    /// `/etc/mtab` links there.
     shown: u64,
-    /// Folders that do not matter: their devices and numbers.
+    /// The device and inode numbers of the directories to skip.
     aside: Vec<(u64, u64)>,
-    /// How many more entries it may see.
+    /// The number of entries that may still be checked.
     left: usize,
 }
 
-impl Look {
-    /// Whether a folder, and all below it, was last changed before the time; links are followed.
+impl ChangeSearch {
+    /// Returns true if a directory and everything below it was last changed before `self.time`.
+    /// Links are followed.
     fn is_older(&mut self, folder: &Path) -> bool {
         let Ok(opened) = open(CWD, folder) else { return false };
-        rustix::fs::fstat(&opened).is_ok_and(|own| changed(&own) < self.time) && self.holds_older(opened, 0)
+        rustix::fs::fstat(&opened).is_ok_and(|own| ctime(&own) < self.time) && self.holds_older(opened, 0)
     }
 
-    /// Returns true if everything in an open folder, recursively, was last changed before `self.time`.
+    /// Returns true if everything in an open directory, recursively, was last changed before
+    /// `self.time`.
     fn holds_older(&mut self, folder: OwnedFd, depth: u32) -> bool {
         let Ok(mut listing) = Dir::new(folder) else { return false };
         let entries = listing.by_ref().filter(|entry| !entry.as_ref().is_ok_and(|entry| [c".", c".."].contains(&entry.file_name())));
@@ -168,30 +178,32 @@ impl Look {
         entries.iter().all(|entry| self.is_entry_older(folder, entry.file_name(), depth + 1))
     }
 
-    /// Returns true if an entry of a folder, or what it leads to, and all below it were last changed before `self.time`; false too if the
-    /// search limits are hit. It takes an open folder so that paths are not resolved from the root each time.
+    /// Returns true if a directory entry or its link target, and everything below it, was last
+    /// changed before `self.time`. Returns false if the search limits are hit. It takes an open
+    /// directory so that paths are not resolved from the root each time.
     ///
-    /// A link's own time is not looked at: it cannot be changed, only replaced, which changes its folder.
+    /// A link's own time is ignored: a link can only be replaced, which changes its directory.
     fn is_entry_older(&mut self, folder: BorrowedFd<'_>, name: &CStr, depth: u32) -> bool {
         if self.left == 0 || depth > 12 {
             return false;
         }
         self.left -= 1;
-        // A link to nowhere, or to /dev/null, says all it has to say itself.
+        // For a dangling link, or one to `/dev/null`, only the link itself matters.
         let Ok(target) = statat(folder, name, AtFlags::empty()) else { return true };
         match FileType::from_raw_mode(target.st_mode) {
             _ if device_of(&target) == self.shown => true,
             FileType::Directory if self.aside.contains(&(device_of(&target), target.st_ino)) => true,
-            FileType::Directory if holds_only_names(name.to_bytes()) => changed(&target) < self.time,
-            FileType::RegularFile => changed(&target) < self.time,
-            FileType::Directory => changed(&target) < self.time && open(folder, name).is_ok_and(|opened| self.holds_older(opened, depth)),
+            FileType::Directory if holds_only_names(name.to_bytes()) => ctime(&target) < self.time,
+            FileType::RegularFile => ctime(&target) < self.time,
+            FileType::Directory => ctime(&target) < self.time && open(folder, name).is_ok_and(|opened| self.holds_older(opened, depth)),
             _ => true,
         }
     }
 }
 
-/// Returns true for a folder of links of which only the names are read, so that its own time tells all: the dependencies of a unit
-/// (systemd.unit(5)), and the scripts of a runlevel (systemd-sysv-generator(8)).
+/// Returns true for a directory of links of which only the names are read, so that its own time is
+/// sufficient: the dependencies of a unit (systemd.unit(5)), and the scripts of a runlevel
+/// (systemd-sysv-generator(8)).
 fn holds_only_names(folder: &[u8]) -> bool {
     let is_runlevel = matches!(folder, [b'r', b'c', b'0'..=b'6' | b'S', b'.', b'd']);
     is_runlevel || [".wants", ".requires", ".upholds"].iter().any(|ending| folder.ends_with(ending.as_bytes()))
@@ -202,7 +214,7 @@ fn open(folder: impl AsFd, name: impl rustix::path::Arg) -> rustix::io::Result<O
 }
 
 /// Returns the ctime in seconds since 1970, which no program can set.
-fn changed(stat: &Stat) -> f64 {
+fn ctime(stat: &Stat) -> f64 {
     stat.st_ctime as f64 + stat.st_ctime_nsec as f64 / 1e9
 }
 
@@ -223,20 +235,20 @@ mod tests {
         std::fs::create_dir(&elsewhere).unwrap();
         std::os::unix::fs::symlink(&elsewhere, units.join("b.service.d")).unwrap();
         std::os::unix::fs::symlink(dir.path().join("nowhere"), units.join("c.service")).unwrap();
-        // Of another process: nobody may have looked at it before.
+        // Use a new process, whose `/proc` entries have not been accessed yet.
         let mut other = std::process::Command::new("sleep").arg("60").spawn().unwrap();
         let pause = || std::thread::sleep(Duration::from_millis(30));
         let shown = Path::new("/proc").metadata().unwrap().dev();
-        let look = |time, left| Look { time, shown, aside: Vec::new(), left }.is_older(&units);
+        let look = |time, left| ChangeSearch { time, shown, aside: Vec::new(), left }.is_older(&units);
         let unchanged = |time| look(time, 100);
         pause();
         let start = now();
-        assert!(unchanged(start - TICK));
+        assert!(unchanged(start - TICK_SECS));
         let mounts = format!("/proc/{}/mounts", other.id());
         std::os::unix::fs::symlink(mounts, units.join("mtab")).unwrap();
         pause();
         let start = now();
-        assert!(unchanged(start - TICK), "the kernel's own");
+        assert!(unchanged(start - TICK_SECS), "the kernel's own");
         other.kill().unwrap();
         other.wait().unwrap();
         assert!(!look(start, 2), "too many to look at");
@@ -245,13 +257,13 @@ mod tests {
         assert!(!unchanged(start), "a file behind a link");
         pause();
         let start = now();
-        assert!(unchanged(start - TICK));
+        assert!(unchanged(start - TICK_SECS));
         pause();
         std::fs::remove_file(units.join("c.service")).unwrap();
         assert!(!unchanged(start), "something is gone");
         pause();
         let start = now();
-        assert!(unchanged(start - TICK));
+        assert!(unchanged(start - TICK_SECS));
         pause();
         std::os::unix::fs::symlink("/dev/null", dir.path().join("new")).unwrap();
         std::fs::rename(dir.path().join("new"), units.join("a.service.d/masked.conf")).unwrap();
@@ -259,7 +271,7 @@ mod tests {
         std::fs::create_dir(units.join("b.target.wants")).unwrap();
         pause();
         let start = now();
-        assert!(unchanged(start - TICK));
+        assert!(unchanged(start - TICK_SECS));
         pause();
         std::os::unix::fs::symlink("../a.service", units.join("b.target.wants/a.service")).unwrap();
         assert!(!unchanged(start), "a unit is enabled");

@@ -1,20 +1,20 @@
-//! Reads what `systemctl show` prints.
+//! Parses the output of `systemctl show`.
 
 use indexmap::IndexMap;
 use protocol::value::Value;
 
-/// The properties of one unit, by name, as text.
+/// A unit's properties as strings, by name.
 pub type Properties = IndexMap<String, String>;
 
 /// One systemd unit as its manager sees it.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Unit {
-    /// All that `systemctl show` says.
+    /// All properties from `systemctl show`.
     pub properties: Properties,
 }
 
 impl Unit {
-    /// Reads `NAME=value` lines; a value goes on over lines until the next line that starts with a name.
+    /// Parses `NAME=value` lines. A value continues until the next line that starts with a name.
     pub fn parse(text: &str) -> Unit {
         let mut properties = Properties::new();
         let mut last: Option<String> = None;
@@ -22,7 +22,8 @@ impl Unit {
             let named = line.split_once('=').filter(|(name, _)| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric()));
             match (named, &last) {
                 (Some((name, value)), _) => {
-                    // ExecStart and its kind come once a line of the unit file.
+                    // `ExecStart` and similar properties appear once for each line in the unit
+                    // file.
                     let entry: &mut String = properties.entry(name.to_string()).or_default();
                     if entry.is_empty() {
                         *entry = value.to_string();
@@ -43,22 +44,22 @@ impl Unit {
         Unit { properties }
     }
 
-    /// One property, empty if the manager does not have it.
+    /// Returns a property; empty if it is missing.
     pub fn property(&self, name: &str) -> &str {
         self.properties.get(name).map_or("", String::as_str)
     }
 
-    /// Whether the manager found a unit of this name.
+    /// Returns true if the manager found a unit of this name.
     pub fn exists(&self) -> bool {
         !matches!(self.property("LoadState"), "" | "not-found")
     }
 
-    /// Whether it is masked.
+    /// Returns true if the unit is masked.
     pub fn masked(&self) -> bool {
         self.property("LoadState") == "masked" || self.property("UnitFileState").starts_with("masked")
     }
 
-    /// Whether it runs, or is about to.
+    /// Returns true if the unit is running or starting.
     pub fn running(&self) -> bool {
         matches!(self.property("ActiveState"), "active" | "activating" | "reloading" | "refreshing")
     }
@@ -68,12 +69,13 @@ impl Unit {
         self.running() || self.property("ActiveState") == "deactivating"
     }
 
-    /// Whether it ended badly.
+    /// Returns true if the unit has failed.
     pub fn failed(&self) -> bool {
         self.property("ActiveState") == "failed"
     }
 
-    /// Whether it starts with the system; `None` when its file has no say in that (static, generated, …).
+    /// Returns whether the unit starts at boot; `None` if it cannot be enabled or disabled (static,
+    /// generated, …).
     pub fn enabled(&self) -> Option<bool> {
         match self.property("UnitFileState") {
             "enabled" => Some(true),
@@ -82,7 +84,7 @@ impl Unit {
         }
     }
 
-    /// The programs it starts, from `ExecStart={ path=/usr/bin/x ; argv[]=… }`.
+    /// Returns the programs that the unit starts, from `ExecStart={ path=/usr/bin/x ; argv[]=… }`.
     pub fn programs(&self) -> Vec<&str> {
         let mut found = Vec::new();
         for name in ["ExecStartPre", "ExecStart", "ExecStartPost"] {
@@ -96,7 +98,7 @@ impl Unit {
         found
     }
 
-    /// When what runs now was started, in microseconds of the machine's uptime; `None` when nothing runs.
+    /// Returns the unit's start time in microseconds since boot; `None` if it is not running.
     pub fn started_at(&self) -> Option<u64> {
         ["ExecMainStartTimestampMonotonic", "ActiveEnterTimestampMonotonic"]
             .iter()
@@ -104,13 +106,13 @@ impl Unit {
             .find(|t| *t > 0)
     }
 
-    /// As the `status` that Ansible returns.
+    /// Returns the properties in the form of Ansible's `status` return value.
     pub fn to_value(&self) -> Value {
         Value::map(self.properties.iter().map(|(k, v)| (k, Value::str(v))))
     }
 }
 
-/// A unit's full name: `.service` follows unless it ends in a unit type.
+/// Returns a unit's full name, appending `.service` unless it ends in a unit type.
 pub fn full_name(name: &str) -> String {
     const TYPES: [&str; 11] = ["service", "socket", "device", "mount", "automount", "swap", "target", "path", "timer", "slice", "scope"];
     match name.rsplit_once('.') {

@@ -1,4 +1,5 @@
-//! Names without an architecture on a host that has packages of several (multiarch, dpkg(1) under `--add-architecture`).
+//! Resolves names without an architecture on a multiarch host (see `--add-architecture` in
+//! dpkg(1)).
 
 use super::AptOptions;
 use crate::packages::spec::Spec;
@@ -7,8 +8,9 @@ use protocol::ledger::Resource;
 use protocol::outcome::ModuleError;
 
 impl Packages<'_> {
-    /// Adds the architecture to names that mean a package of another one, which the host has or an earlier task of the plan installs: apt
-    /// takes `wine32` for `wine32:i386`, as there is no other.
+    /// Adds the architecture to names that refer to a foreign-architecture package which is
+    /// installed, or which an earlier task of the plan installs. For example, apt resolves `wine32`
+    /// to `wine32:i386`, because there is no native package.
     pub(super) fn name_architectures(&mut self, specs: &mut [Spec], options: &AptOptions) -> Result<(), ModuleError> {
         let installed = self.dpkg()?;
         let mut open: Vec<&mut Spec> =
@@ -30,8 +32,9 @@ impl Packages<'_> {
         Ok(())
     }
 
-    /// Returns those among the `resources` of a task in the ledger that may stand for a package of another architecture. Version 0.1.0 wrote
-    /// down `libc6` as made where it had installed `libc6:i386`: a removal by that name would take the host's own library.
+    /// Returns those of a task's ledger `resources` that may refer to a foreign-architecture
+    /// package. Version 0.1.0 recorded `libc6` as created when it had installed `libc6:i386`, so a
+    /// removal by that name would remove the host's native library.
     pub fn of_unclear_architecture<'r>(&mut self, resources: &'r [Resource]) -> Vec<&'r Resource> {
         let Ok(installed) = self.dpkg() else { return Vec::new() };
         let find = |name: &str| resources.iter().find(|resource| resource.name == name);
@@ -40,7 +43,8 @@ impl Packages<'_> {
         let twins: Vec<(&String, &Resource)> =
             unmade.filter_map(|name| Some((name, find(without_architecture(name)).filter(|resource| resource.made)?))).collect();
         let is_there = |resource: &Resource| installed.versions.contains_key(&resource.name);
-        // Such an entry shows by a package that the task asked for with its architecture, or that is there only for the other one.
+        // Such an entry is detected by a package that the task requested with its architecture, or
+        // that is installed only for the foreign architecture.
         let is_misnamed = twins.iter().any(|(name, resource)| find(name).is_some() || !is_there(resource));
         twins.into_iter().map(|(_, resource)| resource).filter(|resource| is_misnamed && is_there(resource)).collect()
     }

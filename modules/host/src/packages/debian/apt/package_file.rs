@@ -1,4 +1,4 @@
-//! Packages that come as a file.
+//! Installs packages from `.deb` files.
 
 use super::AptOptions;
 use crate::clients::http::without_password;
@@ -10,7 +10,7 @@ use protocol::outcome::{Failure, ModuleError};
 use std::path::{Path, PathBuf};
 
 impl Packages<'_> {
-    /// Installs a package file from the host or from the web.
+    /// Installs a package file from a path on the host or from a URL.
     pub fn converge_deb_from(&mut self, place: &str, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
         if !place.contains("://") {
             return self.converge_deb(Path::new(place), options);

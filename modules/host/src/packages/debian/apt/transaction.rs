@@ -1,4 +1,5 @@
-//! One run of apt-get that installs or removes packages: foreseen in a plan, done in an apply, and each of its steps recorded.
+//! One apt-get run that installs or removes packages. It is simulated in a plan and executed in an
+//! apply, and each step is recorded as a change.
 
 use super::{AptOptions, apt_failed, no_candidate};
 use crate::command::gate::Passage;
@@ -28,38 +29,39 @@ impl Packages<'_> {
             command.argv.splice(0..0, ["sh".into(), "-c".into(), under_policy(), code.to_string()]);
         }
         if self.may_hook()
-            && let Some(output) = self.apply_at_once(verb, (&command, &simulation), todo, asked)?
+            && let Some(output) = self.apply_without_simulation(verb, (&command, &simulation), todo, asked)?
         {
             return Ok(Some(output));
         }
         let said = self.simulate_install(&simulation, todo)?;
-        // The lists that would be fetched first, or what ran before, may bring it.
+        // A pending list update or an earlier command may make the package available.
         if !said.success() && !self.host.is_live() && (lists_to_come || self.simulation_may_differ()) {
             let unknown = |spec: &Spec| Step { name: spec.name.clone(), unknown: true, ..Step::default() };
             self.record(&todo.iter().map(unknown).collect::<Vec<_>>());
             return Ok(None);
         }
-        let steps = self.reviewed_steps(verb, &successful(&said, todo)?, todo)?;
+        let steps = self.reviewed_steps(verb, &require_success(&said, todo)?, todo)?;
         self.record_asked(&steps, asked);
         self.expect_steps(&said.text());
         self.expect_marks(&steps, todo)?;
-        // A plan answers with what the simulation told.
+        // A plan returns the simulation's output.
         Ok(self.run_recorded(&command, verb, &steps, todo)?.or(Some(said)))
     }
 
-    /// Runs `command` without a simulation before it, and records its steps as its hook tells them. Returns `None`, with nothing done, if
-    /// the hook does not work on this host.
-    fn apply_at_once(
+    /// Runs `command` without simulating it first, and records the steps that its hook reports.
+    /// Returns `None`, with nothing changed, if the hook does not work on this host.
+    fn apply_without_simulation(
         &mut self,
         verb: &str,
         (command, simulation): (&Command, &Command),
         todo: &[Spec],
         asked: &[String],
     ) -> Result<Option<Output>, ModuleError> {
-        // apt runs the configuration scripts of packages before the hook: what a saved plan lacks must not come that far.
+        // apt runs packages' configuration scripts before the hook, so steps that are missing from
+        // a saved plan must be rejected earlier.
         if self.host.reviewed.is_some() || self.host.is_restricted() {
             let said = self.simulate_install(simulation, todo)?;
-            self.reviewed_steps(verb, &successful(&said, todo)?, todo)?;
+            self.reviewed_steps(verb, &require_success(&said, todo)?, todo)?;
         }
         let mut steps = Vec::new();
         let ran = self.run_hooked(command, |packages, said| {
@@ -69,27 +71,31 @@ impl Packages<'_> {
         })?;
         match ran {
             Some((Passage::Passed, output)) if !output.success() => self.tolerate_unrelated_failure(verb, output, &steps, todo).map(Some),
-            // A simulation tells whether apt refuses the packages, or failed for its lock or a download.
-            Some((_, output)) if !output.success() => successful(&self.foresee_apt(simulation)?, todo).and(Err(apt_failed(verb, &output))),
+            // A simulation shows whether apt rejects the packages, or failed because of its lock or
+            // a download.
+            Some((_, output)) if !output.success() => require_success(&self.foresee_apt(simulation)?, todo).and(Err(apt_failed(verb, &output))),
             ran => Ok(ran.map(|(_, output)| output)),
         }
     }
 
-    /// Returns the output of `simulation`, which ends with the packages `todo`; where it can, from one that covers later tasks too.
+    /// Returns the output of `simulation`, which ends with the packages `todo`. If possible, it is
+    /// derived from a simulation that also covers later tasks.
     fn simulate_install(&mut self, simulation: &Command, todo: &[Spec]) -> Result<Output, ModuleError> {
         self.simulated_ahead(simulation, todo)?.map_or_else(|| self.foresee_apt(simulation), Ok)
     }
 
-    /// Returns this task's steps among those that apt has `said`. Fails if a saved plan lacks one.
+    /// Returns this task's steps from apt's output `said`. Fails if one of them is missing from a
+    /// saved plan.
     fn reviewed_steps(&mut self, verb: &str, said: &str, todo: &[Spec]) -> Result<Vec<Step>, ModuleError> {
         let mut steps = parse_simulation(said);
-        // What is there and only to be configured is no step of a simulation.
+        // A simulation has no step for a package that is unpacked and only needs configuring.
         for (name, version) in self.dpkg()?.unfinished.iter().filter(|_| verb != "remove") {
             if todo.iter().any(|spec| spec.name == *name) && !steps.iter().any(|step| step.name == *name) {
                 steps.push(Step { name: name.clone(), after: Some(version.clone()), ..Step::default() });
             }
         }
-        // apt knows nothing of a package that an earlier task of a plan takes from a file, or from a repository that is yet to come.
+        // apt is unaware of packages that an earlier task of the plan installs from a file, or from
+        // a repository that has not been added yet.
         for spec in todo.iter().filter(|_| verb == "remove") {
             if let Some(Some(version)) = self.planned(&spec.name).filter(|_| !steps.iter().any(|step| step.name == spec.name)) {
                 steps.push(Step {
@@ -104,7 +110,8 @@ impl Packages<'_> {
         Ok(steps)
     }
 
-    /// Whether this plan fetches lists, or runs something that may, before this: apt's simulation knows nothing of it.
+    /// Returns true if this plan has already updated the lists, or run something that may have.
+    /// apt's simulation does not reflect that.
     fn simulation_may_differ(&mut self) -> bool {
         self.host.overlay().maker_of(HostObject::Other).is_some() || self.awaits_new_lists()
     }
@@ -139,27 +146,30 @@ impl Packages<'_> {
     }
 }
 
-/// Whether apt-get has failed since it has no package of this name to install.
+/// Returns true if apt-get failed because it has no installable package of this name.
 pub(in crate::packages) fn is_missing(name: &str, output: &Output) -> bool {
     let ends = [format!("Unable to locate package {name}"), format!("'{name}' has no installation candidate")];
     output.errors().lines().any(|line| ends.iter().any(|end| line.ends_with(end)))
 }
 
-/// Whether apt-get has failed for this package: it has none to install, or names it among those with unmet dependencies.
+/// Returns true if apt-get failed because of this package: it is missing, or has unmet
+/// dependencies.
 pub(in crate::packages) fn is_refused(name: &str, output: &Output) -> bool {
     let unmet = format!(" {name} : ");
     is_missing(name, output) || output.text().lines().chain(output.errors().lines()).any(|line| line.starts_with(&unmet))
 }
 
-/// Returns what `apt-get --simulate` has printed. If it failed, the error names an unknown package or version, or has apt's own message.
-fn successful(output: &Output, todo: &[Spec]) -> Result<String, ModuleError> {
+/// Returns the output of `apt-get --simulate`. If it failed, the error names the unknown package or
+/// version, or contains apt's own message.
+fn require_success(output: &Output, todo: &[Spec]) -> Result<String, ModuleError> {
     if output.success() {
         return Ok(output.text());
     }
     let said = output.errors();
     let missing = todo.iter().find(|spec| is_missing(&spec.name, output));
     let unfit = todo.iter().find(|spec| said.contains(&format!("for '{}' was not found", spec.name)));
-    // Ansible finds these two before any program runs: roles tell them from others by the missing `rc`.
+    // Ansible detects these two errors before it runs any program, so roles recognise them by the
+    // missing `rc`.
     Err(match (missing, unfit) {
         (Some(spec), _) => no_such_package(&spec.name).into(),
         (None, Some(spec)) => no_candidate(spec).into(),

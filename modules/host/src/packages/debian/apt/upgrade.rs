@@ -1,4 +1,4 @@
-//! What apt-get does to all packages of a host.
+//! apt-get operations that affect all of a host's packages.
 
 use super::{AptOptions, Upgrade, apt_failed};
 use crate::Output;
@@ -8,7 +8,7 @@ use protocol::change::{Action, Change};
 use protocol::outcome::ModuleError;
 
 impl Packages<'_> {
-    /// Upgrades all that is installed.
+    /// Upgrades all installed packages.
     pub fn upgrade_apt(&mut self, how: Upgrade, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
         let verb = if how == Upgrade::Full { "dist-upgrade" } else { "upgrade" };
         let mut words = vec![verb.to_string()];
@@ -17,25 +17,26 @@ impl Packages<'_> {
         self.whole(&words, options)
     }
 
-    /// Removes packages that nothing needs any more.
+    /// Removes packages that are no longer needed.
     pub fn autoremove_apt(&mut self, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
         let mut words = vec!["autoremove".to_string()];
         words.extend(options.purge.then(|| "--purge".to_string()));
         self.whole(&words, options)
     }
 
-    /// Installs what a source package needs to be built.
+    /// Installs the build dependencies of source packages.
     pub fn build_dependencies(&mut self, names: &[String], options: &AptOptions) -> Result<Option<Output>, ModuleError> {
         let words: Vec<String> = ["build-dep".to_string(), "--".into()].into_iter().chain(names.iter().cloned()).collect();
         self.whole(&words, options)
     }
 
-    /// Runs `apt-get install --fix-broken`, to repair what an interrupted installation left.
+    /// Runs `apt-get install --fix-broken` to repair an interrupted installation.
     pub fn fix_apt(&mut self, options: &AptOptions) -> Result<Option<Output>, ModuleError> {
         self.whole(&["install".to_string(), "--fix-broken".into()], options)
     }
 
-    /// Removes downloaded package files: `clean` all, `autoclean` those that cannot be had any more.
+    /// Removes downloaded package files: all of them with `clean`, or those that are no longer
+    /// available with `autoclean`.
     pub fn clean_apt(&mut self, verb: &str, options: &AptOptions) -> Result<(), ModuleError> {
         let command = self.apt_get(options, &[verb]);
         let doing = format!("apt-get {verb} failed");
@@ -43,7 +44,7 @@ impl Packages<'_> {
             let mut simulation = self.apt_get(options, &[verb]);
             simulation.argv.insert(1, "--simulate".into());
             let said = self.host.query(&simulation)?.require(&doing)?.text();
-            // Lines `Del NAME VERSION [SIZE]`.
+            // The lines have the form `Del NAME VERSION [SIZE]`.
             for file in said.lines().filter_map(|line| line.strip_prefix("Del ")) {
                 let name = file.rsplit_once(" [").map_or(file, |(name, _)| name);
                 self.host.record(Change::new(Action::Delete, "package file", name));
@@ -68,7 +69,7 @@ impl Packages<'_> {
         self.require_reviewed(&steps)?;
         self.record(&steps);
         self.expect_steps(&said.text());
-        // What building needs counts as installed for its own sake.
+        // Build dependencies are marked as manually installed.
         if words[0] != "build-dep" {
             self.expect_marks(&steps, &[])?;
         }

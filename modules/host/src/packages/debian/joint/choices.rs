@@ -1,7 +1,8 @@
-//! Whether apt would decide the same for one task alone, whichever of the others run.
+//! Checks that apt would make the same choices for one task alone, whichever other tasks run.
 //!
-//! An apply puts only tasks into a transaction that run right behind each other. A plan adds packages of tasks that may run much later, or
-//! never. Where a package needs one of several, or only recommends one, these may have swayed apt.
+//! An apply batches only consecutive tasks. A plan also adds the packages of tasks that may run
+//! much later, or never. Those packages may have influenced apt's choice among alternative
+//! dependencies, or for a recommendation.
 
 use super::{Joint, Share};
 use crate::Command;
@@ -11,17 +12,18 @@ use crate::packages::debian::control::Need;
 use protocol::outcome::ModuleError;
 use std::collections::{BTreeSet, HashMap};
 
-/// What the package lists have under a name.
+/// What the package lists offer for a name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Offer {
     Nothing,
-    /// The package of that name, or else the only one that provides it.
+    /// The package of that name, or otherwise its only provider.
     Only(String),
     /// Several packages provide it.
     Several,
 }
 
-/// Parses the output of `apt-cache showpkg`: for each name its versions, and in the end the packages that provide it.
+/// Parses the output of `apt-cache showpkg`, which lists each name's versions and, at the end, its
+/// providers.
 fn parse_offers(said: &str) -> HashMap<String, Offer> {
     let offer = |part: &str| {
         let mut lines = part.lines();
@@ -41,8 +43,8 @@ fn parse_offers(said: &str) -> HashMap<String, Offer> {
 }
 
 impl Joint {
-    /// Returns what apt takes for a need if nothing else meets it: what there is of the first name of which there is anything. `None` if
-    /// that was not looked up.
+    /// Returns apt's default choice for an unsatisfied dependency: the offer for the first
+    /// alternative that has one. `None` if it was not looked up.
     fn first_offer(&self, need: &Need) -> Option<Offer> {
         for relation in &need.any {
             match self
@@ -57,28 +59,31 @@ impl Joint {
         Some(Offer::Nothing)
     }
 
-    /// Whether a package goes that is also in the way of a task which has not run. Without that one, an upgrade might have done.
-    fn goes_for_another(&self, at: usize, share: &Share, is_done: impl Fn(&str) -> bool) -> bool {
+    /// Returns true if a removed package is also displaced by a task that has not run. Without that
+    /// task, an upgrade might have been enough.
+    fn is_removed_for_other_task(&self, at: usize, share: &Share, is_done: impl Fn(&str) -> bool) -> bool {
         let gone = &self.touched[at];
         let mut others = self.touched.iter().enumerate().filter(|(other, touched)| !share.contains(other) && !is_done(&touched.name));
         gone.after.is_none()
             && others.any(|(_, other)| self.displaces(other, gone, &|name| name != gone.name && self.place(name).is_some()))
     }
 
-    /// Whether a task that asks for `own` has this `share` whatever others were asked for with it. `is_done` tells which packages earlier
-    /// tasks have dealt with.
+    /// Returns true if a task that requests `own` has this `share` regardless of the other packages
+    /// in the batch. `is_done` identifies the packages that earlier tasks have processed.
     pub(in crate::packages::debian) fn is_certain(&self, own: &[&str], share: &Share, is_done: impl Fn(&str) -> bool) -> bool {
-        if share.iter().any(|at| self.goes_for_another(*at, share, &is_done)) {
+        if share.iter().any(|at| self.is_removed_for_other_task(*at, share, &is_done)) {
             return false;
         }
-        // What the task names comes in any case, and so do the upgrades that it causes.
+        // The packages that the task names are always installed, and so are the upgrades that it
+        // causes.
         let is_given = |at: &usize| own.contains(&self.touched[*at].name.as_str()) || self.touched[*at].before.is_some();
         let given: Share = share.iter().copied().filter(is_given).collect();
         let (mut certain, mut left, mut choices) = (given.clone(), given.iter().copied().collect::<Vec<_>>(), Vec::new());
         while let Some(at) = left.pop() {
             for need in self.needs_of(&self.touched[at]).filter(|need| !self.is_met(need, &is_done)) {
                 let able: Vec<usize> = self.able(&need.any).intersection(share).copied().collect();
-                // apt begins with the packages that are named, and upgrades an installed one before it takes a new one.
+                // apt starts with the named packages, and prefers upgrading an installed package to
+                // installing a new one.
                 let may_upgrade = need.any.len() > 1 && need.any.iter().any(|relation| self.installed.contains_key(&relation.name));
                 match self.first_offer(need) {
                     _ if able.iter().any(|at| own.contains(&self.touched[*at].name.as_str())) => {}
@@ -93,13 +98,14 @@ impl Joint {
                 }
             }
         }
-        // Of several that come, apt takes the first or finds another one there. That is all the same only if the first comes anyway.
+        // If several alternatives are installed, apt either picks the first or finds another
+        // already selected. The result is the same only if the first is installed anyway.
         choices.iter().all(|first| certain.contains(first)) && certain == *share
     }
 }
 
 impl Packages<'_> {
-    /// Looks up what there is of the names among which the packages of a transaction choose.
+    /// Looks up the offers for the names in the transaction's unresolved dependencies.
     pub(in crate::packages::debian) fn learn_offers(&mut self, joint: &mut Joint) -> Result<(), ModuleError> {
         let is_open = |need: &&Need| !joint.is_met(need, &|_| false) && joint.first_offer(need).is_none();
         let open = joint.touched.iter().flat_map(|touched| joint.needs_of(touched)).filter(is_open);
@@ -117,8 +123,8 @@ mod tests {
     use super::*;
     use crate::packages::debian::joint::tests::joint;
 
-    /// What apt-cache prints of a few names.
-    fn shown() -> String {
+    /// Returns sample `apt-cache showpkg` output.
+    fn showpkg_output() -> String {
         let one = |(name, versions, providers): (&str, &str, &str)| {
             format!(
                 "Package: {name}\nVersions: \n{versions}\nReverse Depends: \n  blog,{name}\nDependencies: \nProvides: \n\
@@ -139,19 +145,20 @@ mod tests {
     #[test]
     fn offers_as_apt_lists_them() {
         let only = |name: &str| Offer::Only(name.into());
-        let offers = parse_offers(&shown());
+        let offers = parse_offers(&showpkg_output());
         let found = ["default-mta", "mta", "none-such", "codec"].map(|name| offers[name].clone());
         assert_eq!(found, [only("exim"), Offer::Several, Offer::Nothing, only("codec")]);
     }
 
-    /// Whether the share of `own`, which has these fields, is certain in a transaction that also brings `others`, and `editor` with `qt`.
+    /// Returns true if the share of `own`, which has these control fields, is certain in a
+    /// transaction that also installs `others`, `editor` and `qt`.
     fn is_certain(fields: &str, others: &[&str]) -> bool {
         let said: String = ["own", "editor", "qt"].iter().chain(others).map(|name| format!("Inst {name} (1 s [all])\n")).collect();
         let paragraphs = format!(
             "Package: own\nVersion: 1\n{fields}\n\nPackage: editor\nVersion: 1\nDepends: qt\n\n\
              Package: exim\nVersion: 1\nProvides: mta, default-mta\n\nPackage: tool\nVersion: 1\nDepends: gtk, qt\n"
         );
-        let joint = Joint { offers: parse_offers(&shown()), ..joint(&said, &paragraphs, &["editor", "own"], &[]) };
+        let joint = Joint { offers: parse_offers(&showpkg_output()), ..joint(&said, &paragraphs, &["editor", "own"], &[]) };
         let share = joint.share_of(&["own"], |_| false).expect("a share");
         joint.is_certain(&["own"], &share, |_| false)
     }

@@ -1,16 +1,17 @@
-//! Shares of transactions that are written down here as apt prints them.
+//! Tests for splitting transactions into shares, with fixtures in apt's output format.
 
 use super::*;
 
-const SAID: &str = "Reading package lists...\n0 upgraded, 6 newly installed, 0 to remove and 3 not upgraded.\n\
+const SIMULATION: &str = "Reading package lists...\n0 upgraded, 6 newly installed, 0 to remove and 3 not upgraded.\n\
     Inst libx (1.0 Debian:12/stable [amd64])\nInst shop (2.0 Debian:12/stable [amd64])\nInst post (3 Debian:12/stable [amd64])\n\
     Inst shop-doc (2.0 Debian:12/stable [all])\nInst blog (1 Debian:12/stable [all])\nInst tool (1 Debian:12/stable [all])\n\
     Conf libx (1.0 Debian:12/stable [amd64])\nConf shop (2.0 Debian:12/stable [amd64])\n";
-const SHOWN: &str = "Package: shop\nVersion: 2.0\nDepends: libx (>= 1), libc6 (>= 2.3)\nRecommends: shop-doc, none-such\n\n\
+const PARAGRAPHS: &str = "Package: shop\nVersion: 2.0\nDepends: libx (>= 1), libc6 (>= 2.3)\nRecommends: shop-doc, none-such\n\n\
     Package: libx\nVersion: 1.0\n\nPackage: shop-doc\nVersion: 2.0\n\nPackage: post\nVersion: 3\nProvides: mail-transport-agent\n\n\
     Package: blog\nVersion: 1\nDepends: libx | liby, default-mta | mail-transport-agent\n\nPackage: tool\nVersion: 1\nDepends: libx:any\n\n";
 
-/// A transaction on a host with the packages `there`, each as `name version`.
+/// Builds a transaction on a host with the installed packages `there`, each given as
+/// `name version`.
 pub(in crate::packages) fn joint(said: &str, shown: &str, asked: &[&str], there: &[&str]) -> Joint {
     let versions = there.iter().filter_map(|one| one.split_once(' ')).map(|(name, version)| (name.into(), version.into())).collect();
     let mut joint = Joint { recommends: true, ..Joint::parse(said, asked, &Installed { versions, ..Installed::default() }) };
@@ -21,10 +22,11 @@ pub(in crate::packages) fn joint(said: &str, shown: &str, asked: &[&str], there:
 
 /// The transaction for `shop`, `post`, `blog` and `tool`, which are all new.
 pub(in crate::packages) fn of_new_packages() -> Joint {
-    joint(SAID, SHOWN, &["shop", "post", "blog", "tool"], &["libc6 2.36"])
+    joint(SIMULATION, PARAGRAPHS, &["shop", "post", "blog", "tool"], &["libc6 2.36"])
 }
 
-/// The names in the share of a task that asks for `own`, after earlier ones have dealt with `done`.
+/// Returns the names in the share of a task that requests `own`, after earlier tasks have processed
+/// `done`.
 fn share(joint: &Joint, own: &str, done: &[&str]) -> Option<String> {
     let steps = parse_simulation(&joint.printed(&joint.share_of(&[own], |name| done.contains(&name))?, &[], 0));
     Some(steps.into_iter().map(|step| step.name).collect::<Vec<_>>().join(" "))
@@ -45,7 +47,7 @@ fn each_task_brings_what_its_own_packages_need() {
 fn each_task_is_told_what_apt_says_of_it() {
     let joint = of_new_packages();
     assert_eq!(
-        joint.printed(&joint.share_of(&["shop"], |_| false).expect("told"), &["shop"], not_upgraded(SAID)),
+        joint.printed(&joint.share_of(&["shop"], |_| false).expect("told"), &["shop"], not_upgraded(SIMULATION)),
         "The following additional packages will be installed:\n  libx shop-doc\nThe following NEW packages will be installed:\n  \
          libx shop shop-doc\n0 upgraded, 3 newly installed, 0 to remove and 3 not upgraded.\n\
          Inst libx (1.0 Debian:12/stable [amd64])\nInst shop (2.0 Debian:12/stable [amd64])\nInst shop-doc (2.0 Debian:12/stable [all])\n\
@@ -53,19 +55,19 @@ fn each_task_is_told_what_apt_says_of_it() {
     );
 }
 
-const CHANGING: &str = "Remv clock [1]\nRemv clock-face [1]\nInst lib [1] (2 s [all])\nInst lib-dev [1] (2 s [all])\n\
+const CHANGING_SIMULATION: &str = "Remv clock [1]\nRemv clock-face [1]\nInst lib [1] (2 s [all])\nInst lib-dev [1] (2 s [all])\n\
     Inst lib-doc [1] (2 s [all])\nInst plugin [1] (2 s [all])\nInst old (1 s [all])\nInst new (1 s [all])\nInst watch (1 s [all])\n\
     Inst extra (1 s [all])\n";
-const OF_CHANGING: &str = "Package: old\nVersion: 1\nDepends: lib (>= 1)\n\nPackage: new\nVersion: 1\nDepends: lib (>= 2)\n\n\
+const CHANGING_PARAGRAPHS: &str = "Package: old\nVersion: 1\nDepends: lib (>= 1)\n\nPackage: new\nVersion: 1\nDepends: lib (>= 2)\n\n\
     Package: lib\nVersion: 1\nRecommends: extra\n\nPackage: lib\nVersion: 2\nRecommends: extra\nBreaks: plugin (<< 2)\n\n\
     Package: lib-dev\nVersion: 1\nDepends: lib (= 1)\n\nPackage: lib-dev\nVersion: 2\nDepends: lib (= 2)\n\n\
     Package: lib-doc\nSource: lib\nVersion: 2\n\nPackage: watch\nVersion: 1\nConflicts: time-daemon\n\n\
     Package: clock\nVersion: 1\nProvides: time-daemon\n\nPackage: clock-face\nVersion: 1\nDepends: clock\n\n";
 
-/// A transaction in which `new` needs an upgrade, and `watch` takes the place of an installed package.
+/// A transaction in which `new` needs an upgrade, and `watch` replaces an installed package.
 pub(in crate::packages) fn changing(apt: &str) -> Joint {
     let there = ["lib 1", "lib-dev 1", "lib-doc 1", "plugin 1", "clock 1", "clock-face 1", &format!("apt {apt}")];
-    joint(CHANGING, OF_CHANGING, &["old", "new", "watch", "extra"], &there)
+    joint(CHANGING_SIMULATION, CHANGING_PARAGRAPHS, &["old", "new", "watch", "extra"], &there)
 }
 
 #[test]
@@ -96,7 +98,7 @@ fn a_package_stays_if_another_takes_the_place_of_what_it_needs() {
 fn nothing_is_shared_out_if_a_step_has_no_known_reason() {
     assert_eq!(changing("2.4.5").len(), 0, "that apt does not upgrade `lib-doc` for its source's sake");
     for line in ["Remv nano [7.2-1]", "Inst curl [7.88-1] (7.88-2 s [amd64])", "Inst other (1 s [all])", "Inst libx:i386 (1.0 s [i386])"] {
-        assert_eq!(joint(&format!("{SAID}{line}\n"), SHOWN, &["shop", "post", "blog", "tool"], &["libc6 2.36"]).len(), 0, "{line}");
+        assert_eq!(joint(&format!("{SIMULATION}{line}\n"), PARAGRAPHS, &["shop", "post", "blog", "tool"], &["libc6 2.36"]).len(), 0, "{line}");
     }
     let downgrade =
         joint("Inst lib [2] (1 s [all])\nInst old (1 s [all])\n", "Package: old\nVersion: 1\nDepends: lib (= 1)", &["old"], &["lib 2"]);
@@ -105,7 +107,7 @@ fn nothing_is_shared_out_if_a_step_has_no_known_reason() {
 
 #[test]
 fn a_transaction_fits_as_long_as_only_parts_of_it_have_happened() {
-    let joint = joint("Remv clock [1]\nInst watch (1 s [all])\n", OF_CHANGING, &["watch"], &["clock 1", "lib 1"]);
+    let joint = joint("Remv clock [1]\nInst watch (1 s [all])\n", CHANGING_PARAGRAPHS, &["watch"], &["clock 1", "lib 1"]);
     let fits = |there: &[(&str, &str)]| joint.fits(&there.iter().map(|(name, version)| (name.to_string(), version.to_string())).collect());
     assert!(fits(&[("clock", "1"), ("lib", "1")]) && fits(&[("watch", "1"), ("watch:all", "1"), ("lib", "1")]));
     assert!(!fits(&[("clock", "1")]) && !fits(&[("clock", "1"), ("lib", "2")]) && !fits(&[("lib", "1"), ("other", "1")]));
