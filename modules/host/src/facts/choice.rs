@@ -1,9 +1,10 @@
-//! Which facts a task asks for: the words of `gather_subset`, and how they combine.
+//! Interprets `gather_subset` to select the facts that a task gathers.
 
 use super::Subset;
 
-/// What has to be known to find other facts, and is told with them, also where it was refused by name.
-const NEEDS: [(&str, &[&str]); 4] = [
+/// The dependencies of each subset. They are returned along with it, even if they are excluded by
+/// name.
+const DEPENDENCIES: [(&str, &[&str]); 4] = [
     ("hardware", &["platform"]),
     ("network", &["distribution", "platform"]),
     ("pkg_mgr", &["distribution"]),
@@ -12,17 +13,17 @@ const NEEDS: [(&str, &[&str]); 4] = [
 
 /// Returns the parts of the `min` subset that the subset `name` depends on.
 pub(super) fn needs(name: &str) -> &'static [&'static str] {
-    NEEDS.iter().find(|(needy, _)| *needy == name).map_or(&[], |(_, needs)| needs)
+    DEPENDENCIES.iter().find(|(needy, _)| *needy == name).map_or(&[], |(_, needs)| needs)
 }
 
-/// What `gather_subset` asks for.
+/// The selection of facts that `gather_subset` describes.
 #[derive(Debug, Clone)]
 pub struct Choice {
     wanted: Vec<Subset>,
-    /// The only parts of the least group that are wanted; `None` for all.
+    /// The selected parts of the `min` subset, or `None` for all of them.
     parts: Option<Vec<String>>,
     refused: Vec<String>,
-    /// Parts of the least group that others need.
+    /// The parts of the `min` subset that other selected facts depend on.
     needed: Vec<&'static str>,
 }
 
@@ -30,11 +31,11 @@ impl Choice {
     /// Parses the entries of `gather_subset`.
     ///
     /// # Errors
-    /// The first name that is not known.
+    /// Fails on the first unknown name.
     pub fn of(names: &[String]) -> Result<Choice, String> {
         let wanted = Subset::chosen(names)?;
         let parts = Subset::parts(names).map(|parts| parts.into_iter().map(str::to_owned).collect::<Vec<_>>());
-        // What is asked for by its own name is not refused.
+        // Including a name explicitly overrides its exclusion.
         let refused = names.iter().filter_map(|name| name.strip_prefix('!')).filter(|name| !names.iter().any(|other| other == name));
         let refused: Vec<String> = refused.filter(|name| *name != "all" && !super::GROUPS.contains(name)).map(str::to_owned).collect();
         let is_found = |name: &str| match (name, &parts) {
@@ -43,16 +44,16 @@ impl Choice {
             (name, Some(parts)) => parts.iter().any(|part| part == name),
             (name, None) => wanted.contains(&Subset::Min) && !refused.iter().any(|refused| refused == name),
         };
-        let needed = NEEDS.iter().filter(|(name, _)| is_found(name)).flat_map(|(_, needs)| needs.iter().copied()).collect();
+        let needed = DEPENDENCIES.iter().filter(|(name, _)| is_found(name)).flat_map(|(_, needs)| needs.iter().copied()).collect();
         Ok(Choice { wanted, parts, refused, needed })
     }
 
-    /// The groups to gather: of each only what [`Choice::holds`] is told.
+    /// Returns the subsets to gather. Filter their facts with [`Choice::holds`].
     pub fn groups(&self) -> Vec<Subset> {
         super::ALL.into_iter().filter(|subset| self.wanted.contains(subset) || *subset == Subset::Min && !self.needed.is_empty()).collect()
     }
 
-    /// Whether a fact of a group is asked for.
+    /// Returns true if a fact of the given subset is selected.
     pub fn holds(&self, group: Subset, fact: &str) -> bool {
         let is_least = group == Subset::Min;
         let is_own = |part: &str| Subset::is_own(fact, part);
@@ -60,7 +61,7 @@ impl Choice {
             Some(parts) if is_least => parts.iter().any(|part| is_own(part)),
             _ => self.wanted.contains(&group),
         };
-        // The same name may begin facts of another group.
+        // Facts of another subset may have the same prefix.
         let is_refused = self.refused.iter().any(|part| Subset::named(part) == Some(group) && is_own(part));
         is_wanted && !is_refused || is_least && self.needed.iter().any(|part| is_own(part))
     }

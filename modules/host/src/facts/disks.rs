@@ -6,15 +6,15 @@ use protocol::value::{Map, Value};
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// Names of a device by what they are made of: `ids`, `uuids`, `labels`.
+/// The names of each device, grouped by link kind, such as `ids`, `uuids` and `labels`.
 type Links = BTreeMap<&'static str, BTreeMap<String, Vec<String>>>;
 
-/// The folders of links that udev makes, by the fact's name.
-const FOLDERS: [(&str, &str); 4] =
+/// The directories of udev symlinks, keyed by fact name.
+const LINK_DIRECTORIES: [(&str, &str); 4] =
     [("paths", "/dev/disk/by-path"), ("ids", "/dev/disk/by-id"), ("uuids", "/dev/disk/by-uuid"), ("labels", "/dev/disk/by-label")];
 
 pub(super) fn gather(facts: &mut Facts) {
-    let mut links: Links = FOLDERS.into_iter().map(|(kind, folder)| (kind, linked(Path::new(folder)))).collect();
+    let mut links: Links = LINK_DIRECTORIES.into_iter().map(|(kind, folder)| (kind, links_by_device(Path::new(folder)))).collect();
     let block = Device::at("/sys/block");
     let names = block.names_in(".");
     links.insert("masters", masters(&block, &names));
@@ -24,8 +24,8 @@ pub(super) fn gather(facts: &mut Facts) {
     put(facts, "device_links", Value::map(by_kind));
 }
 
-/// The links of a folder by the device that they lead to.
-fn linked(folder: &Path) -> BTreeMap<String, Vec<String>> {
+/// Returns the names of the symlinks in a directory, grouped by target device.
+fn links_by_device(folder: &Path) -> BTreeMap<String, Vec<String>> {
     let mut found: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
         let Ok(target) = std::fs::read_link(entry.path()) else { continue };
@@ -54,7 +54,8 @@ fn links_of(links: &Links, device: &str) -> Value {
 }
 
 fn devices(block: &Device, names: &[String], links: &Links) -> Map {
-    // Devices that exist in memory only are no hardware, except those that hold files or disks of others.
+    // Skip memory-only devices, which are not hardware. Virtual devices backed by files or other
+    // disks are kept.
     let is_made_up = |name: &str| {
         let place = || std::fs::read_link(Path::new("/sys/block").join(name)).unwrap_or_default();
         ["ram", "fd"].iter().any(|kind| name.starts_with(kind)) && place().to_string_lossy().contains("virtual")
@@ -66,7 +67,7 @@ fn devices(block: &Device, names: &[String], links: &Links) -> Map {
         .collect()
 }
 
-/// Builds the entry of the `devices` fact for one block device from its sysfs folder.
+/// Builds the entry of the `devices` fact for one block device from its sysfs directory.
 fn described(folder: &Device, name: &str, links: &Links) -> Map {
     let text = |file: &str| folder.line(file);
     let sectors: u64 = folder.number("size").unwrap_or(0);
@@ -92,19 +93,20 @@ fn described(folder: &Device, name: &str, links: &Links) -> Map {
     put(&mut device, "scheduler_mode", scheduler(&text("queue/scheduler").unwrap_or_default()));
     put(&mut device, "sectors", sectors);
     put(&mut device, "sectorsize", text("queue/logical_block_size"));
-    put(&mut device, "size", human(sectors * 512));
+    put(&mut device, "size", format_size(sectors * 512));
     put(&mut device, "host", "");
     put(&mut device, "holders", holders(folder));
     put(&mut device, "partitions", partitions(folder, name, links));
     device
 }
 
-/// The one in brackets of `none [mq-deadline]`.
+/// Returns the active scheduler, which is the bracketed one in `none [mq-deadline]`.
 fn scheduler(text: &str) -> &str {
     text.split_once('[').and_then(|(_, rest)| rest.split_once(']')).map_or("", |(name, _)| name)
 }
 
-/// What is built on a device: the names that the device mapper gives, else those of the kernel.
+/// Returns the devices built on top of a device, by their device mapper name or else their kernel
+/// name.
 fn holders(device: &Device) -> Vec<String> {
     let name = |holder: String| {
         let mapped = line(Path::new("/sys/block").join(&holder).join("dm/name"));
@@ -125,7 +127,7 @@ fn partitions(device: &Device, name: &str, links: &Links) -> Map {
         put(&mut map, "start", number("start").to_string());
         put(&mut map, "sectors", number("size"));
         put(&mut map, "sectorsize", device.number::<i64>("queue/logical_block_size"));
-        put(&mut map, "size", human(number("size") * 512));
+        put(&mut map, "size", format_size(number("size") * 512));
         put(&mut map, "uuid", uuids(&part));
         put(&mut map, "holders", holders(&folder));
         (Value::str(&part), map.into())
@@ -133,8 +135,8 @@ fn partitions(device: &Device, name: &str, links: &Links) -> Map {
     names.into_iter().map(described).collect()
 }
 
-/// A size as `1.00 GB`.
-fn human(bytes: u64) -> String {
+/// Formats a size in bytes, for example as `1.00 GB`.
+fn format_size(bytes: u64) -> String {
     let units = [("YB", 80), ("ZB", 70), ("EB", 60), ("PB", 50), ("TB", 40), ("GB", 30), ("MB", 20), ("KB", 10)];
     let unit = units.iter().find(|(_, power)| *power < 64 && bytes >= 1 << power);
     unit.map_or_else(|| format!("{bytes}.00 Bytes"), |(name, power)| format!("{:.2} {name}", bytes as f64 / (1u64 << power) as f64))
@@ -146,7 +148,7 @@ mod tests {
 
     #[test]
     fn sizes() {
-        assert_eq!((human(1 << 30).as_str(), human(1536).as_str(), human(3).as_str()), ("1.00 GB", "1.50 KB", "3.00 Bytes"));
+        assert_eq!((format_size(1 << 30).as_str(), format_size(1536).as_str(), format_size(3).as_str()), ("1.00 GB", "1.50 KB", "3.00 Bytes"));
     }
 
     #[test]
@@ -185,7 +187,7 @@ mod tests {
         for (name, target) in [("a\\x20b", "../../sda1"), ("c", "../../sda1"), ("d", "../../sdb")] {
             std::os::unix::fs::symlink(target, folder.path().join(name)).unwrap();
         }
-        let links = linked(folder.path());
+        let links = links_by_device(folder.path());
         assert_eq!((links["sda1"].join("|"), links["sdb"].join("|")), ("a b|c".into(), "d".into()));
         assert_eq!((scheduler("none [mq-deadline] kyber"), scheduler("none")), ("mq-deadline", ""));
     }

@@ -1,4 +1,4 @@
-//! Facts about processors, memory, mounts, disks and the machine.
+//! Hardware facts: processors, memory, mounts, disks and DMI.
 
 use super::sysfs::Device;
 use super::{Facts, disks, mounted, put, read};

@@ -1,4 +1,5 @@
-//! Local facts: `*.fact` files of a host, JSON or INI; what is executable is run.
+//! Local facts: a host's `*.fact` files, in JSON or INI format. Executable files are run and their
+//! output is parsed.
 
 use super::super::{Command, Host};
 use protocol::outcome::ModuleError;
@@ -31,11 +32,11 @@ impl Host {
         })
     }
 
-    /// What a file says, or what is wrong with it, in Ansible's words.
+    /// Reads or runs a fact file and returns its value. The error is Ansible's message.
     fn local_fact(&mut self, file: &Path) -> Result<Value, String> {
         use std::os::unix::fs::PermissionsExt;
         let shown = file.display();
-        let metadata = std::fs::metadata(file).map_err(|e| format!("Could not stat fact ({shown}): {}", in_python(&e, file)))?;
+        let metadata = std::fs::metadata(file).map_err(|e| format!("Could not stat fact ({shown}): {}", python_os_error(&e, file)))?;
         let text = match metadata.permissions().mode() & 0o111 {
             0 => super::read(file),
             _ => match self.query(&Command::new([file.to_string_lossy()])) {
@@ -60,14 +61,15 @@ fn parse_fact(text: &str, file: &Path) -> Result<Value, String> {
     sections.facts().map_err(|why| format!("error loading facts as ini - please check content: {shown} ({why})"))
 }
 
-/// An error of the system as Python prints it.
-fn in_python(error: &std::io::Error, file: &Path) -> String {
+/// Formats an OS error as Python does.
+fn python_os_error(error: &std::io::Error, file: &Path) -> String {
     let words = error.to_string();
     let words = words.split(" (os error").next().unwrap_or_default();
     format!("[Errno {}] {words}: '{}'", error.raw_os_error().unwrap_or_default(), file.display())
 }
 
-/// Sections with their entries, names in lower case; the first are everybody's (`[DEFAULT]`).
+/// INI sections and their entries, with lowercase keys. The first section is `[DEFAULT]`, which
+/// applies to all others.
 struct Ini(Vec<(String, Vec<(String, String)>)>);
 
 impl Ini {
@@ -96,7 +98,8 @@ impl Ini {
         Some(Ini(sections))
     }
 
-    /// Every section with the common entries, `%(name)s` replaced; or what is wrong with a `%`.
+    /// Returns every section, merged with the defaults and with `%(name)s` expanded. Fails on
+    /// invalid interpolation.
     fn facts(&self) -> Result<Value, String> {
         let common = self.0.first().map(|(_, entries)| entries.clone()).unwrap_or_default();
         let mut facts = Map::default();
@@ -105,7 +108,7 @@ impl Ini {
             all.extend(own.iter().cloned());
             let mut entries = Map::default();
             for (key, value) in &all {
-                entries.insert(Value::str(key), interpolated(value, &all, 0)?.into());
+                entries.insert(Value::str(key), interpolate(value, &all, 0)?.into());
             }
             facts.insert(Value::str(name), entries.into());
         }
@@ -114,7 +117,7 @@ impl Ini {
 }
 
 /// Expands `%(name)s` and `%%` in an INI value as Python's `configparser` does, at most ten levels deep.
-fn interpolated(value: &str, all: &indexmap::IndexMap<String, String>, depth: usize) -> Result<String, String> {
+fn interpolate(value: &str, all: &indexmap::IndexMap<String, String>, depth: usize) -> Result<String, String> {
     let (mut out, mut rest) = (String::new(), value);
     while let Some((head, tail)) = rest.split_once('%') {
         out.push_str(head);
@@ -131,7 +134,7 @@ fn interpolated(value: &str, all: &indexmap::IndexMap<String, String>, depth: us
         };
         let found = all.get(&name.to_lowercase()).filter(|_| depth < 10);
         let found = found.ok_or_else(|| format!("Bad value substitution: `{name}`"))?;
-        out.push_str(&interpolated(found, all, depth + 1)?);
+        out.push_str(&interpolate(found, all, depth + 1)?);
         rest = after;
     }
     out.push_str(rest);

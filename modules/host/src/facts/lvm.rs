@@ -1,18 +1,18 @@
-//! Facts about LVM, as its own tools tell them.
+//! LVM facts, gathered with the LVM tools.
 
 use super::super::{Command, Host};
 use super::{Facts, put};
 use protocol::value::{Map, Value};
 
-/// Columns of the three lists.
-const COMMON: [&str; 4] = ["--noheadings", "--nosuffix", "--units=g", "--separator=,"];
+/// The output options shared by `vgs`, `lvs` and `pvs`.
+const REPORT_OPTIONS: [&str; 4] = ["--noheadings", "--nosuffix", "--units=g", "--separator=,"];
 
 impl Host {
     pub(super) fn lvm_facts(&mut self, facts: &mut Facts) {
         let may_ask = rustix::process::geteuid().is_root() && self.has_program("vgs");
         let table = |host: &mut Host, tool: &str, columns: &str| -> Option<Vec<Vec<String>>> {
             let mut words = vec![tool];
-            words.extend(COMMON);
+            words.extend(REPORT_OPTIONS);
             words.extend(["-o", columns]);
             let output = host.query(&Command::new(words)).ok().filter(super::super::Output::success)?;
             Some(output.text().lines().map(|l| l.trim().split(',').map(str::to_owned).collect()).collect())

@@ -1,4 +1,4 @@
-//! Facts of a host by Ansible's names, read natively.
+//! Gathers a host's facts natively, under Ansible's names.
 
 mod choice;
 mod disks;
@@ -33,25 +33,25 @@ pub enum Subset {
 
 const ALL: [Subset; 4] = [Subset::Min, Subset::Hardware, Subset::Network, Subset::Virtual];
 
-/// The names that stand for whole groups.
+/// The `gather_subset` names of whole subsets.
 const GROUPS: [&str; 4] = ["min", "hardware", "network", "virtual"];
 
 impl Subset {
-    /// The groups that `gather_subset` asks for.
+    /// Returns the subsets that `gather_subset` selects.
     ///
     /// # Errors
-    /// The first name that is not known.
+    /// Fails on the first unknown name.
     pub fn chosen(names: &[String]) -> Result<Vec<Subset>, String> {
         let (mut wanted, mut refused, mut explicit) = (Vec::new(), Vec::new(), Vec::new());
         for name in names {
             let (without, name) = name.strip_prefix('!').map_or((false, name.as_str()), |n| (true, n));
             let subsets: &[Subset] = match name {
-                // `!all` keeps the least; `!min` refuses that as well.
+                // `!all` keeps `min`; only `!min` excludes it.
                 "all" if without => &ALL[1..],
                 "all" => &ALL,
                 _ => {
                     let subset = Subset::named(name).ok_or_else(|| format!("there are no facts called `{name}`"))?;
-                    // Who refuses one fact still wants the others of its group.
+                    // Excluding one fact does not exclude the rest of its subset.
                     if without && !GROUPS.contains(&name) {
                         continue;
                     }
@@ -62,7 +62,7 @@ impl Subset {
                 refused.extend_from_slice(subsets);
             } else {
                 wanted.extend_from_slice(subsets);
-                // What is asked for by its own name is not refused by `!all`.
+                // `!all` does not exclude a subset that is named explicitly.
                 explicit.extend_from_slice(if name == "all" { &[] } else { subsets });
             }
         }
@@ -73,8 +73,8 @@ impl Subset {
         Ok(ALL.into_iter().filter(|s| wanted.contains(s) && (explicit.contains(s) || !refused.contains(s))).collect())
     }
 
-    /// Returns the parts of the `min` subset that `gather_subset` names singly beside `!min`, or `None` if it does not restrict `min` that
-    /// way.
+    /// Returns the parts of the `min` subset that `gather_subset` lists individually alongside
+    /// `!min`, or `None` if it does not restrict `min` that way.
     pub fn parts(names: &[String]) -> Option<Vec<&str>> {
         let refused = names.iter().any(|name| name == "!min");
         let single = |name: &&str| *name != "min" && Subset::named(name) == Some(Subset::Min);
@@ -87,7 +87,8 @@ impl Subset {
         choice::needs(part).iter().chain([&part]).any(|part| Subset::is_own(fact, part))
     }
 
-    /// Returns true if a fact belongs to the `gather_subset` name `part` itself, leaving aside its dependencies.
+    /// Returns true if a fact belongs to the `gather_subset` name `part` itself, ignoring its
+    /// dependencies.
     fn is_own(fact: &str, part: &str) -> bool {
         let begins: &[&str] = match part {
             "caps" => &["system_capabilities"],
@@ -173,7 +174,7 @@ impl Subset {
     }
 }
 
-/// Facts by their name without `ansible_`.
+/// Facts, keyed by name without the `ansible_` prefix.
 pub(super) type Facts = Map;
 
 fn put(facts: &mut Facts, name: &str, value: impl Into<Value>) {
@@ -183,12 +184,13 @@ fn put(facts: &mut Facts, name: &str, value: impl Into<Value>) {
 /// Reads an open file to its end as text.
 fn text_of(file: File) -> Option<String> {
     let mut bytes = Vec::with_capacity(4096);
-    // A plain `File` would first ask for its size, which the kernel's own files do not know.
+    // A bare `File` would first query its size, which is meaningless for the kernel's virtual
+    // files.
     file.take(u64::MAX).read_to_end(&mut bytes).ok()?;
     Some(String::from_utf8(bytes).unwrap_or_else(|invalid| String::from_utf8_lossy(invalid.as_bytes()).into_owned()))
 }
 
-/// Reads a file as text; one that cannot be read is empty.
+/// Reads a file as text. Returns an empty string if it is unreadable.
 fn read(path: impl AsRef<Path>) -> String {
     File::open(path).ok().and_then(text_of).unwrap_or_default()
 }
@@ -199,7 +201,7 @@ fn line(path: impl AsRef<Path>) -> Option<String> {
 }
 
 impl Host {
-    /// The facts of these groups, by name without `ansible_`.
+    /// Gathers the facts of these subsets, keyed by name without the `ansible_` prefix.
     pub fn facts(&mut self, subsets: &[Subset], fact_path: &Path) -> Result<Map, ModuleError> {
         let mut facts = Facts::default();
         for subset in subsets {

@@ -1,4 +1,4 @@
-//! Facts about mounted file systems: where, what, and how much room there is.
+//! Facts about mounted file systems: mount points, devices and free space.
 
 use super::{put, read};
 use crate::system::mounts::{Mounted, parse_mountinfo};
@@ -24,7 +24,7 @@ fn mount_fact(mount: &Mounted, uuids: &HashMap<String, String>) -> Value {
     put(&mut map, "options", mount.options.as_str());
     put(&mut map, "dump", 0);
     put(&mut map, "passno", 0);
-    // A network file system whose server is away would not answer.
+    // Querying a network file system would hang if its server is down.
     if !mount.source.contains(":/") {
         map.extend(sizes(&mount.path));
     }
@@ -32,7 +32,7 @@ fn mount_fact(mount: &Mounted, uuids: &HashMap<String, String>) -> Value {
     map.into()
 }
 
-/// Room and inodes of the file system at a path; nothing where there is none.
+/// Returns the size and inode facts of the file system at `path`, or an empty map if there is none.
 fn sizes(path: &str) -> Map {
     let mut map = Map::default();
     if let Ok(s) = rustix::fs::statvfs(path) {
@@ -49,17 +49,18 @@ fn sizes(path: &str) -> Map {
     map
 }
 
-/// Returns the size and inode facts of the file system at `path`, which may hang, or `None` if the timeout `time` passes first.
+/// Returns the size and inode facts of the file system at `path`, or `None` if the query hangs for
+/// longer than `time`.
 pub fn sizes_within(path: &str, time: Option<Duration>) -> Option<Map> {
     let Some(time) = time else { return Some(sizes(path)) };
     let (answer, answered) = mpsc::channel();
     let path = path.to_owned();
-    // A thread that waits for a server that is away cannot be ended: it is left to itself.
+    // A thread that is blocked on an unreachable server cannot be killed, so it is left detached.
     std::thread::spawn(move || answer.send(sizes(&path)));
     answered.recv_timeout(time).ok()
 }
 
-/// File system ids by device, as udev links them.
+/// Returns the file system UUID of each device, from udev's symlinks.
 pub fn uuids() -> HashMap<String, String> {
     let entries = std::fs::read_dir("/dev/disk/by-uuid").into_iter().flatten().flatten();
     entries

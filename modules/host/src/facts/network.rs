@@ -1,4 +1,4 @@
-//! Facts about interfaces, addresses and routes, from the kernel's netlink and /sys/class/net.
+//! Facts about network interfaces, addresses and routes, from netlink and `/sys/class/net`.
 
 use super::sysfs::Device;
 use super::{Facts, put, read};
@@ -42,15 +42,16 @@ pub(super) fn gather(facts: &mut Facts) {
     };
     put(facts, "all_ipv4_addresses", listed(true));
     put(facts, "all_ipv6_addresses", listed(false));
-    put(facts, "locally_reachable_ips", reachable(&addresses, &read("/proc/net/fib_trie")));
+    put(facts, "locally_reachable_ips", locally_reachable_ips(&addresses, &read("/proc/net/fib_trie")));
     for name in &names {
         put(facts, &name.replace(['-', '.', ':'], "_"), interface(name, &addresses));
     }
     put(facts, "interfaces", names);
 }
 
-/// Every address that the host answers to itself: its own, and the ranges that the kernel keeps local.
-fn reachable(addresses: &[Address], routes: &str) -> Value {
+/// Builds the `locally_reachable_ips` fact: the host's own addresses, and the ranges that the
+/// kernel routes locally.
+fn locally_reachable_ips(addresses: &[Address], routes: &str) -> Value {
     let mut v4: Vec<Ipv4Addr> = addresses.iter().filter_map(|a| if let IpAddr::V4(ip) = a.address { Some(ip) } else { None }).collect();
     let mut v6: Vec<String> = addresses.iter().filter(|a| a.address.is_ipv6()).map(|a| a.address.to_string()).collect();
     let mut all: Vec<String> = Vec::new();
@@ -65,7 +66,8 @@ fn reachable(addresses: &[Address], routes: &str) -> Value {
     Value::map([("ipv4", Value::from(all)), ("ipv6", Value::from(v6))])
 }
 
-/// The `/x host|link LOCAL` lines of /proc/net/fib_trie that are ranges, each below its address.
+/// Extracts the local address ranges from `/proc/net/fib_trie`. Each is a `/x host|link LOCAL` line
+/// below its address.
 fn local_ranges(routes: &str) -> Vec<String> {
     let (mut found, mut address) = (Vec::new(), "");
     for line in routes.lines().map(str::trim) {
@@ -215,15 +217,15 @@ fn default_v6(text: &str) -> Option<Route> {
 const RTM_NEWADDR: u16 = 20;
 const RTM_GETADDR: u16 = 22;
 const NLMSG_DONE: u16 = 3;
-/// NLM_F_REQUEST and NLM_F_DUMP.
-const DUMP: u16 = 0x301;
+/// `NLM_F_REQUEST | NLM_F_DUMP`.
+const DUMP_REQUEST_FLAGS: u16 = 0x301;
 
-/// All addresses, asked of the kernel (rtnetlink(7)).
+/// Queries the kernel for all interface addresses (rtnetlink(7)).
 fn addresses() -> std::io::Result<Vec<Address>> {
     let mut request = Vec::new();
     request.extend(24u32.to_ne_bytes());
     request.extend(RTM_GETADDR.to_ne_bytes());
-    request.extend(DUMP.to_ne_bytes());
+    request.extend(DUMP_REQUEST_FLAGS.to_ne_bytes());
     request.extend([0; 16]);
     let mut found = Vec::new();
     ask_network(&request, |messages| parse_messages(messages, &mut found))?;
@@ -240,7 +242,8 @@ fn u16_at(bytes: &[u8], at: usize) -> Option<u16> {
     Some(u16::from_ne_bytes(bytes.get(at..at + 2)?.try_into().ok()?))
 }
 
-/// Reads the messages of one datagram; true when the kernel has no more, or what it says makes no sense.
+/// Parses the messages of one datagram. Returns true if the dump is complete or a message is
+/// malformed.
 fn parse_messages(mut bytes: &[u8], found: &mut Vec<Address>) -> bool {
     while let (Some(length), Some(kind)) = (number(bytes, 0), u16_at(bytes, 4)) {
         let length = length as usize;
@@ -255,7 +258,7 @@ fn parse_messages(mut bytes: &[u8], found: &mut Vec<Address>) -> bool {
     false
 }
 
-/// Reads one `ifaddrmsg` with its attributes.
+/// Parses one `ifaddrmsg` and its attributes.
 fn parse_address(message: &[u8]) -> Option<Address> {
     let (prefix, scope, index) = (*message.get(1)?, *message.get(3)?, number(message, 4)?);
     let (mut address, mut local, mut label, mut broadcast) = (None, None, None, None);

@@ -1,4 +1,5 @@
-//! Facts about the system: distribution, kernel, names, clock, init system, package manager, keys.
+//! Platform facts: distribution, kernel, host names, clock, init system, package manager and SSH
+//! host keys.
 
 use super::{Facts, line, put, read};
 use crate::packages::Manager;
@@ -10,16 +11,16 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::time::Duration;
 
-/// How long a resolver may take to tell the host's own name.
-const RESOLVER: Duration = Duration::from_secs(5);
+/// The timeout for resolving the host's own name.
+const RESOLVER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Where the kernel says whether SELinux enforces its rules; it is only there if SELinux is enabled.
-const SELINUX: &str = "/sys/fs/selinux/enforce";
+/// The file that shows whether SELinux is enforcing. It exists only if SELinux is enabled.
+const SELINUX_ENFORCE_PATH: &str = "/sys/fs/selinux/enforce";
 
 impl crate::Host {
-    /// Whether SELinux is enabled.
+    /// Returns true if SELinux is enabled.
     pub fn has_selinux(&self) -> bool {
-        Path::new(SELINUX).exists()
+        Path::new(SELINUX_ENFORCE_PATH).exists()
     }
 }
 
@@ -37,7 +38,7 @@ pub(super) fn gather(facts: &mut Facts) {
     put(facts, "cmdline", command_line(&cmdline, false));
     put(facts, "proc_cmdline", command_line(&cmdline, true));
     put(facts, "fips", line("/proc/sys/crypto/fips_enabled").as_deref() == Some("1"));
-    let selinux = Path::new(SELINUX);
+    let selinux = Path::new(SELINUX_ENFORCE_PATH);
     let status = if selinux.exists() { "enabled" } else { "disabled" };
     let mode = match line(selinux).as_deref() {
         Some("1") => "enforcing",
@@ -72,12 +73,12 @@ fn fibre_channel() -> Vec<String> {
     names
 }
 
-/// The name in /etc/iscsi/initiatorname.iscsi.
+/// Extracts the initiator name from the contents of `/etc/iscsi/initiatorname.iscsi`.
 fn initiator(text: &str) -> String {
     text.lines().find_map(|l| l.strip_prefix("InitiatorName=")).unwrap_or_default().trim().to_owned()
 }
 
-/// Names of the capabilities by their numbers, capabilities(7).
+/// Capability names, indexed by number (capabilities(7)).
 const CAPABILITIES: [&str; 41] = [
     "chown",
     "dac_override",
@@ -122,8 +123,8 @@ const CAPABILITIES: [&str; 41] = [
     "checkpoint_restore",
 ];
 
-/// What this process may do beyond its user, in the words of capsh(1) as Ansible cuts them: `ep` and what is missing of
-/// everything, or `ep` alone where most is missing.
+/// Adds the capability facts of this process, in the format of capsh(1) as Ansible splits it: `ep`
+/// followed by the missing capabilities, or just `ep` if most are missing.
 fn capabilities(facts: &mut Facts, status: &str) {
     let Some(mask) = status.lines().find_map(|l| l.strip_prefix("CapEff:")).and_then(|m| u64::from_str_radix(m.trim(), 16).ok()) else {
         return;
@@ -162,7 +163,8 @@ fn kernel(facts: &mut Facts) {
     put(facts, "machine_id", id);
 }
 
-/// For how many bits the host's own programs are built. A kernel of 64 bits also runs an installation of 32, and this agent on it.
+/// Returns the word size of the host's userspace. A 64-bit kernel can run a 32-bit installation,
+/// and a 64-bit agent on it.
 fn userspace_bits() -> &'static str {
     let mut head = [0; 5];
     let read = std::fs::File::open("/bin/sh").and_then(|mut shell| std::io::Read::read_exact(&mut shell, &mut head));
@@ -174,7 +176,8 @@ fn userspace_bits() -> &'static str {
     }
 }
 
-/// The architecture, and that of the host's own programs, which Ansible tells of PCs alone.
+/// Returns the machine architecture and the userspace architecture. Ansible reports the latter only
+/// on x86.
 fn architecture<'a>(machine: &'a str, bits: &str) -> (&'a str, Option<&'static str>) {
     let userspace = if bits == "64" { "x86_64" } else { "i386" };
     match machine {
@@ -190,31 +193,34 @@ fn put_fqdn(facts: &mut Facts, full_name: &str) {
     put(facts, "fqdn", full_name);
 }
 
-/// The host's full name as /etc/hosts has it: the first of its names with a dot, in whatever order they stand.
+/// Returns the host's FQDN from `/etc/hosts`: the first name with a dot on the host's line, in any
+/// position.
 fn full_name(nodename: &str, hosts: &str) -> String {
     if nodename.contains('.') {
         return nodename.to_string();
     }
-    let full = names_beside(nodename, hosts).into_iter().find(|name| name.contains('.') && !name.starts_with("localhost"));
+    let full = names_on_hosts_line(nodename, hosts).into_iter().find(|name| name.contains('.') && !name.starts_with("localhost"));
     full.map_or_else(|| nodename.to_string(), str::to_owned)
 }
 
-/// The names of a line of /etc/hosts. As for a resolver, only the first line counts that has `name`.
-fn names_beside<'a>(name: &str, hosts: &'a str) -> Vec<&'a str> {
+/// Returns the names on the first line of `/etc/hosts` that contains `name`. A resolver also uses
+/// only the first match.
+fn names_on_hosts_line<'a>(name: &str, hosts: &'a str) -> Vec<&'a str> {
     let mut entries = hosts.lines().map(|l| l.split('#').next().unwrap_or_default().split_whitespace().skip(1).collect::<Vec<_>>());
     entries.find(|names| names.contains(&name)).unwrap_or_default()
 }
 
-/// Returns true if /etc/hosts has the name, and the resolver reads that file first and is content with it (nsswitch.conf(5)).
+/// Returns true if `/etc/hosts` contains the name, and the resolver reads that file first and stops
+/// at a match (nsswitch.conf(5)).
 fn ends_at_hosts_file(name: &str, hosts: &str, nsswitch: &str) -> bool {
     let listed = nsswitch.lines().find_map(|line| line.split('#').next()?.trim_start().strip_prefix("hosts:"));
     let mut sources = listed.unwrap_or_default().split_whitespace();
     sources.next() == Some("files")
         && !sources.next().is_some_and(|action| action.starts_with('['))
-        && !names_beside(name, hosts).is_empty()
+        && !names_on_hosts_line(name, hosts).is_empty()
 }
 
-/// Reads /etc/os-release.
+/// Parses the contents of `/etc/os-release`.
 pub(super) fn parse_os_release(text: &str) -> HashMap<String, String> {
     let entry = |l: &str| {
         let (key, value) = l.trim().split_once('=')?;
@@ -225,7 +231,7 @@ pub(super) fn parse_os_release(text: &str) -> HashMap<String, String> {
     text.lines().filter(|l| !l.starts_with('#')).filter_map(entry).collect()
 }
 
-/// Ansible's names of a distribution and of its family, by the ID of os-release.
+/// Maps the `ID` in `os-release` to Ansible's distribution and OS family names.
 const DISTRIBUTIONS: [(&str, &str, &str); 32] = [
     ("debian", "Debian", "Debian"),
     ("raspbian", "Debian", "Debian"),
@@ -270,7 +276,7 @@ pub(super) fn distribution(release: &HashMap<String, String>, debian_version: Op
     let family = known.or(related).map_or_else(|| name.clone(), |(_, _, family)| family.to_string());
     // UOS Server is based on RPM, although it has the ID of the Debian-based desktop edition.
     let family = if field("PLATFORM_ID").starts_with("platform:uel") { "RedHat".to_string() } else { family };
-    // Debian's own point release stands in /etc/debian_version alone.
+    // Debian's point release appears only in `/etc/debian_version`.
     let point = debian_version.filter(|v| id == "debian" && v.starts_with(|c: char| c.is_ascii_digit()));
     let version = point.unwrap_or(field("VERSION_ID")).to_string();
     let codename = [field("VERSION_CODENAME"), field("UBUNTU_CODENAME"), field("DEBIAN_CODENAME")].into_iter().find(|c| !c.is_empty());
@@ -297,7 +303,7 @@ pub(super) fn distribution(release: &HashMap<String, String>, debian_version: Op
 
 fn lsb(facts: &mut Facts, release: &HashMap<String, String>) {
     let own = parse_os_release(&read("/etc/lsb-release"));
-    // As elsewhere, these are the words of the LSB's own program or file.
+    // As in Ansible, these facts require `lsb_release` or `/etc/lsb-release`.
     if own.is_empty() && !["/usr/bin/lsb_release", "/bin/lsb_release"].iter().any(|path| std::path::Path::new(path).exists()) {
         return put(facts, "lsb", Map::default());
     }
@@ -321,14 +327,14 @@ fn lsb(facts: &mut Facts, release: &HashMap<String, String>) {
 }
 
 impl Host {
-    /// Sets the `fqdn` and `domain` facts from the host's resolver (`getent hosts`, so also DNS) if the `fqdn` found so far has no dot and
-    /// the resolver would look further than /etc/hosts.
+    /// Sets the `fqdn` and `domain` facts from the host's resolver (`getent hosts`, which includes
+    /// DNS), if the current `fqdn` has no dot and the resolver would look beyond `/etc/hosts`.
     pub(super) fn resolved_name(&mut self, facts: &mut Facts) {
         let Some(name) = facts.get("fqdn").and_then(Value::as_str).filter(|name| !name.is_empty() && !name.contains('.')) else { return };
         if ends_at_hosts_file(name, &read("/etc/hosts"), &read("/etc/nsswitch.conf")) {
             return;
         }
-        let output = self.query(&Command { timeout: Some(RESOLVER), ..Command::new(["getent", "hosts", name]) });
+        let output = self.query(&Command { timeout: Some(RESOLVER_TIMEOUT), ..Command::new(["getent", "hosts", name]) });
         let text = output.ok().filter(crate::Output::success).map(|output| output.text()).unwrap_or_default();
         let mut names = text.split_whitespace().skip(1);
         if let Some(full) = names.find(|name| name.contains('.') && !name.starts_with("localhost")) {
@@ -336,12 +342,13 @@ impl Host {
         }
     }
 
-    /// The version of systemd and what it was built with.
+    /// Adds the `systemd` fact: its version and build features.
     pub(super) fn systemd_facts(&mut self, facts: &mut Facts) {
         let told = self.units(Scope::System).ask_manager().ok().flatten();
         let (version, features) = match &told {
             Some(manager) => (manager.property("Version").to_string(), manager.property("Features").to_string()),
-            // `systemd 252 (252.39-1)`, then its features.
+            // The first line looks like `systemd 252 (252.39-1)`, and the second lists the
+            // features.
             None => {
                 let text = self.query(&Command::new(["systemctl", "--version"])).map(|output| output.text()).unwrap_or_default();
                 let mut lines = text.lines();
@@ -378,7 +385,7 @@ fn services(facts: &mut Facts) {
     put(facts, "is_chroot", other);
 }
 
-/// Adds the facts of the host's public SSH keys, from the first folder that has any.
+/// Adds the facts for the public SSH host keys, from the first directory that has any.
 fn host_key_facts(facts: &mut Facts) {
     for folder in ["/etc/ssh", "/etc/openssh", "/etc"] {
         let mut found = false;
@@ -420,7 +427,8 @@ fn dns(facts: &mut Facts) {
     put(facts, "dns", dns);
 }
 
-/// The kernel's parameters; one that comes several times is a list if `all`, else its last value.
+/// Parses the kernel command line. A repeated parameter becomes a list if `all` is true; otherwise
+/// its last value wins.
 fn command_line(text: &str, all: bool) -> Map {
     let mut map = Map::default();
     for word in text.split_whitespace() {
@@ -446,7 +454,7 @@ pub(super) fn date_time(now: Duration, east: i64, zone: &str) -> Map {
     put(&mut map, "month", two(local.month));
     put(&mut map, "weekday", DAYS[local.weekday as usize % 7]);
     put(&mut map, "weekday_number", local.weekday.to_string());
-    // Weeks start on Monday, as strftime's %W counts them.
+    // Weeks start on Monday, as with `%W` in `strftime`.
     put(&mut map, "weeknumber", two((local.yearday + 6 - (local.weekday + 6) % 7) / 7));
     put(&mut map, "day", two(local.day));
     put(&mut map, "hour", two(local.hour));

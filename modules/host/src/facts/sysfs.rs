@@ -1,32 +1,32 @@
-//! Reads the attributes of a device in sysfs, each of which is a file of one line.
+//! Reads device attributes from sysfs, where each attribute is a one-line file.
 
 use super::text_of;
 use rustix::fs::{Dir, Mode, OFlags, open, openat};
 use std::os::fd::OwnedFd;
 use std::path::Path;
 
-const READING: OFlags = OFlags::RDONLY.union(OFlags::CLOEXEC);
+const READ_FLAGS: OFlags = OFlags::RDONLY.union(OFlags::CLOEXEC);
 
-/// The folder of a device, which may be missing. It is held open, since the way there leads through links and many folders, and going it
-/// for each attribute takes longer than reading them.
+/// A device's sysfs directory, which may be missing. It is kept open because its path has many
+/// components and symlinks, and resolving it for each attribute would take longer than the read.
 pub(super) struct Device(Option<OwnedFd>);
 
 impl Device {
-    /// Opens the folder of a device.
+    /// Opens a device's directory.
     pub(super) fn at(path: impl AsRef<Path>) -> Device {
-        Device(open(path.as_ref(), READING | OFlags::DIRECTORY, Mode::empty()).ok())
+        Device(open(path.as_ref(), READ_FLAGS | OFlags::DIRECTORY, Mode::empty()).ok())
     }
 
     fn open(&self, name: &str, flags: OFlags) -> Option<OwnedFd> {
-        openat(self.0.as_ref()?, name, READING | flags, Mode::empty()).ok()
+        openat(self.0.as_ref()?, name, READ_FLAGS | flags, Mode::empty()).ok()
     }
 
-    /// Opens a folder in this one, such as that of a partition.
+    /// Opens a subdirectory, such as a partition's.
     pub(super) fn below(&self, name: &str) -> Device {
         Device(self.open(name, OFlags::DIRECTORY))
     }
 
-    /// Returns true if the folder is there.
+    /// Returns true if the directory exists.
     pub(super) fn exists(&self) -> bool {
         self.0.is_some()
     }
@@ -37,12 +37,12 @@ impl Device {
         Some(text.trim().to_owned()).filter(|text| !text.is_empty())
     }
 
-    /// Returns an attribute that is a decimal number.
+    /// Parses an attribute as a decimal number.
     pub(super) fn number<T: std::str::FromStr>(&self, name: &str) -> Option<T> {
         self.line(name)?.parse().ok()
     }
 
-    /// Returns the sorted names in a folder below this one; `.` is this one.
+    /// Returns the sorted entry names of a subdirectory, or of this directory for `.`.
     pub(super) fn names_in(&self, folder: &str) -> Vec<String> {
         let entries = self.open(folder, OFlags::DIRECTORY).and_then(|folder| Dir::new(folder).ok()).into_iter().flatten();
         let names = entries.map_while(Result::ok).map(|entry| entry.file_name().to_string_lossy().into_owned());

@@ -1,4 +1,4 @@
-//! Facts about what the host runs in.
+//! Virtualisation facts: the container or hypervisor that the host runs in or provides.
 
 use super::{Facts, line, put, read};
 use std::path::Path;
@@ -11,7 +11,7 @@ pub(super) fn gather(facts: &mut Facts) {
     if ["docker", "podman", "lxc"].contains(&kind) {
         guest.push("container");
     }
-    // A machine may be a guest and hold others at once.
+    // A machine can be both a guest and a hypervisor.
     let modules = read("/proc/modules");
     let holds = |name: &str| modules.lines().any(|l| l.split(' ').next() == Some(name));
     let mut host = if role == "host" { vec![kind] } else { vec![] };
@@ -43,11 +43,12 @@ fn detect() -> (&'static str, &'static str) {
         return ("podman", "guest");
     }
     let dmi = |name: &str| line(format!("/sys/class/dmi/id/{name}")).unwrap_or_default();
-    by_hardware(&dmi("sys_vendor"), &dmi("product_name"), &dmi("bios_vendor"), &read("/proc/cpuinfo"))
+    detect_from_hardware(&dmi("sys_vendor"), &dmi("product_name"), &dmi("bios_vendor"), &read("/proc/cpuinfo"))
 }
 
-/// Returns the virtualisation type and role by DMI strings and `/proc/cpuinfo`, or `NA` for both if there is no sign of any.
-fn by_hardware(vendor: &str, product: &str, bios: &str, cpuinfo: &str) -> (&'static str, &'static str) {
+/// Detects the virtualisation type and role from DMI strings and `/proc/cpuinfo`. Both are `NA` if
+/// none is detected.
+fn detect_from_hardware(vendor: &str, product: &str, bios: &str, cpuinfo: &str) -> (&'static str, &'static str) {
     let guests = [
         (product.contains("VirtualBox"), "virtualbox"),
         (product.contains("VMware") || vendor.contains("VMware"), "VMware"),
@@ -79,8 +80,8 @@ mod tests {
 
     #[test]
     fn machines() {
-        assert_eq!(by_hardware("innotek GmbH", "VirtualBox", "", ""), ("virtualbox", "guest"));
-        assert_eq!(by_hardware("QEMU", "Standard PC (Q35 + ICH9, 2009)", "SeaBIOS", ""), ("kvm", "guest"));
-        assert_eq!(by_hardware("", "", "", "flags\t\t: fpu hypervisor lahf\n"), ("kvm", "guest"));
+        assert_eq!(detect_from_hardware("innotek GmbH", "VirtualBox", "", ""), ("virtualbox", "guest"));
+        assert_eq!(detect_from_hardware("QEMU", "Standard PC (Q35 + ICH9, 2009)", "SeaBIOS", ""), ("kvm", "guest"));
+        assert_eq!(detect_from_hardware("", "", "", "flags\t\t: fpu hypervisor lahf\n"), ("kvm", "guest"));
     }
 }

@@ -1,4 +1,4 @@
-//! What goes with a write: a copy of what was there, and a check of what will be there.
+//! Support for the `backup` and `validate` options of modules that write files.
 
 use super::system::{self, Attributes, failed};
 use super::{Desired, FileKind, Files, Stat};
@@ -15,7 +15,8 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 impl Host {
-    /// Returns a backup's path as a return value. It is unknown in a plan, since the apply names its backup by another time and process.
+    /// Converts a backup's path to a return value. It is unknown in a plan, because the name
+    /// includes the time and process ID of the apply.
     pub fn copy_name(&self, copy: &Path) -> Value {
         if self.is_live() { copy.display().to_string().into() } else { Value::unknown("the name of the copy") }
     }
@@ -27,11 +28,11 @@ impl Host {
 }
 
 impl Files<'_> {
-    /// Copies `path` beside itself as `NAME.PID.DATE~` (UTC) and returns that path, as Ansible's `backup` does.
-    /// It is no change of its own: its name differs from run to run.
+    /// Copies `path` to `NAME.PID.DATE~` (UTC) in the same directory and returns the new path, like
+    /// Ansible's `backup`. No change is recorded, because the name differs on every run.
     ///
     /// # Errors
-    /// When `path` is not a file, or cannot be copied.
+    /// Fails if `path` is not a file or cannot be copied.
     pub fn backup(&mut self, path: &Path) -> Result<PathBuf, ModuleError> {
         let at = self.resolve(path, true)?;
         let Some(stat) = self.look_or_unknown(&at)?.filter(|stat| stat.kind == FileKind::File) else {
@@ -39,7 +40,7 @@ impl Files<'_> {
         };
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         let mut name = at.file_name().unwrap_or_default().to_os_string();
-        name.push(format!(".{}.{}~", std::process::id(), date(now)));
+        name.push(format!(".{}.{}~", std::process::id(), backup_timestamp(now)));
         let copy = at.with_file_name(name);
         let content = self.bulk(&at)?.unwrap_or_default();
         let (uid, gid, mode) = (stat.uid, stat.gid, stat.mode);
@@ -57,10 +58,11 @@ impl Files<'_> {
         Ok(copy)
     }
 
-    /// The mode for a copy without the access control list of a file: with one, the bits of the group tell what anybody in the list may do.
+    /// Returns the mode for a copy that omits the file's ACL. With an ACL, the group bits are the
+    /// mask for all its entries instead of the owning group's permissions.
     ///
     /// # Errors
-    /// Failures of the system.
+    /// Fails on an I/O error.
     pub fn plain_mode(&mut self, path: &Path, stat: &Stat) -> Result<u32, ModuleError> {
         const GROUP: u16 = 4;
         let mode = stat.mode;
@@ -68,15 +70,16 @@ impl Files<'_> {
             return Ok(mode);
         }
         let list = system::list_of(&self.resolve(path, true)?);
-        // Four bytes of version, then eight for each entry: whose it is, what they may do, and an id.
+        // The ACL is a four-byte version followed by eight bytes per entry: tag, permissions and
+        // ID.
         let group = list.get(4..).unwrap_or_default().chunks_exact(8).find(|entry| u16::from_le_bytes([entry[0], entry[1]]) == GROUP);
         Ok(group.map_or(mode, |entry| mode & !0o070 | mode & u32::from(entry[2] & 7) << 3))
     }
 
-    /// Writes a file as part of a change that is recorded elsewhere; owner and mode stay as they are.
+    /// Writes a file as part of a change that is recorded elsewhere, preserving its owner and mode.
     ///
     /// # Errors
-    /// Failures of the system.
+    /// Fails on an I/O error.
     pub fn place(&mut self, path: &Path, content: &[u8]) -> Result<(), ModuleError> {
         let at = self.resolve(path, true)?;
         let before = self.look(&at)?;
@@ -85,12 +88,13 @@ impl Files<'_> {
         system::write(&at, content, &attributes).map_err(|e| failed("write", path, &e))
     }
 
-    /// Writes `content` to a private temporary file, runs `validate` with `%s` replaced by its path, and fails unless it
-    /// exits 0. Runs in plans too: the file is temporary. But a plan whose earlier tasks would have changed the host
-    /// cannot believe a refusal: what the program wants may be what they make.
+    /// Writes `content` to a private temporary file and runs `validate` with `%s` replaced by its
+    /// path. This also runs in plans, since the file is temporary. A plan ignores a rejection if
+    /// earlier tasks would change the host, because they may create something that the validator
+    /// needs.
     ///
     /// # Errors
-    /// When the program refuses the content, or `validate` has no `%s`.
+    /// Fails if the validator exits with a non-zero code, or `validate` contains no `%s`.
     pub fn validate(&mut self, content: &[u8], validate: &str) -> Result<(), ModuleError> {
         if !validate.contains("%s") {
             return Err(Failure::new(format!("`validate` must contain %s, the place of the file to check: {validate}"))
@@ -113,10 +117,10 @@ impl Files<'_> {
     }
 }
 
-/// `2026-01-31@23:59:59` of seconds since 1970.
-fn date(seconds: u64) -> String {
+/// Formats seconds since 1970 as, for example, `2026-01-31@23:59:59`.
+fn backup_timestamp(seconds: u64) -> String {
     let (days, rest) = (seconds / 86_400, seconds % 86_400);
-    // Civil date from days, counted in eras of 400 years from the 1st of March 0000.
+    // Convert days to a civil date, using 400-year eras that start on 1 March 0000.
     let shifted = days + 719_468;
     let (era, day_of_era) = (shifted / 146_097, shifted % 146_097);
     let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
@@ -138,7 +142,7 @@ mod tests {
             (1_735_689_599, "2024-12-31@23:59:59"),
             (1_735_689_600, "2025-01-01@00:00:00"),
         ] {
-            assert_eq!(super::date(seconds), text);
+            assert_eq!(super::backup_timestamp(seconds), text);
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Makes a path be what is desired: observes, compares everything, records what differs, changes it, observes again.
+//! Converges a path to its desired state: observes it, compares every attribute, records and
+//! applies the differences, then verifies the result.
 
 use super::perform::{Act, Step};
 use super::system::{self, Attributes};
@@ -15,14 +16,16 @@ use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::path::Path;
 
-/// Large files are compared in pieces of this size.
-const PIECE: usize = 1 << 20;
+/// The chunk size for comparing large files.
+const COMPARE_CHUNK_BYTES: usize = 1 << 20;
 
 impl Files<'_> {
-    /// Makes `path` be what is desired; records a change with every attribute that differs. True when it differed.
+    /// Converges `path` to `desired`, and records a change with every attribute that differs.
+    /// Returns true if anything differed.
     ///
     /// # Errors
-    /// Failures of the system, and "did not converge" when something still differs after the change.
+    /// Fails on an I/O error, or with "did not converge" if something still differs after the
+    /// change.
     pub fn converge(&mut self, path: &Path, desired: &Desired) -> Result<bool, ModuleError> {
         let steps = self.steps(path, desired)?;
         let differs = !steps.is_empty();
@@ -42,7 +45,8 @@ impl Files<'_> {
         let parents = if matches!(desired.entry, Some(Entry::Directory)) { steps.len().saturating_sub(1) } else { 0 };
         for (number, step) in steps.into_iter().enumerate() {
             let by = self.brought_by(&step);
-            // Such a directory stays out of the overlay, so that later tasks still expect whatever may come with it.
+            // Keep an assumed parent out of the overlay, so that later tasks still allow for the
+            // unknown entries that it may contain.
             let is_assumed_parent = number < parents && self.is_assumed(&step.at)?;
             if !is_assumed_parent {
                 self.perform(&step)?;
@@ -61,7 +65,7 @@ impl Files<'_> {
             self.host.record(change);
         }
         if differs && self.host.live {
-            // What has just been written is not read again where it is much.
+            // Do not re-read large content that was just written.
             let attributes = much.then(|| Desired { entry: None, ..desired.clone() });
             self.require_converged(path, attributes.as_ref().unwrap_or(desired))?;
         }
@@ -70,7 +74,7 @@ impl Files<'_> {
 
     fn require_converged(&mut self, path: &Path, desired: &Desired) -> Result<(), ModuleError> {
         let steps = self.steps(path, desired)?;
-        // Some file systems keep times to the second or two.
+        // Some file systems store times with a resolution of one or two seconds.
         let is_near = |field: &protocol::change::Field| match (f64::from_value(&field.before), f64::from_value(&field.after)) {
             (Ok(before), Ok(after)) => matches!(field.name.as_str(), "accessed" | "modified") && (before - after).abs() < 2.5,
             _ => false,
@@ -82,7 +86,7 @@ impl Files<'_> {
             .into())
     }
 
-    /// What differs at `path`, in the order to change it.
+    /// Returns the steps that converge `path`, in execution order.
     fn steps(&mut self, path: &Path, desired: &Desired) -> Result<Vec<Step>, ModuleError> {
         match &desired.entry {
             None => self.attribute_steps(path, desired),
@@ -129,7 +133,8 @@ impl Files<'_> {
                 Content::Blob(hash) if let Some(size) = desired.brief.filter(|_| !self.host.live && !self.host.remembers) => {
                     Written::Sent { hash: hash.clone(), size }
                 }
-                // What the ledger names by hash is compared, and cannot be shown.
+                // The ledger stores only the hash, so the content can be compared but not
+                // displayed.
                 Content::Blob(_) if self.host.remembers => Written::Here(Vec::new().into()),
                 Content::Blob(hash) => match self.host.content_at_most(hash, HELD as u64)? {
                     Ok(bytes) => Written::Here(bytes),
@@ -156,7 +161,7 @@ impl Files<'_> {
                 Written::Here(bytes) => shown_bytes(bytes, secret),
                 Written::Sent { hash, size } => shown_digest(hash, *size, secret),
             };
-            let (shown, after) = self.with_covers(&at, old, &written, secret && lines.is_none() && !is_named, (shown, after))?;
+            let (shown, after) = self.with_redacted_texts(&at, old, &written, secret && lines.is_none() && !is_named, (shown, after))?;
             change = change.field("content", shown, after);
             if lines.is_some() {
                 change.fields.iter_mut().for_each(|field| field.partial = Some(Partial::Lines));
@@ -168,8 +173,9 @@ impl Files<'_> {
         Ok(if change.fields.is_empty() { Vec::new() } else { vec![Step { at, change, act, attributes }] })
     }
 
-    /// Attaches the redacted texts of `show_covered` to a secret file's values before and after, if they match what is written.
-    fn with_covers(
+    /// Attaches the redacted texts from `show_covered` to a secret file's before and after values,
+    /// if they match the content being written.
+    fn with_redacted_texts(
         &mut self,
         at: &Path,
         old: Option<&Stat>,
@@ -190,8 +196,9 @@ impl Files<'_> {
         })
     }
 
-    /// Adjusts `attributes` for a file that a user other than root rewrites. Unless desired otherwise, it becomes that user's, and a group
-    /// that they cannot assign gives way to their own, with no more rights than others have.
+    /// Adjusts `attributes` for a file that a non-root user rewrites. Unless desired otherwise,
+    /// that user becomes the owner. If they cannot assign the file's group, their own group is
+    /// used, with no more permissions than others have.
     pub(super) fn as_made_by_user(&self, at: &Path, attributes: &mut Attributes, desired: &Desired) {
         let (user, group) = (rustix::process::geteuid(), rustix::process::getegid().as_raw());
         if user.is_root() {
@@ -200,7 +207,7 @@ impl Files<'_> {
         if desired.owner.is_none() {
             attributes.uid = user.as_raw();
         }
-        if desired.group.is_none() && attributes.gid != group && !self.may_give(at, attributes.gid) {
+        if desired.group.is_none() && attributes.gid != group && !self.can_assign_group(at, attributes.gid) {
             attributes.gid = group;
             if desired.mode.is_none() {
                 attributes.mode &= !0o070 | (attributes.mode & 0o007) << 3;
@@ -208,8 +215,9 @@ impl Files<'_> {
         }
     }
 
-    /// Whether a file that this user makes can belong to a group: by membership, or because of the directory.
-    fn may_give(&self, at: &Path, gid: u32) -> bool {
+    /// Returns true if this user can create a file with group `gid`, through membership or a setgid
+    /// parent directory.
+    fn can_assign_group(&self, at: &Path, gid: u32) -> bool {
         let above = at.parent().and_then(|above| self.look(above).ok().flatten());
         above.is_some_and(|above| above.mode & 0o2000 != 0 && above.gid == gid)
             || rustix::process::getgroups().is_ok_and(|all| all.iter().any(|group| group.as_raw() == gid))
@@ -221,7 +229,7 @@ impl Files<'_> {
             Some(stat) if stat.kind == FileKind::Directory => {
                 return self.attribute_steps(path, desired);
             }
-            // A link to a folder serves as one.
+            // A symlink to a directory is accepted as a directory.
             Some(_) if !has_attributes(desired) && self.stat_followed(path)?.is_some_and(|stat| stat.kind == FileKind::Directory) => {
                 return Ok(Vec::new());
             }
@@ -252,7 +260,7 @@ impl Files<'_> {
         for at in missing.into_iter().rev() {
             let mut attributes = self.attributes(&at, desired, None, FileKind::Directory)?;
             if let Some(above) = above.filter(|a| a.mode & 0o2000 != 0) {
-                (attributes.gid, attributes.mode) = inherit((above.gid, above.mode), attributes, desired);
+                (attributes.gid, attributes.mode) = inherit_setgid((above.gid, above.mode), attributes, desired);
             }
             above = Some(attributes);
             let change = Change::new(Action::Create, "directory", shown_path(&at)).field("state", "absent", "directory");
@@ -343,7 +351,8 @@ impl Files<'_> {
         }
     }
 
-    /// Fails unless a link can be put at `at`: in place of a file, a link or an empty directory, or new in an existing directory.
+    /// Fails unless a link can be created at `at`. It may replace a file, a link or an empty
+    /// directory, or be a new entry in an existing directory.
     fn require_replaceable(&mut self, path: &Path, at: &Path, before: Option<&Stat>) -> Result<(), ModuleError> {
         match before.map(|stat| stat.kind) {
             None => self.require_directory(path, at),
@@ -356,13 +365,14 @@ impl Files<'_> {
         }
     }
 
-    /// Whether the file at `at` has this content already. What cannot be read does not.
+    /// Returns true if the file at `at` already has this content. Returns false if it is
+    /// unreadable.
     fn holds(&mut self, at: &Path, stat: &Stat, content: &Content) -> bool {
         match content {
             Content::Bytes(bytes) if stat.size != bytes.len() as u64 => false,
             Content::Bytes(bytes) if bytes.len() > HELD => {
-                let mut pieces = bytes.chunks(PIECE).zip((0..).step_by(PIECE));
-                pieces.all(|(piece, from)| self.part(at, from, PIECE as u64).is_ok_and(|found| found == piece))
+                let mut pieces = bytes.chunks(COMPARE_CHUNK_BYTES).zip((0..).step_by(COMPARE_CHUNK_BYTES));
+                pieces.all(|(piece, from)| self.part(at, from, COMPARE_CHUNK_BYTES as u64).is_ok_and(|found| found == piece))
             }
             Content::Bytes(bytes) => self.bulk(at).is_ok_and(|found| found.as_ref() == Some(bytes)),
             Content::Blob(hash) => self.digest(at, digest::CONTENT).is_ok_and(|found| found.is_some_and(|f| f.eq_ignore_ascii_case(hash))),
@@ -371,12 +381,13 @@ impl Files<'_> {
 
     fn is_same_file(&mut self, at: &Path, stat: &Stat, from: &Path, origin: &Stat) -> bool {
         let same_inode = (stat.inode, stat.device) == (origin.inode, origin.device) && stat.inode != 0;
-        // What only the plan has made has no inode: there a hard link is a copy.
+        // Entries that exist only in the plan have no inode, and the overlay models a hard link as
+        // a copy.
         let planned = stat.inode == 0 && stat.kind == FileKind::File && self.read(at).ok() == self.read(from).ok();
         same_inode || planned || at == from
     }
 
-    /// What to show of the content before and after, where only a part of what is there is known.
+    /// Returns the before and after content to display, if only part of the existing file is known.
     fn part_of(&mut self, at: &Path, stat: &Stat, after: &[u8]) -> Result<Option<Part>, ModuleError> {
         let known = if self.host.guesses.is_some() && stat.size <= HELD as u64 { self.known_part(at)? } else { None };
         Ok(known.and_then(|known| self.shown_part(at, &known, after)))
@@ -389,7 +400,8 @@ impl Files<'_> {
         Ok(shown_digest(&self.digest(at, digest::CONTENT)?.unwrap_or_default(), stat.size, secret))
     }
 
-    /// The attributes to end with: those desired, else those that are there, else the system's defaults.
+    /// Returns the final attributes. Desired values take precedence over existing ones, and those
+    /// over the system defaults.
     pub(super) fn attributes(
         &mut self,
         at: &Path,
@@ -403,7 +415,8 @@ impl Files<'_> {
         let (own_user, own_group) = (rustix::process::geteuid().as_raw(), rustix::process::getegid().as_raw());
         let (owner, group) = self.accounts(desired);
         let or_missing = |found: Result<u32, ModuleError>, instead| match found {
-            // A task that only looks may come before what would make the account; it has warned of it.
+            // In check mode, an earlier task that creates the account has not really run. A warning
+            // was already issued.
             Err(ModuleError::Failed(_)) if before.is_none() && self.host.looks_only => Ok(instead),
             found => found,
         };
@@ -423,19 +436,19 @@ impl Files<'_> {
             || self.host.variable("ANSIBLE_UNSAFE_WRITES").is_some_and(|said| bool::from_value(&Value::from(said)).unwrap_or(false));
         let in_place = desired.in_place.unwrap_or_else(usual);
         let mut attributes = Attributes { uid, gid, mode, times: desired.times, in_place, flags };
-        // New entries in a directory with the setgid bit belong to its group.
+        // New entries in a setgid directory inherit its group.
         if before.is_none()
             && let Some(above) = at.parent().and_then(|p| self.look(p).ok().flatten())
             && above.mode & 0o2000 != 0
         {
-            let inherited = inherit((above.gid, above.mode), attributes, desired);
+            let inherited = inherit_setgid((above.gid, above.mode), attributes, desired);
             attributes.gid = inherited.0;
             attributes.mode = if is_directory { inherited.1 } else { attributes.mode };
         }
         Ok(attributes)
     }
 
-    /// Adds the attributes that differ; all of them where nothing was.
+    /// Adds the attributes that differ to a change, or all of them for a new entry.
     fn with_attributes(
         &mut self,
         change: Change,
@@ -446,7 +459,7 @@ impl Files<'_> {
         desired: &Desired,
     ) -> Result<Change, ModuleError> {
         let mut change = change;
-        // Of attributes that are only supposed, those that the task declares are shown, whatever they are now.
+        // If an attribute's current value is only assumed, show it whenever the task declares it.
         let supposed = before.and_then(|_| self.supposed(at)).unwrap_or_default();
         let was = |is_supposed: bool, value: Value| {
             if is_supposed { Value::unknown(format!("{} may be made by {}", at.display(), supposed.by)) } else { value }
@@ -475,7 +488,7 @@ impl Files<'_> {
         }
         let times = [("accessed", after.times.0, before.map(|b| b.times.0)), ("modified", after.times.1, before.map(|b| b.times.1))];
         for (name, after, before) in times {
-            // Seconds as floats are exact to less than a microsecond.
+            // Floating-point seconds are accurate to within a microsecond.
             if let Some(after) = after
                 && before.is_none_or(|before| (before - after).abs() > 2e-6)
             {
@@ -489,8 +502,9 @@ impl Files<'_> {
     }
 }
 
-/// What a new entry takes over from a directory with the setgid bit: its group, and a directory the bit as well.
-fn inherit((gid, mode): (u32, u32), own: Attributes, desired: &Desired) -> (u32, u32) {
+/// Returns the group and mode of a new entry in a setgid directory. It inherits the group, and a
+/// subdirectory also inherits the setgid bit.
+fn inherit_setgid((gid, mode): (u32, u32), own: Attributes, desired: &Desired) -> (u32, u32) {
     let gid = if desired.group.is_some() { own.gid } else { gid };
     (gid, if desired.mode.is_some() { own.mode } else { own.mode | (mode & 0o2000) })
 }

@@ -1,33 +1,33 @@
-//! Text in other encodings than UTF-8, by the names that Python knows them by.
+//! Converts text to and from encodings other than UTF-8, using Python's encoding names.
 
 use crate::{Command, Host};
 pub use protocol::byte_text::{legible, lossless, readable, restored};
 
-/// Why text cannot be read or written.
+/// An error in encoding or decoding text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Trouble {
-    /// There is no such encoding.
+    /// The encoding does not exist.
     Unknown,
-    /// The text does not fit it.
+    /// The text is not valid or not representable in the encoding.
     Unfit,
-    /// The host's `iconv` does not run.
+    /// The host's `iconv` could not be run.
     Helpless,
-    /// It is more than is kept of what a program prints.
+    /// The result exceeds the limit for captured program output.
     Long,
 }
 
-/// An encoding: the two that need no help, or one that `iconv` knows.
+/// An encoding that is either built in or handled by `iconv`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Encoding {
     Utf8,
     Ascii,
-    /// Every byte is the character of its number.
+    /// Each byte maps to the code point with the same value.
     Latin1,
     Other(String),
 }
 
 impl Encoding {
-    /// The encoding that Python knows by a name.
+    /// Parses a Python encoding name.
     fn of(name: &str) -> Encoding {
         let label = name.trim().to_ascii_lowercase().replace('_', "-");
         match label.as_str() {
@@ -36,7 +36,7 @@ impl Encoding {
             "latin-1" | "latin1" | "iso-8859-1" | "iso8859-1" | "8859" | "l1" => Encoding::Latin1,
             "mac-roman" => Encoding::Other("macintosh".into()),
             _ => match label.strip_prefix("utf-").and_then(|rest| rest.split_once('-')) {
-                // `utf-16-le` is `UTF-16LE`.
+                // Python's `utf-16-le` is iconv's `UTF-16LE`.
                 Some((bits, end @ ("le" | "be"))) => Encoding::Other(format!("utf-{bits}{end}")),
                 _ => Encoding::Other(label),
             },
@@ -44,15 +44,16 @@ impl Encoding {
     }
 }
 
-/// Lets the host's `iconv` turn text from one encoding into another: it knows all that its C library does, whose tables need no
-/// place here.
-fn converted(text: &[u8], from: &str, to: &str, host: &mut Host) -> Result<Vec<u8>, Trouble> {
+/// Converts text between encodings with the host's `iconv`, so that the C library's tables need not
+/// be embedded in this program.
+fn convert_with_iconv(text: &[u8], from: &str, to: &str, host: &mut Host) -> Result<Vec<u8>, Trouble> {
     let mut iconv = |words: &[&str], text: &[u8]| {
         let argv = std::iter::once("iconv").chain(words.iter().copied());
         let environment = vec![("LC_ALL".to_string(), "C".to_string())];
         host.query(&Command { environment, stdin: Some(text.to_vec()), ..Command::new(argv) }).map_err(|_| Trouble::Helpless)
     };
-    // What stands among its words is seen by everybody on the host: that must be the name of an encoding, and nothing else.
+    // Process arguments are visible to all users on the host, so pass the value only if it really
+    // is an encoding name.
     let known = iconv(&["-l"], b"")?.text().to_ascii_lowercase();
     let other = if from == "utf-8" { to } else { from };
     if !known.split_whitespace().any(|name| name.trim_matches(['/', ',']) == other) {
@@ -60,18 +61,18 @@ fn converted(text: &[u8], from: &str, to: &str, host: &mut Host) -> Result<Vec<u
     }
     let output = iconv(&["-f", from, "-t", to], text)?;
     match output.success() {
-        // Half a text is none.
+        // Truncated output is unusable.
         true if output.cut => Err(Trouble::Long),
         true => Ok(output.stdout),
         false => Err(Trouble::Unfit),
     }
 }
 
-/// Encodes `text` in the encoding `name`, and returns it in the form of `lossless`, so that it can be compared with or inserted into a file
-/// read that way.
+/// Encodes `text` in the encoding `name`, and returns it in the form of `lossless`, so that it can
+/// be compared with or inserted into a file read that way.
 ///
 /// # Errors
-/// As [`encode`].
+/// See [`encode`].
 pub fn among(text: &str, name: &str, host: &mut Host) -> Result<String, Trouble> {
     encode(text, name, host).map(|bytes| lossless(&bytes))
 }
@@ -86,34 +87,34 @@ pub fn misread(path: &std::path::Path, name: &str, why: Trouble) -> protocol::ou
     })
 }
 
-/// Bytes as text.
+/// Decodes bytes in the encoding `name`.
 ///
 /// # Errors
-/// An unknown encoding, or bytes that mean nothing in it.
+/// Fails if the encoding is unknown or the bytes are invalid in it.
 pub fn decode(bytes: &[u8], name: &str, host: &mut Host) -> Result<String, Trouble> {
     let utf8 = |bytes: Vec<u8>| String::from_utf8(bytes).map_err(|_| Trouble::Unfit);
     match Encoding::of(name) {
         Encoding::Ascii if !bytes.is_ascii() => Err(Trouble::Unfit),
         Encoding::Utf8 | Encoding::Ascii => utf8(bytes.to_vec()),
         Encoding::Latin1 => Ok(bytes.iter().map(|byte| char::from(*byte)).collect()),
-        Encoding::Other(encoding) => utf8(converted(bytes, &encoding, "utf-8", host)?),
+        Encoding::Other(encoding) => utf8(convert_with_iconv(bytes, &encoding, "utf-8", host)?),
     }
 }
 
-/// Text as bytes.
+/// Encodes text in the encoding `name`.
 ///
 /// # Errors
-/// An unknown encoding, or characters that it does not have.
+/// Fails if the encoding is unknown or cannot represent the text.
 pub fn encode(text: &str, name: &str, host: &mut Host) -> Result<Vec<u8>, Trouble> {
     match Encoding::of(name) {
         Encoding::Ascii if !text.is_ascii() => Err(Trouble::Unfit),
         Encoding::Utf8 | Encoding::Ascii => Ok(text.as_bytes().to_vec()),
         Encoding::Latin1 => text.chars().map(|c| u8::try_from(u32::from(c)).map_err(|_| Trouble::Unfit)).collect(),
-        Encoding::Other(encoding) => converted(text.as_bytes(), "utf-8", &encoding, host),
+        Encoding::Other(encoding) => convert_with_iconv(text.as_bytes(), "utf-8", &encoding, host),
     }
 }
 
-/// Whether a name means UTF-8.
+/// Returns true if `name` is a name for UTF-8.
 pub fn is_utf8(name: &str) -> bool {
     Encoding::of(name) == Encoding::Utf8
 }

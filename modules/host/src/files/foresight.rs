@@ -1,4 +1,4 @@
-//! What a plan says of files without changing them.
+//! Predicts file operations in a plan without performing them.
 
 pub(super) mod expected;
 pub(super) mod passage;

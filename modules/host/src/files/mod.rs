@@ -1,4 +1,5 @@
-//! Files, directories and links: observed, compared as a whole, written atomically.
+//! Inspects files, directories and links, compares them with their desired state, and writes them
+//! atomically.
 
 pub mod attributes;
 mod backup;
@@ -28,41 +29,41 @@ pub use content::wanted::shown_path;
 use std::path::PathBuf;
 pub use syncing::{sync_directories, sync_new_files};
 
-/// Files of a host.
+/// Provides access to a host's files.
 pub struct Files<'a> {
     host: &'a mut Host,
 }
 
-/// What is at a path, without following a final link.
+/// A path's metadata, without following a final symlink.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Stat {
-    /// What it is.
+    /// The file type.
     pub kind: FileKind,
-    /// Permission bits with suid, sgid and sticky.
+    /// The permission bits, including setuid, setgid and sticky.
     pub mode: u32,
-    /// Owner's id.
+    /// The owner's UID.
     pub uid: u32,
-    /// Group's id.
+    /// The group's GID.
     pub gid: u32,
-    /// Bytes.
+    /// The size in bytes.
     pub size: u64,
-    /// Inode number; 0 for what only the plan has made.
+    /// The inode number, or 0 for an entry that exists only in the plan.
     pub inode: u64,
-    /// Device number; 0 for what only the plan has made.
+    /// The number of the containing device, or 0 for an entry that exists only in the plan.
     pub device: u64,
-    /// Device number of a device; 0 for all else.
+    /// The device number of a device file, or 0 for any other type.
     pub device_type: u64,
-    /// Blocks of 512 bytes that it takes, and the size of block that suits reading and writing.
+    /// The number of allocated 512-byte blocks, and the preferred I/O block size.
     pub blocks: (u64, u64),
-    /// Hard links.
+    /// The number of hard links.
     pub links: u64,
-    /// Seconds since 1970: access, modification, change.
+    /// The access, modification and change times, in seconds since 1970.
     pub times: (f64, f64, f64),
-    /// Target of a link.
+    /// The target of a symlink.
     pub target: Option<PathBuf>,
 }
 
-/// What a path is.
+/// A file type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the words say it")]
 pub enum FileKind {
@@ -76,7 +77,7 @@ pub enum FileKind {
 }
 
 impl FileKind {
-    /// The word for it in messages, changes and results.
+    /// Returns the name used in messages, changes and results.
     pub fn word(self) -> &'static str {
         match self {
             FileKind::File => "file",
@@ -90,51 +91,55 @@ impl FileKind {
     }
 }
 
-/// What should be at a path. `None` leaves an attribute as it is (or the system's default for what is made).
+/// The desired state of a path. An attribute that is `None` is left unchanged, or gets the system
+/// default on a new entry.
 #[derive(Debug, Clone, Default)]
 pub struct Desired {
-    /// What it should be; `None` leaves what is there and only sets attributes.
+    /// The desired type and content. `None` keeps the existing entry and only sets its attributes.
     pub entry: Option<Entry>,
-    /// Owner: name or number.
+    /// The owner, by name or UID.
     pub owner: Option<String>,
-    /// Group: name or number.
+    /// The group, by name or GID.
     pub group: Option<String>,
-    /// Permission: octal (`0644`, `"u=rw,g=r"`), as `Mode` reads it.
+    /// The permissions, octal (`0644`) or symbolic (`u=rw,g=r`).
     pub mode: Option<Mode>,
-    /// Attributes as `chattr` sets them; a link has none.
+    /// The `chattr` attributes. Symlinks have none.
     pub flags: Option<Flags>,
-    /// Whether attributes are those of a link's target (the default of most modules) or of the link.
+    /// If true, attributes apply to a symlink's target instead of the link itself. Most modules
+    /// default to true.
     pub follow: bool,
-    /// Modification and access time to set, seconds since 1970.
+    /// The access and modification times to set, in seconds since 1970.
     pub times: (Option<f64>, Option<f64>),
-    /// Hides `content` in the recorded change.
+    /// If true, hides the content in the recorded change.
     pub secret: bool,
-    /// Writes a file where it stands if no other can take its place.
+    /// If true, writes the file in place when it cannot be replaced atomically.
     pub in_place: Option<bool>,
-    /// It comes out of an archive: what a new file holds is told by its digest, not shown.
+    /// If true, the file comes from an archive, and a new file's content is shown as a digest.
     pub packed: bool,
-    /// It is one of very many: what it holds, so many bytes, is told by its digest, and is nothing that a plan has to have.
+    /// The content size in bytes, set if the file is one of very many. Its content is then shown as
+    /// a digest, and a plan need not fetch it.
     pub brief: Option<u64>,
 }
 
-/// What should be at a path.
+/// The desired type and content of a path.
 #[derive(Debug, Clone)]
 pub enum Entry {
     /// A file with this content.
     File(Content),
-    /// A directory; the parents it lacks are made with the same attributes.
+    /// A directory. Missing parents are created with the same attributes.
     Directory,
     /// A symbolic link with this target.
     Link(PathBuf),
     /// A hard link to this file.
     Hard(PathBuf),
-    /// Nothing; a directory goes with all it holds.
+    /// The path does not exist. A directory is removed recursively.
     Absent,
 }
 
 impl Entry {
-    /// The kind of resource that it declares, and whether that is to be absent. A directory on the way to another is not told apart
-    /// from one that was there; what a hard link leads to is not its own.
+    /// Returns the resource kind that this entry declares, and whether the resource is to be
+    /// absent. Parent directories are not declared, since they are treated like existing ones.
+    /// Neither is a hard link, which does not own its content.
     fn declared(&self) -> Option<(&'static str, bool)> {
         match self {
             Entry::File(_) => Some(("file", false)),
@@ -146,28 +151,29 @@ impl Entry {
     }
 }
 
-/// Content of a file: bytes at hand, or by hash, fetched only when the host's differs.
+/// The content of a file: either the bytes, or a hash by which they are fetched only if the host's
+/// file differs.
 #[derive(Debug, Clone)]
 pub enum Content {
-    /// At hand.
+    /// The content itself.
     Bytes(LargeContent),
-    /// By its digest in hex.
+    /// The hex digest of the content.
     Blob(String),
 }
 
 impl Content {
-    /// These bytes, or this text.
+    /// Creates content from bytes or text.
     pub fn of(bytes: impl Into<LargeContent>) -> Content {
         Content::Bytes(bytes.into())
     }
 }
 
-/// Permissions as tasks write them: a number or symbolic changes.
+/// A file mode as written in a task: numeric or symbolic.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Mode {
     /// Exactly these bits.
     Bits(u32),
-    /// `u+x,g-w,o=` and the like, applied to what is there.
+    /// A symbolic mode such as `u+x,g-w,o=`, applied to the existing permissions.
     Symbolic(String),
 }
 

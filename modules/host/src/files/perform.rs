@@ -1,4 +1,4 @@
-//! Ends what differs, step by step: on the host, or in what a plan remembers of it.
+//! Executes the steps of a file change, on the host or in the plan's overlay.
 
 use super::remove::remove;
 use super::system::{self, Attributes, Nameless, failed};
@@ -11,9 +11,9 @@ use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-/// One difference: what a plan shows and how to end it.
+/// One difference: the change that a plan shows, and the action that resolves it.
 pub(super) struct Step {
-    /// The path without links on the way.
+    /// The resolved path, without symlinks.
     pub(super) at: PathBuf,
     pub(super) change: Change,
     pub(super) act: Act,
@@ -30,7 +30,7 @@ pub(super) enum Act {
 }
 
 impl Act {
-    /// What is being done, for messages.
+    /// Describes the action, for error messages.
     pub(super) fn doing(&self) -> &'static str {
         match self {
             Act::Write(_) => "write",
@@ -42,10 +42,10 @@ impl Act {
     }
 }
 
-/// New content, ready to take its place.
+/// New content that is ready to be moved into place.
 enum New {
     Bytes(LargeContent),
-    /// Written on the same disk, in a file that has no name yet.
+    /// Content already written to an unnamed file on the target's file system.
     Nameless(Nameless),
 }
 
@@ -56,7 +56,7 @@ impl Files<'_> {
         if !self.host.live {
             return self.apply_to_overlay(step);
         }
-        // Before others have to wait for it.
+        // Fetch the content before taking the write lock, which others wait for.
         let new = match act {
             Act::Write(Written::Here(bytes)) => New::Bytes(bytes.clone()),
             Act::Write(Written::Sent { hash, .. }) => self.fetch_content(at, hash, attributes)?,
@@ -83,7 +83,7 @@ impl Files<'_> {
     /// Fetches large content from the controller straight into an unnamed file on the target's disk, which saves a copy. Falls back to
     /// ordinary content if the file system has no such files or the write is in place.
     fn fetch_content(&mut self, at: &Path, hash: &str, attributes: &Attributes) -> Result<New, ModuleError> {
-        // What is written where it stands is read once more.
+        // An in-place write has to read the content again.
         let Some(mut file) = Nameless::new(at).filter(|_| !attributes.in_place) else {
             return self.host.content(hash).map(New::Bytes);
         };
@@ -121,7 +121,7 @@ impl Files<'_> {
         let set = |wanted: Flags| wanted.apply(before.as_ref().and_then(|stat| self.flags(at, stat)).unwrap_or_default());
         let flags = attributes.flags.map(set).or(flags);
         let Attributes { uid, gid, mode, .. } = *attributes;
-        // Links have no permissions of their own.
+        // Symlinks have no permissions of their own.
         let mode = if matches!(kind, NodeKind::Link(_)) { 0o777 } else { mode };
         let supposed = if replaces_nothing { None } else { self.supposed(at) };
         let node = Node { kind, mode, uid, gid, times, flags, supposed };

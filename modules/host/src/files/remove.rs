@@ -1,4 +1,4 @@
-//! Removes a tree of files, and never what is mounted in it.
+//! Removes directory trees without ever descending into mounts.
 
 use super::Files;
 use crate::calls::{is_fixed, open_within};
@@ -13,10 +13,11 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 impl Files<'_> {
-    /// Refuses to remove what something is mounted at or below: removing the tree would empty that first, and it may be many hosts'.
+    /// Fails if anything is mounted at or below `path`. Removing the tree would first empty that
+    /// file system, which may be shared by many hosts.
     ///
     /// # Errors
-    /// Names what is mounted.
+    /// The error names the mount point.
     pub fn require_no_mounts(&mut self, path: &Path) -> Result<(), ModuleError> {
         let at = self.resolve(path, false)?;
         let mounts = self.host.mounts_within(&at);
@@ -31,14 +32,15 @@ impl Files<'_> {
     }
 }
 
-/// Removes what is at a path; a directory goes with all it holds. Links in it are not followed, and what is mounted in it stays with all it holds.
+/// Removes a path, recursively if it is a directory. Does not follow symlinks, and leaves mounted
+/// file systems untouched.
 pub fn remove(path: &Path) -> io::Result<()> {
     let gone = |result: io::Result<()>| match result {
         Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(()),
         other => other,
     };
     match fs::symlink_metadata(path) {
-        // Half a tree helps nobody.
+        // Check first, to avoid leaving a partly removed tree.
         Ok(meta) if meta.is_dir() => match fixed_in(path) {
             Some(fixed) => Err(refusal(&fixed)),
             None => gone(remove_tree(path)),
@@ -48,7 +50,8 @@ pub fn remove(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Returns the error that a tree cannot be removed because `fixed` in it is immutable or append-only.
+/// Returns the error for a tree that cannot be removed because it contains the immutable or
+/// append-only path `fixed`.
 pub(super) fn refusal(fixed: &Path) -> io::Error {
     let why = format!("{} is immutable or may only grow (see `lsattr`), so that nothing was removed", fixed.display());
     io::Error::new(io::ErrorKind::PermissionDenied, why)
@@ -83,10 +86,10 @@ fn remove_tree(path: &Path) -> io::Result<()> {
     remove_below(above.as_fd(), &CString::new(name.as_bytes())?)
 }
 
-/// Removes a directory of another one that is open.
+/// Recursively removes a subdirectory of an open directory.
 fn remove_below(above: BorrowedFd<'_>, name: &CString) -> io::Result<()> {
     let folder = open_below(above, name)?;
-    // Read to the end first: what is removed meanwhile may shift the rest.
+    // Read all entries first, because removing entries during iteration may shift the rest.
     let mut entries = Vec::new();
     for entry in Dir::read_from(&folder)? {
         let entry = entry?;
@@ -116,16 +119,16 @@ fn remove_below(above: BorrowedFd<'_>, name: &CString) -> io::Result<()> {
     Ok(rustix::fs::unlinkat(above, name, AtFlags::REMOVEDIR)?)
 }
 
-/// Opens a directory of another one, unless it is a link or something is mounted there.
+/// Opens a subdirectory. Fails if it is a symlink or a mount point.
 fn open_below(above: BorrowedFd<'_>, name: &CString) -> io::Result<OwnedFd> {
     match open_within(above, name) {
-        Err(Errno::XDEV) => Err(busy(name)),
+        Err(Errno::XDEV) => Err(mount_point_error(name)),
         opened => Ok(opened?),
     }
 }
 
-/// Returns the error that the directory `name` is a mount point, and is not removed.
-fn busy(name: &CString) -> io::Error {
+/// Returns the error for a directory that is not removed because it is a mount point.
+fn mount_point_error(name: &CString) -> io::Error {
     let name = Path::new(OsStr::from_bytes(name.as_bytes()));
     io::Error::new(io::ErrorKind::ResourceBusy, format!("{} is mounted there, and stays", name.display()))
 }

@@ -1,4 +1,4 @@
-//! Files as the system has them: plain reads, and writes that a crash at any moment leaves whole.
+//! Low-level file operations on the real file system: plain reads, and crash-safe atomic writes.
 
 use super::syncing::{may_wait, sync_later};
 use super::{FileKind, Flags, Stat};
@@ -17,21 +17,21 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::{Duration, SystemTime};
 
-/// Owner, group, permission bits and times to end with.
+/// The owner, group, permission bits and times to apply.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Attributes {
     pub(super) uid: u32,
     pub(super) gid: u32,
     pub(super) mode: u32,
-    /// Access and modification time to set.
+    /// The access and modification times to set.
     pub(super) times: (Option<f64>, Option<f64>),
-    /// Whether a file may be written where it stands if no other can take its place.
+    /// If true, the file may be written in place when it cannot be replaced atomically.
     pub(super) in_place: bool,
-    /// Attributes as `chattr` sets them.
+    /// The `chattr` attributes.
     pub(super) flags: Option<Flags>,
 }
 
-/// A failure at a path: what was tried, the system's words, and what to do.
+/// Builds the error for a failed file operation, with the action, the OS error and a hint.
 pub(super) fn failed(doing: &str, path: &Path, error: &io::Error) -> ModuleError {
     let failure = Failure::new(format!("cannot {doing} {}: {}", super::shown_path(path), words_of(error)));
     let hint = match error.kind() {
@@ -51,7 +51,7 @@ pub(super) fn failed(doing: &str, path: &Path, error: &io::Error) -> ModuleError
     failure.hint(hint).into()
 }
 
-/// What is at a path, the link itself if it is one.
+/// Returns a path's metadata without following a final symlink, or `None` if it does not exist.
 pub(super) fn stat(path: &Path) -> io::Result<Option<Stat>> {
     let meta = match fs::symlink_metadata(path) {
         Ok(meta) => meta,
@@ -89,16 +89,16 @@ pub(super) fn stat(path: &Path) -> io::Result<Option<Stat>> {
     }))
 }
 
-/// Opens a file for reading, without touching its access time where the system allows that.
+/// Opens a file for reading, without updating its access time if the system allows that.
 pub(super) fn open(path: &Path) -> io::Result<File> {
     match OpenOptions::new().read(true).custom_flags(calls::without_trace()).open(path) {
-        // Only a file's owner may leave its access time alone.
+        // Only a file's owner may use `O_NOATIME`.
         Err(e) if e.raw_os_error() == Some(1) => File::open(path),
         other => other,
     }
 }
 
-/// Names in a directory, in the bytes that it has them in.
+/// Returns the raw names of a directory's entries.
 pub(super) fn list(path: &Path) -> io::Result<Vec<OsString>> {
     let mut names = Vec::new();
     for entry in rustix::fs::Dir::new(open(path)?)? {
@@ -111,7 +111,7 @@ pub(super) fn list(path: &Path) -> io::Result<Vec<OsString>> {
     Ok(names)
 }
 
-/// The bits that new files and directories of this process lack. Nothing here changes them.
+/// Returns this process's umask. It is cached, since the process never changes it.
 pub(super) fn umask() -> u32 {
     static UMASK: OnceLock<u32> = OnceLock::new();
     *UMASK.get_or_init(|| {
@@ -121,33 +121,34 @@ pub(super) fn umask() -> u32 {
     })
 }
 
-/// So many bytes of a large file are sent to the disk at a time.
-const LEAVING: u64 = 16 << 20;
+/// Writeback of a large file is started after every this many bytes.
+const WRITEBACK_CHUNK_BYTES: u64 = 16 << 20;
 
-/// A new file, open for writing, that nobody else can read; taken away again unless kept.
+/// A private temporary file, open for writing. It is removed on drop unless it has been renamed.
 pub(super) struct Temporary {
     pub(super) path: PathBuf,
     pub(super) file: File,
     kept: bool,
-    /// Tells of it until it has its place, should this process be killed.
+    /// Records the file for cleanup until it is renamed, in case this process is killed.
     _moment: Moment,
 }
 
 impl Temporary {
-    /// Makes one in a directory, named after `name`.
+    /// Creates a temporary file in `directory`, with a name derived from `name`.
     pub(super) fn beside(directory: &Path, name: &str) -> io::Result<Temporary> {
         let make = |path: &Path| OpenOptions::new().write(true).read(true).create_new(true).mode(0o600).open(path);
         let (path, file, moment) = create_unique(directory, name, make)?;
         Ok(Temporary { path, file, kept: false, _moment: moment })
     }
 
-    /// Links an unnamed file into `directory` under a hidden temporary name made from `name`. Copies it if it cannot be linked.
+    /// Links an unnamed file into `directory` under a hidden temporary name derived from `name`.
+    /// Copies the file if it cannot be linked.
     fn named(mut file: File, directory: &Path, name: &str) -> io::Result<Temporary> {
         use rustix::fs::{AtFlags, CWD, linkat};
         let by_handle = format!("/proc/self/fd/{}", std::os::fd::AsRawFd::as_raw_fd(&file));
         match create_unique(directory, name, |path| Ok(linkat(CWD, &by_handle, CWD, path, AtFlags::SYMLINK_FOLLOW)?)) {
             Ok((path, (), moment)) => Ok(Temporary { path, file, kept: false, _moment: moment }),
-            // As in a changed root without /proc.
+            // Linking can fail, for example in a chroot without `/proc`.
             Err(_) => {
                 let mut copy = Temporary::beside(directory, name)?;
                 file.rewind()?;
@@ -157,7 +158,7 @@ impl Temporary {
         }
     }
 
-    /// Moves it to its place, whole, in one step.
+    /// Atomically renames the file to its destination.
     fn rename(mut self, to: &Path) -> io::Result<()> {
         fs::rename(&self.path, to)?;
         self.kept = true;
@@ -168,16 +169,17 @@ impl Temporary {
 impl Drop for Temporary {
     fn drop(&mut self) {
         if !self.kept {
-            // Nothing can be done about a temporary file that will not go.
+            // There is no way to recover if the removal fails.
             let _ = fs::remove_file(&self.path);
         }
     }
 }
 
-/// Calls `make` with a hidden random path in `directory`, named after `name`, and retries if that exists. Returns the path, the result of
-/// `make`, and the record by which it is cleaned up after a crash.
+/// Calls `make` with a hidden random path in `directory`, derived from `name`, and retries if that
+/// path exists. Returns the path, the result of `make`, and the record used to clean it up after a
+/// crash.
 fn create_unique<T>(directory: &Path, name: &str, make: impl Fn(&Path) -> io::Result<T>) -> io::Result<(PathBuf, T, Moment)> {
-    // Room for the ornaments within the 255 bytes a name may have.
+    // Leave room for the prefix and suffix within the 255-byte limit on file names.
     let name: String = name.chars().take(50).collect();
     let mut tries = 0;
     loop {
@@ -193,25 +195,29 @@ fn create_unique<T>(directory: &Path, name: &str, make: impl Fn(&Path) -> io::Re
 
 fn random() -> u32 {
     use std::hash::{BuildHasher, Hasher};
-    // The standard library seeds each of these from the system's source of randomness.
+    // The standard library seeds each `RandomState` from the system's source of randomness.
     std::collections::hash_map::RandomState::new().build_hasher().finish() as u32
 }
 
-/// Writes a file: old or new content stands at `path` at every moment, never a mixture, and never with wrong permissions.
+/// Writes a file atomically: `path` always has either the old or the new content, and never the
+/// wrong permissions.
 ///
-/// A device is not replaced: a file in the place of `/dev/null` breaks the whole host.
+/// Refuses to replace a device, because a regular file at `/dev/null`, for example, would break the
+/// whole host.
 ///
-/// With `in_place` it is written where it stands if that cannot be, as with a file that a container engine has mounted.
+/// With `in_place`, falls back to overwriting the file if it cannot be replaced, as when a
+/// container engine has bind-mounted it.
 pub(super) fn write(path: &Path, content: &[u8], attributes: &Attributes) -> io::Result<()> {
     refuse_device(path)?;
     match replace(path, path, content, attributes) {
-        Err(e) if attributes.in_place && is_not_to_be_replaced(&e) && path.is_file() => {
-            // What stands there must not have become a link meanwhile.
+        Err(e) if attributes.in_place && is_replacement_refused(&e) && path.is_file() => {
+            // Do not follow a symlink that has replaced the file in the meantime.
             let no_link = rustix::fs::OFlags::NOFOLLOW.bits() as i32;
             let mut file = OpenOptions::new().write(true).truncate(true).custom_flags(no_link).open(path)?;
             file.write_all(content)?;
             file.sync_all()?;
-            // Who may write a file need not own it: then it stays its owner's.
+            // A user may be able to write a file without owning it. Its attributes are then left
+            // unchanged.
             let user = rustix::process::geteuid();
             let is_own = user.is_root() || file.metadata()?.uid() == user.as_raw();
             if is_own { set_attributes(path, attributes, false) } else { Ok(()) }
@@ -220,40 +226,41 @@ pub(super) fn write(path: &Path, content: &[u8], attributes: &Attributes) -> io:
     }
 }
 
-/// Whether a file may be writable though nothing can take its place.
-fn is_not_to_be_replaced(error: &io::Error) -> bool {
+/// Returns true if the error means that a file cannot be replaced but may still be writable.
+fn is_replacement_refused(error: &io::Error) -> bool {
     use rustix::io::Errno;
     [Errno::BUSY, Errno::PERM, Errno::ACCESS, Errno::XDEV, Errno::TXTBSY]
         .into_iter()
         .any(|e| error.raw_os_error() == Some(e.raw_os_error()))
 }
 
-/// Puts a whole file at `path`, with the access control list of the file `like`.
+/// Atomically writes a file at `path`, with the ACL of the file `like`.
 pub(super) fn replace(path: &Path, like: &Path, content: &[u8], attributes: &Attributes) -> io::Result<()> {
-    let (directory, name) = place(path);
+    let (directory, name) = split_path(path);
     let mut temporary = Temporary::beside(directory, &name)?;
     temporary.file.write_all(content)?;
     settle(temporary, path, like, attributes)
 }
 
-/// A new file without a name, on the disk that is to have it; it goes when it is closed.
+/// An unnamed temporary file on the destination's file system. It is deleted when closed.
 pub(super) struct Nameless {
     file: File,
     length: u64,
-    /// So much of it is on its way to the disk.
+    /// The number of bytes for which writeback has been started.
     leaving: u64,
 }
 
 impl Nameless {
-    /// Creates an unnamed file in the directory of `path`, or returns `None` if the file system has no such files.
+    /// Creates an unnamed file in the directory of `path`, or returns `None` if the file system
+    /// does not support that.
     pub(super) fn new(path: &Path) -> Option<Nameless> {
-        calls::nameless(place(path).0).map(|file| Nameless { file, length: 0, leaving: 0 })
+        calls::nameless(split_path(path).0).map(|file| Nameless { file, length: 0, leaving: 0 })
     }
 
-    /// Puts it at `path`, as [`write`] does.
+    /// Moves the file to `path`, with the same guarantees as [`write`].
     pub(super) fn settle(self, path: &Path, attributes: &Attributes) -> io::Result<()> {
         refuse_device(path)?;
-        let (directory, name) = place(path);
+        let (directory, name) = split_path(path);
         settle(Temporary::named(self.file, directory, &name)?, path, path, attributes)
     }
 }
@@ -263,8 +270,8 @@ impl Write for Nameless {
         let written = self.file.write(bytes)?;
         self.length += written as u64;
         let waiting = self.length - self.leaving;
-        if let Some(most) = NonZeroU64::new(waiting).filter(|_| waiting >= LEAVING) {
-            // The disk works while more arrives, not only when all is there.
+        if let Some(most) = NonZeroU64::new(waiting).filter(|_| waiting >= WRITEBACK_CHUNK_BYTES) {
+            // Overlap writing to disk with receiving the rest of the content.
             calls::begin_writing(&self.file, self.leaving, most);
             self.leaving = self.length;
         }
@@ -276,28 +283,28 @@ impl Write for Nameless {
     }
 }
 
-/// The directory that a path is in, and its name there.
-fn place(path: &Path) -> (&Path, String) {
+/// Splits a path into its parent directory and file name.
+fn split_path(path: &Path) -> (&Path, String) {
     (path.parent().unwrap_or(Path::new("/")), path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default())
 }
 
-/// Gives a written temporary file its owner, mode, times and the ACL of `like`, syncs it unless that may wait, renames it to `path`, and
-/// sets its `chattr` attributes.
+/// Gives a written temporary file its owner, mode, times and the ACL of `like`, syncs it unless
+/// that can be deferred, renames it to `path`, and sets its `chattr` attributes.
 fn settle(temporary: Temporary, path: &Path, like: &Path, attributes: &Attributes) -> io::Result<()> {
     let made = temporary.file.metadata()?;
     if (made.uid(), made.gid()) != (attributes.uid, attributes.gid) {
         std::os::unix::fs::fchown(&temporary.file, Some(attributes.uid), Some(attributes.gid))?;
     }
-    keep_lists(like, &temporary.file);
+    copy_acl(like, &temporary.file);
     temporary.file.set_permissions(fs::Permissions::from_mode(attributes.mode))?;
-    be_newer(&temporary.file, &made, path)?;
+    ensure_newer(&temporary.file, &made, path)?;
     set_times(&temporary.file, attributes.times)?;
     if !may_wait(path, &made) {
         temporary.file.sync_all()?;
     }
     temporary.rename(path)?;
-    sync_later(place(path).0);
-    // Last: nothing takes the place of an immutable file, and none moves.
+    sync_later(split_path(path).0);
+    // Set the attributes last, because an immutable file cannot be replaced or renamed.
     attributes.flags.map_or(Ok(()), |flags| flags.set(path))
 }
 
@@ -309,36 +316,37 @@ fn refuse_device(path: &Path) -> io::Result<()> {
     }
 }
 
-const LIST: &str = "system.posix_acl_access";
+const ACL_XATTR: &str = "system.posix_acl_access";
 
-/// The access control list of what is at a path, as the kernel writes it; empty where it has none.
+/// Returns a path's ACL in the kernel's binary format, or an empty vector if it has none.
 pub(super) fn list_of(path: &Path) -> Vec<u8> {
     let mut list = vec![0; 4 << 10];
-    let length = rustix::fs::lgetxattr(path, LIST, &mut list[..]).unwrap_or(0);
+    let length = rustix::fs::lgetxattr(path, ACL_XATTR, &mut list[..]).unwrap_or(0);
     list.truncate(length);
     list
 }
 
-/// The label that SELinux has for what is at a path; nothing where it has none.
+/// Returns a path's SELinux label, or `None` if it has none.
 pub(super) fn label_of(path: &Path) -> Option<String> {
     let mut label = [0; 512];
     let length = rustix::fs::lgetxattr(path, "security.selinux", &mut label[..]).ok()?;
     Some(String::from_utf8_lossy(&label[..length]).trim_end_matches('\0').to_owned())
 }
 
-/// Gives a file the access control list of another, whose place it takes or whose copy it is, where that has one and the file system keeps
-/// them.
-fn keep_lists(path: &Path, file: &File) {
+/// Copies the ACL of `path` to the file that replaces or copies it, if there is an ACL and the file
+/// system supports it.
+fn copy_acl(path: &Path, file: &File) {
     let list = list_of(path);
     if !list.is_empty() {
-        // A list that cannot be set leaves the plain permissions.
-        let _ = rustix::fs::fsetxattr(file, LIST, &list, rustix::fs::XattrFlags::empty());
+        // If the ACL cannot be set, the ordinary permissions still apply.
+        let _ = rustix::fs::fsetxattr(file, ACL_XATTR, &list, rustix::fs::XattrFlags::empty());
     }
 }
 
-/// Gives a file a later time than the one whose place it takes: the clock of file systems ticks slowly, and who looks at times alone, such
-/// as `make` or a backup, would take them for the same.
-fn be_newer(file: &File, made: &fs::Metadata, path: &Path) -> io::Result<()> {
+/// Ensures that a file is newer than the one it replaces. File system clocks are coarse, and tools
+/// that compare only timestamps, such as `make` or a backup program, would otherwise miss the
+/// change.
+fn ensure_newer(file: &File, made: &fs::Metadata, path: &Path) -> io::Result<()> {
     let last = |of: &fs::Metadata| Ok::<_, io::Error>((of.accessed()?, of.modified()?));
     let (now, before) = (SystemTime::now(), fs::symlink_metadata(path).and_then(|before| last(&before)));
     let (accessed, modified) = last(made)?;
@@ -364,36 +372,39 @@ fn set_times(file: &File, (accessed, modified): (Option<f64>, Option<f64>)) -> i
     file.set_times(times)
 }
 
-/// Converts seconds since 1970, possibly negative, to a `SystemTime`; the epoch if they are out of range.
+/// Converts seconds since 1970, possibly negative, to a `SystemTime`. Returns the epoch if they are
+/// out of range.
 fn moment(seconds: f64) -> SystemTime {
     let distance = Duration::try_from_secs_f64(seconds.abs()).unwrap_or_default();
     let at = if seconds < 0.0 { SystemTime::UNIX_EPOCH.checked_sub(distance) } else { SystemTime::UNIX_EPOCH.checked_add(distance) };
     at.unwrap_or(SystemTime::UNIX_EPOCH)
 }
 
-/// Makes a directory with its attributes.
+/// Creates a directory with the given attributes.
 pub(super) fn make_directory(path: &Path, attributes: &Attributes) -> io::Result<()> {
     use std::os::unix::fs::DirBuilderExt;
-    // Closed until it has its owner and mode.
+    // Keep the directory private until it has its owner and mode.
     match fs::DirBuilder::new().mode(0o700).create(path) {
-        // Several hosts of an inventory may be this one machine, and make the same parent at the same time.
+        // Several inventory hosts may be this same machine, and create the same parent
+        // concurrently.
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists && fs::symlink_metadata(path).is_ok_and(|meta| meta.is_dir()) => {}
         other => other?,
     }
     set_attributes(path, attributes, false)
 }
 
-/// Puts a symbolic link at a path, in place of a link or file that may be there.
+/// Creates a symlink, replacing any existing link or file.
 pub(super) fn make_link(path: &Path, target: &Path) -> io::Result<()> {
     put_link(path, |beside| std::os::unix::fs::symlink(target, beside))
 }
 
-/// Puts a hard link at a path, in place of a file that may be there.
+/// Creates a hard link, replacing any existing file.
 pub(super) fn make_hard_link(path: &Path, source: &Path) -> io::Result<()> {
     put_link(path, |beside| fs::hard_link(source, beside))
 }
 
-/// Creates a link at `path` with `make`, replacing an existing file or link atomically, or an empty directory. Refuses to replace a device.
+/// Creates a link at `path` with `make`. Replaces an existing file or link atomically, and also
+/// replaces an empty directory. Refuses to replace a device.
 fn put_link(path: &Path, make: impl Fn(&Path) -> io::Result<()>) -> io::Result<()> {
     refuse_device(path)?;
     match make(path) {
@@ -401,11 +412,11 @@ fn put_link(path: &Path, make: impl Fn(&Path) -> io::Result<()>) -> io::Result<(
         other => return other,
     }
     if fs::symlink_metadata(path)?.is_dir() {
-        // Only an empty one goes, and only then.
+        // `remove_dir` fails unless the directory is empty.
         fs::remove_dir(path)?;
         return make(path);
     }
-    let (directory, name) = place(path);
+    let (directory, name) = split_path(path);
     let (beside, (), _moment) = create_unique(directory, &name, make)?;
     fs::rename(&beside, path).inspect_err(|_| {
         let _ = fs::remove_file(&beside);
@@ -420,13 +431,14 @@ fn is_now(time: Option<f64>) -> bool {
     time.is_some_and(|time| (time - now).abs() < 2.0)
 }
 
-/// Sets owner, group, mode, times and attributes of what is there. A link's mode cannot be set.
+/// Sets the owner, group, mode, times and attributes of an existing path. A symlink's mode cannot
+/// be set.
 pub(super) fn set_attributes(path: &Path, attributes: &Attributes, is_link: bool) -> io::Result<()> {
     let now = fs::symlink_metadata(path)?;
     if (now.uid(), now.gid()) != (attributes.uid, attributes.gid) {
         std::os::unix::fs::lchown(path, Some(attributes.uid), Some(attributes.gid))?;
     }
-    // After the owner: changing that clears suid and sgid.
+    // Set the mode after the owner, because `chown` clears the setuid and setgid bits.
     if !is_link && fs::symlink_metadata(path)?.mode() & 0o7777 != attributes.mode {
         calls::set_mode(path, attributes.mode)?;
     }
@@ -439,7 +451,8 @@ pub(super) fn set_attributes(path: &Path, attributes: &Attributes, is_link: bool
         let times = rustix::fs::Timestamps { last_access: spec(accessed), last_modification: spec(modified) };
         let set = |times| rustix::fs::utimensat(rustix::fs::CWD, path, times, rustix::fs::AtFlags::SYMLINK_NOFOLLOW);
         match set(&times) {
-            // Who may write a file may renew its times, but set them only to now.
+            // A user who can write a file but does not own it may set its times only to the current
+            // time.
             Err(rustix::io::Errno::PERM) if is_now(accessed) && is_now(modified) => {
                 let now = rustix::fs::Timespec { tv_sec: 0, tv_nsec: rustix::fs::UTIME_NOW as _ };
                 set(&rustix::fs::Timestamps { last_access: now, last_modification: now })?;

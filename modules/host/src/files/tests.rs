@@ -1,4 +1,5 @@
-//! Files as tasks see them, in a real directory: live, planned, and planned then live.
+//! Tests of file operations in a real directory: in an apply, in a plan, and in a plan followed by
+//! an apply.
 
 use super::*;
 use crate::{Blobs, Command};
@@ -24,8 +25,8 @@ fn host(live: bool) -> Host {
     host
 }
 
-/// Past the test harness, which hides what a passing test prints.
-fn say(text: &str) {
+/// Writes directly to stderr, bypassing the test harness, which hides the output of passing tests.
+fn print_notice(text: &str) {
     use io::Write;
     let _ = writeln!(io::stderr(), "{text}");
 }
@@ -53,8 +54,8 @@ fn names(change: &Change) -> Vec<&str> {
     change.fields.iter().map(|f| f.name.as_str()).collect()
 }
 
-/// Plans and applies, requires that both agree and that nothing is left, and returns the changes.
-fn lawful(path: &Path, desired: &Desired) -> Vec<Change> {
+/// Plans and then applies, asserts that both agree and are idempotent, and returns the changes.
+fn plan_and_apply(path: &Path, desired: &Desired) -> Vec<Change> {
     let mut plan = host(false);
     let before = tree(path.parent().expect("in a directory"));
     let planned = plan.files().converge(path, desired).expect("plans");
@@ -72,7 +73,7 @@ fn tree(dir: &Path) -> Vec<String> {
     let mut all = Vec::new();
     for entry in fs::read_dir(dir).expect("a directory").map(|e| e.expect("an entry").path()) {
         let meta = fs::symlink_metadata(&entry).expect("there");
-        // Walking here changes the access times of directories itself.
+        // This traversal itself updates the access times of directories.
         let accessed = if meta.is_dir() { None } else { meta.accessed().ok() };
         all.push(format!("{} {:o} {:?} {accessed:?}", entry.display(), meta.mode(), meta.modified()));
         if meta.is_dir() {
@@ -87,18 +88,18 @@ fn tree(dir: &Path) -> Vec<String> {
 fn a_file_comes_changes_and_goes() {
     let dir = scratch();
     let path = dir.path().join("f");
-    let made = lawful(&path, &Desired { mode: Some(Mode::Bits(0o640)), ..file("one\n") });
+    let made = plan_and_apply(&path, &Desired { mode: Some(Mode::Bits(0o640)), ..file("one\n") });
     assert_eq!((made[0].action, made[0].kind.as_str()), (Action::Create, "file"));
     assert_eq!(names(&made[0]), ["state", "content", "mode", "owner", "group"]);
     assert_eq!(made[0].fields[1].after, Value::str("one\n"));
     assert_eq!(made[0].fields[2].after, Value::str("0640"));
-    let changed = lawful(&path, &file("two\n"));
+    let changed = plan_and_apply(&path, &file("two\n"));
     assert_eq!(names(&changed[0]), ["content"]);
     assert_eq!(changed[0].fields[0].before, Value::str("one\n"));
     assert_eq!(fs::metadata(&path).expect("there").mode() & 0o7777, 0o640, "what is not desired stays");
-    let attributes = lawful(&path, &Desired { mode: Some(Mode::Symbolic("u+x,o=r".into())), follow: true, ..Desired::default() });
+    let attributes = plan_and_apply(&path, &Desired { mode: Some(Mode::Symbolic("u+x,o=r".into())), follow: true, ..Desired::default() });
     assert_eq!((names(&attributes[0]), &attributes[0].fields[0].after), (vec!["mode"], &Value::str("0744")));
-    let gone = lawful(&path, &entry(Entry::Absent));
+    let gone = plan_and_apply(&path, &entry(Entry::Absent));
     assert_eq!((gone[0].action, names(&gone[0])), (Action::Delete, vec!["state"]));
     assert!(!path.exists());
     assert_eq!(fs::read_dir(dir.path()).expect("there").count(), 0, "no temporary file stays");
@@ -108,7 +109,7 @@ fn a_file_comes_changes_and_goes() {
 fn a_device_is_not_replaced() {
     let dir = scratch();
     let path = dir.path().join("null");
-    // Only root makes devices.
+    // Only root can create devices.
     let mode = rustix::fs::Mode::from_raw_mode(0o666);
     let made = rustix::fs::mknodat(rustix::fs::CWD, &path, rustix::fs::FileType::CharacterDevice, mode, rustix::fs::makedev(1, 3));
     if !rustix::process::geteuid().is_root() {
@@ -126,7 +127,7 @@ fn a_device_is_not_replaced() {
 fn content_by_hash_is_fetched_only_when_it_differs() {
     let dir = scratch();
     let path = dir.path().join("f");
-    assert_eq!(lawful(&path, &entry(Entry::File(Content::Blob(HELLO.into())))).len(), 1);
+    assert_eq!(plan_and_apply(&path, &entry(Entry::File(Content::Blob(HELLO.into())))).len(), 1);
     assert_eq!(fs::read_to_string(&path).expect("written"), "hello");
     let other = "0".repeat(64);
     assert!(message(host(false).files().converge(&path, &entry(Entry::File(Content::Blob(other))))).starts_with("no 000"));
@@ -137,11 +138,11 @@ fn secret_and_binary_content_show_as_digests() {
     let dir = scratch();
     let path = dir.path().join("f");
     let shown = |changes: Vec<Change>| changes[0].fields.iter().find(|f| f.name == "content").expect("content").after.clone();
-    let secret = shown(lawful(&path, &Desired { secret: true, ..file("hello") }));
+    let secret = shown(plan_and_apply(&path, &Desired { secret: true, ..file("hello") }));
     assert!(secret.has_secret() && !format!("{secret:?}").contains("hello"));
-    let binary = shown(lawful(&path, &entry(Entry::File(Content::of(vec![0xff, 0])))));
+    let binary = shown(plan_and_apply(&path, &entry(Entry::File(Content::of(vec![0xff, 0])))));
     assert!(binary.to_string().starts_with("blake3:") && binary.to_string().ends_with(" (2 bytes)"), "{binary}");
-    let large = shown(lawful(&path, &file(&"x".repeat(300 << 10))));
+    let large = shown(plan_and_apply(&path, &file(&"x".repeat(300 << 10))));
     assert!(large.to_string().ends_with(" (307200 bytes)"), "{large}");
 }
 
@@ -175,7 +176,7 @@ fn directories_come_with_their_parents() {
     assert_eq!(paths, expected);
     assert_eq!(fs::metadata(dir.path().join("a")).expect("there").mode() & 0o7777, 0o750);
     fs::write(path.join("deep"), "x").expect("written");
-    assert_eq!(lawful(&dir.path().join("a"), &entry(Entry::Absent)).len(), 1);
+    assert_eq!(plan_and_apply(&dir.path().join("a"), &entry(Entry::Absent)).len(), 1);
 }
 
 #[test]
@@ -184,11 +185,11 @@ fn a_directory_with_the_setgid_bit_gives_its_group() {
     let parent = dir.path().join("shared");
     fs::create_dir(&parent).expect("made");
     if std::os::unix::fs::chown(&parent, None, Some(4711)).is_err() {
-        say("a_directory_with_the_setgid_bit_gives_its_group runs without root: the group stays this user's own");
+        print_notice("a_directory_with_the_setgid_bit_gives_its_group runs without root: the group stays this user's own");
     }
     fs::set_permissions(&parent, fs::Permissions::from_mode(0o2775)).expect("set");
-    lawful(&parent.join("f"), &file("x"));
-    lawful(&parent.join("d"), &entry(Entry::Directory));
+    plan_and_apply(&parent.join("f"), &file("x"));
+    plan_and_apply(&parent.join("d"), &entry(Entry::Directory));
     let group = fs::metadata(&parent).expect("there").gid();
     assert_eq!(fs::metadata(parent.join("f")).expect("there").gid(), group);
     assert_eq!(fs::metadata(parent.join("d")).expect("there").mode() & 0o7777, 0o2755);
@@ -199,19 +200,19 @@ fn links_are_made_turned_and_followed() {
     let dir = scratch();
     let (real, link) = (dir.path().join("real"), dir.path().join("link"));
     fs::write(&real, "x").expect("written");
-    let made = lawful(&link, &entry(Entry::Link("real".into())));
+    let made = plan_and_apply(&link, &entry(Entry::Link("real".into())));
     assert_eq!((made[0].kind.as_str(), names(&made[0])[..2].to_vec()), ("link", vec!["state", "target"]));
-    lawful(&link, &file("through"));
+    plan_and_apply(&link, &file("through"));
     assert_eq!(fs::read_to_string(&real).expect("there"), "through");
     assert!(link.is_symlink());
-    let turned = lawful(&link, &entry(Entry::Link("gone".into())));
+    let turned = plan_and_apply(&link, &entry(Entry::Link("gone".into())));
     assert_eq!((names(&turned[0]), &turned[0].fields[0].before), (vec!["target"], &Value::str("real")));
-    lawful(&link, &file("where it leads"));
+    plan_and_apply(&link, &file("where it leads"));
     assert_eq!(fs::read_to_string(dir.path().join("gone")).expect("there"), "where it leads");
-    lawful(&link, &Desired { follow: false, ..file("in its place") });
+    plan_and_apply(&link, &Desired { follow: false, ..file("in its place") });
     assert!(!link.is_symlink());
     let hard = dir.path().join("hard");
-    let made = lawful(&hard, &entry(Entry::Hard(real.clone())));
+    let made = plan_and_apply(&hard, &entry(Entry::Hard(real.clone())));
     assert_eq!(names(&made[0]), ["state", "target"]);
     assert_eq!(fs::metadata(&hard).expect("there").ino(), fs::metadata(&real).expect("there").ino());
     symlink("loop", dir.path().join("loop")).expect("made");
@@ -226,12 +227,12 @@ fn links_are_made_turned_and_followed() {
 fn times_are_set_once() {
     let dir = scratch();
     let path = dir.path().join("f");
-    let changes = lawful(&path, &Desired { times: (None, Some(1_000_000_000.5)), ..file("x") });
+    let changes = plan_and_apply(&path, &Desired { times: (None, Some(1_000_000_000.5)), ..file("x") });
     assert!(names(&changes[0]).contains(&"modified"));
     let stat = host(true).files().stat(&path).expect("there").expect("there");
     assert!((stat.times.1 - 1_000_000_000.5).abs() < 1e-6);
     let attributes = Desired { times: (Some(5.0), Some(6.0)), follow: true, ..Desired::default() };
-    assert_eq!(names(&lawful(&path, &attributes)[0]), ["accessed", "modified"]);
+    assert_eq!(names(&plan_and_apply(&path, &attributes)[0]), ["accessed", "modified"]);
 }
 
 #[test]
@@ -312,7 +313,7 @@ fn a_full_disk_keeps_the_old_file() {
             local || !rustix::process::geteuid().is_root(),
             "root cannot mount a small file system: ENGINE_TESTS=local leaves this out"
         );
-        return say("a_full_disk_keeps_the_old_file is skipped: mounting a small file system needs root");
+        return print_notice("a_full_disk_keeps_the_old_file is skipped: mounting a small file system needs root");
     }
     let path = dir.path().join("f");
     fs::write(&path, "old").expect("written");
@@ -372,7 +373,7 @@ fn what_a_kill_leaves_behind_is_in_nobodys_way() {
     assert_eq!(fs::metadata(&left.path).expect("there").mode() & 0o7777, 0o600);
     std::mem::forget(left);
     assert_eq!(fs::read_to_string(&path).expect("there"), "old");
-    lawful(&path, &file("new"));
+    plan_and_apply(&path, &file("new"));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! What is on the host as this run sees it: the system, with what a plan has written in memory laid over it.
+//! Reads files as this run sees them: the real file system, with a plan's in-memory overlay on top.
 
 use super::system::{self, failed};
 use super::{FileKind, Files, Seen, Stat};
@@ -12,25 +12,29 @@ use std::ffi::OsString;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Component, Path, PathBuf};
 
-/// How many links may stand on the way to a file, as in Linux.
-const LINKS: usize = 40;
+/// The maximum number of symlinks to follow in resolving a path, as in Linux.
+const MAX_SYMLINKS: usize = 40;
 
 impl Files<'_> {
-    /// Whether this user may not even look at a path, because a folder on the way is closed to them.
+    /// Returns true if this user cannot stat a path, for lack of permission on one of its parent
+    /// directories.
     pub fn is_closed(&self, path: &Path) -> bool {
         system::stat(path).is_err_and(|error| error.kind() == std::io::ErrorKind::PermissionDenied)
     }
 
-    /// What is at `path`, the link itself if it is one; `None` when nothing is.
+    /// Returns the metadata of `path` without following a final symlink, or `None` if it does not
+    /// exist.
     ///
     /// # Errors
-    /// `ModuleError::Unknown` in a plan when nothing is there but something that came before may have made it; failures of the system.
+    /// Fails on an I/O error. In a plan, returns `ModuleError::Unknown` if the path is missing but
+    /// an earlier task may create it.
     pub fn stat(&mut self, path: &Path) -> Result<Option<Stat>, ModuleError> {
         let at = self.resolve(path, false)?;
         self.look_or_unknown(&at)
     }
 
-    /// What `path` leads to, links followed; `None` when nothing is there, or a link dangles or is not to be followed.
+    /// Returns the metadata of `path`, following symlinks. Returns `None` if it does not exist, or
+    /// is a dangling or untrusted symlink.
     pub fn stat_followed(&mut self, path: &Path) -> Result<Option<Stat>, ModuleError> {
         match self.resolve(path, true) {
             Err(_) if self.is_mistrusted(path)? => Ok(None),
@@ -38,26 +42,26 @@ impl Files<'_> {
         }
     }
 
-    /// The path without links on the way: what `path` leads to, whether it exists or not.
+    /// Resolves all symlinks in `path`, whether or not its target exists.
     pub fn followed(&mut self, path: &Path) -> Result<PathBuf, ModuleError> {
         self.resolve(path, true)
     }
 
-    /// The content of the file that `path` leads to; `None` when nothing is there.
+    /// Reads a file, following symlinks. Returns `None` if it does not exist.
     pub fn read(&mut self, path: &Path) -> Result<Option<Vec<u8>>, ModuleError> {
         Ok(self.bulk(path)?.map(LargeContent::into_vec))
     }
 
-    /// Reads a possibly large file, following symlinks, like `read`. Returns `None` if nothing is there.
+    /// Like `read`, but for a file that may be large.
     pub fn bulk(&mut self, path: &Path) -> Result<Option<LargeContent>, ModuleError> {
         match self.stat_followed(path)? {
             Some(stat) => self.content_of(path, &stat).map(Some),
-            // A link that is not to be followed is told.
+            // Report an untrusted symlink as an error instead of a missing file.
             None => self.resolve(path, true).map(|_| None),
         }
     }
 
-    /// Reads at most `most` bytes, from the offset `from`, of the file that `path` leads to.
+    /// Reads at most `most` bytes of a file, starting at offset `from`. Follows symlinks.
     pub fn part(&mut self, path: &Path, from: u64, most: u64) -> Result<Vec<u8>, ModuleError> {
         let at = self.resolve(path, true)?;
         if let Some(known) = self.known_part(&at)? {
@@ -78,7 +82,8 @@ impl Files<'_> {
         Ok(bytes)
     }
 
-    /// Reads a file like `read`, but returns `None` for a missing one even in a plan where an earlier task may create it.
+    /// Like `read`, but returns `None` for a missing file even in a plan in which an earlier task
+    /// may create it.
     pub(crate) fn read_now(&mut self, path: &Path) -> Result<Option<Vec<u8>>, ModuleError> {
         let at = self.resolve(path, true)?;
         match self.look(&at)? {
@@ -91,7 +96,7 @@ impl Files<'_> {
         self.content_at(path, &self.resolve(path, true)?, stat)
     }
 
-    /// The content of the file `at`, which is `path` without links on the way.
+    /// Reads the file `at`, which is the resolved form of `path`.
     fn content_at(&mut self, path: &Path, at: &Path, stat: &Stat) -> Result<LargeContent, ModuleError> {
         require_file(path, stat)?;
         self.host.track_read(at);
@@ -102,7 +107,7 @@ impl Files<'_> {
             Some(NodeKind::File(bytes)) => return Ok(bytes.clone()),
             Some(NodeKind::Sent { hash, size }) => {
                 let (hash, size) = (hash.clone(), *size);
-                return self.host.content_at_most(&hash, HELD as u64)?.map_err(|_| not_sent(path, size));
+                return self.host.content_at_most(&hash, HELD as u64)?.map_err(|_| too_large_for_plan(path, size));
             }
             _ => {}
         }
@@ -113,7 +118,7 @@ impl Files<'_> {
         content.map_err(|e| failed("read", path, &e))
     }
 
-    /// What a plan has put at a path without links on the way.
+    /// Returns the plan's overlay entry for a resolved path.
     fn planned(&self, at: &Path) -> Option<&NodeKind> {
         match self.host.overlay.say(at) {
             OverlayEntry::There(node) if !self.host.live => Some(&node.kind),
@@ -121,12 +126,14 @@ impl Files<'_> {
         }
     }
 
-    /// Hex digest of the file `path` leads to. `algorithm`: md5, sha1, sha256 and the like.
+    /// Returns a file's hex digest, following symlinks. `algorithm` is a name such as `md5`, `sha1`
+    /// or `sha256`.
     pub fn digest(&mut self, path: &Path, algorithm: &str) -> Result<Option<String>, ModuleError> {
         Ok(self.digests(path, &[algorithm])?.and_then(|mut digests| digests.pop()))
     }
 
-    /// Returns the hex digests of the file that `path` leads to by several algorithms, reading it once, or `None` if nothing is there.
+    /// Returns a file's hex digests for several algorithms, following symlinks and reading it once.
+    /// Returns `None` if it does not exist.
     pub fn digests(&mut self, path: &Path, algorithms: &[&str]) -> Result<Option<Vec<String>>, ModuleError> {
         let Some(stat) = self.stat_followed(path)? else { return Ok(None) };
         require_file(path, &stat)?;
@@ -145,13 +152,14 @@ impl Files<'_> {
         digests.map_err(|e| failed("read", path, &e)).map(Some)
     }
 
-    /// Names in a directory as text, sorted; `None` when it is not there. Those that are not UTF-8 lead nowhere: see [`Files::names`].
+    /// Returns a directory's sorted entry names as strings, or `None` if it does not exist. Names
+    /// that are not UTF-8 are converted lossily and cannot be opened; see [`Files::names`].
     pub fn list(&mut self, path: &Path) -> Result<Option<Vec<String>>, ModuleError> {
         let names = self.names(path)?;
         Ok(names.map(|names| names.into_iter().map(|name| name.to_string_lossy().into_owned()).collect()))
     }
 
-    /// Names in a directory, whatever bytes they are, sorted; `None` when it is not there.
+    /// Returns a directory's sorted raw entry names, or `None` if it does not exist.
     pub fn names(&mut self, path: &Path) -> Result<Option<Vec<OsString>>, ModuleError> {
         let Some(stat) = self.stat_followed(path)? else { return Ok(None) };
         if stat.kind != FileKind::Directory {
@@ -166,14 +174,15 @@ impl Files<'_> {
         }
         let own = match self.host.overlay.say(&at) {
             OverlayEntry::There(Node { kind: NodeKind::Directory, .. }) => Vec::new(),
-            // It may still come, with more than the plan has in it.
+            // The directory is only assumed to exist, and may have more entries than the plan put
+            // in it.
             _ if self.host.guesses.is_some() && matches!(system::stat(&at), Ok(None)) => Vec::new(),
             _ => real(&at)?,
         };
         Ok(Some(self.host.overlay.names_in(&at, own).into_iter().collect()))
     }
 
-    /// As `look`; in a plan, what is missing but may have been made by something that ran is unknown.
+    /// Like `look`, but in a plan a missing path is unknown if an earlier task may create it.
     pub(super) fn look_or_unknown(&mut self, at: &Path) -> Result<Option<Stat>, ModuleError> {
         let found = self.look(at)?;
         if found.is_some() || self.host.live {
@@ -199,7 +208,7 @@ impl Files<'_> {
         self.guess(at, &what)
     }
 
-    /// Returns true in a plan if nothing is at a path, and no earlier task plausibly creates anything there.
+    /// Returns true in a plan if a path does not exist and no earlier task plausibly creates it.
     pub fn stays_missing(&mut self, path: &Path) -> Result<bool, ModuleError> {
         let at = self.resolve(path, false)?;
         let overlay = &self.host.overlay;
@@ -209,7 +218,7 @@ impl Files<'_> {
     /// Checks that a plan knows all entries of a directory.
     ///
     /// # Errors
-    /// `ModuleError::Unknown` if an earlier task plausibly adds some.
+    /// Returns `ModuleError::Unknown` if an earlier task plausibly adds entries.
     pub fn require_known_entries(&mut self, directory: &Path) -> Result<(), ModuleError> {
         let at = self.resolve(directory, true)?;
         match self.host.overlay.maker_of_entries(&at).filter(|_| !self.host.live) {
@@ -218,7 +227,8 @@ impl Files<'_> {
         }
     }
 
-    /// Returns the stat of `at`, a path already resolved by `resolve`, with the plan's overlay applied, or `None` if nothing is there.
+    /// Returns the metadata of `at`, a path already resolved by `resolve`, with the plan's overlay
+    /// applied. Returns `None` if it does not exist.
     pub(crate) fn look(&self, at: &Path) -> Result<Option<Stat>, ModuleError> {
         let real = || system::stat(at).map_err(|e| failed("look at", at, &e));
         if self.host.live {
@@ -244,12 +254,13 @@ impl Files<'_> {
         }
     }
 
-    /// The absolute path without links on the way, and without a final one if `follow`. What does not exist stays as written.
+    /// Returns the absolute path with symlinks resolved, including a final one if `follow` is true.
+    /// Components that do not exist are kept as written.
     pub(super) fn resolve(&self, path: &Path, follow: bool) -> Result<PathBuf, ModuleError> {
         self.resolve_by(path, follow, &mut Vec::new())
     }
 
-    /// As `resolve`; notes the links on the way, each with its owner.
+    /// Like `resolve`, but also adds each symlink that it follows to `by`, with its owner.
     pub(crate) fn resolve_by(&self, path: &Path, follow: bool, by: &mut Vec<(PathBuf, u32)>) -> Result<PathBuf, ModuleError> {
         let before = by.len();
         if let Some((folder, name)) = self.known_folder(path) {
@@ -279,7 +290,7 @@ impl Files<'_> {
                 break;
             }
             let Some(Stat { target: Some(target), uid, .. }) = self.look(&at)? else { continue };
-            if by.len() == LINKS {
+            if by.len() == MAX_SYMLINKS {
                 return Err(ModuleError::failed(format!(
                     "cannot follow {}: too many links, or a link that leads to itself",
                     path.display()
@@ -301,7 +312,8 @@ impl Files<'_> {
     }
 }
 
-/// Refuses what has no content, and what would wait for a writer for ever.
+/// Rejects anything but a regular file: other types have no content, or could block forever waiting
+/// for a writer.
 fn require_file(path: &Path, stat: &Stat) -> Result<(), ModuleError> {
     match stat.kind {
         FileKind::File => Ok(()),
@@ -310,6 +322,6 @@ fn require_file(path: &Path, stat: &Stat) -> Result<(), ModuleError> {
 }
 
 /// Returns the `Unknown` error for content that is too large to be sent to the host in a plan.
-fn not_sent(path: &Path, size: u64) -> ModuleError {
+fn too_large_for_plan(path: &Path, size: u64) -> ModuleError {
     ModuleError::Unknown(format!("what {} holds: {} MiB that only apply sends", path.display(), size >> 20))
 }

@@ -1,4 +1,4 @@
-//! Tests of what stands in `platform.rs`.
+//! Tests for `platform.rs`.
 
 use super::*;
 

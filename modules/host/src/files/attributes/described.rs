@@ -1,4 +1,5 @@
-//! What results say of a path: owner, group, mode, size and state, by Ansible's names.
+//! The return values that describe a path: owner, group, mode, size and state, under Ansible's
+//! names.
 
 use crate::Host;
 use crate::files::{FileKind, Stat};
@@ -6,32 +7,33 @@ use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::{Map, Value};
 use std::path::Path;
 
-/// The permission bits as Ansible returns them: `0644`, `01777`.
+/// Formats permission bits as Ansible returns them, such as `0644` or `01777`.
 pub fn mode_text(mode: u32) -> String {
     format!("0{:03o}", mode & 0o7777)
 }
 
 impl Host {
-    /// The name of the user with this id, if one has it.
+    /// Returns the name of the user with this UID, if there is one.
     pub fn user_name(&mut self, uid: u32) -> Result<Option<String>, ModuleError> {
         let name = self.names().user_name(uid)?;
         Ok((name != uid.to_string()).then_some(name))
     }
 
-    /// The name of the group with this id, if one has it.
+    /// Returns the name of the group with this GID, if there is one.
     pub fn group_name(&mut self, gid: u32) -> Result<Option<String>, ModuleError> {
         let name = self.names().group_name(gid)?;
         Ok((name != gid.to_string()).then_some(name))
     }
 
-    /// Adds `uid`, `gid`, `owner`, `group`, `mode`, `size` and `state` of what is at `path`, if something is.
+    /// Adds the return values `uid`, `gid`, `owner`, `group`, `mode`, `size` and `state`, if `path`
+    /// exists.
     pub fn describe(&mut self, path: &Path, outcome: Outcome) -> Result<Outcome, ModuleError> {
         let Some(stat) = self.files().stat(path)? else {
             return Ok(outcome);
         };
         let owner = self.user_name(stat.uid)?.unwrap_or_else(|| stat.uid.to_string());
         let group = self.group_name(stat.gid)?.unwrap_or_else(|| stat.gid.to_string());
-        // How large a new directory is depends on the file system.
+        // The size of a new directory depends on the file system.
         let is_to_come = stat.kind == FileKind::Directory && stat.inode == 0 && !self.is_live();
         let size = if is_to_come { Value::unknown("size") } else { Value::from(stat.size) };
         let mut outcome = outcome
@@ -46,14 +48,15 @@ impl Host {
         Ok(outcome)
     }
 
-    /// In a plan, replaces with unknown values those return values in `told` (mode, owner, size, checksum …) that are uncertain because
-    /// something else may have created the path and no task has declared them.
+    /// In a plan, marks the uncertain return values in `told` (mode, owner, size, checksum and so
+    /// on) as unknown. A value is uncertain if something else may have created the path and no task
+    /// has declared it.
     pub fn veil_uncertain(&mut self, path: &Path, told: &mut Map) {
         let (supposed, is_open) = self.files().uncertain(path);
         let of_mode = ["mode", "wusr", "rusr", "xusr", "wgrp", "rgrp", "xgrp", "woth", "roth", "xoth", "isuid", "isgid"];
         let of_access = ["readable", "writeable", "executable"];
         let of_content = ["size", "blocks", "checksum", "md5", "md5sum", "mimetype", "charset"];
-        // Only what the plan creates has no inode.
+        // Only entries that the plan creates have no inode.
         let is_planned = !self.is_live() && told.get("inode") == Some(&Value::Int(0));
         let groups: [(bool, &[&str]); 6] = [
             (is_planned, &["atime", "mtime", "ctime", "inode"]),

@@ -1,4 +1,4 @@
-//! Attributes of files and directories as `lsattr` shows and `chattr` sets them.
+//! File attributes, as shown by `lsattr` and set by `chattr`.
 
 use crate::calls;
 use crate::files::{FileKind, Files, Stat, system};
@@ -11,7 +11,7 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-/// Letters of `lsattr` in its order, their bits in the kernel, and their names in results.
+/// Each attribute's letter, kernel bit and name in task results, in `lsattr` order.
 const LETTERS: [(char, u32, &str); 21] = [
     ('s', 0x1, "zero"),
     ('u', 0x2, "undelete"),
@@ -36,13 +36,14 @@ const LETTERS: [(char, u32, &str); 21] = [
     ('m', 0x400, ""),
 ];
 
-/// How a file's blocks are listed: what tasks set alone leaves it as it is, as `chattr` does.
+/// The extents flag, which describes how a file's blocks are mapped. As with `chattr`, setting an
+/// exact list of attributes preserves it.
 const EXTENTS: u32 = 0x8_0000;
 
-/// Letters that only the file system itself sets.
-const ITS_OWN: &str = "EIN";
+/// Attributes that only the file system can set.
+const READ_ONLY_LETTERS: &str = "EIN";
 
-/// Attributes as tasks write them: letters after `+`, `-` or `=`; without a sign these and no others.
+/// A task's `attributes` value: letters after `+`, `-` or `=`. Without an operator, `=` is implied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Flags {
     sign: char,
@@ -59,7 +60,7 @@ impl FromValue for Flags {
             Some(sign @ ('+' | '-' | '=')) => (sign, &text[1..]),
             Some(_) => ('=', text.as_str()),
         };
-        let bit = |letter| LETTERS.iter().find(|(known, ..)| *known == letter && !ITS_OWN.contains(letter)).map(|(_, bit, _)| *bit);
+        let bit = |letter| LETTERS.iter().find(|(known, ..)| *known == letter && !READ_ONLY_LETTERS.contains(letter)).map(|(_, bit, _)| *bit);
         let bits = letters.chars().map(bit).try_fold(0, |all, bit| Some(all | bit?));
         let bits = bits.ok_or_else(|| format!("must be letters that `chattr` sets, such as \"+i\", not {text:?}"))?;
         Ok(Flags { sign, bits })
@@ -76,7 +77,7 @@ impl Flags {
             '+' => now | self.bits,
             '-' => now & !self.bits,
             _ => {
-                let kept = LETTERS.iter().filter(|(letter, ..)| ITS_OWN.contains(*letter)).fold(EXTENTS, |all, (_, bit, _)| all | bit);
+                let kept = LETTERS.iter().filter(|(letter, ..)| READ_ONLY_LETTERS.contains(*letter)).fold(EXTENTS, |all, (_, bit, _)| all | bit);
                 now & kept | self.bits
             }
         }
@@ -94,7 +95,7 @@ impl Flags {
     }
 }
 
-/// Opens a file or directory, nothing else: devices do things when they are opened.
+/// Opens only a regular file or directory, because opening a device can have side effects.
 fn open(path: &Path) -> io::Result<File> {
     let kind = std::fs::symlink_metadata(path)?.file_type();
     if !kind.is_file() && !kind.is_dir() {
@@ -103,44 +104,47 @@ fn open(path: &Path) -> io::Result<File> {
     system::open(path)
 }
 
-/// The letters of bits.
+/// Converts attribute bits to letters.
 fn letters(bits: u32) -> String {
     LETTERS.iter().filter(|(_, bit, _)| bits & bit != 0).map(|(letter, ..)| *letter).collect()
 }
 
-/// The names of attributes given by letters; some letters have none.
+/// Converts attribute letters to names, skipping letters that have none.
 pub fn names(letters: &str) -> Vec<&'static str> {
     let known = letters.chars().filter_map(|c| LETTERS.iter().find(|(letter, ..)| *letter == c));
     known.map(|(.., name)| *name).filter(|name| !name.is_empty()).collect()
 }
 
 impl Files<'_> {
-    /// The attributes of what is at `path`, in letters; nothing where its file system has none.
+    /// Returns the attributes of `path` as letters, or `None` if its file system does not support
+    /// them.
     pub fn letters(&mut self, path: &Path, stat: &Stat) -> Option<String> {
         let at = self.followed(path).ok()?;
         self.flags(&at, stat).map(letters)
     }
 
-    /// User, role, type and level that SELinux has for what is at `path`; nothing on hosts without it.
+    /// Returns the SELinux user, role, type and level of `path`, or `None` on a host without
+    /// SELinux.
     pub fn selinux_context(&mut self, path: &Path) -> Option<Vec<String>> {
         let at = self.followed(path).ok()?;
-        // A level may have colons of its own.
+        // The level may itself contain colons.
         Some(system::label_of(&at)?.splitn(4, ':').map(str::to_owned).collect())
     }
 
-    /// The number that a file system gave this use of the inode; nothing where it has none.
+    /// Returns the inode's generation number, or `None` if the file system has none.
     pub fn generation(&mut self, path: &Path, stat: &Stat) -> Option<u32> {
-        /// `FS_IOC_GETVERSION` of linux/fs.h.
+        /// `FS_IOC_GETVERSION` from `linux/fs.h`.
         const GET_VERSION: rustix::ioctl::Opcode = rustix::ioctl::opcode::read::<std::ffi::c_long>(b'v', 1);
         if stat.inode == 0 {
             return None;
         }
         let file = open(&self.followed(path).ok()?).ok()?;
-        // SAFETY: file systems write an `int`, whatever size the number of the call tells.
+        // SAFETY: File systems write an `int`, regardless of the size encoded in the opcode.
         unsafe { rustix::ioctl::ioctl(file, rustix::ioctl::Getter::<GET_VERSION, u32>::new()).ok() }
     }
 
-    /// The attributes of what `stat` found at a path without links on the way.
+    /// Returns the attribute bits of the entry that `stat` describes. `at` must be a resolved path
+    /// without symlinks.
     pub fn flags(&self, at: &Path, stat: &Stat) -> Option<u32> {
         if !matches!(stat.kind, FileKind::File | FileKind::Directory) {
             return None;

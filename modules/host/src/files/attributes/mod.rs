@@ -1,4 +1,4 @@
-//! Owners, permissions and flags of files.
+//! File ownership, permissions and attributes.
 
 pub mod described;
 pub mod flags;

@@ -1,4 +1,4 @@
-//! Permissions as tasks write them: octal or symbolic, read and applied as Ansible does.
+//! Parses and applies octal and symbolic file modes as Ansible does.
 
 use crate::files::Mode;
 use protocol::arguments::{FromValue, Kind};
@@ -47,7 +47,7 @@ impl Mode {
     }
 }
 
-/// `u+x`, `go-w`, `=r`: one change of permissions.
+/// One clause of a symbolic mode, such as `u+x`, `go-w` or `=r`.
 struct Clause<'a> {
     who: &'a str,
     operator: char,
@@ -79,7 +79,7 @@ fn clauses(text: &str) -> Option<Vec<Clause<'_>>> {
 
 impl Clause<'_> {
     fn apply(&self, mode: u32, is_directory: bool, umask: u32) -> u32 {
-        // As with chmod, nobody named means everybody, within the umask.
+        // As with `chmod`, omitting the class means all classes, subject to the umask.
         let (who, within) = if self.who.is_empty() { ("a", 0o7777 & !umask) } else { (self.who, 0o7777) };
         let who = if who.contains('a') { "ugo" } else { who };
         who.chars().fold(mode, |now, user| {

@@ -1,15 +1,15 @@
-//! Whose a file is to be: the owner and group that a task names.
+//! Resolves the owner and group that a task specifies for a file.
 
 use crate::files::{Desired, Files};
 use protocol::outcome::ModuleError;
 
-/// The number of an account that was looked up.
-type Looked = Result<u32, ModuleError>;
+/// The result of looking up a UID or GID.
+type IdLookup = Result<u32, ModuleError>;
 
 impl Files<'_> {
-    /// Looks up the desired owner's UID and group's GID; each is `None` if not desired. A check-mode task warns of accounts that do not
-    /// exist.
-    pub fn accounts(&mut self, desired: &Desired) -> (Option<Looked>, Option<Looked>) {
+    /// Looks up the desired owner's UID and the desired group's GID; each is `None` if unspecified.
+    /// In check mode, warns about accounts that do not exist.
+    pub fn accounts(&mut self, desired: &Desired) -> (Option<IdLookup>, Option<IdLookup>) {
         let owner = desired.owner.as_ref().map(|owner| self.host.names().owner(owner));
         let group = desired.group.as_ref().map(|group| self.host.names().owning_group(group));
         if self.host.looks_only {
@@ -30,10 +30,11 @@ impl Files<'_> {
         (owner, group)
     }
 
-    /// Looks owner and group up without setting them, for a file that does not exist, so that check mode warns of missing accounts.
+    /// Looks up the owner and group of a file that does not exist, without setting them, so that
+    /// check mode warns about missing accounts.
     ///
     /// # Errors
-    /// Only `ModuleError::Unknown`, if a plan cannot know an account yet.
+    /// Returns only `ModuleError::Unknown`, if an account is not yet known to the plan.
     pub fn look_up_accounts(&mut self, desired: &Desired) -> Result<(), ModuleError> {
         match self.accounts(desired) {
             (Some(Err(unknown @ ModuleError::Unknown(_))), _) | (_, Some(Err(unknown @ ModuleError::Unknown(_)))) => Err(unknown),

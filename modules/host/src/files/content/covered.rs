@@ -1,4 +1,4 @@
-//! Text that holds secrets, as a change may show it: with covers in their places.
+//! Redacts secrets in the file contents that a change displays.
 
 use super::wanted::SHOWN;
 use crate::Host;
@@ -6,7 +6,7 @@ use crate::files::encoding::readable;
 use protocol::value::COVER;
 use std::collections::HashMap;
 
-/// The text that a module run writes, with covers in the places of secrets.
+/// The text that a module run writes, with its secrets redacted.
 pub(in crate::files) struct CoveredText(String);
 
 impl Host {
@@ -17,21 +17,22 @@ impl Host {
 }
 
 impl CoveredText {
-    /// Returns redacted versions of a file's old and new text for a diff. Removed lines are redacted whole, since any may have held a
-    /// secret. Returns `None` if a text is too large or binary, or `after` does not match this redacted text.
+    /// Returns redacted versions of a file's old and new text for a diff. Removed lines are
+    /// redacted entirely, since any of them may have held a secret. Returns `None` if either text
+    /// is too large or binary, or `after` does not match this redacted text.
     pub(in crate::files) fn shown(&self, before: &[u8], after: &[u8]) -> Option<(String, String)> {
         if before.len() as u64 > SHOWN || after.len() as u64 > SHOWN {
             return None;
         }
         let (before, after) = (readable(before)?, readable(after)?);
         let (lines, covered): (Vec<&str>, Vec<&str>) = (after.split('\n').collect(), self.0.split('\n').collect());
-        if lines.len() != covered.len() || !lines.iter().zip(&covered).all(|(line, covered)| fits(line, covered)) {
+        if lines.len() != covered.len() || !lines.iter().zip(&covered).all(|(line, covered)| matches_redacted(line, covered)) {
             return None;
         }
         let mut shown: HashMap<&str, &str> = HashMap::new();
         for (line, covered) in lines.into_iter().zip(covered) {
             let known = shown.entry(line).or_insert(covered);
-            // The same text may be a secret in one place, and none in another.
+            // The same line may be a secret in one place but not in another. Redact it everywhere.
             if covered.contains(COVER) {
                 *known = covered;
             }
@@ -41,8 +42,8 @@ impl CoveredText {
     }
 }
 
-/// Returns true if `line` matches `covered`, in which each redaction marker stands for any text.
-fn fits(line: &str, covered: &str) -> bool {
+/// Returns true if `line` matches `covered`, in which each redaction marker is a wildcard.
+fn matches_redacted(line: &str, covered: &str) -> bool {
     let mut parts = covered.split(COVER);
     let Some(mut rest) = parts.next().and_then(|first| line.strip_prefix(first)) else { return false };
     let mut parts = parts.peekable();
@@ -90,7 +91,7 @@ mod tests {
             ("x=1,y=2", "x=(sensitive),y=(sensitive)", true),
             ("x=1", "x=(sensitive),y=(sensitive)", false),
         ] {
-            assert_eq!(fits(line, covered), is, "{line} {covered}");
+            assert_eq!(matches_redacted(line, covered), is, "{line} {covered}");
         }
     }
 }

@@ -1,14 +1,14 @@
-//! What a file's content is: MIME type and character set, told from its first bytes as `file` tells them.
+//! Detects a file's MIME type and character set from its first bytes, like `file`.
 
 use crate::files::system::failed;
 use crate::files::{FileKind, Files, Stat};
 use protocol::outcome::ModuleError;
 use std::path::Path;
 
-/// How much of a file is looked at.
-const LOOKED_AT: u64 = 64 << 10;
+/// The number of leading bytes to examine.
+const SAMPLE_BYTES: u64 = 64 << 10;
 
-/// Beginnings that name a type.
+/// Magic bytes and the MIME types that they identify.
 const MAGIC: [(&[u8], &str); 26] = [
     (b"\x7fELF", "application/x-executable"),
     (b"\x1f\x8b", "application/gzip"),
@@ -39,10 +39,11 @@ const MAGIC: [(&[u8], &str); 26] = [
 ];
 
 impl Files<'_> {
-    /// The MIME type and character set of what `stat` found at `path`; nothing where this user may not read it.
+    /// Returns the MIME type and character set of the entry at `path`, or `None` if this user
+    /// cannot read it.
     ///
     /// # Errors
-    /// Failures of the system.
+    /// Fails on any other I/O error.
     pub fn nature(&mut self, path: &Path, stat: &Stat) -> Result<Option<(&'static str, &'static str)>, ModuleError> {
         let plain = |mimetype| Ok(Some((mimetype, "binary")));
         match stat.kind {
@@ -58,7 +59,7 @@ impl Files<'_> {
             return Ok(self.read(path)?.map(|bytes| of(&bytes)));
         }
         let at = self.followed(path)?;
-        match self.host.kept.of::<crate::files::Seen>().beginning(&at, LOOKED_AT) {
+        match self.host.kept.of::<crate::files::Seen>().beginning(&at, SAMPLE_BYTES) {
             Ok(bytes) => Ok(Some(of(&bytes))),
             Err(error) if error.kind() == std::io::ErrorKind::PermissionDenied => Ok(None),
             Err(error) => Err(failed("read", path, &error)),
@@ -66,7 +67,7 @@ impl Files<'_> {
     }
 }
 
-/// The MIME type and character set of content that begins so.
+/// Detects the MIME type and character set from the first bytes of a file.
 fn of(bytes: &[u8]) -> (&'static str, &'static str) {
     let charset = charset(bytes);
     if bytes.is_empty() {
@@ -92,7 +93,7 @@ fn of(bytes: &[u8]) -> (&'static str, &'static str) {
 
 fn charset(bytes: &[u8]) -> &'static str {
     let is_text = |byte: &u8| matches!(byte, 7..=13 | 27 | 32..=126 | 128..=255);
-    // The end of what was read may cut a character in two.
+    // The sample may end in the middle of a character.
     let utf8 = std::str::from_utf8(bytes).map_or_else(|e| e.error_len().is_none() && e.valid_up_to() + 4 > bytes.len(), |_| true);
     match bytes {
         [] => "binary",

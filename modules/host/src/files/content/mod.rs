@@ -1,4 +1,4 @@
-//! What files hold: wanted, read, staged, recognised.
+//! File contents: desired content, read caching, staging and type detection.
 
 mod covered;
 pub mod fingerprint;

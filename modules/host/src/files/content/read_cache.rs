@@ -1,4 +1,5 @@
-//! What files hold, read once for as long as they stay as they are: tasks in a row look at the same ones.
+//! Caches file contents and digests until the files change, because consecutive tasks often read
+//! the same files.
 
 use crate::files::content::fingerprint::Stamp;
 use crate::files::system::open;
@@ -7,21 +8,22 @@ use std::collections::HashMap;
 use std::io::{self, Read};
 use std::path::Path;
 
-/// Files up to this size are kept whole, all of them together up to `ROOM`; of others only their digests.
-const SMALL: u64 = 1 << 20;
-const ROOM: usize = 4 << 20;
-/// So many files are known at a time.
-const MOST: usize = 4096;
-/// What was read of the host's files.
+/// Contents are cached for files up to this size, up to `MAX_CACHE_BYTES` bytes in total. For larger files,
+/// only digests are cached.
+const MAX_CACHED_FILE_BYTES: u64 = 1 << 20;
+const MAX_CACHE_BYTES: usize = 4 << 20;
+/// The maximum number of files in the cache.
+const MAX_CACHED_FILES: usize = 4096;
+/// The read cache for the host's files.
 #[derive(Debug, Default)]
 pub(crate) struct Seen {
-    /// By device and inode.
-    files: HashMap<(u64, u64), Known>,
+    /// Keyed by device and inode.
+    files: HashMap<(u64, u64), CacheEntry>,
     held: usize,
 }
 
 #[derive(Debug)]
-struct Known {
+struct CacheEntry {
     stamp: Stamp,
     content: Option<Vec<u8>>,
     digests: Vec<(String, String)>,
@@ -32,7 +34,7 @@ impl Seen {
     pub(crate) fn read(&mut self, path: &Path) -> io::Result<Vec<u8>> {
         let mut file = open(path)?;
         let stamp = Stamp::of(&file)?;
-        if let Some(Known { content: Some(content), .. }) = stamp.and_then(|stamp| self.known(stamp)) {
+        if let Some(CacheEntry { content: Some(content), .. }) = stamp.and_then(|stamp| self.known(stamp)) {
             return Ok(content.clone());
         }
         let mut content = Vec::new();
@@ -47,7 +49,7 @@ impl Seen {
     pub(super) fn beginning(&mut self, path: &Path, most: u64) -> io::Result<Vec<u8>> {
         let file = open(path)?;
         let stamp = Stamp::of(&file)?;
-        if let Some(Known { content: Some(content), .. }) = stamp.and_then(|stamp| self.known(stamp)) {
+        if let Some(CacheEntry { content: Some(content), .. }) = stamp.and_then(|stamp| self.known(stamp)) {
             return Ok(content[..content.len().min(most as usize)].to_vec());
         }
         if stamp.is_some_and(|stamp| stamp.size <= most) {
@@ -62,7 +64,7 @@ impl Seen {
     pub(crate) fn digests(&mut self, path: &Path, algorithms: &[&str]) -> io::Result<Vec<String>> {
         let file = open(path)?;
         let Some(stamp) = Stamp::of(&file)? else { return digest::side_by_side(file, algorithms) };
-        let found = |known: &mut Known| {
+        let found = |known: &mut CacheEntry| {
             let digest = |name: &&str| known.digests.iter().find(|(of, _)| of == name).map(|(_, digest)| digest.clone());
             algorithms.iter().map(digest).collect::<Option<Vec<String>>>()
         };
@@ -70,7 +72,7 @@ impl Seen {
             return Ok(all);
         }
         let digests = match stamp.size {
-            ..=SMALL => digest::of(self.read(path)?.as_slice(), algorithms)?,
+            ..=MAX_CACHED_FILE_BYTES => digest::of(self.read(path)?.as_slice(), algorithms)?,
             _ => digest::side_by_side(file, algorithms)?,
         };
         let known = self.entry(stamp);
@@ -78,30 +80,30 @@ impl Seen {
         Ok(digests)
     }
 
-    /// What is known of a file, unless it has changed since.
-    fn known(&mut self, stamp: Stamp) -> Option<&mut Known> {
+    /// Returns the cache entry for a file, unless it is stale.
+    fn known(&mut self, stamp: Stamp) -> Option<&mut CacheEntry> {
         self.files.get_mut(&stamp.place).filter(|known| known.stamp == stamp)
     }
 
     /// Returns the cache entry for a file, replacing a stale one. Clears the cache if it is full.
-    fn entry(&mut self, stamp: Stamp) -> &mut Known {
+    fn entry(&mut self, stamp: Stamp) -> &mut CacheEntry {
         if self.known(stamp).is_none() {
-            if self.files.len() >= MOST {
+            if self.files.len() >= MAX_CACHED_FILES {
                 *self = Seen::default();
             }
             let old = self.files.remove(&stamp.place);
             self.held -= old.and_then(|old| old.content).map_or(0, |content| content.len());
         }
-        self.files.entry(stamp.place).or_insert_with(|| Known { stamp, content: None, digests: Vec::new() })
+        self.files.entry(stamp.place).or_insert_with(|| CacheEntry { stamp, content: None, digests: Vec::new() })
     }
 
-    /// Caches a small file's content, dropping all other cached contents if they would exceed `ROOM`.
+    /// Caches a small file's content, dropping all other cached contents if they would exceed `MAX_CACHE_BYTES`.
     fn keep(&mut self, stamp: Stamp, content: &[u8]) {
-        // What was read may be longer than the file was when it was looked at.
-        if content.len() as u64 > SMALL {
+        // The file may have grown since it was stamped.
+        if content.len() as u64 > MAX_CACHED_FILE_BYTES {
             return;
         }
-        if self.held + content.len() > ROOM {
+        if self.held + content.len() > MAX_CACHE_BYTES {
             self.files.values_mut().for_each(|known| known.content = None);
             self.held = 0;
         }
@@ -128,7 +130,7 @@ mod tests {
         assert_eq!(seen.read(&path).unwrap(), b"one");
         let digests = seen.digests(&path, &["md5", "sha1"]).unwrap();
         assert_eq!(digests, ["f97c5d29941bfb1b2fdab0874906ab82", "fe05bcdcdc4928012781a5f1a2a77cbb5398e106"]);
-        // Another content than the file's shows that it is not read again.
+        // Tamper with the cached content to prove that the file is not read again.
         let known = seen.files.values_mut().next().unwrap();
         known.content = Some(b"kept".to_vec());
         assert_eq!((seen.read(&path).unwrap(), seen.digests(&path, &["sha1"]).unwrap()), (b"kept".to_vec(), vec![digests[1].clone()]));
@@ -140,7 +142,7 @@ mod tests {
 
     #[test]
     fn there_is_room_for_so_much() {
-        let (mut seen, most) = (Seen::default(), vec![0; SMALL as usize]);
+        let (mut seen, most) = (Seen::default(), vec![0; MAX_CACHED_FILE_BYTES as usize]);
         let stamp = |inode, size| Stamp { place: (0, inode), size, changed: (0, 0) };
         for inode in 1..=5 {
             seen.keep(stamp(inode, 1), &most);

@@ -1,4 +1,4 @@
-//! Files as a plan would leave them, where programs that only look can read them.
+//! Stages files as a plan would leave them, so that read-only external programs can inspect them.
 
 use crate::files::system::failed;
 use crate::files::{FileKind, Files};
@@ -7,21 +7,22 @@ use protocol::outcome::ModuleError;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
-/// Folders as this run sees them; removed when dropped.
+/// Temporary copies of directories in their planned state. They are removed on drop.
 pub struct StagedFiles {
     _folder: Option<PrivateFolder>,
-    /// The real folders, each with the one that stands for it.
+    /// Pairs of a real directory and its staged copy.
     stands: Vec<(PathBuf, PathBuf)>,
 }
 
 impl StagedFiles {
-    /// Returns the path at which a program can read `file`: its staged copy, or the file itself if its folder is not staged.
+    /// Returns the path at which a program can read `file`: its staged copy, or the file itself if
+    /// its directory is not staged.
     pub fn place(&self, file: &Path) -> PathBuf {
         let found = self.stands.iter().find_map(|(real, stand)| Some(stand.join(file.strip_prefix(real).ok()?)));
         found.unwrap_or_else(|| file.to_path_buf())
     }
 
-    /// Replaces the staging folders' paths in a program's output with the real ones.
+    /// Replaces the staged paths in a program's output with the real ones.
     pub fn unmasked(&self, said: &str) -> String {
         let name = |path: &Path| path.display().to_string();
         self.stands.iter().fold(said.to_string(), |said, (real, stand)| said.replace(&name(stand), &name(real)))
@@ -29,8 +30,9 @@ impl StagedFiles {
 }
 
 impl Files<'_> {
-    /// Recreates the folders of these files, as the plan would leave them, in a temporary folder where external programs can read them.
-    /// Folders that the plan does not change are not staged.
+    /// Recreates the parent directories of these files, as the plan would leave them, in a
+    /// temporary directory where external programs can read them. Directories that the plan does
+    /// not change are not staged.
     pub fn stage(&mut self, files: &[PathBuf]) -> Result<StagedFiles, ModuleError> {
         let mut folders: Vec<PathBuf> = Vec::new();
         for file in files {
@@ -51,7 +53,8 @@ impl Files<'_> {
         Ok(StagedFiles { _folder: Some(private), stands })
     }
 
-    /// Returns true if the plan's overlay has an entry at, below or above the path. Is false in an apply.
+    /// Returns true if the plan's overlay has an entry at, below or above the path. Always false in
+    /// an apply.
     fn is_planned(&mut self, path: &Path) -> Result<bool, ModuleError> {
         if self.host.live {
             return Ok(false);
@@ -61,7 +64,8 @@ impl Files<'_> {
         Ok(nodes.range(at.clone()..).next().is_some_and(|(node, _)| node.starts_with(&at)) || at.ancestors().any(|a| nodes.contains_key(a)))
     }
 
-    /// Recreates the folder `real` at `stand`: planned files and folders are written out, and all else is symlinked.
+    /// Recreates the directory `real` at `stand`. Planned files and directories are written out,
+    /// and everything else is symlinked.
     fn stage_folder(&mut self, real: &Path, stand: &Path) -> Result<(), ModuleError> {
         std::fs::create_dir(stand).map_err(|e| failed("make", stand, &e))?;
         for name in self.names(real)?.unwrap_or_default() {

@@ -1,4 +1,4 @@
-//! What a file is to hold, and how a change shows it.
+//! The desired content of a file, and how a change displays it.
 
 use crate::files::encoding;
 use crate::formats::digest;
@@ -7,20 +7,21 @@ use protocol::value::Value;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-/// The largest content that a recorded change shows as text.
+/// The maximum size in bytes of content that a change displays as text.
 pub const SHOWN: u64 = 256 << 10;
 
-/// What a file is to hold: at hand, or too much to be sent before it is written.
+/// The content to write to a file: either available locally, or too large to transfer until it is
+/// written.
 pub enum Written {
-    /// All of it.
+    /// The complete content.
     Here(LargeContent),
-    /// Its digest and size.
+    /// The digest and size of content that has not been transferred yet.
     #[expect(missing_docs, reason = "the words say it")]
     Sent { hash: String, size: u64 },
 }
 
 impl Written {
-    /// How many bytes it has.
+    /// Returns the size in bytes.
     pub fn size(&self) -> u64 {
         match self {
             Written::Here(bytes) => bytes.len() as u64,
@@ -29,7 +30,8 @@ impl Written {
     }
 }
 
-/// A path for people: bytes that are no text are written as `\xe9`, so that no two names look alike.
+/// Formats a path for display. Invalid UTF-8 bytes are escaped like `\xe9`, so that different names
+/// look different.
 pub fn shown_path(path: &Path) -> String {
     let mut shown = String::new();
     for chunk in path.as_os_str().as_bytes().utf8_chunks() {
@@ -39,16 +41,19 @@ pub fn shown_path(path: &Path) -> String {
     shown
 }
 
-/// How a change tells of declared content that is known only by its digest, without its size. It is no text of the file.
+/// The placeholder that a change displays for declared content if only its digest is known, and not
+/// its size.
 pub const AS_DECLARED: &str = "(as declared)";
 
-/// Content as a change shows it: text, or its digest when it is not text, is large, or is secret.
+/// Formats content for display in a change: as text, or as a digest if it is binary, large or
+/// secret.
 pub fn shown_bytes(bytes: &[u8], secret: bool) -> Value {
     let text = if secret || bytes.len() as u64 > SHOWN { None } else { encoding::readable(bytes) };
     text.map_or_else(|| told_by_digest(bytes, secret), Value::str)
 }
 
-/// Hashes content and returns `<algorithm>:<hash> (<size> bytes)`, to show in a change in its place.
+/// Hashes content and returns `<algorithm>:<hash> (<size> bytes)`, for a change to display instead
+/// of the content.
 pub fn told_by_digest(bytes: &[u8], secret: bool) -> Value {
     shown_digest(&digest::content(bytes), bytes.len() as u64, secret)
 }
@@ -59,12 +64,12 @@ pub fn shown_digest(hash: &str, size: u64, secret: bool) -> Value {
     if secret { shown.into_secret() } else { shown }
 }
 
-/// Whether a change shows content by its digest, and no text.
+/// Returns true if a change's displayed content is a digest instead of text.
 pub fn is_shown_digest(shown: &str) -> bool {
     parse_shown_digest(shown).is_some()
 }
 
-/// Returns the hash and the size of content that a change shows by its digest; `None` for text.
+/// Parses the hash and size from a displayed digest. Returns `None` for ordinary text.
 pub fn parse_shown_digest(shown: &str) -> Option<(&str, u64)> {
     let (hash, size) = shown.strip_prefix(digest::CONTENT)?.strip_prefix(':')?.strip_suffix(" bytes)")?.split_once(" (")?;
     let is_digest = hash.len() == 64 && hash.bytes().all(|byte| byte.is_ascii_hexdigit()) && size.bytes().all(|byte| byte.is_ascii_digit());

@@ -1,4 +1,5 @@
-//! Text that is edited by lines: what a task does not speak of stays as it is, byte by byte, and no value adds a line or a field.
+//! Line-based text editing. Lines that a task does not touch are preserved byte for byte, and a
+//! value cannot inject an extra line or field.
 
 use crate::Host;
 use crate::files::encoding;
@@ -6,13 +7,14 @@ use protocol::outcome::{Failure, ModuleError, Refused};
 use protocol::value::{Map, Value};
 use std::path::Path;
 
-/// A text in lines. Those that are not written keep every byte; those that are end as the others do.
+/// A text split into lines. Untouched lines keep every byte, and new lines use the text's
+/// prevailing line ending.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lines {
-    /// As [`encoding::lossless`] reads them, each with its end.
+    /// The lines with their endings, as decoded by [`encoding::lossless`].
     all: Vec<String>,
     end: &'static str,
-    /// Whether what is written ends so whatever stood there.
+    /// If true, written lines always end in `end`, even if they replace a line with another ending.
     strict: bool,
 }
 
@@ -22,19 +24,20 @@ impl Lines {
         Lines::read(&encoding::lossless(bytes))
     }
 
-    /// Splits text from `encoding::lossless` into lines. New lines get the line ending that most of them have.
+    /// Splits text from `encoding::lossless` into lines. New lines get the text's most common line
+    /// ending.
     pub fn read(text: &str) -> Lines {
         let all: Vec<String> = text.split_inclusive('\n').map(str::to_string).collect();
         Lines { end: end_of(text), all, strict: false }
     }
 
-    /// Splits text into lines like `read`, but every line that is written ends in a plain `\n`: for files whose reader takes a carriage
-    /// return as part of the line.
+    /// Like `read`, but every written line ends in a plain `\n`. Use this for files whose parser
+    /// treats a carriage return as part of the line.
     pub fn read_strictly(text: &str) -> Lines {
         Lines { end: "\n", strict: true, ..Lines::read(text) }
     }
 
-    /// The lines without their ends.
+    /// Returns the lines without their endings.
     pub fn texts(&self) -> impl DoubleEndedIterator<Item = &str> + ExactSizeIterator {
         self.all.iter().map(|line| bare(line))
     }
@@ -49,15 +52,15 @@ impl Lines {
         self.all.is_empty()
     }
 
-    /// One line without its end.
+    /// Returns one line without its ending.
     pub fn text(&self, at: usize) -> Option<&str> {
         self.all.get(at).map(|line| bare(line))
     }
 
-    /// Writes a line in the place of another, whose end it takes over.
+    /// Replaces a line, keeping its line ending.
     ///
     /// # Errors
-    /// If it is more than one.
+    /// Fails if `text` is more than one line.
     pub fn set(&mut self, at: usize, text: &str) -> Result<(), ModuleError> {
         let (text, usual, strict) = (one(text)?, self.end, self.strict);
         if let Some(old) = self.all.get_mut(at).filter(|old| bare(old) != text || strict && old.ends_with("\r\n")) {
@@ -67,10 +70,10 @@ impl Lines {
         Ok(())
     }
 
-    /// Writes a line before another, or at the end.
+    /// Inserts a line before index `at`, or at the end.
     ///
     /// # Errors
-    /// If it is more than one.
+    /// Fails if `text` is more than one line.
     pub fn insert(&mut self, at: usize, text: &str) -> Result<(), ModuleError> {
         let line = format!("{}{}", one(text)?, self.end);
         if at >= self.all.len()
@@ -82,22 +85,22 @@ impl Lines {
         Ok(())
     }
 
-    /// Writes a line at the end.
+    /// Appends a line.
     ///
     /// # Errors
-    /// If it is more than one.
+    /// Fails if `text` is more than one line.
     pub fn push(&mut self, text: &str) -> Result<(), ModuleError> {
         self.insert(self.all.len(), text)
     }
 
-    /// Takes a line away.
+    /// Removes a line.
     pub fn remove(&mut self, at: usize) {
         if at < self.all.len() {
             self.all.remove(at);
         }
     }
 
-    /// Keeps the lines of which this is true.
+    /// Keeps only the lines for which `keeps` returns true.
     pub fn retain(&mut self, mut keeps: impl FnMut(&str) -> bool) {
         self.all.retain(|line| keeps(bare(line)));
     }
@@ -114,7 +117,7 @@ impl Lines {
 }
 
 impl Host {
-    /// The lines of a text file, none where it is not there.
+    /// Reads the lines of a text file. A missing file has no lines.
     pub fn lines(&mut self, path: &Path) -> Result<Lines, ModuleError> {
         let bytes = self.files().read(path)?.unwrap_or_default();
         refuse_utf16(path, &bytes)?;
@@ -122,10 +125,11 @@ impl Host {
     }
 }
 
-/// Refuses to edit a file in UTF-16, as Windows writes it, as if it were UTF-8: what is added would be no text there.
+/// Refuses to edit a UTF-16 file, such as one written on Windows, because added UTF-8 lines would
+/// corrupt it.
 ///
 /// # Errors
-/// Says how it can be edited.
+/// Fails if `bytes` starts with a UTF-16 byte order mark. The hint explains how to edit the file.
 pub fn refuse_utf16(path: &Path, bytes: &[u8]) -> Result<(), ModuleError> {
     if !bytes.starts_with(&[0xff, 0xfe]) && !bytes.starts_with(&[0xfe, 0xff]) {
         return Ok(());
@@ -134,21 +138,22 @@ pub fn refuse_utf16(path: &Path, bytes: &[u8]) -> Result<(), ModuleError> {
     Err(failure.hint("give `encoding: utf-16` where the module takes it, or turn the file into UTF-8 with `iconv`").into())
 }
 
-/// How most lines of a text end.
+/// Returns the most common line ending in a text.
 pub fn end_of(text: &str) -> &'static str {
     let (all, marked) = (text.matches('\n').count(), text.matches("\r\n").count());
     if marked * 2 > all { "\r\n" } else { "\n" }
 }
 
-/// A line without its end.
+/// Strips the line ending from a line.
 pub fn bare(line: &str) -> &str {
     line.strip_suffix('\n').map_or(line, |text| text.strip_suffix('\r').unwrap_or(text))
 }
 
-/// Checks that a value is a single line, for a file or a program's input, and returns it without its final line break.
+/// Checks that a value is a single line, for a file or a program's input, and returns it without
+/// its final line break.
 ///
 /// # Errors
-/// It holds another line break or a NUL, which would inject a line.
+/// Fails if it contains another line break or a NUL, which would inject a line.
 pub fn one(text: &str) -> Result<&str, ModuleError> {
     let line = bare(text);
     match line.contains(['\n', '\r', '\0']) {
@@ -157,10 +162,11 @@ pub fn one(text: &str) -> Result<&str, ModuleError> {
     }
 }
 
-/// Checks that a value is a single line without any character that `separates` accepts, and returns it without its final line break.
+/// Checks that a value is a single line without any character that `separates` accepts, and returns
+/// it without its final line break.
 ///
 /// # Errors
-/// If it holds what separates the fields, or more than one line.
+/// Fails if it contains a field separator or more than one line.
 pub fn field(text: &str, separates: impl Fn(char) -> bool) -> Result<&str, ModuleError> {
     let line = one(text)?;
     match line.chars().find(|c| separates(*c)) {
@@ -169,10 +175,11 @@ pub fn field(text: &str, separates: impl Fn(char) -> bool) -> Result<&str, Modul
     }
 }
 
-/// Checks that a value is a single word that does not start with `#`, and returns it without its final line break.
+/// Checks that a value is a single word that does not start with `#`, and returns it without its
+/// final line break.
 ///
 /// # Errors
-/// If it is empty, more than one word, or begins a comment.
+/// Fails if it is empty, contains more than one word, or starts a comment.
 pub fn word(text: &str) -> Result<&str, ModuleError> {
     let word = field(text, char::is_whitespace)?;
     match word.is_empty() || word.starts_with('#') {
@@ -181,7 +188,8 @@ pub fn word(text: &str) -> Result<&str, ModuleError> {
     }
 }
 
-/// Returns the failure `a value <why>` for text that cannot be written. `blamed` later puts the argument's name in the place of `a value`.
+/// Returns the failure `a value <why>` for text that cannot be written. `blamed` later replaces
+/// `a value` with the argument's name.
 pub fn refused(text: &str, why: &str) -> ModuleError {
     Failure { refused: Some(Box::new(Refused(text.to_string()))), ..Failure::new(format!("a value {why}")) }.into()
 }
@@ -190,15 +198,16 @@ pub fn refused(text: &str, why: &str) -> ModuleError {
 pub fn blamed(halt: ModuleError, module: &str, given: &Map) -> ModuleError {
     let ModuleError::Failed(mut failure) = halt else { return halt };
     if let Some(Refused(text)) = failure.refused.take().map(|refused| *refused)
-        && let Some(name) = origin(&text, given)
+        && let Some(name) = source_argument(&text, given)
     {
         failure.message = failure.message.replacen("a value", &format!("argument `{name}` of `{module}`"), 1);
     }
     ModuleError::Failed(failure)
 }
 
-/// The argument that a text came from: it is it, or the part of it that holds a line break.
-fn origin(text: &str, given: &Map) -> Option<String> {
+/// Finds the argument that a rejected text came from: one that equals the text, or that contributed
+/// its line break.
+fn source_argument(text: &str, given: &Map) -> Option<String> {
     let breaks = |part: &str| bare(part).contains(['\n', '\r', '\0']);
     let named = |is: &dyn Fn(&str) -> bool| given.iter().find(|(_, value)| any(value, is)).map(|(name, _)| name.to_string());
     named(&|part| bare(part) == bare(text))
@@ -217,8 +226,8 @@ fn any(value: &Value, is: &dyn Fn(&str) -> bool) -> bool {
     }
 }
 
-/// Returns a module's arguments with one final line break removed from every string, as YAML's `>` and `|` leave it. Is for modules whose
-/// values are lines or parts of one.
+/// Returns a module's arguments with one final line break, as left by YAML's `>` and `|`, removed
+/// from every string. Intended for modules whose values are lines or parts of a line.
 pub fn unended(given: &Map) -> Map {
     given.iter().map(|(name, value)| (name.clone(), without_end(value))).collect()
 }

@@ -1,4 +1,4 @@
-//! Files that are edited as a whole or line by line.
+//! Edits files as a whole or line by line.
 
 pub mod crontabs;
 pub mod lines;

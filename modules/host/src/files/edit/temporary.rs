@@ -1,4 +1,4 @@
-//! Files and directories with names of their own, which a plan cannot foretell.
+//! Temporary files and directories, whose random names a plan cannot predict.
 
 use crate::Host;
 use protocol::change::{Action, Change};
@@ -9,11 +9,12 @@ use std::io::ErrorKind;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-/// How often a name is tried anew when it is taken.
-const TRIES: usize = 100;
+/// The maximum number of random names to try.
+const MAX_NAME_ATTEMPTS: usize = 100;
 
 impl Host {
-    /// Makes a new private file or directory; `None` under the overlay, where its name is not known yet.
+    /// Creates a private temporary file or directory. Returns `None` in a plan, because the name is
+    /// not known yet.
     pub fn temporary(&mut self, within: &Path, prefix: &str, suffix: &str, directory: bool) -> Result<Option<PathBuf>, ModuleError> {
         let pattern = within.join(format!("{prefix}XXXXXXXX{suffix}"));
         let kind = if directory { "directory" } else { "file" };
@@ -22,8 +23,8 @@ impl Host {
             return Ok(None);
         }
         self.require_approval()?;
-        for _ in 0..TRIES {
-            // A hasher's keys are random for every one of them.
+        for _ in 0..MAX_NAME_ATTEMPTS {
+            // Each `RandomState` has its own random keys.
             let random = RandomState::new().build_hasher().finish() as u32;
             let path = within.join(format!("{prefix}{random:08x}{suffix}"));
             let made = match directory {
@@ -40,20 +41,23 @@ impl Host {
     }
 }
 
-/// A shell line that puts what the program `"$@"` prints, packed by `pack`, into the file `$0`: whole or not at all, with the owner and mode
-/// of the old one.
+/// Returns a shell script that pipes the output of the program `"$@"` through the filter `pack`
+/// into the file `$0`. The file is replaced atomically, and keeps its owner and mode.
 pub fn into_file(pack: &str) -> String {
     let keep = r#"[ ! -f "$0" ] || { chown "$(stat -c %u:%g -- "$0")" "$new"; chmod "$(stat -c %a -- "$0")" "$new"; } 2>/dev/null"#;
-    // Nothing takes the place of a device. A name that can be foretold might be a link by then.
+    // Write to a device directly instead of replacing it. Use `mktemp`, because a predictable name
+    // could be replaced by a symlink.
     let new = r#"new=$0; if [ ! -e "$0" ] || [ -f "$0" ]; then new=$(mktemp -- "$0.XXXXXX") || exit; fi"#;
-    // The first status is the program's, the second tells that what it printed could not be packed or written.
+    // The first status is the program's. A second one means that its output could not be filtered
+    // or written.
     let run = format!(r#"s=$( {{ {{ "$@" 3>&-; echo $? >&3; }} | {{ {pack} >"$new" 3>&- || echo 1 >&3; }}; }} 3>&1 )"#);
     let failed = r#"for s in $s; do [ "$s" = 0 ] || { [ "$new" = "$0" ] || rm -f -- "$new"; exit "$s"; }; done"#;
     format!(r#"umask 077; {new}; {run}; {failed}; [ "$new" = "$0" ] || {{ {keep}; mv -f -- "$new" "$0"; }}"#)
 }
 
-/// A shell line that lets the program `"$@"` fill the folder `$0` by `--file`: whole or not at all, in the place of an older one of its kind,
-/// in which there is the file `mark`.
+/// Returns a shell script that has the program `"$@"` fill the directory `$0` through `--file`,
+/// either completely or not at all. An existing directory is replaced if it contains the file
+/// `mark`, which identifies earlier output.
 pub fn into_folder(mark: &str) -> String {
     format!(
         r#"new=$(mktemp -d -- "$0.XXXXXX") || exit; "$@" --file="$new" || {{ s=$?; rm -rf -- "$new"; exit "$s"; }}
@@ -62,7 +66,8 @@ mv -- "$new" "$0" || exit; [ -z "$old" ] || rm -rf -- "$old""#
     )
 }
 
-/// Writes a scratch file directly, bypassing the overlay and the record of changes, as for a program that reads only files.
+/// Writes a scratch file directly, bypassing the overlay and change tracking, for example for a
+/// program that only accepts files.
 pub fn write(path: &Path, content: &[u8]) -> Result<(), ModuleError> {
     std::fs::write(path, content).map_err(|e| ModuleError::failed(format!("cannot write {}: {e}", path.display())))
 }

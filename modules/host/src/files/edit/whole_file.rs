@@ -1,4 +1,4 @@
-//! Writing a file as a whole after looking at it: validated, kept aside first, links followed.
+//! Rewrites whole files, with validation, backups and symlink resolution.
 
 use crate::Host;
 use crate::files::{Content, Desired, Entry, FileKind};
@@ -9,10 +9,10 @@ use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use std::path::{Component, Path, PathBuf};
 
-const ATTRIBUTES: &str = "ownership, perms or SE linux context changed";
+const ATTRIBUTES_CHANGED_MESSAGE: &str = "ownership, perms or SE linux context changed";
 
 impl Host {
-    /// The path that `path` leads to when its last component is a link, also one that dangles.
+    /// Follows `path` if its last component is a symlink, even a dangling one.
     pub fn resolve(&mut self, path: &Path) -> Result<PathBuf, ModuleError> {
         match self.files().stat(path)? {
             Some(stat) if stat.kind == FileKind::Link => {
@@ -24,8 +24,9 @@ impl Host {
         }
     }
 
-    /// Makes the file that `path` leads to hold `content`, with the attributes of `desired`. What differs is validated
-    /// first and, if `backup` says so, the old file is kept aside; its path is the answer.
+    /// Writes `content` to the file at `path`, with the attributes of `desired`. If the content
+    /// differs, it is validated first and, if `backup` is true, the old file is backed up. Returns
+    /// the backup's path.
     pub fn edit(
         &mut self,
         path: &Path,
@@ -42,8 +43,9 @@ impl Host {
         Ok(kept)
     }
 
-    /// Writes a file with the content that `make` generates by the program `by`, and hides that content in the recorded change. A plan does
-    /// not call `make`, and uses a placeholder. Returns the backup's path, if one was made.
+    /// Writes a file whose content `make` generates with the program `by`, and hides that content
+    /// in the recorded change. A plan uses a placeholder instead of calling `make`. Returns the
+    /// backup's path, if one was made.
     pub fn edit_made(
         &mut self,
         path: &Path,
@@ -74,8 +76,8 @@ impl Host {
         result
     }
 
-    /// Rolls a file back to the content `before`, or removes it if that is `None`, after what was written proved wrong. Does nothing in a
-    /// plan.
+    /// Rolls a file back to the content `before`, or removes it if that is `None`, after the new
+    /// content turned out to be invalid. Does nothing in a plan.
     pub fn put_back(&mut self, path: &Path, before: Option<LargeContent>) -> Result<(), ModuleError> {
         let entry = before.map_or(Entry::Absent, |content| Entry::File(Content::of(content)));
         if self.is_live() {
@@ -84,7 +86,8 @@ impl Host {
         Ok(())
     }
 
-    /// Whether a program is to make this file, so that a plan does not know what it will hold.
+    /// Returns true if a program will generate this file during apply, so that the plan does not
+    /// know its content.
     pub fn is_to_be_made(&mut self, path: &Path) -> bool {
         self.remembered("made file", &path.display().to_string()).is_some() && !matches!(self.files().stat(path), Ok(None))
     }
@@ -96,8 +99,8 @@ impl Host {
         let changed = self.changes().iter().any(|change| change.action == Action::Update && change.fields.iter().any(attribute));
         match (changed, message.is_empty()) {
             (false, _) => message,
-            (true, true) => ATTRIBUTES.to_string(),
-            (true, false) => format!("{message} and {ATTRIBUTES}"),
+            (true, true) => ATTRIBUTES_CHANGED_MESSAGE.to_string(),
+            (true, false) => format!("{message} and {ATTRIBUTES_CHANGED_MESSAGE}"),
         }
     }
 
@@ -111,7 +114,8 @@ impl Host {
         })
     }
 
-    /// Validates the new content and backs up the existing file, as far as requested. Returns the backup's path, if one was made.
+    /// Validates the new content and backs up the existing file, if requested. Returns the backup's
+    /// path, if one was made.
     fn validate_and_back_up(
         &mut self,
         path: &Path,
@@ -133,7 +137,7 @@ impl Host {
     }
 }
 
-/// The path without `.` and `..`, read as text: links in its middle are not looked at.
+/// Normalises a path lexically, removing `.` and `..` without resolving symlinks.
 pub fn normal(path: &Path) -> PathBuf {
     let mut out = PathBuf::new();
     for part in path.components() {

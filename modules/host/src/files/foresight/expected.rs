@@ -1,4 +1,5 @@
-//! What a plan says of files that something before it may bring: what will be there is known, what was there is not.
+//! Plans changes to files that an earlier task may create. Their final state is known, but their
+//! prior state is not.
 
 use crate::Host;
 use crate::files::perform::Step;
@@ -12,24 +13,27 @@ use protocol::value::{GAP, Value};
 use std::collections::HashMap;
 use std::path::Path;
 
-/// What a change shows of content of which only a part is known: what there was, and the lines that are new where a task changes a part.
+/// What a change displays for partly known content: the old value and, if the task edits part of
+/// the file, the new lines.
 pub(in crate::files) type Part = (Value, Option<Vec<u8>>);
 
-/// Where what a step of a plan finds may come from, as a noun.
+/// The earlier task that may have produced a step's file, as a noun phrase.
 pub(in crate::files) struct Origin {
     by: String,
-    /// Whether the plan has the file, and only the rest of its content comes from there.
+    /// True if the plan knows that the file exists, and only part of its content comes from that
+    /// task.
     is_rest: bool,
 }
 
 impl Files<'_> {
-    /// In a plan, returns the assumed stat of a missing path that the earlier task `by` may create: a directory if it leads to other paths,
-    /// else an empty file or `None`, as this run's `Assumption` says.
+    /// In a plan, returns the assumed stat of a missing path that the earlier task `by` may create.
+    /// It is a directory if it is an ancestor of other paths. Otherwise it is an empty file or
+    /// `None`, depending on this run's `Assumption`.
     ///
     /// # Errors
-    /// `ModuleError::Unknown` if the module does not run under `Host::guess`.
+    /// Returns `ModuleError::Unknown` if the module is not running under `Host::guess`.
     pub(in crate::files) fn guess(&mut self, at: &Path, by: &str) -> Result<Option<Stat>, ModuleError> {
-        let is_above = self.leads_to_other_paths(at);
+        let is_above = self.must_be_directory(at);
         let Some(guesses) = &mut self.host.guesses else {
             return Err(ModuleError::Unknown(format!("{} may be made by {by}", at.display())));
         };
@@ -51,19 +55,20 @@ impl Files<'_> {
     /// Returns true if the plan only assumes that a path exists.
     ///
     /// # Errors
-    /// Failures of the system.
+    /// Fails on an I/O error.
     pub(in crate::files) fn is_assumed(&self, at: &Path) -> Result<bool, ModuleError> {
         Ok(self.host.guesses.as_ref().is_some_and(|guesses| guesses.paths.contains_key(at)) && self.look(at)?.is_none())
     }
 
-    /// Returns true if the plan does not know whether the directory of a new path has the setgid bit, because an earlier task may bring both.
+    /// Returns true if the plan cannot tell whether a new path's parent directory has the setgid
+    /// bit, because an earlier task may create both.
     pub(in crate::files) fn may_inherit_group(&self, at: &Path) -> bool {
         let is_guessed = self.host.guesses.as_ref().is_some_and(|guesses| guesses.paths.contains_key(at));
         is_guessed && at.parent().and_then(|parent| self.supposed(parent)).is_some_and(|supposed| supposed.mode)
     }
 
     /// Returns true if a path must be a directory, because the plan has or assumes something below it.
-    fn leads_to_other_paths(&self, at: &Path) -> bool {
+    fn must_be_directory(&self, at: &Path) -> bool {
         let Some(guesses) = &self.host.guesses else { return false };
         guesses.directories.contains(at)
             || guesses.asked.range(at.to_path_buf()..).take_while(|other| other.starts_with(at)).any(|other| other != at)
@@ -76,11 +81,12 @@ impl Files<'_> {
         planned.any(|(other, node)| other != at && node.is_some())
     }
 
-    /// In a plan, returns the known part of a file whose full content depends on an earlier task, or `None` if the file can be read
-    /// normally.
+    /// In a plan, returns the known part of a file whose full content depends on an earlier task,
+    /// or `None` if the file can be read normally.
     ///
     /// # Errors
-    /// `ModuleError::Unknown` if the content is uncertain and the module does not run under `Host::guess`.
+    /// Returns `ModuleError::Unknown` if the content is uncertain and the module is not running
+    /// under `Host::guess`.
     pub(in crate::files) fn known_part(&mut self, at: &Path) -> Result<Option<LargeContent>, ModuleError> {
         if self.host.live {
             return Ok(None);
@@ -108,15 +114,15 @@ impl Files<'_> {
         }))
     }
 
-    /// Returns what a change shows of a partly known file: an unknown old value and, if the file is assumed to exist, the lines that are
-    /// new to it. Returns `None` if its content is fully known.
+    /// Returns what a change displays for a partly known file: an unknown old value and, if the
+    /// file is assumed to exist, the added lines. Returns `None` if the content is fully known.
     pub(in crate::files) fn shown_part(&self, at: &Path, known: &[u8], after: &[u8]) -> Option<Part> {
         let guesses = self.host.guesses.as_ref()?;
         let by = guesses.parts.get(at)?;
         let before = Value::unknown(format!("what {} holds depends on {by}", at.display()));
         let shown = || match (new_lines(known, after), &guesses.told) {
             (new, _) if !new.is_empty() => new,
-            // Where lines only go, words tell which.
+            // If lines are only removed, show the module's description of the edit.
             (_, Some(told)) => told.clone().into_bytes(),
             _ => after.to_vec(),
         };
@@ -133,7 +139,7 @@ impl Files<'_> {
             return node.supposed.clone();
         }
         let guesses = self.host.guesses.as_ref()?;
-        let by = guesses.paths.get(at).filter(|_| guesses.how == Assumption::There || self.leads_to_other_paths(at))?.clone();
+        let by = guesses.paths.get(at).filter(|_| guesses.how == Assumption::There || self.must_be_directory(at))?.clone();
         Some(Supposed { by, mode: true, owner: true, group: true })
     }
 
@@ -144,7 +150,7 @@ impl Files<'_> {
             return None;
         }
         let guesses = self.host.guesses.as_ref();
-        // The plan has the file, or the host has it already, and something before may change what it holds.
+        // The file exists in the plan or on the host, but an earlier task may change its content.
         let is_there = |guesses: &Guesses| match self.host.overlay.say(&step.at) {
             OverlayEntry::There(_) => true,
             OverlayEntry::Missing => false,
@@ -154,7 +160,7 @@ impl Files<'_> {
             return Some(Origin { by: by.clone(), is_rest: true });
         }
         let guessed = guesses.and_then(|guesses| guesses.paths.get(&step.at)).map(String::as_str);
-        // A directory that the plan took for new may have been there, with what stands in it.
+        // A directory that the plan assumed to be new may already exist and contain this entry.
         let presumed = || {
             let overlay = &self.host.overlay;
             let is_new = step.change.action == Action::Create && step.at.ancestors().any(|above| overlay.presumed.contains(above));
@@ -208,8 +214,9 @@ impl Files<'_> {
         (self.supposed(&at).unwrap_or_default(), !self.host.live && self.host.overlay.open.contains_key(&at))
     }
 
-    /// Returns a possible change of content for a partly known file that the task leaves unchanged as far as the plan knows it: only the
-    /// apply can tell. Returns `None` if there is no such doubt.
+    /// Returns a possible content change for a partly known file whose known part the task leaves
+    /// unchanged; only the apply can tell whether it changes. Returns `None` if there is no such
+    /// uncertainty.
     pub(in crate::files) fn left_open(&mut self, path: &Path, desired: &Desired) -> Result<Option<Change>, ModuleError> {
         let at = self.resolve(path, desired.follow)?;
         let Some(guesses) = self.host.guesses.as_ref().filter(|guesses| guesses.how == Assumption::There) else { return Ok(None) };
@@ -218,7 +225,7 @@ impl Files<'_> {
         let unknown = Value::unknown(format!("what {} holds depends on {by}", at.display()));
         let after = match &guesses.told {
             Some(told) => Value::str(told),
-            // A line that the plan has written already is there.
+            // A line that the plan has already written is certain to be present.
             None if is_known => return Ok(None),
             None => unknown.clone(),
         };
@@ -230,8 +237,9 @@ impl Files<'_> {
 }
 
 impl Host {
-    /// In a plan, marks the fields of `changes` that hold placeholders for unknown values, which depend on `what`, as partial, and the
-    /// content of such files as unknown to later tasks.
+    /// In a plan, marks the fields of `changes` that contain placeholders for unknown values as
+    /// partial, and marks the content of those files as unknown to later tasks. `what` names the
+    /// source of the unknown values.
     pub fn leave_gaps(&mut self, changes: &mut [Change], what: &str) {
         for change in changes {
             let (kind, name) = (change.kind.clone(), change.name.clone());
@@ -243,17 +251,18 @@ impl Host {
                     continue;
                 }
                 field.partial.get_or_insert(Partial::Gaps);
-                // In the text of a new file secrets are covered already. What was in another before may be one.
+                // Secrets in a new file's text are already redacted. An existing file's old content
+                // may contain others.
                 if let Some(text) = text.filter(|_| field.after.has_secret() && matches!(field.before, Value::Null)) {
                     field.after = text.into();
                 }
-                // Later tasks see that there is a file, and not what it holds.
+                // Later tasks can see that the file exists, but not its content.
                 at.into_iter().for_each(|at| _ = self.overlay.open.insert(at, what.to_owned()));
             }
         }
     }
 
-    /// The text that the plan has written to a path without links on the way.
+    /// Returns the text that the plan has written to a resolved path.
     fn planned_text(&self, at: &Path) -> Option<String> {
         match self.overlay.say(at) {
             OverlayEntry::There(Node { kind: NodeKind::File(bytes), .. }) => String::from_utf8(bytes.to_vec()).ok(),
@@ -262,7 +271,7 @@ impl Host {
     }
 }
 
-/// The lines of a text that another does not have.
+/// Returns the lines of `after` that are not in `known`.
 fn new_lines(known: &[u8], after: &[u8]) -> Vec<u8> {
     let mut there: HashMap<&[u8], usize> = HashMap::new();
     for line in known.split_inclusive(|byte| *byte == b'\n') {

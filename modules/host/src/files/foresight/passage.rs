@@ -1,4 +1,5 @@
-//! What a plan need not ask again while it goes through the many files of a folder: where that is, and what their owners are called.
+//! Caches a directory's resolved path and account names while a plan visits the many files in that
+//! directory.
 
 use crate::Host;
 use crate::files::Files;
@@ -7,21 +8,22 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
-/// Files that decide what accounts are called.
-const OF_ACCOUNTS: [&str; 3] = ["passwd", "group", "nsswitch.conf"];
+/// The files that determine account names.
+const ACCOUNT_DATABASE_FILES: [&str; 3] = ["passwd", "group", "nsswitch.conf"];
 
-/// What holds until something else than a file changes.
+/// Cached lookups, which stay valid until something other than a regular file changes.
 #[derive(Debug, Default)]
 pub(crate) struct Passage {
-    /// The last folder, and where it is without links on the way.
+    /// The most recent directory and its resolved path.
     folder: RefCell<Option<(PathBuf, PathBuf)>>,
-    /// The names of users and groups, by their database and number.
+    /// User and group names, keyed by database and ID.
     names: HashMap<(&'static str, u32), String>,
 }
 
 impl Host {
-    /// Runs `work`, which visits many files, with caches of the last resolved folder and of account names. Only plans cache: in an apply,
-    /// others may place symlinks meanwhile.
+    /// Runs `work`, which visits many files, with caches for the last resolved directory and for
+    /// account names. Only plans use the caches, because other users may create symlinks during an
+    /// apply.
     pub fn pass_through<T>(&mut self, work: impl FnOnce(&mut Host) -> T) -> T {
         if !self.live {
             self.current.set(Passage::default());
@@ -35,7 +37,7 @@ impl Host {
     pub(crate) fn mind_passage(&mut self, change: &Change) {
         let is_plain = |change: &Change| {
             let name = Path::new(&change.name).file_name().unwrap_or_default();
-            change.kind == "file" && !OF_ACCOUNTS.iter().any(|other| name == *other)
+            change.kind == "file" && !ACCOUNT_DATABASE_FILES.iter().any(|other| name == *other)
         };
         if let Some(passage) = self.current.get_mut::<Passage>().filter(|_| !is_plain(change)) {
             *passage = Passage::default();
@@ -56,7 +58,8 @@ impl Host {
 }
 
 impl Files<'_> {
-    /// Returns the resolved parent folder and the file name of `path`, if that parent is the one that `pass_through` has cached.
+    /// Returns the resolved parent directory and the file name of `path`, if `pass_through` has
+    /// cached that parent.
     pub(in crate::files) fn known_folder<'p>(&self, path: &'p Path) -> Option<(PathBuf, &'p std::ffi::OsStr)> {
         let known = self.host.current.get::<Passage>()?.folder.borrow();
         let (folder, at) = known.as_ref()?;

@@ -1,4 +1,5 @@
-//! Whether the system would let a change be made, as far as looking tells: a plan fails for what its apply would fail for.
+//! Predicts, with read-only checks, whether the system would permit a change, so that a plan fails
+//! if its apply would.
 
 use crate::calls::is_mounted;
 use crate::files::perform::{Act, Step};
@@ -12,19 +13,20 @@ use rustix::io::Errno;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The attributes that keep a file from being written, replaced or removed: `i` and `a` of `lsattr`.
-const FIXED: u32 = 0x10 | 0x20;
+/// The attributes that prevent a file from being written, replaced or removed: `i` and `a` in
+/// `lsattr`.
+const IMMUTABLE_OR_APPEND_ONLY: u32 = 0x10 | 0x20;
 
 impl Files<'_> {
     /// Fails in a plan with the error that the apply would get for this step (permissions, read-only mount, immutable file), unless an
     /// earlier task may have made it possible.
     pub(in crate::files) fn require_possible(&mut self, step: &Step, before: Option<&Stat>) -> Result<(), ModuleError> {
-        // What came before may have made it possible.
+        // An earlier task may remove the obstacle.
         if self.host.overlay.maker_of(HostObject::Path(&step.at)).is_some() {
             return Ok(());
         }
         let is_tree = matches!(step.act, Act::Remove) && before.is_some_and(|stat| stat.inode != 0 && stat.kind == FileKind::Directory);
-        // The plan may have set other flags.
+        // The plan may have changed the attributes.
         let as_found = |path: &PathBuf| matches!(self.host.overlay.say(path), OverlayEntry::Nothing);
         if let Some(fixed) = Some(&step.at).filter(|_| is_tree).and_then(|at| remove::fixed_in(at)).filter(as_found) {
             return Err(failed(step.act.doing(), &step.at, &remove::refusal(&fixed)));
@@ -35,20 +37,21 @@ impl Files<'_> {
         }
     }
 
-    /// Returns the error number with which the system would refuse the step (`EROFS`, `EPERM`, `EBUSY`, `EACCES`), or `None` if nothing is
-    /// seen to prevent it.
+    /// Returns the errno with which the system would reject the step (`EROFS`, `EPERM`, `EBUSY`,
+    /// `EACCES`), or `None` if no obstacle is found.
     fn predicted_errno(&self, step: &Step, before: Option<&Stat>) -> Option<Errno> {
         let Step { at, change, act, attributes } = step;
         let dresses = matches!(act, Act::SetAttributes { .. });
-        let above = at.parent().filter(|above| !dresses && above.is_dir() && self.was_there(above));
-        // The plan may set other flags on what is there; what it has made itself can be changed.
+        let above = at.parent().filter(|above| !dresses && above.is_dir() && self.is_preexisting(above));
+        // Only existing entries can block the step, although the plan may have changed their
+        // attributes. Entries that the plan created are modifiable.
         let there = before.filter(|stat| stat.inode != 0);
         let mounts = self.host.overlay.states_of("mount").next().is_some();
         if !mounts && [above, there.map(|_| at.as_path())].into_iter().flatten().any(is_read_only) {
             return Some(Errno::ROFS);
         }
-        let is_fixed = |path: &Path, stat: &Stat| self.flags(path, stat).is_some_and(|flags| flags & FIXED != 0);
-        // The flags themselves can be changed.
+        let is_fixed = |path: &Path, stat: &Stat| self.flags(path, stat).is_some_and(|flags| flags & IMMUTABLE_OR_APPEND_ONLY != 0);
+        // The attributes themselves can always be changed.
         let only_flags = dresses && change.fields.iter().all(|field| field.name == "attributes");
         if there.is_some_and(|stat| !only_flags && is_fixed(at, stat)) {
             return Some(Errno::PERM);
@@ -60,7 +63,7 @@ impl Files<'_> {
         let replaces = matches!(act, Act::Write(_) | Act::MakeLink(_) | Act::MakeHardLink(_));
         let user = rustix::process::geteuid();
         if !user.is_root() {
-            // Only root gives files away, and changes what another user has.
+            // Only root can change a file's owner, or modify another user's file.
             let owner = there.map_or(user.as_raw(), |stat| stat.uid);
             let others =
                 dresses && owner != user.as_raw() && change.fields.iter().any(|field| field.name == "mode" || field.name == "group");
@@ -76,13 +79,13 @@ impl Files<'_> {
         }
         let refused =
             |above: &Path| rustix::fs::accessat(CWD, above, Access::WRITE_OK | Access::EXEC_OK, AtFlags::EACCESS) == Err(Errno::ACCESS);
-        // The plan may give it another owner or mode.
+        // The plan may have changed the directory's owner or mode.
         let as_found = |above: &Path| matches!(self.host.overlay.say(above), OverlayEntry::Nothing);
         folder.filter(|(above, _)| as_found(above) && refused(above)).map(|_| Errno::ACCESS)
     }
 
-    /// Whether the host has a directory that the plan has not made anew.
-    fn was_there(&self, directory: &Path) -> bool {
+    /// Returns true unless the plan has created, replaced or removed the directory.
+    fn is_preexisting(&self, directory: &Path) -> bool {
         match self.host.overlay.say(directory) {
             OverlayEntry::Nothing => true,
             OverlayEntry::There(node) => matches!(node.kind, NodeKind::Kept),

@@ -1,4 +1,5 @@
-//! What a plan takes for there or missing without knowing, and what may still come.
+//! A plan's assumptions about paths whose existence is uncertain, and about what earlier tasks may
+//! create.
 
 use crate::Host;
 use crate::files::{Assumption, Content, Desired, Entry, Guesses, shown_path};
@@ -10,12 +11,13 @@ use protocol::value::{GAP, Value};
 use std::path::Path;
 
 impl Host {
-    /// Marks the content of `path` in a plan as unknown until apply, since it depends on `what`, a noun. With a trailing `/`, `what` may
-    /// also create anything below it; without a path, anything at all.
+    /// Marks the content of `path` in a plan as unknown until apply, because it depends on `what`,
+    /// a noun phrase. If the path has a trailing `/`, `what` may also create anything below it.
+    /// Without a path, it may create anything at all.
     pub fn leave_open(&mut self, path: Option<&str>, what: &str) {
         let Some(written) = path else { return self.overlay.add_maker(what, PossibleEffects::Anything) };
         let path = self.expand_home(written);
-        // A path that leads nowhere is left as it is written.
+        // Use the path as written if it cannot be resolved.
         let at = self.files().followed(&path).unwrap_or(path);
         if written.ends_with('/') {
             self.overlay.add_maker(what, PossibleEffects::Within(at.clone()));
@@ -23,10 +25,10 @@ impl Host {
         self.overlay.open.insert(at, what.to_owned());
     }
 
-    /// In a plan: makes a file of which only apply will know what it holds, because of `why`.
+    /// In a plan, creates a file whose content is unknown until apply, for the reason `why`.
     ///
     /// # Errors
-    /// As [`Files::converge`](crate::Files::converge).
+    /// See [`Files::converge`](crate::Files::converge).
     pub fn foresee_file(&mut self, path: &Path, desired: Desired, why: &str) -> Result<(), ModuleError> {
         let from = self.changes.len();
         let entry = Some(Entry::File(Content::of(format!("{GAP}\n"))));
@@ -39,11 +41,11 @@ impl Host {
         Ok(())
     }
 
-    /// In a plan, records that the still unknown contents of a directory get `what`, if an earlier task may fill it and the module runs
-    /// under `guess`.
+    /// In a plan, records that `what` is applied to the unknown contents of a directory, if an
+    /// earlier task may populate it and the module is running under `guess`.
     ///
     /// # Errors
-    /// Failures of the system.
+    /// Fails on an I/O error.
     pub fn foresee_below(&mut self, path: &Path, what: &str) -> Result<(), ModuleError> {
         let at = self.files().followed(path)?;
         let Some(by) = self.overlay.maker_of(HostObject::Path(&at.join("*"))).map(str::to_owned).filter(|_| self.supposes()) else {
@@ -54,8 +56,9 @@ impl Host {
         Ok(())
     }
 
-    /// Replaces the directory at `path` with an empty one in the plan's overlay, as mounting or unmounting there does. `filled_by`, a noun,
-    /// names the source of unknown contents that will appear in it.
+    /// Replaces the directory at `path` with an empty one in the plan's overlay, as mounting or
+    /// unmounting there does. `filled_by` is a noun phrase for the source of any unknown contents
+    /// that will appear in it.
     pub fn replace_directory(&mut self, path: &Path, filled_by: Option<&str>) -> Result<(), ModuleError> {
         let at = self.files().followed(path)?;
         let (mode, uid, gid, times) = match self.files().look(&at)? {
@@ -71,8 +74,9 @@ impl Host {
         Ok(())
     }
 
-    /// In a plan, runs `work` assuming, as `how` says, that paths which earlier tasks may create exist or are missing, instead of failing
-    /// as unknown. Drops the changes recorded so far; if `work` fails, the overlay is rolled back.
+    /// In a plan, runs `work` with an assumption about paths that earlier tasks may create, instead
+    /// of failing as unknown. `how` selects whether they are assumed to exist. Discards previously
+    /// recorded changes, and rolls the overlay back if `work` fails.
     pub fn guess<T>(&mut self, how: Assumption, work: impl FnOnce(&mut Host) -> Result<T, ModuleError>) -> Result<T, ModuleError> {
         let before = self.overlay.clone();
         self.drop_changes();
@@ -82,7 +86,7 @@ impl Host {
         match &done {
             Ok(_) => {
                 self.overlay.presume_since(&before.certain);
-                // What is known of a file only in part may have been written to another one.
+                // Partly known content may have been copied to another file.
                 if let Some(by) = guesses.and_then(|guesses| guesses.parts.into_values().next()) {
                     let mut changes = std::mem::take(&mut self.changes);
                     self.leave_gaps(&mut changes, &by);
@@ -103,8 +107,8 @@ impl Host {
         self.guesses.is_some()
     }
 
-    /// Under `guess`, treats everything that the module queries from here on as missing: the program or server that would answer is still
-    /// to be installed, and may bring something.
+    /// Under `guess`, treats everything that the module queries from now on as missing. The program
+    /// or server that would answer is not installed yet, and may come with resources of its own.
     pub fn suppose_blank(&mut self) {
         let by = self.awaited().unwrap_or_else(|| "what comes before".to_owned());
         if let Some(guesses) = &mut self.guesses {
@@ -112,7 +116,8 @@ impl Host {
         }
     }
 
-    /// Returns a creating change, marked in a plan with unknown old values if a package installed earlier may already provide `thing`.
+    /// In a plan, marks the old values of a `Create` change as unknown if a package installed
+    /// earlier may already provide `thing`.
     pub(crate) fn or_brought(&self, mut change: Change, thing: HostObject<'_>) -> Change {
         if let Some(by) = self.overlay.package_with(thing).filter(|_| !self.live) {
             for field in &mut change.fields {
@@ -128,8 +133,8 @@ impl Host {
         self.guesses.as_ref().map(|guesses| guesses.taken)
     }
 
-    /// In a plan, names, as a noun, an earlier task that may create things that the plan cannot track, such as a server. Returns `None` if
-    /// there is none.
+    /// In a plan, returns a noun phrase for an earlier task that may create things that the plan
+    /// cannot track, such as a server. Returns `None` if there is none.
     pub(crate) fn awaited(&self) -> Option<String> {
         self.overlay.maker_of(HostObject::Other).map(str::to_owned).filter(|_| !self.live)
     }
@@ -149,16 +154,17 @@ impl Host {
         }
     }
 
-    /// Under `guess`, sets a description of the edit, which the plan shows where it does not know the file's content well enough for a
-    /// diff.
+    /// Under `guess`, sets a description of the edit, which the plan shows if it does not know
+    /// enough of the file's content for a diff.
     pub fn in_words(&mut self, what: impl FnOnce() -> String) {
         if let Some(guesses) = &mut self.guesses {
             guesses.told = Some(what());
         }
     }
 
-    /// Retries a failed `work` in a plan, allowing that earlier tasks have filled directories assumed empty and that started services have
-    /// made files. Returns the reason if the result is then unknown, else `None`; the overlay is restored.
+    /// Retries a failed `work` in a plan, allowing for earlier tasks having populated directories
+    /// that were assumed empty, and for started services having created files. Returns the reason
+    /// if the result is then unknown, and otherwise `None`. The overlay is restored afterwards.
     pub fn may_succeed<T>(&mut self, work: impl FnOnce(&mut Host) -> Result<T, ModuleError>) -> Option<String> {
         if self.live || self.overlay.presumed.is_empty() && !self.overlay.starts_something() {
             return None;
