@@ -1,4 +1,4 @@
-//! Keys, certificates and what signs them.
+//! Modules for keys, certificates and signing.
 
 pub mod openssh_keypair;
 pub mod openssl;

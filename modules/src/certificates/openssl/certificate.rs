@@ -1,4 +1,4 @@
-//! Module `x509_certificate`: certificates that a key of the host signs.
+//! The `x509_certificate` module: manages certificates signed with a key on the host.
 
 use super::{Key, gone, in_order, needs, openssl, returned, settle};
 use crate::certificates::x509::certificate::{describe, moment};
@@ -14,71 +14,76 @@ choices! { pub enum KeyName { IfNotProvided = "create_if_not_provided", Always =
 
 arguments! {
     pub struct Args {
-        /// The file.
+        /// Path of the certificate.
         path: PathBuf,
-        /// Whether it is there.
+        /// Whether the certificate should exist.
         state: State = State::Present,
-        /// Who signs it: its own key, or an authority of the host.
+        /// How to sign the certificate: with its own key (`selfsigned`) or with a CA on the host
+        /// (`ownca`).
         provider: Option<Provider>,
-        /// The request's file.
+        /// Path of the certificate signing request (CSR).
         csr_path: Option<PathBuf>,
-        /// The request itself.
+        /// Content of the CSR, instead of `csr_path`.
         csr_content: Option<String>,
-        /// The private key's file.
+        /// Path of the private key.
         privatekey_path: Option<PathBuf>,
-        /// The private key itself.
+        /// Content of the private key, instead of `privatekey_path`.
         privatekey_content: Option<String>,
-        /// What the private key is encrypted with.
+        /// Passphrase of the private key.
         privatekey_passphrase: Option<String>,
-        /// What signs, with `selfsigned`.
+        /// Digest algorithm for the signature, with `selfsigned`.
         selfsigned_digest: String = "sha256".to_string(),
-        /// From when it is valid: a span from now such as `-1d`, or `20300101000000Z`.
+        /// Start of the validity period: a relative time such as `-1d`, or a timestamp such as
+        /// `20300101000000Z`.
         selfsigned_not_before ["selfsigned_notBefore"]: String = "+0s".to_string(),
-        /// Until when it is valid: a span from now such as `+3650d`, or `20300101000000Z`.
+        /// End of the validity period: a relative time such as `+3650d`, or a timestamp such as
+        /// `20300101000000Z`.
         selfsigned_not_after ["selfsigned_notAfter"]: String = "+3650d".to_string(),
-        /// Version; there is only one.
+        /// X.509 version. Only 3 is supported.
         selfsigned_version: i64 = 3,
-        /// Whether it names its key.
+        /// When to create a subject key identifier, with `selfsigned`.
         selfsigned_create_subject_key_identifier: KeyName = KeyName::IfNotProvided,
-        /// The authority's certificate.
+        /// Path of the CA certificate.
         ownca_path: Option<PathBuf>,
-        /// The authority's certificate itself.
+        /// Content of the CA certificate, instead of `ownca_path`.
         ownca_content: Option<String>,
-        /// The authority's private key.
+        /// Path of the CA's private key.
         ownca_privatekey_path: Option<PathBuf>,
-        /// The authority's private key itself.
+        /// Content of the CA's private key, instead of `ownca_privatekey_path`.
         ownca_privatekey_content: Option<String>,
-        /// What the authority's private key is encrypted with.
+        /// Passphrase of the CA's private key.
         ownca_privatekey_passphrase: Option<String>,
-        /// What signs, with `ownca`.
+        /// Digest algorithm for the signature, with `ownca`.
         ownca_digest: String = "sha256".to_string(),
-        /// From when it is valid: a span from now such as `-1d`, or `20300101000000Z`.
+        /// Start of the validity period: a relative time such as `-1d`, or a timestamp such as
+        /// `20300101000000Z`.
         ownca_not_before: String = "+0s".to_string(),
-        /// Until when it is valid: a span from now such as `+3650d`, or `20300101000000Z`.
+        /// End of the validity period: a relative time such as `+3650d`, or a timestamp such as
+        /// `20300101000000Z`.
         ownca_not_after: String = "+3650d".to_string(),
-        /// Version; there is only one.
+        /// X.509 version. Only 3 is supported.
         ownca_version: i64 = 3,
-        /// Whether it names its key.
+        /// When to create a subject key identifier, with `ownca`.
         ownca_create_subject_key_identifier: KeyName = KeyName::IfNotProvided,
-        /// Whether it names the authority's key.
+        /// Add an authority key identifier that refers to the CA's key.
         ownca_create_authority_key_identifier: bool = true,
-        /// Whether another time of validity does not matter.
+        /// Keep an existing certificate that differs only in its validity period.
         ignore_timestamps: bool = true,
-        /// With `acme`, which is not supported.
+        /// For the `acme` provider, which is not supported.
         acme_accountkey_path: Option<PathBuf>,
-        /// With `acme`, which is not supported.
+        /// For the `acme` provider, which is not supported.
         acme_challenge_path: Option<PathBuf>,
-        /// With `acme`, which is not supported.
+        /// For the `acme` provider, which is not supported.
         acme_chain: bool = false,
-        /// With `acme`, which is not supported.
+        /// For the `acme` provider, which is not supported.
         acme_directory: String = "https://acme-v02.api.letsencrypt.org/directory".to_string(),
-        /// Makes it anew in any case.
+        /// Regenerate the certificate on every run.
         force: bool = false,
-        /// Keeps the old file aside.
+        /// Back up the existing file before replacing or removing it.
         backup: bool = false,
-        /// Returns the certificate.
+        /// Return the certificate as `certificate`.
         return_content: bool = false,
-        /// Accepted: the host's openssl makes it.
+        /// Ignored. The host's `openssl` is always used.
         select_crypto_backend: String = "auto".to_string(),
     } with file attributes
 }
@@ -86,8 +91,9 @@ arguments! {
 module! {
     name: "x509_certificate", collection: "community.crypto", aliases: ["openssl_certificate"], effects: Local,
     foresight: Declares,
-    doc: "Certificates, signed by their own key or by an authority of the host. One that is there stays if a new one would say the same \
-          but for its number and its time.",
+    doc: "Manages certificates that are self-signed or signed by a CA on the host. An existing \
+          certificate is kept if a new one would differ only in its serial number and validity \
+          period.",
     examples: [r#"{"path": "/scratch/www.crt", "privatekey_path": "/scratch/none.pem", "csr_path": "/scratch/none.csr", "provider": "selfsigned"}"#],
 }
 
@@ -136,7 +142,8 @@ pub(super) fn check(args: &Args) -> Result<bool, ModuleError> {
     Ok(own)
 }
 
-/// Whether a certificate says what a new one would, and is signed by the same.
+/// Returns true if the existing certificate has the same content as the new one and, with `ownca`,
+/// is signed by the same CA.
 pub(super) fn says_the_same(args: &Args, there: &[u8], fresh: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
     let (is, wanted) = (text(there.to_vec(), args.ignore_timestamps, host)?, text(fresh.to_vec(), args.ignore_timestamps, host)?);
     Ok(is.is_some() && is == wanted && (args.provider == Some(Provider::SelfSigned) || is_signed_by(args, there, host)?))
@@ -156,7 +163,7 @@ pub(super) fn sources(args: &Args) -> Outcome {
 pub(super) fn told(certificate: &[u8], outcome: Outcome) -> Outcome {
     let names = [("not_before", "notBefore"), ("not_after", "notAfter"), ("serial_number", "serial_number")];
     let Ok(said) = describe(certificate) else {
-        // A plan that makes it.
+        // The plan has yet to create the certificate.
         return names.iter().fold(outcome, |outcome, (_, name)| outcome.with_unknown(name));
     };
     let known = said.into_iter().filter_map(|(name, value)| Some((names.iter().find(|(own, _)| *own == name)?.1, value)));
@@ -191,13 +198,13 @@ pub(super) fn candidate(args: &Args, own: bool, host: &mut Host) -> Result<Optio
     match names {
         KeyName::Always => extensions.push("subjectKeyIdentifier=hash"),
         KeyName::IfNotProvided if !provided => extensions.push("subjectKeyIdentifier=hash"),
-        KeyName::Never if !provided => extensions.extend(unless_named("subjectKeyIdentifier=none", host)?),
+        KeyName::Never if !provided => extensions.extend(suppress_key_identifier("subjectKeyIdentifier=none", host)?),
         KeyName::IfNotProvided | KeyName::Never => {}
     }
     if !own {
         match args.ownca_create_authority_key_identifier {
             true => extensions.push("authorityKeyIdentifier=keyid:always"),
-            false => extensions.extend(unless_named("authorityKeyIdentifier=none", host)?),
+            false => extensions.extend(suppress_key_identifier("authorityKeyIdentifier=none", host)?),
         }
     }
     let (digest, from, to) = match own {
@@ -207,7 +214,7 @@ pub(super) fn candidate(args: &Args, own: bool, host: &mut Host) -> Result<Optio
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
     let (from, to) = (moment(from, now)?, moment(to, now)?);
     key.with(host, |host, key_file, pass| {
-        signing(&extensions, host, |host, config| {
+        with_ca_config(&extensions, host, |host, config| {
             let mut words = vec!["ca", "-batch", "-notext", "-preserveDN", "-config", config, "-in", "/dev/stdin"];
             words.extend(["-md", digest, "-startdate", &from, "-enddate", &to, "-keyfile", key_file]);
             words.extend(pass);
@@ -216,7 +223,7 @@ pub(super) fn candidate(args: &Args, own: bool, host: &mut Host) -> Result<Optio
                 let output = host.query(&openssl(&words, key.passphrase, Some(request.clone())))?;
                 let certificate = output.require("openssl cannot make the certificate")?.stdout;
                 match certificate.is_empty() {
-                    // It passes over requests of others without an error.
+                    // `openssl ca -selfsign` silently skips a CSR that belongs to another key.
                     true => Err(Failure::new("the request is not one of this private key")
                         .hint("make it with the same `privatekey_path`")
                         .into()),
@@ -232,16 +239,17 @@ pub(super) fn candidate(args: &Args, own: bool, host: &mut Host) -> Result<Optio
     .map(Some)
 }
 
-/// Returns `line`, an extension such as `subjectKeyIdentifier=none` that stops openssl from adding a key identifier; `None` for OpenSSL 1,
-/// which adds none and does not know `none`.
-fn unless_named(line: &'static str, host: &mut Host) -> Result<Option<&'static str>, ModuleError> {
+/// Returns `line`, an extension such as `subjectKeyIdentifier=none` that stops openssl from adding
+/// a key identifier. Returns `None` for OpenSSL 1, which adds no identifier and does not support
+/// `none`.
+fn suppress_key_identifier(line: &'static str, host: &mut Host) -> Result<Option<&'static str>, ModuleError> {
     let version = host.query(&openssl(&["version"], None, None))?.text();
     Ok((!version.starts_with("OpenSSL 1.")).then_some(line))
 }
 
-/// Hands `work` the configuration of an authority that knows of no other certificate: `openssl ca` sets any time of validity, in all
-/// versions that hosts have.
-fn signing<T>(
+/// Calls `work` with the configuration file of a temporary CA with an empty database. `openssl ca`
+/// is used because it can set any validity period in every OpenSSL version found on hosts.
+fn with_ca_config<T>(
     extensions: &[&str],
     host: &mut Host,
     work: impl FnOnce(&mut Host, &str) -> Result<T, ModuleError>,
@@ -292,39 +300,40 @@ fn authority<T>(args: &Args, host: &mut Host, work: impl FnOnce(&mut Host, &str)
     }
 }
 
-/// Whether the authority signed it.
+/// Returns true if the task's CA signed the certificate.
 fn is_signed_by(args: &Args, certificate: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
     authority(args, host, |host, authority| {
         host.with_private_file("certificate.pem", certificate, |host, file| {
-            // Only the signature counts: one that ran out is signed all the same.
+            // Check only the signature: an expired certificate is still signed by the CA.
             let words = ["verify", "-partial_chain", "-no_check_time", "-trusted", authority, &file.display().to_string()];
             let output = host.query(&openssl(&words, None, None))?;
             let errors = output.errors();
             let mut troubles = errors.lines().filter(|line| line.contains(" lookup:")).peekable();
-            // Nor does it matter whether the other certificate says that it is an authority's.
+            // It also does not matter whether the signing certificate is marked as a CA.
             let only_that = troubles.peek().is_some() && troubles.all(|line| line.ends_with("invalid CA certificate"));
             Ok(output.success() || only_that)
         })
     })
 }
 
-/// What a certificate says, without its number, its signature and, if so, its time; `None` if it cannot be read.
+/// Returns the normalised text form of a certificate, without the serial number, the signature and,
+/// if `timeless`, the validity. Returns `None` if it cannot be parsed.
 fn text(certificate: Vec<u8>, timeless: bool, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let output = host.query(&openssl(&["x509", "-noout", "-text", "-nameopt", "RFC2253,utf8"], None, Some(certificate)))?;
-    Ok(output.success().then(|| essence(&in_order(&output.text()), timeless)))
+    Ok(output.success().then(|| normalize(&in_order(&output.text()), timeless)))
 }
 
 /// Normalises the output of `openssl x509 -text` for comparing: drops the serial number, the signature and, if `timeless`, the validity,
 /// and sorts the extensions.
-fn essence(text: &str, timeless: bool) -> String {
+fn normalize(text: &str, timeless: bool) -> String {
     let mut out: Vec<String> = Vec::new();
-    // Where the extensions begin, each of which is a line and those below it.
+    // Index of the first extension. Each extension is a heading and its indented lines.
     let mut extensions = None;
     let mut lines = text.lines().peekable();
     while let Some(line) = lines.next() {
         let word = line.trim_start();
         if word.starts_with("Serial Number:") {
-            // A long one stands on the next line.
+            // A long serial number is printed on the next line.
             if !line.contains("(0x") && lines.peek().is_some_and(|next| next.contains(':') && next.starts_with("            ")) {
                 lines.next();
             }
@@ -333,7 +342,7 @@ fn essence(text: &str, timeless: bool) -> String {
         } else if timeless && (word.starts_with("Not Before") || word.starts_with("Not After")) {
             continue;
         } else if extensions.is_some() && line.starts_with("                ") {
-            // It belongs to the line before.
+            // A continuation line of the previous extension.
             let before = out.pop().unwrap_or_default();
             out.push(before + "\n" + line);
         } else {
@@ -341,7 +350,8 @@ fn essence(text: &str, timeless: bool) -> String {
             extensions = extensions.or((word == "X509v3 extensions:").then_some(out.len()));
         }
     }
-    // Their order says nothing, and differs between programs that make certificates.
+    // The order of extensions has no meaning and depends on the program that issued the
+    // certificate.
     let from = extensions.unwrap_or(out.len());
     out[from..].sort();
     out.join("\n")
@@ -354,9 +364,9 @@ mod tests {
     #[test]
     fn what_is_compared() {
         let text = "Certificate:\n    Data:\n        Serial Number:\n            4a:bb\n        Signature Algorithm: x\n            Not Before: a\n        Subject: CN=a\n    Signature Algorithm: x\n    Signature Value:\n        aa\n";
-        assert_eq!(essence(text, true), "Certificate:\n    Data:\n        Signature Algorithm: x\n        Subject: CN=a");
-        assert!(essence(text, false).contains("Not Before"));
-        let with = |extensions: &str| essence(&format!("        X509v3 extensions:\n{extensions}    Signature Algorithm: x\n"), true);
+        assert_eq!(normalize(text, true), "Certificate:\n    Data:\n        Signature Algorithm: x\n        Subject: CN=a");
+        assert!(normalize(text, false).contains("Not Before"));
+        let with = |extensions: &str| normalize(&format!("        X509v3 extensions:\n{extensions}    Signature Algorithm: x\n"), true);
         let (one, other) = ("            X509v3 Key Usage:\n                Signing\n", "            X509v3 Names:\n                a\n");
         assert_eq!(with(&format!("{one}{other}")), with(&format!("{other}{one}")));
         assert_ne!(with(one), with(&one.replace("Signing", "None")));

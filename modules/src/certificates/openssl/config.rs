@@ -1,4 +1,4 @@
-//! What openssl is told by a file (config(5ssl), x509v3_config(5ssl)): the sections of a request.
+//! Generates the openssl configuration file for a CSR; see config(5ssl) and x509v3_config(5ssl).
 
 use super::csr::Args;
 use crate::certificates::x509::asn1::decode::{SEQUENCE, colons};
@@ -6,11 +6,13 @@ use crate::certificates::x509::asn1::encode::{directory_name, element, general, 
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 
-/// A configuration for `openssl req`: a request for `subject` that is also to be called `names`.
+/// Returns an `openssl req` configuration for a CSR with this `subject` and the alternative
+/// `names`.
 pub(super) fn request(args: &Args, subject: &[(String, String)], names: &[String]) -> Result<String, ModuleError> {
     let mut extensions: Vec<String> = Vec::new();
     let critical = |on: bool| if on { "critical," } else { "" };
-    // What holds names is written out: the host's openssl cannot be told all of them.
+    // Extensions that contain names are given as raw DER, since openssl's syntax cannot express
+    // every kind of name.
     let written = |name: &str, on: bool, value: Vec<u8>| format!("{name}={}DER:{}", critical(on), colons(&value));
     if !names.is_empty() {
         extensions.push(written("subjectAltName", args.subject_alt_name_critical, general_names(SEQUENCE, names)?));
@@ -20,7 +22,7 @@ pub(super) fn request(args: &Args, subject: &[(String, String)], names: &[String
         extensions.push(format!("keyUsage={}{}", critical(args.key_usage_critical), words.join(",")));
     }
     if let Some(usage) = &args.extended_key_usage {
-        let words: Vec<&str> = usage.iter().map(|word| extended_word(word)).collect();
+        let words: Vec<&str> = usage.iter().map(|word| extended_key_usage_name(word)).collect();
         extensions.push(format!("extendedKeyUsage={}{}", critical(args.extended_key_usage_critical), words.join(",")));
     }
     if let Some(constraints) = &args.basic_constraints {
@@ -105,12 +107,12 @@ fn revocations(point: &Map) -> Result<Vec<u8>, ModuleError> {
             }
         });
     }
-    // Their tags say in which order they stand.
+    // DER requires the fields in the order of their tags.
     parts.sort_by_key(|part| part[0] & 0x1f);
     Ok(holding(SEQUENCE, parts))
 }
 
-/// The lines of a distinguished name.
+/// Formats a distinguished name as configuration lines.
 fn parts(name: &[(String, String)]) -> Result<Vec<String>, ModuleError> {
     let line = |(n, (part, text)): (usize, &(String, String))| {
         let part = if part == "E" { "emailAddress" } else { part.as_str() };
@@ -136,7 +138,7 @@ fn value(text: &str) -> String {
 
 /// Encodes revocation reasons as the content of a DER bit string, whose first byte is the number of unused bits.
 fn reasons(words: &[String]) -> Result<Vec<u8>, ModuleError> {
-    // By their numbers, the first of which means nothing.
+    // Indexed by bit number. Bit 0 is unused.
     const WORDS: [&str; 9] = [
         "",
         "key_compromise",
@@ -173,7 +175,7 @@ fn usage_word(word: &str) -> String {
 
 /// Converts an extended key usage such as `TLS Web Server Authentication` to openssl's short name, `serverAuth`; other words stay as they
 /// are.
-fn extended_word(word: &str) -> &str {
+fn extended_key_usage_name(word: &str) -> &str {
     match word {
         "TLS Web Server Authentication" => "serverAuth",
         "TLS Web Client Authentication" => "clientAuth",

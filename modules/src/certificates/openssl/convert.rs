@@ -1,4 +1,4 @@
-//! Module `openssl_privatekey_convert`: private keys in another form.
+//! The `openssl_privatekey_convert` module: converts private keys between formats.
 
 use super::{Key, settle, with_mode};
 use crate::certificates::openssl::pipe::forms;
@@ -12,27 +12,29 @@ choices! { pub enum Format { Pkcs1 = "pkcs1", Pkcs8 = "pkcs8", Raw = "raw" } }
 
 arguments! {
     pub struct Args {
-        /// The file to write; its mode is 0600 unless the task says otherwise.
+        /// Path of the converted key. Its mode defaults to 0600.
         dest_path: PathBuf,
-        /// How it is written. Each kind of key has some of these forms.
+        /// Output format. Not every key type supports every format.
         format: Format,
-        /// What it is encrypted with.
+        /// Passphrase to encrypt the converted key with.
         dest_passphrase: Option<String>,
-        /// The private key's file.
+        /// Path of the private key to convert.
         src_path: Option<PathBuf>,
-        /// The private key itself.
+        /// Content of the private key, instead of `src_path`.
         src_content: Option<String>,
-        /// What the private key is encrypted with.
+        /// Passphrase of the source key.
         src_passphrase: Option<String>,
-        /// Keeps the old file aside.
+        /// Back up the existing file before replacing it.
         backup: bool = false,
     } with file attributes
 }
 
 module! {
     name: "openssl_privatekey_convert", collection: "community.crypto", aliases: [], effects: Local,
-    doc: "A private key in another form or with another passphrase, as another file. That stays if it has the same key in this form. Raw \
-          keys of 32 and of 57 bytes are taken for those of Ed25519 and Ed448, of 56 for X448. Keys are shown nowhere.",
+    doc: "Writes a copy of a private key in another format or with another passphrase. An \
+          existing file is kept if it holds the same key in the requested format. Raw keys are \
+          identified by length: 32 bytes is Ed25519, 57 is Ed448 and 56 is X448. Keys never \
+          appear in output.",
     examples: [r#"{"src_path": "/scratch/none.pem", "dest_path": "/scratch/key.pem", "format": "pkcs8"}"#],
 }
 
@@ -49,13 +51,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let desired = with_mode(args.desired(), 0o600);
     let source = Key { path: args.src_path.as_deref(), content: args.src_content.as_deref(), passphrase: args.src_passphrase.as_deref() };
     let fresh = match source.read(host) {
-        // The key is made by this plan: so is this one.
+        // The plan has yet to create the source key, so the converted key is unknown too.
         Err(ModuleError::Unknown(_)) if args.src_path.as_ref().is_some_and(|path| host.is_to_be_made(path)) => None,
-        key => Some(converted(args, &key?, host)?),
+        key => Some(convert_key(args, &key?, host)?),
     };
     let there = host.files().read(&path)?;
     let same = match (&there, &fresh) {
-        (Some(there), Some((form, key, _))) => holds(there, form, key, host)?,
+        (Some(there), Some((form, key, _))) => contains_key(there, form, key, host)?,
         _ => host.is_to_be_made(&path),
     };
     let make = |_: &mut Host| Ok(fresh.map(|(.., written)| written).unwrap_or_default());
@@ -63,7 +65,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Converts a private key as the task asks. Returns the target form, the key as unencrypted PKCS #8, and the key in the target form.
-fn converted<'a>(args: &'a Args, key: &[u8], host: &mut Host) -> Result<(Form<'a>, Vec<u8>, Vec<u8>), ModuleError> {
+fn convert_key<'a>(args: &'a Args, key: &[u8], host: &mut Host) -> Result<(Form<'a>, Vec<u8>, Vec<u8>), ModuleError> {
     let kind = Seen::of(key, args.src_passphrase.as_deref(), None, host)?.and_then(|seen| seen.kind);
     let kind = kind.ok_or_else(|| ModuleError::failed("the private key cannot be read"))?;
     let format = match args.format {
@@ -78,8 +80,8 @@ fn converted<'a>(args: &'a Args, key: &[u8], host: &mut Host) -> Result<(Form<'a
     Ok((form, key, written))
 }
 
-/// Whether a file holds the key in this form, with this passphrase.
-fn holds(there: &[u8], form: &Form<'_>, key: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
+/// Returns true if the existing file holds `key` in this form and with this passphrase.
+fn contains_key(there: &[u8], form: &Form<'_>, key: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
     let is_locked = String::from_utf8_lossy(there).contains("ENCRYPTED");
     if !form.fits(there) || is_locked != form.passphrase.is_some() {
         return Ok(false);

@@ -1,4 +1,4 @@
-//! Module `x509_crl`: lists of revoked certificates.
+//! The `x509_crl` module: manages certificate revocation lists (CRLs).
 
 use super::csr::parts_of;
 use super::signature::{has_signed, kind, sign};
@@ -36,71 +36,78 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The file.
+        /// Path of the CRL.
         path: PathBuf,
-        /// Whether it is there.
+        /// Whether the CRL should exist.
         state: State = State::Present,
-        /// Whether the list holds just the certificates that the task names (`generate`), or these and those of before (`update`).
+        /// `generate` lists only the certificates in the task. `update` also keeps the existing
+        /// entries.
         crl_mode: CrlMode = CrlMode::Generate,
-        /// The certificates: each by `path`, `content` or `serial_number`, and maybe with `revocation_date`, `reason`, `invalidity_date` and
-        /// `issuer`, of which the last three have a `_critical` beside them.
+        /// Certificates to revoke, each identified by `path`, `content` or `serial_number`.
+        ///
+        /// An entry can also set `revocation_date`, `reason`, `invalidity_date` and `issuer`. The
+        /// last three each have a matching `_critical` option.
         revoked_certificates: Option<Vec<Revoked>>,
-        /// How `serial_number` is written: as a number, or as bytes such as `01:02:AF`.
+        /// Notation of `serial_number`: an integer, or hexadecimal octets such as `01:02:AF`.
         serial_numbers: Serials = Serials::Integer,
-        /// The authority's name by its parts: texts, or lists of texts.
+        /// Distinguished name of the CA, as a dictionary of attributes. Each value is a string or a
+        /// list of strings.
         issuer: Option<Map>,
-        /// The same in order: dictionaries with a part each.
+        /// Like `issuer`, but ordered: a list of dictionaries with one attribute each.
         issuer_ordered: Option<Vec<Map>>,
-        /// The file of the authority's private key.
+        /// Path of the CA's private key.
         privatekey_path: Option<PathBuf>,
-        /// The authority's private key itself.
+        /// Content of the CA's private key, instead of `privatekey_path`.
         privatekey_content: Option<String>,
-        /// What the private key is encrypted with.
+        /// Passphrase of the private key.
         privatekey_passphrase: Option<String>,
-        /// What signs.
+        /// Digest algorithm for the signature.
         digest: String = "sha256".to_string(),
-        /// From when the list counts: a span from now such as `-1d`, or `20300101000000Z`.
+        /// Issue time of the CRL: a relative time such as `-1d`, or a timestamp such as
+        /// `20300101000000Z`.
         last_update: String = "+0s".to_string(),
-        /// When there will be a newer one at the latest, written alike.
+        /// Time by which the next CRL will be issued, in the same notation as `last_update`.
         next_update: Option<String>,
-        /// Leaves a list alone that differs only in `last_update`, `next_update` and `revocation_date`.
+        /// Keep an existing CRL that differs only in `last_update`, `next_update` and
+        /// `revocation_date`.
         ignore_timestamps: bool = false,
-        /// Whether the file is text (PEM) or not (DER).
+        /// File format: PEM (text) or DER (binary).
         format: Format = Format::Pem,
-        /// How domains are told that are not of ASCII alone: as they stand there, in ASCII (`idna`), or in their own letters (`unicode`).
+        /// How to return internationalised domain names: unchanged (`ignore`), as ASCII (`idna`) or
+        /// as Unicode (`unicode`).
         name_encoding: Encoding = Encoding::Ignore,
-        /// Makes it anew in any case.
+        /// Regenerate the CRL on every run.
         force: bool = false,
-        /// Keeps the old file aside.
+        /// Back up the existing file before replacing or removing it.
         backup: bool = false,
-        /// Returns the list, as Base64 if it is no text.
+        /// Return the CRL as `crl`. DER is Base64-encoded.
         return_content: bool = false,
     } with file attributes
 }
 
 arguments! {
-    /// A certificate that is revoked.
+    /// A revoked certificate.
     #[derive(Default)]
     pub struct Revoked {
-        /// The certificate's file.
+        /// Path of the certificate.
         path: Option<PathBuf>,
-        /// The certificate itself.
+        /// Content of the certificate.
         content: Option<String>,
-        /// Its number.
+        /// Serial number of the certificate.
         serial_number: Option<Value>,
-        /// When it was revoked.
+        /// Time of the revocation.
         revocation_date: String = "+0s".to_string(),
-        /// Who issued it, where that is somebody else, e.g. `DNS:ca.example.org`.
+        /// Issuer of the certificate, if it is not the CRL's issuer, such as `DNS:ca.example.org`.
         issuer: Option<Vec<String>>,
-        /// Whether who does not know that has to refuse the list.
+        /// Mark the certificate issuer extension as critical.
         issuer_critical: bool = false,
-        /// Why it was revoked.
+        /// Reason for the revocation.
         reason: Option<Reason>,
-        /// Whether who does not know that has to refuse the list.
+        /// Mark the reason extension as critical.
         reason_critical: bool = false,
-        /// Since when it may not be trusted.
+        /// Time from which the certificate must not be trusted.
         invalidity_date: Option<String>,
-        /// Whether who does not know that has to refuse the list.
+        /// Mark the invalidity date extension as critical.
         invalidity_date_critical: bool = false,
     }
 }
@@ -121,13 +128,14 @@ impl FromValue for Revoked {
 
 module! {
     name: "x509_crl", collection: "community.crypto", aliases: [], effects: Local,
-    doc: "Lists of the certificates that an authority revoked, signed by its key with the host's openssl. Where `ignore_timestamps` is set, \
-          the date stays on which a certificate was first listed. A certificate is listed once: with `update`, what the task says of it \
-          replaces what the list said.",
+    doc: "Manages certificate revocation lists (CRLs), signed with the CA's key by the host's \
+          `openssl`. With `ignore_timestamps`, a certificate keeps the date on which it was first \
+          listed. Each certificate is listed once: with `crl_mode: update`, the task's entry \
+          replaces the existing one.",
     examples: [r#"{"path": "/scratch/ca.crl", "state": "absent"}"#],
 }
 
-/// An entry of a list, and what it says.
+/// A CRL entry, both parsed and as DER.
 #[derive(Debug, Clone, PartialEq)]
 struct Entry {
     said: Value,
@@ -148,7 +156,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         passphrase: args.privatekey_passphrase.as_deref(),
     };
     let public = match key.public(host) {
-        // The key is made by this plan: so is the list.
+        // The plan has yet to create the key, so the CRL is unknown too.
         Err(ModuleError::Unknown(_)) if args.privatekey_path.as_ref().is_some_and(|path| host.is_to_be_made(path)) => None,
         public => Some(public?),
     };
@@ -163,10 +171,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let outcome = settle(&path, args.desired(), false, args.backup, outcome, host, |_| Ok(Vec::new()))?;
         return Ok(with_unknown_crl(args, outcome));
     };
-    let list = unsigned(args, &issuer, old.as_deref(), &public, host)?;
+    let list = build_unsigned(args, &issuer, old.as_deref(), &public, host)?;
     let stays = match &old {
         _ if planned => true,
-        Some(old) => !args.force && says_the_same(args, old, &list)? && is_signed(args, old, &public, host)?,
+        Some(old) => !args.force && has_same_content(args, old, &list)? && is_signed(args, old, &public, host)?,
         None => false,
     };
     let form = |der: Vec<u8>| if args.format == Format::Pem { pem("X509 CRL", &der).into_bytes() } else { der };
@@ -213,9 +221,9 @@ fn check(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
     }
 }
 
-/// A list but for its signature.
+/// An unsigned CRL.
 struct List {
-    /// What is signed.
+    /// The bytes to sign (`TBSCertList`).
     signed: Vec<u8>,
     algorithm: Vec<u8>,
     entries: Vec<Entry>,
@@ -231,15 +239,15 @@ impl List {
 
 /// Builds the unsigned CRL that the task asks for. `old` is the existing CRL as DER, whose entries are kept with `crl_mode: update`;
 /// `public` is the signing key's public key.
-fn unsigned(args: &Args, issuer: &[(String, String)], old: Option<&[u8]>, public: &[u8], host: &mut Host) -> Result<List, ModuleError> {
+fn build_unsigned(args: &Args, issuer: &[(String, String)], old: Option<&[u8]>, public: &[u8], host: &mut Host) -> Result<List, ModuleError> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() as i64;
     let old: Vec<Entry> = old.map(entries).unwrap_or_default().into_iter().map(|(said, der)| Entry { said, der }).collect();
     let mut listed = if args.crl_mode == CrlMode::Update { old.clone() } else { Vec::new() };
     for (at, revoked) in args.revoked_certificates.iter().flatten().enumerate() {
         let mut entry = entry(args, revoked, at, now, host)?;
         if args.ignore_timestamps {
-            // The day of before is the right one.
-            let same = old.iter().find(|own| undated(&own.said) == undated(&entry.said));
+            // Keep the original revocation date.
+            let same = old.iter().find(|own| without_revocation_date(&own.said) == without_revocation_date(&entry.said));
             entry = same.cloned().unwrap_or(entry);
         }
         let whose = |entry: &Entry| ["serial_number", "issuer"].map(|name| entry.said.get(name).cloned());
@@ -250,7 +258,7 @@ fn unsigned(args: &Args, issuer: &[(String, String)], old: Option<&[u8]>, public
     }
     let algorithm = algorithm(&kind(public)?, &args.digest)?;
     let mut parts = vec![
-        // The second version, counted from 0.
+        // Version 2 is encoded as 1.
         natural(&[1]),
         algorithm.clone(),
         distinguished(issuer)?,
@@ -264,7 +272,7 @@ fn unsigned(args: &Args, issuer: &[(String, String)], old: Option<&[u8]>, public
 }
 
 /// Returns the fields of a CRL entry without `revocation_date`.
-fn undated(said: &Value) -> Vec<(String, Value)> {
+fn without_revocation_date(said: &Value) -> Vec<(String, Value)> {
     let all = said.as_map().into_iter().flatten().filter(|(name, _)| name.as_str() != Some("revocation_date"));
     all.map(|(name, value)| (name.to_string(), value.clone())).collect()
 }
@@ -330,12 +338,12 @@ fn serial(args: &Args, revoked: &Revoked, at: usize, host: &mut Host) -> Result<
     written.and_then(|text| hex(&text).ok()).ok_or_else(|| wrong(&format!("serial_number: {text:?} is no number")))
 }
 
-/// Whether a list says what the new one would.
-fn says_the_same(args: &Args, old: &[u8], new: &List) -> Result<bool, Unreadable> {
+/// Returns true if the existing CRL has the same content as the new one.
+fn has_same_content(args: &Args, old: &[u8], new: &List) -> Result<bool, Unreadable> {
     let (is, wanted) = (describe(old, false)?, describe(&new.whole(&[]), false)?);
     let ignored = |name: &str| name == "issuer" || args.ignore_timestamps && name.ends_with("_update");
     let sorted = |name: &str, value: &Value| match value {
-        // Without an order asked for, none counts.
+        // The order of attributes matters only with `issuer_ordered`.
         Value::List(parts) if name == "issuer_ordered" && args.issuer.is_some() => {
             let mut parts: Vec<String> = parts.iter().map(ToString::to_string).collect();
             parts.sort();
@@ -349,11 +357,11 @@ fn says_the_same(args: &Args, old: &[u8], new: &List) -> Result<bool, Unreadable
         && all(entries(old).into_iter().map(|(_, der)| der).collect()) == all(new.entries.iter().map(|entry| entry.der.clone()).collect()))
 }
 
-/// Whether the key signed a list.
+/// Returns true if the CRL's signature verifies with the key `public`.
 fn is_signed(args: &Args, list: &[u8], public: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
     let parts = Row(list).next().map(|all| all.row().collect::<Vec<_>>()).unwrap_or_default();
     let [signed, _, signature] = &parts[..] else { return Ok(false) };
-    // Older programs look at files alone.
+    // Older versions of openssl can only read the data from a file.
     host.with_private_file("list", signed.whole, |host, file| has_signed(public, &args.digest, file, signature.bits(), host))
 }
 
@@ -429,7 +437,7 @@ mod tests {
         assert_eq!(revoked(json!([{"serial_number": 6, "reason": "superseded"}]), "update"), ("5:None 6:superseded".into(), 1));
         let (outcome, _) = bench.apply(&MODULE, dated(json!([{"serial_number": 5}]), "generate"));
         assert!(returned(&outcome, "revoked_certificates").contains("20190101000000Z"), "it was revoked on that day");
-        // What cannot be read may have revoked more.
+        // An unreadable CRL may contain further revocations.
         std::fs::write(bench.path("crl"), "-----BEGIN X509 CRL-----\ncut").unwrap();
         assert!(bench.failure(&MODULE, dated(json!([{"serial_number": 6}]), "update")).contains("would be lost"));
         bench.law(&MODULE, dated(json!([{"serial_number": 6}]), "generate"));

@@ -1,4 +1,4 @@
-//! Module `openssl_csr`: requests for certificates.
+//! The `openssl_csr` module: manages certificate signing requests (CSRs).
 
 use super::config::request;
 use super::{Key, gone, openssl, returned, settle};
@@ -15,94 +15,96 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The file.
+        /// Path of the CSR.
         path: PathBuf,
-        /// Whether it is there.
+        /// Whether the CSR should exist.
         state: State = State::Present,
-        /// The private key's file.
+        /// Path of the private key.
         privatekey_path: Option<PathBuf>,
-        /// The private key itself.
+        /// Content of the private key, instead of `privatekey_path`.
         privatekey_content: Option<String>,
-        /// What the private key is encrypted with.
+        /// Passphrase of the private key.
         privatekey_passphrase: Option<String>,
-        /// What signs it.
+        /// Digest algorithm for the signature.
         digest: String = "sha256".to_string(),
-        /// Version; there is only one.
+        /// CSR version. Version 1 is the only one that exists.
         version: i64 = 1,
-        /// Parts of the name: texts, or lists of texts.
+        /// Subject, as a dictionary of attributes. Each value is a string or a list of strings.
         subject: Option<Map>,
-        /// Parts of the name in order: each a dictionary with one.
+        /// Like `subject`, but ordered: a list of dictionaries with one attribute each.
         subject_ordered: Option<Vec<Map>>,
-        /// The name's country.
+        /// Country of the subject.
         country_name ["C", "countryName"]: Option<String>,
-        /// The name's state.
+        /// State or province of the subject.
         state_or_province_name ["ST", "stateOrProvinceName"]: Option<String>,
-        /// The name's place.
+        /// Locality of the subject.
         locality_name ["L", "localityName"]: Option<String>,
-        /// The name's organization.
+        /// Organization of the subject.
         organization_name ["O", "organizationName"]: Option<String>,
-        /// The name's department.
+        /// Organizational unit of the subject.
         organizational_unit_name ["OU", "organizationalUnitName"]: Option<String>,
-        /// The common name.
+        /// Common name of the subject.
         common_name ["CN", "commonName"]: Option<String>,
-        /// The name's address for mail.
+        /// Email address of the subject.
         email_address ["E", "emailAddress"]: Option<String>,
-        /// Other names: `DNS:a.example.org`, `IP:10.0.0.1`, …
+        /// Subject alternative names, such as `DNS:a.example.org` or `IP:10.0.0.1`.
         subject_alt_name ["subjectAltName"]: Option<Vec<String>>,
-        /// Whether who does not know the other names has to refuse it.
+        /// Mark the subject alternative name extension as critical.
         subject_alt_name_critical ["subjectAltName_critical"]: bool = false,
-        /// Takes the common name for another name where there is none.
+        /// Use the common name as the alternative name if `subject_alt_name` is not set.
         use_common_name_for_san ["useCommonNameForSAN"]: bool = true,
-        /// What the key is for.
+        /// Permitted uses of the key.
         key_usage ["keyUsage"]: Option<Vec<String>>,
-        /// Whether who does not know that has to refuse it.
+        /// Mark the key usage extension as critical.
         key_usage_critical ["keyUsage_critical"]: bool = false,
-        /// What else the key is for.
+        /// Extended key usages, such as `serverAuth`.
         extended_key_usage ["extKeyUsage", "extendedKeyUsage"]: Option<Vec<String>>,
-        /// Whether who does not know that has to refuse it.
+        /// Mark the extended key usage extension as critical.
         extended_key_usage_critical ["extKeyUsage_critical", "extendedKeyUsage_critical"]: bool = false,
-        /// Whether it is an authority: `CA:TRUE`, `pathlen:0`.
+        /// Basic constraints, such as `CA:TRUE` or `pathlen:0`.
         basic_constraints ["basicConstraints"]: Option<Vec<String>>,
-        /// Whether who does not know that has to refuse it.
+        /// Mark the basic constraints extension as critical.
         basic_constraints_critical ["basicConstraints_critical"]: bool = false,
-        /// Whether the server has to show that it is not revoked.
+        /// Require the server to staple an OCSP response that shows the certificate is not revoked.
         ocsp_must_staple ["ocspMustStaple"]: bool = false,
-        /// Whether who does not know that has to refuse it.
+        /// Mark the OCSP Must-Staple extension as critical.
         ocsp_must_staple_critical ["ocspMustStaple_critical"]: bool = false,
-        /// Names that an authority may sign for.
+        /// Names that the CA may issue certificates for.
         name_constraints_permitted: Option<Vec<String>>,
-        /// Names that it may not.
+        /// Names that the CA must not issue certificates for.
         name_constraints_excluded: Option<Vec<String>>,
-        /// Whether who does not know that has to refuse it.
+        /// Mark the name constraints extension as critical.
         name_constraints_critical: bool = false,
-        /// Names the key by its digest.
+        /// Derive the subject key identifier from a hash of the public key.
         create_subject_key_identifier: bool = false,
-        /// The key's name.
+        /// Subject key identifier, in hexadecimal.
         subject_key_identifier: Option<String>,
-        /// The signing key's name, e.g. `00:11:22`.
+        /// Identifier of the signing key, such as `00:11:22`.
         authority_key_identifier: Option<String>,
-        /// The signing certificate's issuer, e.g. `DNS:ca.example.org`; goes with its number.
+        /// Issuer of the signing certificate, such as `DNS:ca.example.org`. Requires
+        /// `authority_cert_serial_number`.
         authority_cert_issuer: Option<Vec<String>>,
-        /// The signing certificate's number; goes with its issuer.
+        /// Serial number of the signing certificate. Requires `authority_cert_issuer`.
         authority_cert_serial_number: Option<i64>,
-        /// Where revocations are listed: each with `full_name` or `relative_name`, and maybe `crl_issuer` and `reasons`.
+        /// CRL distribution points. Each has `full_name` or `relative_name`, and optionally
+        /// `crl_issuer` and `reasons`.
         crl_distribution_points: Option<Vec<Map>> {
-            /// Where the list is, e.g. `URI:https://ca.example.org/list.crl`.
+            /// Location of the CRL, such as `URI:https://ca.example.org/list.crl`.
             full_name: Option<Vec<String>>,
-            /// Where it is, as seen from its issuer.
+            /// Location of the CRL, relative to the name of its issuer.
             relative_name: Option<Vec<String>>,
-            /// Who signs it, if that is not who signs the certificate.
+            /// Issuer of the CRL, if it is not the issuer of the certificate.
             crl_issuer: Option<Vec<String>>,
-            /// For which reasons it revokes.
+            /// Revocation reasons that the CRL covers.
             reasons: Option<Vec<String>>,
         },
-        /// Makes it anew in any case.
+        /// Regenerate the CSR on every run.
         force: bool = false,
-        /// Keeps the old file aside.
+        /// Back up the existing file before replacing or removing it.
         backup: bool = false,
-        /// Returns the request.
+        /// Return the CSR as `csr`.
         return_content: bool = false,
-        /// Accepted: the host's openssl makes it.
+        /// Ignored. The host's `openssl` is always used.
         select_crypto_backend: String = "auto".to_string(),
     } with file attributes
 }
@@ -110,8 +112,8 @@ arguments! {
 module! {
     name: "openssl_csr", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "Requests for certificates, made by the host's openssl. One that is there stays if all that it says is what the task would \
-          have it say, and its key is the same.",
+    doc: "Manages certificate signing requests (CSRs) with the host's `openssl`. An existing CSR \
+          is kept if its content and its key match the task.",
     examples: [r#"{"path": "/scratch/www.csr", "privatekey_path": "/scratch/none.pem", "common_name": "www.example.org"}"#],
 }
 
@@ -149,12 +151,12 @@ pub(super) fn described(args: &Args) -> Result<Outcome, ModuleError> {
         .with("extendedKeyUsage", args.extended_key_usage.clone())
         .with("name_constraints_permitted", args.name_constraints_permitted.clone().unwrap_or_default())
         .with("name_constraints_excluded", args.name_constraints_excluded.clone().unwrap_or_default())
-        // Documented by one name, returned by the other.
+        // Ansible documents one spelling and returns the other.
         .with("ocsp_must_staple", args.ocsp_must_staple)
         .with("ocspMustStaple", args.ocsp_must_staple))
 }
 
-/// The names that the request is for besides its subject: those given, else the common name.
+/// Returns the subject alternative names: those in the task, or else the common name.
 fn alternative_names(args: &Args, subject: &[(String, String)]) -> Vec<String> {
     let common = subject.iter().find(|(part, _)| matches!(part.as_str(), "CN" | "commonName")).map(|(_, text)| text);
     match (&args.subject_alt_name, common) {
@@ -181,7 +183,7 @@ pub(super) fn fresh(args: &Args, host: &mut Host) -> Result<Option<Vec<u8>>, Mod
             let words: Vec<&str> = ["req", "-new", "-batch", "-key", file, "-config", &config]
                 .into_iter()
                 .chain(digest_option(&digest))
-                // A name of no parts cannot be configured.
+                // The configuration file cannot express an empty subject.
                 .chain(subject.is_empty().then_some(["-subj", "/"]).into_iter().flatten())
                 .chain(pass.iter().copied())
                 .collect();
@@ -192,7 +194,7 @@ pub(super) fn fresh(args: &Args, host: &mut Host) -> Result<Option<Vec<u8>>, Mod
         })
     });
     match fresh {
-        // The key is made by this plan: so is the request.
+        // The plan has yet to create the key, so the CSR is unknown too.
         Err(ModuleError::Unknown(_)) if args.privatekey_path.as_ref().is_some_and(|p| host.is_to_be_made(p)) => Ok(None),
         other => other.map(Some),
     }
@@ -203,20 +205,20 @@ fn digest_option(digest: &str) -> Option<&str> {
     (digest != "-none").then_some(digest)
 }
 
-/// Whether a request says what a new one would, and fits its key.
+/// Returns true if the existing CSR has the same content as the new one and its signature verifies.
 pub(super) fn says_the_same(args: &Args, there: &[u8], fresh: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
     let Ok(is) = describe(there) else { return Ok(false) };
     let wanted = describe(fresh)?;
-    Ok(essence(args, is) == essence(args, wanted) && text(there.to_vec(), host)?.is_some())
+    Ok(normalize(args, is) == normalize(args, wanted) && text(there.to_vec(), host)?.is_some())
 }
 
-/// Extensions of which a description tells all.
-const DESCRIBED: [&str; 8] =
+/// Extensions that a description fully represents in fields of their own.
+const PARSED_EXTENSIONS: [&str; 8] =
     ["1.3.6.1.5.5.7.1.24", "2.5.29.14", "2.5.29.15", "2.5.29.17", "2.5.29.19", "2.5.29.30", "2.5.29.35", "2.5.29.37"];
 
 /// Normalises a CSR's description for comparing: the order of names, purposes and extensions is ignored, as is that of the subject unless
 /// the task gives `subject_ordered`.
-fn essence(args: &Args, said: Description) -> Vec<(&'static str, Value)> {
+fn normalize(args: &Args, said: Description) -> Vec<(&'static str, Value)> {
     let sorted = |value: &Value| {
         let all: BTreeSet<String> = value.as_list().unwrap_or_default().iter().map(ToString::to_string).collect();
         Value::from(all.into_iter().collect::<Vec<_>>())
@@ -227,7 +229,7 @@ fn essence(args: &Args, said: Description) -> Vec<(&'static str, Value)> {
             "subject_ordered" if args.subject_ordered.is_some() => value,
             "extensions_by_oid" => {
                 let others =
-                    value.as_map().into_iter().flatten().filter(|(oid, _)| !oid.as_str().is_some_and(|oid| DESCRIBED.contains(&oid)));
+                    value.as_map().into_iter().flatten().filter(|(oid, _)| !oid.as_str().is_some_and(|oid| PARSED_EXTENSIONS.contains(&oid)));
                 let others: BTreeMap<String, Value> = others.map(|(oid, value)| (oid.to_string(), value.clone())).collect();
                 Value::map(others)
             }
@@ -245,7 +247,7 @@ pub(super) fn text(request: Vec<u8>, host: &mut Host) -> Result<Option<String>, 
     Ok(output.success().then(|| output.text()))
 }
 
-/// The parts of the name, in order.
+/// Returns the attributes of the subject, in order.
 fn subject(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
     let single = [
         ("C", &args.country_name),

@@ -1,4 +1,4 @@
-//! Module `openssl_dhparam`: parameters for Diffie and Hellman's exchange.
+//! The `openssl_dhparam` module: manages Diffie-Hellman parameters.
 
 use super::{gone, openssl, returned, settle};
 use crate::{arguments, choices, module};
@@ -10,19 +10,19 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The file.
+        /// Path of the parameter file.
         path: PathBuf,
-        /// Whether it is there.
+        /// Whether the file should exist.
         state: State = State::Present,
-        /// Bits.
+        /// Size of the parameters in bits.
         size: i64 = 4096,
-        /// Makes them anew in any case.
+        /// Regenerate the parameters on every run.
         force: bool = false,
-        /// Keeps the old file aside.
+        /// Back up the existing file before replacing or removing it.
         backup: bool = false,
-        /// Returns them.
+        /// Return the parameters as `dhparams`.
         return_content: bool = false,
-        /// Accepted: the host's openssl makes them.
+        /// Ignored. The host's `openssl` is always used.
         select_crypto_backend: String = "auto".to_string(),
     } with file attributes
 }
@@ -30,7 +30,8 @@ arguments! {
 module! {
     name: "openssl_dhparam", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "Parameters for Diffie and Hellman's exchange, made by the host's openssl, which may take minutes.",
+    doc: "Generates Diffie-Hellman parameters with the host's `openssl`. This can take several \
+          minutes.",
     examples: [r#"{"path": "/etc/ssl/dh.pem", "size": 2048, "mode": "0644"}"#],
 }
 
@@ -43,7 +44,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return gone(&path, Outcome::new().with("size", args.size), args.return_content.then_some("dhparams"), args.backup, host);
     }
     let outcome = Outcome::new().with("filename", path.display().to_string()).with("size", args.size);
-    let fits = host.is_to_be_made(&path) || is_of(args, &path, host)?;
+    let fits = host.is_to_be_made(&path) || has_requested_size(args, &path, host)?;
     let size = args.size.to_string();
     let make = |host: &mut Host| {
         Ok(host.perform(&openssl(&["dhparam", &size], None, None))?.unwrap_or_default().require("openssl cannot make them")?.stdout)
@@ -52,8 +53,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(if args.return_content { outcome.with("dhparams", returned(&path, host)?) } else { outcome })
 }
 
-/// Whether the file holds parameters of the size.
-fn is_of(args: &Args, path: &std::path::Path, host: &mut Host) -> Result<bool, ModuleError> {
+/// Returns true if the file holds parameters of the requested size.
+fn has_requested_size(args: &Args, path: &std::path::Path, host: &mut Host) -> Result<bool, ModuleError> {
     let Some(content) = host.files().read(path)? else { return Ok(false) };
     let output = host.query(&openssl(&["dhparam", "-noout", "-text"], None, Some(content)))?;
     let bits = output.text().split_once('(').and_then(|(_, rest)| rest.split_whitespace().next()?.parse::<i64>().ok());

@@ -1,4 +1,4 @@
-//! Module `openssl_privatekey`: private keys.
+//! The `openssl_privatekey` module: manages private keys.
 
 use super::{gone, openssl, returned, settle, with_mode};
 use crate::certificates::openssl::pipe::forms::{Form, Format, Kind, Seen, from_raw, plain};
@@ -31,33 +31,34 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The file; its mode is 0600 unless the task says otherwise.
+        /// Path of the private key. Its mode defaults to 0600.
         path: PathBuf,
-        /// Whether it is there.
+        /// Whether the key should exist.
         state: State = State::Present,
-        /// The algorithm.
+        /// Key algorithm.
         kind as "type": Kind = Kind::Rsa,
-        /// Bits of a key of RSA or DSA.
+        /// Size in bits of an RSA or DSA key.
         size: i64 = 4096,
-        /// The curve of a key of ECC.
+        /// Curve of an ECC key.
         curve: Option<Curve>,
-        /// What it is encrypted with.
+        /// Passphrase to encrypt the key with.
         passphrase: Option<String>,
-        /// How it is encrypted.
+        /// Cipher to encrypt the key with. Only `auto` is supported.
         cipher: Cipher = Cipher::Auto,
-        /// How it is written.
+        /// File format of the key.
         format: Format = Format::AutoIgnore,
-        /// What happens to one that is written otherwise.
+        /// Whether an existing key in another format is regenerated or converted.
         format_mismatch: Mismatch = Mismatch::Regenerate,
-        /// When one that is there is made anew.
+        /// When to replace an existing key. The default replaces a key that does not match the task
+        /// or cannot be read.
         regenerate: Regenerate = Regenerate::Full,
-        /// Makes it anew in any case.
+        /// Regenerate the key on every run. The existing key is lost unless `backup` is set.
         force: bool = false,
-        /// Keeps the old file aside.
+        /// Back up the existing file before replacing or removing it.
         backup: bool = false,
-        /// Returns the key; one of only bytes in Base64.
+        /// Return the key as `privatekey`. A raw key is Base64-encoded.
         return_content: bool = false,
-        /// Accepted: the host's openssl makes it.
+        /// Ignored. The host's `openssl` is always used.
         select_crypto_backend: String = "auto".to_string(),
     } with file attributes
 }
@@ -65,8 +66,9 @@ arguments! {
 module! {
     name: "openssl_privatekey", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "Private keys, made by the host's openssl. One that is there stays if it is of the type, size, curve, format and passphrase \
-          that the task asks for. No plan and no result shows a key unless `return_content` is set.",
+    doc: "Manages private keys with the host's `openssl`. An existing key is kept if it has the \
+          requested type, size, curve, format and passphrase. Keys do not appear in plans or \
+          results unless `return_content` is set.",
     examples: [r#"{"path": "/scratch/key.pem", "type": "ECC", "curve": "secp256r1"}"#],
 }
 
@@ -126,7 +128,7 @@ pub(super) fn told(args: &Args) -> Outcome {
     }
 }
 
-/// What has to happen to a key.
+/// The action that a key needs.
 pub(super) enum Step {
     Stay,
     Convert,
@@ -139,14 +141,14 @@ impl Step {
         let key = match self {
             Step::Stay => return Ok(old.to_vec()),
             Step::Convert => plain(args.kind, old, args.passphrase.as_deref(), host)?,
-            Step::Make => make(args, host)?,
+            Step::Make => generate_key(args, host)?,
         };
         args.form().write(key, host)
     }
 }
 
-/// Decides whether the existing key `there` is kept, converted or generated anew. Fails if it is unreadable or does not match and
-/// `regenerate` forbids replacing it.
+/// Decides whether the existing key `there` is kept, converted or regenerated. Fails if it is
+/// unreadable or does not match and `regenerate` forbids replacing it.
 pub(super) fn step(args: &Args, there: Option<&[u8]>, host: &mut Host) -> Result<Step, ModuleError> {
     let Some(content) = there else { return Ok(Step::Make) };
     if args.force || args.regenerate == Regenerate::Always {
@@ -199,8 +201,8 @@ fn openssl_curve(name: &str) -> &str {
     }
 }
 
-/// A new key.
-fn make(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
+/// Generates a private key.
+fn generate_key(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     let size = args.size.to_string();
     let command = match args.kind {
         Kind::Rsa => openssl(&["genpkey", "-algorithm", "RSA", "-pkeyopt", &format!("rsa_keygen_bits:{size}")], None, None),
@@ -214,7 +216,7 @@ fn make(args: &Args, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     Ok(host.query(&command)?.require("openssl cannot make the key")?.stdout)
 }
 
-/// Digests of the public part, by their names.
+/// Returns the fingerprints of the public key, by hash algorithm.
 pub(super) fn fingerprints(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Value, ModuleError> {
     let words = ["pkey", "-pubout", "-outform", "DER", "-passin", "env:ENGINE_PASSPHRASE"];
     let output = host.query(&openssl(&words, Some(args.passphrase.as_deref().unwrap_or_default()), Some(from_raw(args.kind, &key))))?;

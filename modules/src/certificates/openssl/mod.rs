@@ -1,4 +1,4 @@
-//! Keys, requests and certificates, by the host's own `openssl`.
+//! Modules that manage keys, CSRs and certificates with the host's `openssl`.
 
 pub mod certificate;
 mod config;
@@ -12,7 +12,7 @@ pub mod pkcs12;
 pub mod publickey;
 pub mod signature;
 
-// The path of release 0.1.0, which programs may use.
+// Keeps the import path of release 0.1.0 working.
 #[doc(hidden)]
 pub use signature::info as signature_info;
 
@@ -24,7 +24,7 @@ use protocol::value::Value;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-/// The variable by which openssl is told a passphrase.
+/// The environment variable that passes a passphrase to openssl.
 const PASSPHRASE: &str = "ENGINE_PASSPHRASE";
 
 /// Builds an `openssl` command. The passphrase goes in the environment variable `ENGINE_PASSPHRASE`, to keep it off the command line.
@@ -34,7 +34,7 @@ pub(crate) fn openssl(args: &[&str], passphrase: Option<&str>, stdin: Option<Vec
     Command { environment, stdin: Some(stdin.unwrap_or_default()), ..Command::new(argv) }
 }
 
-/// Where a private key comes from.
+/// The source of a private key: a file or inline content.
 #[derive(Debug, Clone, Copy)]
 struct Key<'a> {
     path: Option<&'a Path>,
@@ -51,11 +51,12 @@ impl Key<'_> {
             (None, Some(content)) => content.as_bytes().to_vec(),
             (Some(path), None) => content(path, "private key", host)?,
         };
-        self.opens(&key, host)?;
+        self.check_passphrase(&key, host)?;
         Ok(key)
     }
 
-    /// Hands `work` the key as a file, and the arguments that tell openssl its passphrase.
+    /// Calls `work` with the path of the key file and the openssl arguments that supply its
+    /// passphrase.
     fn with<T>(&self, host: &mut Host, work: impl FnOnce(&mut Host, &str, &[&str]) -> Result<T, ModuleError>) -> Result<T, ModuleError> {
         let pass: &[&str] = if self.passphrase.is_some() { &["-passin", "env:ENGINE_PASSPHRASE"] } else { &[] };
         let key = self.read(host)?;
@@ -65,7 +66,7 @@ impl Key<'_> {
         }
     }
 
-    /// Its public part, in PEM.
+    /// Returns the public key as PEM.
     fn public(&self, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         let key = self.read(host)?;
         let words: &[&str] = &["pkey", "-pubout", "-passin", "env:ENGINE_PASSPHRASE"];
@@ -73,10 +74,11 @@ impl Key<'_> {
         Ok(output.require("openssl cannot read the private key")?.stdout)
     }
 
-    /// Fails unless the passphrase is the key's, none being that of one that is not encrypted.
-    fn opens(&self, key: &[u8], host: &mut Host) -> Result<(), ModuleError> {
+    /// Fails unless the passphrase decrypts the key. An unencrypted key must be given no
+    /// passphrase.
+    fn check_passphrase(&self, key: &[u8], host: &mut Host) -> Result<(), ModuleError> {
         let text = String::from_utf8_lossy(key);
-        // OpenSSH's own form does not tell.
+        // OpenSSH's format has no visible marker for encryption.
         let (is_known, is_locked) = (text.contains("-----BEGIN") && !text.contains("OPENSSH"), text.contains("ENCRYPTED"));
         let passphrase = self.passphrase.filter(|passphrase| !passphrase.is_empty());
         match passphrase {
@@ -100,7 +102,7 @@ fn in_order(text: &str) -> String {
     let mut lists = false;
     let mut lines = Vec::new();
     for line in text.lines() {
-        // Names of directories have commas of their own.
+        // Directory names contain commas themselves.
         let listed = (lists && !line.contains("DirName:") && !line.contains("othername:")).then(|| {
             let all: BTreeSet<&str> = line.trim().split(", ").collect();
             all.into_iter().collect::<Vec<_>>().join(", ")
@@ -111,7 +113,8 @@ fn in_order(text: &str) -> String {
     lines.join("\n")
 }
 
-/// Fails unless the input file exists; the error is `Unknown` if the plan is yet to create it, or may. `what` names it in messages.
+/// Fails unless the input file exists. The error is `Unknown` if the plan will or may create it.
+/// `what` names the file in messages.
 fn needs(path: &Path, what: &str, host: &mut Host) -> Result<(), ModuleError> {
     if host.is_to_be_made(path) {
         return Err(ModuleError::Unknown(format!("the {what} {}", path.display())));
@@ -125,7 +128,7 @@ fn needs(path: &Path, what: &str, host: &mut Host) -> Result<(), ModuleError> {
     })
 }
 
-/// Reads an input file, failing as `needs` does if it is not there.
+/// Reads an input file. Fails like `needs` if it does not exist.
 fn content(path: &Path, what: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     needs(path, what, host)?;
     Ok(host.files().read(path)?.unwrap_or_default())
@@ -164,7 +167,8 @@ fn with_mode(mut desired: Desired, mode: u32) -> Desired {
     desired
 }
 
-/// The file's content as a value to return, unknown if this plan makes it.
+/// Returns the file's content as a return value, which is unknown if the plan has yet to write the
+/// file.
 fn returned(path: &Path, host: &mut Host) -> Result<Value, ModuleError> {
     if host.is_to_be_made(path) {
         return Ok(Value::unknown(path.display().to_string()));
@@ -194,10 +198,10 @@ mod tests {
         bench.law(&super::csr::MODULE, other);
         let own = json!({"path": "/scratch/a.crt", "privatekey_path": "/scratch/key.pem", "csr_path": "/scratch/a.csr", "provider": "selfsigned"});
         bench.law(&super::certificate::MODULE, own.clone());
-        // The request changes: so does the certificate.
+        // A changed CSR regenerates the certificate.
         bench.law(&super::csr::MODULE, csr);
         assert_eq!(bench.law(&super::certificate::MODULE, own).1.len(), 1);
-        // An authority of its own.
+        // A private CA.
         bench.law(&super::key::MODULE, json!({"path": "/scratch/ca.key", "type": "Ed25519", "passphrase": "it's secret"}));
         bench.law(
             &super::csr::MODULE,
@@ -264,7 +268,8 @@ mod tests {
             let public = json!({"path": "/scratch/key.pub", "privatekey_path": "/scratch/key", "format": "OpenSSH"});
             bench.law(&super::publickey::MODULE, public);
             let own = bench.read("key.pub").unwrap();
-            // OpenSSH reads no private key of Ed25519 in openssl's form, but says whether a public one is one.
+            // OpenSSH cannot read an Ed25519 private key in openssl's format, but it can validate
+            // the public key.
             let file = |name: &str| bench.path(name).display().to_string();
             let said = run(&format!("ssh-keygen -y -f {}; ssh-keygen -lf {}", file("key"), file("key.pub")));
             assert!(if kind == "Ed25519" { said.contains("(ED25519)") } else { said.starts_with(&own) }, "{kind}: {own} {said}");

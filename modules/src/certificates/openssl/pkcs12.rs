@@ -1,4 +1,4 @@
-//! Module `openssl_pkcs12`: a key and its certificates in one file.
+//! The `openssl_pkcs12` module: bundles a private key and its certificates in a PKCS #12 archive.
 
 use super::{Key, content, gone, openssl, settle, with_mode};
 use crate::certificates::openssl::pipe::forms::{Form, Format, Kind, Seen};
@@ -19,47 +19,52 @@ choices! { pub enum Level { Auto = "auto", Compatibility2022 = "compatibility202
 
 arguments! {
     pub struct Args {
-        /// The file to write; its mode is 0400 unless the task says otherwise.
+        /// Path of the file to write. Its mode defaults to 0400.
         path: PathBuf,
-        /// Whether it is there.
+        /// Whether the file should exist.
         state: State = State::Present,
-        /// `export` packs a key and certificates, `parse` unpacks them from `src`, in PEM.
+        /// `export` bundles a key and certificates into an archive. `parse` extracts them from
+        /// `src` as PEM.
         action: Action = Action::Export,
-        /// The packed file to unpack.
+        /// Path of the archive to extract.
         src: Option<PathBuf>,
-        /// What the packed file is encrypted with.
+        /// Passphrase of the archive.
         passphrase: Option<String>,
-        /// The name of key and certificate in it.
+        /// Name of the key and its certificate in the archive.
         friendly_name ["name"]: Option<String>,
-        /// The private key's file.
+        /// Path of the private key.
         privatekey_path: Option<PathBuf>,
-        /// The private key itself.
+        /// Content of the private key, instead of `privatekey_path`.
         privatekey_content: Option<String>,
-        /// What the private key is encrypted with.
+        /// Passphrase of the private key.
         privatekey_passphrase: Option<String>,
-        /// The file of the key's certificate.
+        /// Path of the key's certificate.
         certificate_path: Option<PathBuf>,
-        /// The key's certificate itself.
+        /// Content of the key's certificate, instead of `certificate_path`.
         certificate_content: Option<String>,
-        /// Files of other certificates, such as the authority's; of each the first one counts.
+        /// Paths of further certificates, such as the CA's. By default only the first certificate
+        /// in each file is used.
         other_certificates ["ca_certificates"]: Option<Vec<PathBuf>>,
-        /// Other certificates themselves; of each text the first one counts.
+        /// Content of further certificates. By default only the first certificate in each string is
+        /// used.
         other_certificates_content: Option<Vec<String>>,
-        /// Takes all certificates of each, however many there are.
+        /// Use every certificate in each entry of `other_certificates` or
+        /// `other_certificates_content`.
         other_certificates_parse_all: bool = false,
-        /// How a new file is encrypted: as well as openssl can, or so that software of 2022 reads it.
+        /// Encryption of a new archive: `auto` uses AES-256, and `compatibility2022` uses the
+        /// weaker 3DES and SHA-1 for older software.
         encryption_level: Level = Level::Auto,
-        /// How often a new file's encryption is repeated, for `compatibility2022`; 50000 unless given.
+        /// Iteration count for a new archive with `compatibility2022`. Defaults to 50000.
         iter_size: Option<i64>,
-        /// Accepted without effect.
+        /// Ignored.
         maciter_size: Option<i64>,
-        /// Makes the file anew in any case.
+        /// Regenerate the file on every run.
         force: bool = false,
-        /// Keeps the old file aside.
+        /// Back up the existing file before replacing or removing it.
         backup: bool = false,
-        /// Returns the file in Base64; it is shown nowhere.
+        /// Return the file as `pkcs12`, Base64-encoded. It is redacted in all output.
         return_content: bool = false,
-        /// Accepted: the host's openssl packs.
+        /// Ignored. The host's `openssl` is always used.
         select_crypto_backend: String = "auto".to_string(),
     } with file attributes
 }
@@ -67,15 +72,16 @@ arguments! {
 module! {
     name: "openssl_pkcs12", collection: "community.crypto", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "Private keys with their certificates in one file of PKCS #12, as browsers, Java and Windows take them; or what such a file holds, \
-          in PEM. A file stays if it holds the same by the same name, and opens with the passphrase.",
+    doc: "Bundles a private key and its certificates in a PKCS #12 archive, as used by browsers, \
+          Java and Windows, or extracts such an archive as PEM. An existing archive is kept if \
+          the passphrase opens it and it has the same content and friendly name.",
     examples: [r#"{"path": "/scratch/www.p12", "friendly_name": "www", "certificate_path": "/scratch/none.pem"}"#],
 }
 
-/// What is packed, each in PEM.
+/// The contents of an archive, each part as PEM.
 #[derive(Debug, Default)]
 struct Packed {
-    /// As the file has it: two bytes a character, of which openssl tells the lower ones.
+    /// The friendly name as openssl prints it: the low byte of each UTF-16 code unit.
     name: Option<String>,
     key: Option<String>,
     certificate: Option<String>,
@@ -91,7 +97,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return gone(&path, Outcome::new(), args.return_content.then_some("pkcs12"), args.backup, host);
     }
     let wanted = match wanted_contents(args, host) {
-        // Something that it is made of is made by this plan: so is this file.
+        // The plan has yet to create an input file, so the output is unknown too.
         Err(ModuleError::Unknown(_)) if sources(args).any(|path| host.is_to_be_made(path)) => None,
         wanted => Some(wanted?),
     };
@@ -119,7 +125,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
-/// The files that a task names.
+/// Returns the paths of the task's input files.
 fn sources(args: &Args) -> impl Iterator<Item = &PathBuf> {
     [&args.src, &args.privatekey_path, &args.certificate_path].into_iter().flatten().chain(args.other_certificates.iter().flatten())
 }
@@ -131,7 +137,7 @@ fn wanted_contents(args: &Args, host: &mut Host) -> Result<Packed, ModuleError> 
         let packed = unpack(&content(source, "file", host)?, args.passphrase.as_deref(), host)?;
         let mut packed = packed.ok_or_else(|| Failure::new("Invalid password or PKCS12 data").hint("`passphrase` has to be the file's"))?;
         if let Some(key) = packed.key.take() {
-            // As `openssl_privatekey` writes it.
+            // Use the same format as `openssl_privatekey`.
             let kind = Seen::of(key.as_bytes(), None, None, host)?.and_then(|seen| seen.kind).unwrap_or(Kind::Ecc);
             let written = Form::new(kind, Format::Auto, None).write(key.into_bytes(), host)?;
             packed.key = Some(String::from_utf8_lossy(&written).into_owned());
@@ -183,7 +189,7 @@ fn key(args: &Args, host: &mut Host) -> Result<String, ModuleError> {
     Ok(host.query(&command)?.require("openssl cannot read the private key")?.text())
 }
 
-/// The first certificate of a text, or all of them.
+/// Returns the first certificate in PEM text, or every certificate if `all` is set.
 fn certificates(text: &[u8], all: bool) -> Result<Vec<String>, ModuleError> {
     let is_certificate =
         |part: &String| ["CERTIFICATE", "X509 CERTIFICATE"].iter().any(|l| part.starts_with(&format!("-----BEGIN {l}-----")));
@@ -203,7 +209,7 @@ impl Packed {
         (&self.name, &self.key, &self.certificate) == (&other.name, &other.key, &other.certificate) && all(self) == all(other)
     }
 
-    /// All of it in PEM.
+    /// Returns the key and all certificates as concatenated PEM.
     fn text(&self) -> String {
         self.key.iter().chain(&self.certificate).chain(&self.others).map(String::as_str).collect()
     }
@@ -213,7 +219,7 @@ impl Packed {
 fn pack(args: &Args, wanted: &Packed, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     let name = args.friendly_name.as_deref().unwrap_or_default();
     let mut words = vec!["pkcs12", "-export", "-passout", "env:ENGINE_PASSPHRASE"];
-    // An empty one is none.
+    // An empty passphrase means no encryption.
     let passphrase = args.passphrase.as_deref().filter(|passphrase| !passphrase.is_empty());
     let iterations = args.iter_size.unwrap_or(50_000).to_string();
     words.extend(match (passphrase, args.encryption_level) {
@@ -225,7 +231,8 @@ fn pack(args: &Args, wanted: &Packed, host: &mut Host) -> Result<Vec<u8>, Module
     if args.encryption_level == Level::Compatibility2022 && passphrase.is_some() && knows_iterations {
         words.extend(["-iter", &iterations]);
     }
-    // Only what belongs to a key has a name of its own; other certificates have names for authorities.
+    // `-name` applies only to a key and its certificate. Other certificates are named with
+    // `-caname`.
     words.extend(match (&wanted.key, &wanted.certificate) {
         (Some(_), Some(_)) => vec!["-name", name],
         (Some(_), None) => vec!["-name", name, "-nocerts"],
@@ -236,14 +243,14 @@ fn pack(args: &Args, wanted: &Packed, host: &mut Host) -> Result<Vec<u8>, Module
     Ok(output.require("openssl cannot pack the private key and the certificates")?.stdout)
 }
 
-/// What a packed file holds; `None` if the passphrase does not open it.
+/// Extracts an archive. Returns `None` if the passphrase does not open it.
 fn unpack(file: &[u8], passphrase: Option<&str>, host: &mut Host) -> Result<Option<Packed>, ModuleError> {
-    // Files of old programs are encrypted in ways that openssl has put aside.
+    // Archives from old software use ciphers that openssl enables only with `-legacy`.
     for more in [&[][..], &["-legacy"]] {
         let words: Vec<&str> = ["pkcs12", "-nodes", "-passin", "env:ENGINE_PASSPHRASE"].iter().chain(more).copied().collect();
         let output = host.query(&openssl(&words, Some(passphrase.unwrap_or_default()), Some(file.to_vec())))?;
         if output.success() {
-            // What is no text has a letter a byte.
+            // The output need not be UTF-8, so decode it as Latin-1.
             let text: String = output.stdout.iter().map(|byte| char::from(*byte)).collect();
             return Ok(Some(Packed::read(&text)));
         }
@@ -252,7 +259,7 @@ fn unpack(file: &[u8], passphrase: Option<&str>, host: &mut Host) -> Result<Opti
 }
 
 impl Packed {
-    /// Reads what openssl prints: each part after its attributes.
+    /// Parses the output of `openssl pkcs12`, in which each PEM block follows its attributes.
     fn read(text: &str) -> Packed {
         let mut packed = Packed::default();
         let mut certificates = Vec::new();
@@ -269,7 +276,8 @@ impl Packed {
                 (packed.key, packed.name) = (Some(part), name);
             }
         }
-        // The key's own has its number; without a key, the one with a name is meant.
+        // The key's certificate has a `localKeyID`. Without a key, use the certificate that has a
+        // friendly name.
         let is_own = |(_, name, is_numbered): &(String, Option<String>, bool)| *is_numbered || packed.key.is_none() && name.is_some();
         if let Some(at) = certificates.iter().position(is_own) {
             let (certificate, name, _) = certificates.remove(at);
@@ -318,7 +326,7 @@ mod tests {
         let text = bench.read("all.pem").unwrap();
         assert!(text.starts_with("-----BEGIN EC PRIVATE KEY") && text.ends_with(&bench.read("own.crt").unwrap()), "{text}");
         assert!(bench.failure(&MODULE, merged(parse, &json!({"passphrase": "wrong"}))).contains("Invalid password"));
-        // Without a key it is a bundle of certificates.
+        // Without a key, the archive is a certificate bundle.
         bench.law(&MODULE, merged(base.clone(), &json!({"other_certificates": ["/scratch/ca.crt"], "return_content": true})));
         let wrong = file(json!({"certificate_path": "/scratch/ca.crt"}));
         assert!(bench.failure(&MODULE, wrong).contains("No cert"));

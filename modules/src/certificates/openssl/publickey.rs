@@ -1,4 +1,4 @@
-//! Module `openssl_publickey`: public parts of private keys.
+//! The `openssl_publickey` module: derives a public key from a private key.
 
 use super::{Key, gone, settle};
 use crate::certificates::x509::public_key::describe;
@@ -15,32 +15,32 @@ choices! { pub enum Format { Pem = "PEM", OpenSsh = "OpenSSH" } }
 
 arguments! {
     pub struct Args {
-        /// The file.
+        /// Path of the public key.
         path: PathBuf,
-        /// Whether it is there.
+        /// Whether the public key should exist.
         state: State = State::Present,
-        /// The private key's file.
+        /// Path of the private key.
         privatekey_path: Option<PathBuf>,
-        /// The private key itself.
+        /// Content of the private key, instead of `privatekey_path`.
         privatekey_content: Option<String>,
-        /// What the private key is encrypted with.
+        /// Passphrase of the private key.
         privatekey_passphrase: Option<String>,
-        /// How it is written; for `OpenSSH` the host needs `ssh-keygen`, but for a key of Ed25519.
+        /// File format. `OpenSSH` requires `ssh-keygen` on the host, except for Ed25519 keys.
         format: Format = Format::Pem,
-        /// Writes it anew in any case.
+        /// Rewrite the file on every run.
         force: bool = false,
-        /// Keeps the old file aside.
+        /// Back up the existing file before replacing or removing it.
         backup: bool = false,
-        /// Returns the key.
+        /// Return the key as `publickey`.
         return_content: bool = false,
-        /// Accepted: the host's openssl makes it.
+        /// Ignored. The host's `openssl` is always used.
         select_crypto_backend: String = "auto".to_string(),
     } with file attributes
 }
 
 module! {
     name: "openssl_publickey", collection: "community.crypto", aliases: [], effects: Local,
-    doc: "The public part of a private key, as a file.",
+    doc: "Writes the public key of a private key to a file.",
     examples: [r#"{"path": "/scratch/key.pub", "privatekey_path": "/scratch/none.pem"}"#],
 }
 
@@ -53,7 +53,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let outcome = outcome.with("filename", path.display().to_string());
     let public = match public(args, host) {
-        // The private key is made by this plan: so is this one.
+        // The plan has yet to create the private key, so the public key is unknown too.
         Err(ModuleError::Unknown(_)) if args.privatekey_path.as_ref().is_some_and(|path| host.is_to_be_made(path)) => None,
         other => Some(other?),
     };
@@ -70,7 +70,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(if args.return_content { outcome.with("publickey", public) } else { outcome })
 }
 
-/// The public key's fingerprints, and the key as the file is to hold it.
+/// Returns the public key's fingerprints, and the key in the requested format.
 fn public(args: &Args, host: &mut Host) -> Result<(Value, Vec<u8>), ModuleError> {
     let key = Key {
         path: args.privatekey_path.as_deref(),
@@ -82,7 +82,7 @@ fn public(args: &Args, host: &mut Host) -> Result<(Value, Vec<u8>), ModuleError>
     if args.format == Format::Pem {
         return Ok((fingerprint, public));
     }
-    if let Some(written) = ed25519(&public) {
+    if let Some(written) = ed25519_to_openssh(&public) {
         return Ok((fingerprint, written.into_bytes()));
     }
     let written = host.with_private_file("key.pub", &public, |host, file| {
@@ -93,9 +93,10 @@ fn public(args: &Args, host: &mut Host) -> Result<(Value, Vec<u8>), ModuleError>
     Ok((fingerprint, written.trim_ascii_end().to_vec()))
 }
 
-/// A key of Ed25519 as OpenSSH writes it (RFC 8709, section 4), whose `ssh-keygen` does not read it from openssl's form; `None` for others.
-fn ed25519(pem: &[u8]) -> Option<String> {
-    // What openssl's form begins with (RFC 8410, section 4); the key follows.
+/// Converts an Ed25519 key to OpenSSH format (RFC 8709, section 4), since `ssh-keygen` cannot
+/// import it from openssl's format. Returns `None` for other key types.
+fn ed25519_to_openssh(pem: &[u8]) -> Option<String> {
+    // The DER prefix that precedes the raw key (RFC 8410, section 4).
     const HEAD: [u8; 12] = [0x30, 42, 0x30, 5, 6, 3, 0x2b, 0x65, 112, 3, 33, 0];
     let text: String = std::str::from_utf8(pem).ok()?.lines().filter(|line| !line.starts_with('-')).collect();
     let der = STANDARD.decode(text).ok()?;
@@ -105,7 +106,8 @@ fn ed25519(pem: &[u8]) -> Option<String> {
     Some(format!("{name} {}", STANDARD.encode(parts.concat())))
 }
 
-/// Whether a file holds the key; in the format of OpenSSH a comment may follow.
+/// Returns true if the existing file holds the key. In OpenSSH format, a trailing comment is
+/// ignored.
 fn is_same(format: Format, there: &[u8], public: &[u8]) -> bool {
     match format {
         Format::Pem => there == public,

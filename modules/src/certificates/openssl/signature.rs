@@ -1,4 +1,4 @@
-//! Module `openssl_signature`: signatures of files, and how keys sign.
+//! The `openssl_signature` module, and the signing functions that other modules share.
 
 pub mod info;
 
@@ -13,23 +13,25 @@ use std::path::{Path, PathBuf};
 
 arguments! {
     pub struct Args {
-        /// The file to sign.
+        /// Path of the file to sign.
         path: PathBuf,
-        /// The private key's file.
+        /// Path of the private key.
         privatekey_path: Option<PathBuf>,
-        /// The private key itself.
+        /// Content of the private key, instead of `privatekey_path`.
         privatekey_content: Option<String>,
-        /// What the private key is encrypted with.
+        /// Passphrase of the private key.
         privatekey_passphrase: Option<String>,
-        /// Accepted: the host's openssl signs.
+        /// Ignored. The host's `openssl` is always used.
         select_crypto_backend: String = "auto".to_string(),
     }
 }
 
 module! {
     name: "openssl_signature", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
-    doc: "The signature of a file by a private key of the host, as `signature` in Base64: over its SHA-256, but with keys of Edwards' \
-          curves, which need OpenSSL 3. `openssl_signature_info` checks it.",
+    doc: "Signs a file with a private key on the host and returns the Base64-encoded signature as \
+          `signature`. The signature covers the file's SHA-256 digest, except with EdDSA keys, \
+          which sign the file itself and require OpenSSL 3. To verify it, use \
+          `openssl_signature_info`.",
     examples: [r#"{"path": "/etc/hosts", "privatekey_path": "/scratch/none.pem"}"#],
 }
 
@@ -45,7 +47,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("signature", STANDARD.encode(signature)))
 }
 
-/// The kind of a public key, such as `RSA`.
+/// Returns the type of a public key, such as `RSA`.
 pub(super) fn kind(public: &[u8]) -> Result<String, ModuleError> {
     let said = describe(public)?;
     Ok(said.into_iter().find(|(name, _)| *name == "type").map(|(_, kind)| kind.to_string()).unwrap_or_default())
@@ -70,7 +72,7 @@ pub(super) fn sign(key: &Key<'_>, digest: &str, file: &Path, host: &mut Host) ->
     })
 }
 
-/// Whether the key whose public part this is signed a file.
+/// Returns true if `signature` is a valid signature of the file under the key `public`.
 pub(super) fn has_signed(public: &[u8], digest: &str, file: &Path, signature: &[u8], host: &mut Host) -> Result<bool, ModuleError> {
     let kind = kind(public)?;
     let (digest, file) = (format!("-{digest}"), file.display().to_string());

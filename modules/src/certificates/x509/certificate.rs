@@ -1,4 +1,4 @@
-//! Module `x509_certificate_info`: what a certificate says.
+//! The `x509_certificate_info` module: returns the fields of a certificate.
 
 use super::{Description, Unreadable, given, signature_algorithm};
 use crate::certificates::x509::asn1::decode::{INTEGER, Row, SEQUENCE, decoded, number, time};
@@ -16,23 +16,25 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 arguments! {
     pub struct Args {
-        /// The certificate's file.
+        /// Path of the certificate.
         path: Option<PathBuf>,
-        /// The certificate itself.
+        /// Content of the certificate, instead of `path`.
         content: Option<String>,
-        /// Moments by names of your own, e.g. `{"soon": "+3d12h", "then": "20300101000000Z"}`: whether it is valid then.
+        /// Times at which to check validity, under names of your choice, such as
+        /// `{"soon": "+3d12h", "then": "20300101000000Z"}`.
         valid_at: Map = Map::default(),
-        /// How domains are told that are not of ASCII alone: as they stand there, in ASCII (`idna`), or in their own letters (`unicode`).
+        /// How to return internationalised domain names: unchanged (`ignore`), as ASCII (`idna`) or
+        /// as Unicode (`unicode`).
         name_encoding: Encoding = Encoding::Ignore,
-        /// Accepted: nothing else reads it.
+        /// Ignored. The built-in parser is always used.
         select_crypto_backend: String = "auto".to_string(),
     }
 }
 
 module! {
     name: "x509_certificate_info", collection: "community.crypto", aliases: ["openssl_certificate_info"], effects: Local, foresight: Reads,
-    doc: "What a certificate says: whose it is, until when, what its key is and may do. Numbers of more than 64 bits are texts of their \
-          digits.",
+    doc: "Returns the fields of a certificate, including its subject, validity period, public key \
+          and key usage. Numbers larger than 64 bits are returned as decimal strings.",
     examples: [r#"{"path": "/etc/ssl/www.crt", "valid_at": {"next_week": "+1w"}}"#],
 }
 
@@ -48,7 +50,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         valid.push((name.to_string(), Value::Bool(from <= moment && moment <= to)));
     }
     let outcome = said.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, args.name_encoding.apply(value)));
-    Ok(outcome.with("expired", to < stamp(now)).with("valid_at", Value::map(valid)))
+    Ok(outcome.with("expired", to < format_timestamp(now)).with("valid_at", Value::map(valid)))
 }
 
 /// Parses a certificate in PEM or DER into the return values of `x509_certificate_info`.
@@ -73,7 +75,7 @@ fn read(der: &[u8]) -> Option<Description> {
     let ((issuer, issuer_ordered), (subject, subject_ordered)) = (names::distinguished(&issuer), names::distinguished(&subject));
     let mut times = validity.row();
     let mut out = vec![
-        // Counted from 0, which stands nowhere.
+        // The version is zero-based, and omitted if it is 0.
         ("version", Value::Int(version.and_then(|version| version.as_int()).unwrap_or(0) + 1)),
         ("serial_number", number(serial.content)),
         ("signature_algorithm", signature_algorithm(&algorithm).into()),
@@ -96,7 +98,7 @@ fn read(der: &[u8]) -> Option<Description> {
 }
 
 /// Formats seconds since 1970 as a certificate's timestamp in UTC, e.g. `20300101000000Z`.
-fn stamp(seconds: i64) -> String {
+fn format_timestamp(seconds: i64) -> String {
     let ((year, month, day), rest) = (civil(seconds.div_euclid(86_400)), seconds.rem_euclid(86_400));
     format!("{year:04}{month:02}{day:02}{:02}{:02}{:02}Z", rest / 3600, rest / 60 % 60, rest % 60)
 }
@@ -125,5 +127,5 @@ pub(crate) fn moment(text: &str, now: i64) -> Result<String, Unreadable> {
         seconds += rest[..digits].parse::<i64>().ok().and_then(|count| count.checked_mul(unit)).ok_or_else(wrong)?;
         rest = &rest[digits + 1..];
     }
-    Ok(stamp(now + sign * seconds))
+    Ok(format_timestamp(now + sign * seconds))
 }

@@ -1,4 +1,4 @@
-//! Module `x509_certificate_convert`: certificates as text or as they are.
+//! The `x509_certificate_convert` module: converts certificates between PEM and DER.
 
 use super::Unreadable;
 use super::certificate::describe;
@@ -15,28 +15,29 @@ choices! { pub enum Format { Pem = "pem", Der = "der" } }
 
 arguments! {
     pub struct Args {
-        /// The file to write.
+        /// Path of the converted certificate.
         dest_path: PathBuf,
-        /// How it is written: as text (PEM), or as it is (DER).
+        /// Output format: PEM (text) or DER (binary).
         format: Format,
-        /// The certificate's file, in either form; of several in PEM the first one counts.
+        /// Path of the certificate, in either format. If a PEM file has several certificates, the
+        /// first is used.
         src_path: Option<PathBuf>,
-        /// The certificate itself, in PEM.
+        /// Content of the certificate as PEM, instead of `src_path`.
         src_content: Option<String>,
-        /// Whether `src_content` is in Base64, as DER has to be.
+        /// Decode `src_content` from Base64, which DER requires.
         src_content_base64: bool = false,
-        /// Fails where PEM holds more than one certificate.
+        /// Fail if the input has more than one PEM block.
         strict: bool = false,
-        /// Accepted: what is no certificate is refused in any case.
+        /// Ignored. Input that is not a certificate is always rejected.
         verify_cert_parsable: bool = false,
-        /// Keeps the old file aside.
+        /// Back up the existing file before replacing it.
         backup: bool = false,
     } with file attributes
 }
 
 module! {
     name: "x509_certificate_convert", collection: "community.crypto", aliases: [], effects: Local,
-    doc: "A certificate in its other form, as another file.",
+    doc: "Converts a certificate between PEM and DER and writes it to a file.",
     examples: [r#"{"src_path": "/etc/ssl/www.crt", "dest_path": "/scratch/www.der", "format": "der"}"#],
 }
 

@@ -1,4 +1,4 @@
-//! Module `x509_crl_info`: which certificates an authority revoked.
+//! The `x509_crl_info` module: returns the contents of a certificate revocation list (CRL).
 
 use super::{Description, Unreadable, given, signature_algorithm};
 use crate::certificates::x509::asn1::decode::{Element, INTEGER, Row, SEQUENCE, decoded, number, time};
@@ -15,24 +15,26 @@ use std::path::PathBuf;
 
 arguments! {
     pub struct Args {
-        /// The list's file.
+        /// Path of the CRL.
         path: Option<PathBuf>,
-        /// The list itself, in PEM, or the Base64 of that or of DER.
+        /// Content of the CRL, instead of `path`: PEM, or Base64-encoded PEM or DER.
         content: Option<String>,
-        /// Returns every entry.
+        /// Return every entry as `revoked_certificates`.
         list_revoked_certificates: bool = true,
-        /// How domains are told that are not of ASCII alone: as they stand there, in ASCII (`idna`), or in their own letters (`unicode`).
+        /// How to return internationalised domain names: unchanged (`ignore`), as ASCII (`idna`) or
+        /// as Unicode (`unicode`).
         name_encoding: Encoding = Encoding::Ignore,
     }
 }
 
 module! {
     name: "x509_crl_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
-    doc: "Which certificates an authority revoked, when and why. Numbers of more than 64 bits are texts of their digits.",
+    doc: "Returns the contents of a certificate revocation list: which certificates were revoked, \
+          when and why. Numbers larger than 64 bits are returned as decimal strings.",
     examples: [r#"{"path": "/etc/ssl/revoked.crl", "list_revoked_certificates": false}"#],
 }
 
-/// Why a certificate was revoked, by number (RFC 5280, section 5.3.1).
+/// Revocation reasons, indexed by reason code (RFC 5280, section 5.3.1).
 pub(crate) const REASONS: [&str; 11] = [
     "unspecified",
     "key_compromise",
@@ -90,7 +92,7 @@ pub(crate) fn entries(der: &[u8]) -> Vec<(Value, Vec<u8>)> {
     let revoked = Row(der).next().and_then(|all| all.row().take_if(SEQUENCE)).and_then(|signed| {
         let mut row = signed.row();
         row.take_if(INTEGER);
-        // After algorithm, issuer and times, of which the second may be missing.
+        // Skip the algorithm, the issuer, `thisUpdate` and the optional `nextUpdate`.
         row.find(|part| matches!(part.tag, 0x17 | 0x18))?;
         row.take_if(0x17).or_else(|| row.take_if(0x18));
         row.take_if(SEQUENCE)

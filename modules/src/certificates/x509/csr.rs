@@ -1,4 +1,4 @@
-//! Module `openssl_csr_info`: what a request for a certificate says.
+//! The `openssl_csr_info` module: returns the fields of a certificate signing request (CSR).
 
 use super::{Description, Unreadable, given, signature_algorithm};
 use crate::certificates::x509::asn1::decode::{BITS, INTEGER, OID, Row, SEQUENCE, decoded};
@@ -14,21 +14,23 @@ use std::path::PathBuf;
 
 arguments! {
     pub struct Args {
-        /// The request's file.
+        /// Path of the CSR.
         path: Option<PathBuf>,
-        /// The request itself.
+        /// Content of the CSR, instead of `path`.
         content: Option<String>,
-        /// How domains are told that are not of ASCII alone: as they stand there, in ASCII (`idna`), or in their own letters (`unicode`).
+        /// How to return internationalised domain names: unchanged (`ignore`), as ASCII (`idna`) or
+        /// as Unicode (`unicode`).
         name_encoding: Encoding = Encoding::Ignore,
-        /// Accepted: nothing else reads it.
+        /// Ignored. The built-in parser is always used.
         select_crypto_backend: String = "auto".to_string(),
     }
 }
 
 module! {
     name: "openssl_csr_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
-    doc: "What a request for a certificate says. It fails if the request's key did not sign it; `signature_valid` is null where that cannot \
-          be told, as of keys of DSA and of the curve P-521. Numbers of more than 64 bits are texts of their digits.",
+    doc: "Returns the fields of a certificate signing request, and fails if its signature is \
+          invalid. `signature_valid` is null if the signature cannot be checked, as with DSA keys \
+          and the curve P-521. Numbers larger than 64 bits are returned as decimal strings.",
     examples: [r#"{"path": "/etc/ssl/www.csr"}"#],
 }
 
@@ -59,7 +61,7 @@ fn read(der: &[u8]) -> Option<Description> {
     row.take_if(INTEGER)?;
     let (subject, subject_ordered) = names::distinguished(&row.take_if(SEQUENCE)?);
     let key = PublicKey::of(&row.take_if(SEQUENCE)?)?;
-    // What the certificate shall have is one of the request's attributes (RFC 2985, section 5.4.2).
+    // The requested extensions are in the `extensionRequest` attribute (RFC 2985, section 5.4.2).
     let attributes = row.take_if(0xa0).into_iter().flat_map(|all| all.row());
     let wanted = attributes.filter_map(|attribute| {
         let mut row = attribute.row();

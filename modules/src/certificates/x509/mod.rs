@@ -1,4 +1,4 @@
-//! What certificates, requests for them, revocation lists and keys say.
+//! Modules that inspect certificates, CSRs, CRLs and keys.
 
 pub mod asn1;
 pub mod certificate;
@@ -19,16 +19,16 @@ use std::path::Path;
 #[doc(hidden)]
 pub type Said = Description;
 
-/// What is said of something, by the names that tasks know.
+/// The fields of a parsed object, under the names of the module's return values.
 pub type Description = Vec<(&'static str, Value)>;
 
-/// Why something cannot be read.
+/// An error from parsing a certificate, a related object or a time.
 #[derive(Debug, Clone, thiserror::Error, PartialEq, Eq)]
 pub enum Unreadable {
-    /// It is something else, or broken.
+    /// The input is malformed or is another kind of object.
     #[error("this is not {0}, in PEM or DER")]
     Other(&'static str),
-    /// Neither a moment nor a span from now.
+    /// The input is neither a timestamp nor a relative time.
     #[error("{0:?} is not a time such as `20300101000000Z` or `+3d12h`")]
     Time(String),
 }
@@ -39,8 +39,8 @@ impl From<Unreadable> for ModuleError {
     }
 }
 
-/// Returns the bytes of the file `path` or of `content`, exactly one of which must be set. In a plan, a file that is yet to be made gives
-/// `ModuleError::Unknown`.
+/// Returns the bytes of the file `path` or of `content`, exactly one of which must be set. Fails
+/// with `ModuleError::Unknown` if the plan has yet to create the file.
 fn given(path: Option<&Path>, content: Option<&str>, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     match (path, content) {
         (Some(_), Some(_)) => Err(ModuleError::failed("parameters are mutually exclusive: path|content")),
@@ -61,7 +61,7 @@ fn given(path: Option<&Path>, content: Option<&str>, host: &mut Host) -> Result<
     }
 }
 
-/// How things are signed: identifier and name.
+/// Signature algorithms: OID and name.
 pub(crate) const SIGNATURES: &[(&str, &str)] = &[
     ("1.2.840.113549.1.1.4", "md5WithRSAEncryption"),
     ("1.2.840.113549.1.1.5", "sha1WithRSAEncryption"),
@@ -91,6 +91,6 @@ fn signature_algorithm(algorithm: &Element<'_>) -> String {
 #[cfg(test)]
 mod tests;
 
-// The path of release 0.1.0, which programs may use.
+// Keeps the import path of release 0.1.0 working.
 #[doc(hidden)]
 pub use asn1::serials;

@@ -1,4 +1,4 @@
-//! Module `openssl_privatekey_info`: what a private key is, read by the host's own `openssl`.
+//! The `openssl_privatekey_info` module: inspects a private key with the host's `openssl`.
 
 use super::{Description, given, public_key};
 use crate::certificates::openssl::openssl;
@@ -12,24 +12,25 @@ use std::path::PathBuf;
 
 arguments! {
     pub struct Args {
-        /// The key's file.
+        /// Path of the private key.
         path: Option<PathBuf>,
-        /// The key itself.
+        /// Content of the private key, instead of `path`.
         content: Option<String>,
-        /// What it is encrypted with.
+        /// Passphrase of the private key.
         passphrase: Option<String>,
-        /// Returns its secret numbers too; they are shown nowhere.
+        /// Also return the secret parameters as `private_data`. They are redacted in all output.
         return_private_key_data: bool = false,
-        /// Looks whether its parts fit.
+        /// Fail if the key's parameters are inconsistent.
         check_consistency: bool = false,
-        /// Accepted: the host's openssl reads it.
+        /// Ignored. The host's `openssl` is always used.
         select_crypto_backend: String = "auto".to_string(),
     }
 }
 
 module! {
     name: "openssl_privatekey_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
-    doc: "What a private key is, and its numbers; those of more than 64 bits are texts of their digits.",
+    doc: "Returns the type and parameters of a private key. Numbers larger than 64 bits are \
+          returned as decimal strings.",
     examples: [r#"{"path": "/etc/ssl/www.key"}"#],
 }
 
@@ -58,7 +59,7 @@ fn describe(args: &Args, key: Vec<u8>, host: &mut Host) -> Result<Description, M
         said.push((if name == "fingerprints" { "public_key_fingerprints" } else { name }, value));
     }
     if args.return_private_key_data {
-        // In DER, openssl writes older forms, of which each kind of key has its own.
+        // Request PEM: for DER, openssl writes a traditional format that differs for each key type.
         let private = decoded(&ask(&[])?.require("openssl cannot write the key")?.stdout, &["PRIVATE KEY"]);
         said.push(("private_data", private.as_deref().and_then(private_numbers).unwrap_or_default().into_secret()));
     }

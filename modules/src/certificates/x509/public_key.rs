@@ -1,4 +1,4 @@
-//! Module `openssl_publickey_info`: what a public key is.
+//! The `openssl_publickey_info` module: inspects a public key.
 
 use super::{Description, Unreadable, given};
 use crate::certificates::x509::asn1::decode::{Row, decoded};
@@ -10,18 +10,19 @@ use std::path::PathBuf;
 
 arguments! {
     pub struct Args {
-        /// The key's file.
+        /// Path of the public key.
         path: Option<PathBuf>,
-        /// The key itself.
+        /// Content of the public key, instead of `path`.
         content: Option<String>,
-        /// Accepted: nothing else reads it.
+        /// Ignored. The built-in parser is always used.
         select_crypto_backend: String = "auto".to_string(),
     }
 }
 
 module! {
     name: "openssl_publickey_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
-    doc: "What a public key is, and its numbers; those of more than 64 bits are texts of their digits.",
+    doc: "Returns the type and parameters of a public key. Numbers larger than 64 bits are \
+          returned as decimal strings.",
     examples: [r#"{"path": "/etc/ssl/www.pub"}"#],
 }
 

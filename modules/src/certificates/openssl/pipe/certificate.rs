@@ -1,4 +1,4 @@
-//! Module `x509_certificate_pipe`: certificates, as a result instead of a file.
+//! The `x509_certificate_pipe` module: returns a certificate instead of writing a file.
 
 use super::super::certificate::{self, candidate, check, says_the_same, sources, told};
 use super::piped;
@@ -10,13 +10,14 @@ use protocol::outcome::{ModuleError, Outcome};
 choices! { pub enum Provider { OwnCa = "ownca", SelfSigned = "selfsigned" } }
 
 arguments! {
-    /// What only this module has, or has in another way.
+    /// Arguments that `x509_certificate` lacks or defines differently.
     pub struct Own {
-        /// Who signs it: its own key, or an authority of the host.
+        /// How to sign the certificate: with its own key (`selfsigned`) or with a CA on the host
+        /// (`ownca`).
         provider: Provider,
-        /// The certificate that there is; it is returned if it says the same.
+        /// The existing certificate. It is returned unchanged if it matches the task.
         content: Option<String>,
-        /// Makes it anew in any case.
+        /// Generate a new certificate even if `content` matches.
         force: bool = false,
     }
 }
@@ -24,8 +25,9 @@ piped! { certificate::Args, Own }
 
 module! {
     name: "x509_certificate_pipe", collection: "community.crypto", aliases: [], effects: Local,
-    doc: "Certificates, signed by their own key or by an authority of the host, and returned as `certificate`. The task has changed \
-          something whenever that is a new one: each time, unless `content` has one that says the same but for its number and its time.",
+    doc: "Generates a certificate that is self-signed or signed by a CA on the host, and returns \
+          it as `certificate`. The task reports a change unless `content` holds a certificate \
+          that differs from a new one only in its serial number and validity period.",
     examples: [r#"{"provider": "selfsigned", "privatekey_path": "/scratch/none.pem"}"#],
 }
 

@@ -1,4 +1,4 @@
-//! Module `openssl_csr_pipe`: requests for certificates, as a result instead of a file.
+//! The `openssl_csr_pipe` module: returns a certificate signing request instead of writing a file.
 
 use super::super::csr::{self, described, fresh, says_the_same};
 use super::piped;
@@ -8,9 +8,9 @@ use protocol::change::{Action, Change};
 use protocol::outcome::{ModuleError, Outcome};
 
 arguments! {
-    /// What only this module has.
+    /// Arguments that `openssl_csr` lacks.
     pub struct Own {
-        /// The request that there is; it is returned if it says the same.
+        /// The existing CSR. It is returned unchanged if it matches the task.
         content: Option<String>,
     }
 }
@@ -18,8 +18,8 @@ piped! { csr::Args, Own }
 
 module! {
     name: "openssl_csr_pipe", collection: "community.crypto", aliases: [], effects: Local,
-    doc: "Requests for certificates, made by the host's openssl and returned as `csr`. The task has changed something whenever that is a \
-          new one: each time, unless `content` has one that says the same.",
+    doc: "Generates a certificate signing request with the host's `openssl` and returns it as \
+          `csr`. The task reports a change unless `content` holds a matching CSR.",
     examples: [r#"{"privatekey_path": "/scratch/none.pem", "common_name": "www.example.org"}"#],
 }
 

@@ -1,4 +1,4 @@
-//! Private keys as files hold them: of which kind they are, and in which form they are written.
+//! Detects the type of a private key and converts keys between file formats.
 
 use crate::certificates::openssl::openssl;
 use crate::choices;
@@ -10,21 +10,21 @@ choices! {
 }
 choices! { pub enum Format { Pkcs1 = "pkcs1", Pkcs8 = "pkcs8", Raw = "raw", Auto = "auto", AutoIgnore = "auto_ignore" } }
 
-/// What a key is.
+/// The detected properties of a private key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Seen {
     pub kind: Option<Kind>,
-    /// Bits.
+    /// Size in bits.
     pub size: i64,
-    /// By openssl's name.
+    /// The curve, under openssl's name for it.
     pub curve: Option<String>,
 }
 
 impl Seen {
-    /// Determines a private key's type, size and curve; `None` if it cannot be read. `expected` decides the type of a raw key, whose bytes
-    /// do not tell.
+    /// Determines a private key's type, size and curve; `None` if it cannot be read. `expected`
+    /// gives the type of a raw key, which cannot be derived from its bytes.
     pub(crate) fn of(key: &[u8], passphrase: Option<&str>, expected: Option<Kind>, host: &mut Host) -> Result<Option<Seen>, ModuleError> {
-        // Nothing in the bytes themselves tells which curve they are for.
+        // A raw key does not identify its curve, so go by its length.
         let kinds = expected.map_or_else(|| vec![Kind::Ed25519, Kind::X448, Kind::Ed448], |kind| vec![kind]);
         if let Some(kind) = kinds.into_iter().find(|kind| raw_form(*kind).is_some_and(|(_, length)| key.len() == length)) {
             return Ok(Some(Seen { kind: Some(kind), size: 0, curve: None }));
@@ -54,17 +54,17 @@ impl Seen {
     }
 }
 
-/// How a key is to be written.
+/// The output format and encryption of a private key.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Form<'a> {
     pub kind: Kind,
     pub format: Format,
-    /// What it is encrypted with, if it is.
+    /// The passphrase to encrypt with, if any.
     pub passphrase: Option<&'a str>,
 }
 
 impl<'a> Form<'a> {
-    /// An empty passphrase is none.
+    /// Creates a form, treating an empty passphrase as no passphrase.
     pub(crate) fn new(kind: Kind, format: Format, passphrase: Option<&'a str>) -> Form<'a> {
         Form { kind, format, passphrase: passphrase.filter(|passphrase| !passphrase.is_empty()) }
     }
@@ -75,7 +75,7 @@ impl<'a> Form<'a> {
         let failure = match self.format {
             Format::Raw if raw_form(self.kind).is_none() => Failure::new(format!("format: a key of {kind} has no raw form")),
             Format::Raw if self.passphrase.is_some() => Failure::new("format: the raw form of a key cannot be encrypted"),
-            Format::Pkcs1 if !can_be_traditional(self.kind) => Failure::new(format!("format: a key of {kind} has no form of pkcs1")),
+            Format::Pkcs1 if !has_traditional_format(self.kind) => Failure::new(format!("format: a key of {kind} has no form of pkcs1")),
             _ => return Ok(()),
         };
         Err(failure.hint("pkcs8 holds every kind of key, also encrypted").into())
@@ -85,12 +85,12 @@ impl<'a> Form<'a> {
     pub(crate) fn fits(&self, key: &[u8]) -> bool {
         let text = String::from_utf8_lossy(key);
         let traditional = text.contains("BEGIN RSA") || text.contains("BEGIN EC") || text.contains("BEGIN DSA");
-        // Only bytes have no frame.
+        // Only raw keys lack PEM delimiters.
         let framed = text.contains("-----BEGIN");
         match self.format {
             Format::AutoIgnore => true,
             Format::Raw => !framed,
-            Format::Auto => framed && traditional == can_be_traditional(self.kind),
+            Format::Auto => framed && traditional == has_traditional_format(self.kind),
             Format::Pkcs1 => traditional,
             Format::Pkcs8 => framed && !traditional,
         }
@@ -99,7 +99,7 @@ impl<'a> Form<'a> {
     /// Converts an unencrypted key to this format, encrypting it if there is a passphrase, and returns the bytes.
     pub(crate) fn write(&self, key: Vec<u8>, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         let mut words = vec!["pkey"];
-        words.extend((self.format != Format::Pkcs8 && can_be_traditional(self.kind)).then_some("-traditional"));
+        words.extend((self.format != Format::Pkcs8 && has_traditional_format(self.kind)).then_some("-traditional"));
         let raw = raw_form(self.kind).filter(|_| self.format == Format::Raw);
         if raw.is_some() {
             words.extend(["-outform", "DER"]);
@@ -109,7 +109,7 @@ impl<'a> Form<'a> {
         }
         let mut written = host.query(&openssl(&words, self.passphrase, Some(key)))?.require("openssl cannot write the key")?.stdout;
         if let Some((_, length)) = raw {
-            // They stand at the end.
+            // The raw key is the tail of the DER encoding.
             written.drain(..written.len().saturating_sub(length));
         }
         Ok(written)
@@ -123,7 +123,7 @@ pub(crate) fn plain(kind: Kind, key: &[u8], passphrase: Option<&str>, host: &mut
     Ok(output.require("openssl cannot read the key")?.stdout)
 }
 
-fn can_be_traditional(kind: Kind) -> bool {
+fn has_traditional_format(kind: Kind) -> bool {
     matches!(kind, Kind::Rsa | Kind::Dsa | Kind::Ecc)
 }
 

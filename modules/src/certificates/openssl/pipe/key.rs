@@ -1,4 +1,4 @@
-//! Module `openssl_privatekey_pipe`: private keys, as a result instead of a file.
+//! The `openssl_privatekey_pipe` module: returns a private key instead of writing a file.
 
 use super::super::key::{self, Step, check, fingerprints, step, told};
 use super::piped;
@@ -11,13 +11,14 @@ use protocol::outcome::{ModuleError, Outcome};
 use protocol::value::Value;
 
 arguments! {
-    /// What only this module has.
+    /// Arguments that `openssl_privatekey` lacks.
     pub struct Own {
-        /// The key that there is; it stays if it is of the type, size, curve, format and passphrase that the task asks for.
+        /// The existing key. It is kept if it has the requested type, size, curve, format and
+        /// passphrase.
         content: Option<String>,
-        /// Whether `content` is in Base64, as raw keys are.
+        /// Decode `content` from Base64, which raw keys require.
         content_base64: bool = false,
-        /// Returns the key that there is where it stays.
+        /// Return the key even if the existing one is kept.
         return_current_key: bool = false,
     }
 }
@@ -25,8 +26,9 @@ piped! { key::Args, Own }
 
 module! {
     name: "openssl_privatekey_pipe", collection: "community.crypto", aliases: [], effects: Controller,
-    doc: "Private keys, made by the openssl of the machine that runs `engine` and returned as `privatekey`, which is shown nowhere: for \
-          vaults of secrets. The task has changed something whenever that is a new one: each time, unless `content` has one that fits.",
+    doc: "Generates a private key with the controller's `openssl` and returns it as `privatekey`, \
+          for example to store it in a secrets vault. The key is redacted in all output. The task \
+          reports a change unless `content` holds a matching key.",
     examples: [r#"{"type": "ECC", "curve": "secp256r1"}"#],
 }
 
@@ -56,7 +58,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if stays && !args.own.return_current_key {
         return Ok(outcome);
     }
-    // Raw keys are no text.
+    // Raw keys are binary.
     let text = if key.starts_with(b"-----") { String::from_utf8_lossy(&key).into_owned() } else { STANDARD.encode(&key) };
     Ok(outcome.with("privatekey", Value::from(text).into_secret()))
 }

@@ -1,4 +1,4 @@
-//! Modules that return what their namesakes write into files.
+//! The `_pipe` modules, which return their result instead of writing it to a file.
 
 pub mod certificate;
 pub mod csr;
@@ -8,11 +8,12 @@ pub mod key;
 use protocol::arguments::{Argument, ArgumentError, Arguments, refuse_missing, refuse_unknown};
 use protocol::value::{Map, Value};
 
-/// What is about a file, which there is none of, or about a provider that there is not.
-const LEFT_OUT: &str = "path state force backup return_content mode owner group seuser serole setype selevel attributes unsafe_writes \
+/// Arguments that `_pipe` modules lack: those for the output file and for the `acme` provider.
+const EXCLUDED_ARGUMENTS: &str = "path state force backup return_content mode owner group seuser serole setype selevel attributes unsafe_writes \
                         acme_accountkey_path acme_challenge_path acme_chain acme_directory";
 
-/// Declares `Args`: those of the module that writes the file (`made`), but for what is about files, and the module's own (`own`).
+/// Declares `Args` for a `_pipe` module: the arguments of the file-writing module (`made`) without
+/// `EXCLUDED_ARGUMENTS`, plus the module's own (`own`).
 macro_rules! piped {
     ($made:ty, $own:ty) => {
         #[doc = "The arguments of a task."]
@@ -37,10 +38,10 @@ macro_rules! piped {
 }
 use piped;
 
-/// Returns the arguments of a `_pipe` module: those of the file-writing module `M` without `LEFT_OUT`, followed by its own, `O`.
+/// Returns the arguments of a `_pipe` module: those of the file-writing module `M` without `EXCLUDED_ARGUMENTS`, followed by its own, `O`.
 fn declared<M: Arguments, O: Arguments>() -> Vec<Argument> {
     let own = O::declared();
-    let is_shared = |a: &&Argument| !LEFT_OUT.split_whitespace().any(|name| name == a.name) && !own.iter().any(|own| own.name == a.name);
+    let is_shared = |a: &&Argument| !EXCLUDED_ARGUMENTS.split_whitespace().any(|name| name == a.name) && !own.iter().any(|own| own.name == a.name);
     M::declared().iter().filter(is_shared).chain(own).copied().collect()
 }
 

@@ -1,4 +1,4 @@
-//! Module `openssl_signature_info`: whether a key signed a file.
+//! The `openssl_signature_info` module: verifies the signature of a file.
 
 use crate::certificates::openssl::signature::has_signed;
 use crate::certificates::openssl::{content, needs};
@@ -12,22 +12,23 @@ use std::path::PathBuf;
 
 arguments! {
     pub struct Args {
-        /// The file that was signed.
+        /// Path of the signed file.
         path: PathBuf,
-        /// The signature, in Base64.
+        /// The signature, Base64-encoded.
         signature: String,
-        /// The file of the certificate whose key signed.
+        /// Path of the signer's certificate.
         certificate_path: Option<PathBuf>,
-        /// The certificate itself.
+        /// Content of the certificate, instead of `certificate_path`.
         certificate_content: Option<String>,
-        /// Accepted: the host's openssl looks.
+        /// Ignored. The host's `openssl` is always used.
         select_crypto_backend: String = "auto".to_string(),
     }
 }
 
 module! {
     name: "openssl_signature_info", collection: "community.crypto", aliases: [], effects: Local, foresight: Reads,
-    doc: "Whether the key of a certificate signed a file, as `openssl_signature` does: `valid` says so.",
+    doc: "Verifies a signature from `openssl_signature` against a certificate's public key, and \
+          returns the result as `valid`.",
     examples: [r#"{"path": "/etc/hosts", "certificate_path": "/etc/ssl/www.crt", "signature": "AA=="}"#],
 }
 

@@ -1,4 +1,4 @@
-//! DER, in which keys, certificates and what belongs to them are written (ITU-T X.690), and its text form PEM.
+//! Decodes DER (ITU-T X.690), the binary encoding of keys and certificates, and its text form PEM.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -10,7 +10,7 @@ pub(crate) const BYTES: u8 = 0x04;
 pub(crate) const OID: u8 = 0x06;
 pub(crate) const SEQUENCE: u8 = 0x30;
 
-/// An element: what kind it is, what it holds, and all of it with tag and length.
+/// A DER element: its tag, its content, and the whole encoding including tag and length.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Element<'a> {
     pub tag: u8,
@@ -31,7 +31,7 @@ impl<'a> Element<'a> {
         for byte in self.content {
             number = number << 7 | u64::from(byte & 0x7f);
             if byte & 0x80 == 0 {
-                // The first two share a number.
+                // The first two arcs are encoded as one number.
                 if numbers.is_empty() {
                     let first = (number / 40).min(2);
                     numbers.extend([first, number - first * 40]);
@@ -50,7 +50,7 @@ impl<'a> Element<'a> {
     }
 }
 
-/// Elements that stand in a row; it ends where something is no element.
+/// An iterator over consecutive DER elements. It stops at the first malformed one.
 #[derive(Debug, Clone)]
 pub(crate) struct Row<'a>(pub &'a [u8]);
 
@@ -111,7 +111,8 @@ pub(crate) fn pem(label: &str, der: &[u8]) -> String {
 
 /// Converts an unsigned big-endian integer to a value: an integer if it fits `i64`, otherwise a string of its decimal digits.
 pub(crate) fn number(bytes: &[u8]) -> Value {
-    // Nine digits at a time, which is as much as fits beside a word.
+    // Extract nine digits at a time: a remainder that small fits in a `u64` together with a 32-bit
+    // word.
     const NINE: u64 = 1_000_000_000;
     let mut left: Vec<u64> = bytes.rchunks(4).rev().map(|word| word.iter().fold(0, |all, byte| all << 8 | u64::from(*byte))).collect();
     let mut parts = Vec::new();

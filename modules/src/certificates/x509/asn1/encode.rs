@@ -1,4 +1,4 @@
-//! DER as it is written, and names in it as tasks have them, e.g. `DNS:www.example.org` (RFC 5280).
+//! Encodes DER, including names in task notation such as `DNS:www.example.org` (RFC 5280).
 
 use super::names::{Encoding, PARTS};
 use crate::certificates::x509::asn1::decode::{INTEGER, OID, Row, SEQUENCE};
@@ -29,7 +29,7 @@ pub(crate) fn holding(tag: u8, parts: impl IntoIterator<Item = Vec<u8>>) -> Vec<
 pub(crate) fn natural(bytes: &[u8]) -> Vec<u8> {
     let first = bytes.iter().position(|byte| *byte != 0).unwrap_or(bytes.len());
     let bytes = &bytes[first..];
-    // Its first bit would say that it is negative.
+    // Prepend a zero byte if the high bit is set, which would make the number negative.
     let zero: &[u8] = if bytes.first().is_none_or(|byte| byte & 0x80 != 0) { &[0] } else { &[] };
     element(INTEGER, &[zero, bytes].concat())
 }
@@ -175,8 +175,8 @@ mod tests {
     use super::super::names;
     use super::*;
 
-    /// What a name is once it is read back.
-    fn back(name: &str) -> Option<String> {
+    /// Encodes a name and decodes it again.
+    fn round_trip(name: &str) -> Option<String> {
         let bytes = general(name).ok()?;
         let element = Row(&bytes).next().filter(|element| element.whole.len() == bytes.len());
         element.map(|element| names::one(&element))
@@ -195,13 +195,13 @@ mod tests {
             "email:a@b",
             "dirName:CN=me,O=x",
         ] {
-            assert_eq!(back(name).as_deref(), Some(name));
+            assert_eq!(round_trip(name).as_deref(), Some(name));
         }
-        assert_eq!(back("DNS:*.Bücher.example").as_deref(), Some("DNS:*.xn--bcher-kva.example"));
-        assert_eq!(back("IP:10.0.0.0/255.0.0.0").as_deref(), Some("IP:10.0.0.0/8"));
-        assert_eq!(back("email:me@bücher.example").as_deref(), Some("email:me@xn--bcher-kva.example"));
-        assert_eq!(back("dirName:/CN=me/O = x").as_deref(), Some("dirName:CN=me,O=x"));
-        assert_eq!(back("otherName:1.2.3;UTF8:hi"), back("otherName:1.2.3;0c:02:68:69"));
+        assert_eq!(round_trip("DNS:*.Bücher.example").as_deref(), Some("DNS:*.xn--bcher-kva.example"));
+        assert_eq!(round_trip("IP:10.0.0.0/255.0.0.0").as_deref(), Some("IP:10.0.0.0/8"));
+        assert_eq!(round_trip("email:me@bücher.example").as_deref(), Some("email:me@xn--bcher-kva.example"));
+        assert_eq!(round_trip("dirName:/CN=me/O = x").as_deref(), Some("dirName:CN=me,O=x"));
+        assert_eq!(round_trip("otherName:1.2.3;UTF8:hi"), round_trip("otherName:1.2.3;0c:02:68:69"));
         for wrong in [
             "nothing",
             "Dns:a",
@@ -213,7 +213,7 @@ mod tests {
             "otherName:1.2.3",
             "otherName:1.2.3;0c:05:68",
         ] {
-            assert_eq!(back(wrong), None, "{wrong}");
+            assert_eq!(round_trip(wrong), None, "{wrong}");
         }
     }
 

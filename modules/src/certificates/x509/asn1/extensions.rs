@@ -1,4 +1,4 @@
-//! What certificates and requests say beyond names and key (RFC 5280, section 4.2).
+//! Parses the X.509 extensions of certificates and CSRs (RFC 5280, section 4.2).
 
 use super::names;
 use crate::certificates::x509::asn1::decode::{BYTES, Element, INTEGER, OID, Row, colons, number};
@@ -6,14 +6,14 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use protocol::value::Value;
 
-/// An extension, with what it holds.
+/// An extension and its DER-encoded value.
 struct Extension<'a> {
     oid: String,
     critical: bool,
     value: &'a [u8],
 }
 
-/// All extensions of one certificate, request or entry.
+/// The extensions of one certificate, CSR or CRL entry.
 pub(crate) struct Extensions<'a>(Vec<Extension<'a>>);
 
 const USAGES: [&str; 9] = [

@@ -1,4 +1,4 @@
-//! What public and private keys are made of.
+//! Parses the components of public and private keys.
 
 use crate::certificates::x509::asn1::decode::{BITS, BYTES, Element, INTEGER, OID, Row, SEQUENCE, colons, number, pem, size};
 use host::formats::digest;
@@ -7,7 +7,7 @@ use sha3::Shake128;
 use sha3::Shake256;
 use sha3::digest::{ExtendableOutput, Update};
 
-/// Elliptic curves: identifier, name, bits.
+/// Elliptic curves: OID, name and size in bits.
 const CURVES: &[(&str, &str, i64)] = &[
     ("1.2.840.10045.3.1.1", "secp192r1", 192),
     ("1.2.840.10045.3.1.7", "secp256r1", 256),
@@ -20,12 +20,12 @@ const CURVES: &[(&str, &str, i64)] = &[
     ("1.3.36.3.3.2.8.1.1.13", "brainpoolP512r1", 512),
 ];
 
-/// A public key, as certificates and files have it (RFC 5280, section 4.1.2.7).
+/// A public key in `SubjectPublicKeyInfo` form (RFC 5280, section 4.1.2.7).
 pub(crate) struct PublicKey<'a> {
     whole: &'a [u8],
     algorithm: String,
     parameters: Option<Element<'a>>,
-    /// The key itself.
+    /// The raw key data.
     pub bits: &'a [u8],
 }
 
@@ -80,7 +80,8 @@ impl<'a> PublicKey<'a> {
             "ECC" => {
                 let oid = self.parameters.map(|curve| curve.oid()).unwrap_or_default();
                 let curve = CURVES.iter().find(|curve| curve.0 == oid);
-                // 4, then both coordinates; other forms leave one of them to be computed.
+                // An uncompressed point is the byte 4 followed by both coordinates. Compressed
+                // points omit one coordinate.
                 let point = self.bits.strip_prefix(&[4]).map(|point| point.split_at(point.len() / 2));
                 Value::map([
                     ("curve", curve.map_or_else(|| Value::from(oid), |curve| Value::str(curve.1))),
@@ -127,7 +128,7 @@ fn kind(algorithm: &str) -> String {
     }
 }
 
-/// The secret numbers of a private key in the form of PKCS #8 (RFC 5958).
+/// Returns the secret parameters of a PKCS #8 private key (RFC 5958).
 pub(crate) fn private_numbers(key: &[u8]) -> Option<Value> {
     let mut row = Row(key).next()?.row();
     row.take_if(INTEGER)?;

@@ -1,4 +1,4 @@
-//! ASN.1 as certificates are written in: read and written.
+//! Encoding and decoding of the ASN.1 structures in certificates.
 
 pub(crate) mod decode;
 pub(crate) mod encode;

@@ -1,10 +1,10 @@
-//! Names within certificates: of whom they speak, and the other names that these have.
+//! Decodes the distinguished names and alternative names in certificates.
 
 use crate::certificates::x509::asn1::decode::{Element, OID, Row, colons};
 use protocol::value::Value;
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-/// Parts of names: the identifier, the long name, and the short one.
+/// Attributes of distinguished names: OID, long name and short name.
 pub(super) const PARTS: &[(&str, &str, &str)] = &[
     ("2.5.4.3", "commonName", "CN"),
     ("2.5.4.4", "surname", "SN"),
@@ -49,7 +49,7 @@ fn parts(name: &Element<'_>) -> Vec<(String, String)> {
 /// Decodes an ASN.1 string: BMPString as UTF-16, UniversalString as UTF-32, any other as UTF-8.
 fn text(element: &Element<'_>) -> String {
     match element.tag {
-        // Two bytes a character, and four.
+        // BMPString has two bytes per character, UniversalString four.
         0x1e => {
             let units: Vec<u16> = element.content.chunks_exact(2).map(|pair| u16::from_be_bytes([pair[0], pair[1]])).collect();
             String::from_utf16_lossy(&units)
@@ -129,7 +129,7 @@ fn address(bytes: &[u8]) -> String {
 }
 
 crate::choices! {
-    /// How domains are told that are not of ASCII alone.
+    /// How internationalised domain names are returned.
     pub enum Encoding { Ignore = "ignore", Idna = "idna", Unicode = "unicode" }
 }
 

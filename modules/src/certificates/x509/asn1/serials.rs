@@ -1,4 +1,4 @@
-//! Serial numbers as people write them, and files of several certificates.
+//! Converts serial numbers between notations, and splits PEM bundles.
 
 use crate::certificates::x509::asn1::decode::{colons, number};
 use protocol::value::Value;
@@ -10,7 +10,7 @@ pub fn written(digits: &str) -> Option<String> {
     }
     let mut bytes: Vec<u8> = Vec::new();
     for digit in digits.bytes() {
-        // The lowest byte stands first.
+        // `bytes` is little-endian until it is reversed below.
         let mut carry = u32::from(digit - b'0');
         for byte in &mut bytes {
             let all = u32::from(*byte) * 10 + carry;
