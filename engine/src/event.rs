@@ -1,4 +1,4 @@
-//! What happens in a run, as events. Reports and saved plans are made from them alone.
+//! The events of a run. Reports and saved plans are built from them alone.
 
 use crate::error::Diagnostic;
 use crate::playbook::Task;
@@ -9,27 +9,27 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The version of the format of events in JSON lines.
+/// The version of the JSON Lines event format.
 pub const VERSION: u32 = 1;
 
-/// What is said of a result that only `failed_when` makes a failure.
+/// The message for a failure caused only by `failed_when`.
 pub(crate) const FAILED_WHEN: &str = "A 'failed_when' expression evaluated to 'True'.";
 
-/// One event.
+/// An event in a run.
 #[derive(Debug, Clone, Serialize)]
 #[serde(tag = "event", rename_all = "snake_case")]
 pub enum Event {
     /// A play starts.
     PlayStarted {
-        /// Its name.
+        /// The play's name.
         play: String,
         /// The hosts of this batch.
         hosts: Vec<String>,
         /// True if hosts do not wait for each other.
         free: bool,
-        /// True if its tasks run in check mode unless they say otherwise.
+        /// True if the play's tasks run in check mode unless they override it.
         checks: bool,
-        /// Which of several batches this is.
+        /// The batch's position, if the play has several batches.
         wave: Option<Wave>,
     },
     /// The removal of undeclared resources starts. It is shown like a play.
@@ -37,11 +37,11 @@ pub enum Event {
         /// The hosts with undeclared resources.
         hosts: Vec<String>,
     },
-    /// A play selects no host.
+    /// A play matches no hosts.
     PlayEmpty {
-        /// Its name.
+        /// The play's name.
         play: String,
-        /// The pattern.
+        /// The host pattern.
         pattern: String,
     },
     /// A task starts on a host.
@@ -51,7 +51,7 @@ pub enum Event {
         /// The host.
         host: String,
     },
-    /// An item of a loop is over.
+    /// A loop item has finished.
     ItemDone {
         /// The task.
         task: Arc<TaskName>,
@@ -60,16 +60,16 @@ pub enum Event {
         /// The result of the item, with its `item` set.
         result: Arc<TaskResult>,
     },
-    /// An attempt of a task with `until` failed, and another follows.
+    /// An attempt of a task with `until` failed and will be retried.
     Retry {
         /// The task.
         task: Arc<TaskName>,
         /// The host.
         host: String,
-        /// How many attempts are left.
+        /// The number of attempts left.
         left: i64,
     },
-    /// A task is over on a host.
+    /// A task has finished on a host.
     TaskDone {
         /// The task.
         task: Arc<TaskName>,
@@ -78,55 +78,55 @@ pub enum Event {
         /// The result.
         result: Arc<TaskResult>,
     },
-    /// A `meta` task is over. It does not count as a task.
+    /// A `meta` task has finished. It is not counted as a task.
     Meta {
         /// The task.
         task: Arc<TaskName>,
         /// The host.
         host: String,
-        /// Its message, in Ansible's words.
+        /// The message, in Ansible's wording.
         text: String,
     },
-    /// Something the user should know.
+    /// A warning for the user.
     Warning {
-        /// The message in one line.
+        /// The one-line message.
         text: String,
-        /// The whole message, if there is more to say.
+        /// The full diagnostic, if there is one.
         #[serde(skip)]
         problem: Option<Arc<Diagnostic>>,
     },
-    /// A message of `debug`, `pause` and the like.
+    /// A message from an action such as `debug` or `pause`.
     Message {
         /// The host.
         host: String,
-        /// What.
+        /// The message.
         text: String,
     },
 }
 
-/// The name of a task, and where it stands.
+/// A task's name and source location.
 #[derive(Debug, Clone, Serialize)]
 pub struct TaskName {
-    /// The number of the step.
+    /// The step ID.
     pub id: u32,
-    /// Its rendered name, with the role before it: `role : name`.
+    /// The rendered name, prefixed with the role: `role : name`.
     pub name: String,
     /// The module as written.
     pub module: String,
     /// `file:line`.
     pub place: String,
-    /// What identifies the task in every run of the same input, whichever hosts take part.
+    /// Identifies the task across runs of the same input, regardless of which hosts take part.
     #[serde(skip)]
     pub path: Arc<str>,
-    /// The same place, for excerpts of the source.
+    /// The same location, for source excerpts.
     #[serde(skip)]
     pub at: Option<Place>,
     /// True for a handler.
     pub handler: bool,
-    /// True if it runs in check mode.
+    /// True if the task runs in check mode.
     #[serde(skip)]
     pub checks: bool,
-    /// The variable that its result is registered as.
+    /// The task's `register` variable.
     #[serde(skip)]
     pub register: Option<String>,
     /// The task as written, unless `no_log` hides it.
@@ -135,7 +135,7 @@ pub struct TaskName {
 }
 
 impl TaskName {
-    /// Its arguments as they are written, without secrets: `path=/etc/motd, mode=0644`.
+    /// Returns the task's unrendered arguments with secrets redacted: `path=/etc/motd, mode=0644`.
     pub fn arguments(&self) -> String {
         let Some(action) = self.task.as_ref().map(|task| &task.action) else { return String::new() };
         let free = action.free_form.iter().map(|node| ("_raw_params", node));
@@ -147,9 +147,9 @@ impl TaskName {
 /// The result of a task, or of one item of its loop, on one host.
 #[derive(Debug, Clone, Serialize)]
 pub struct TaskResult {
-    /// How it ended.
+    /// The final status.
     pub status: Status,
-    /// Whether it changed something. A plan may not know.
+    /// Whether the task changed anything. This may be unknown in a plan.
     pub changed: Changed,
     /// True for a failure that is ignored.
     pub ignored: bool,
@@ -160,33 +160,33 @@ pub struct TaskResult {
     /// The fingerprints of the changes, for a saved plan.
     #[serde(skip)]
     pub seals: Vec<Vec<Fingerprint>>,
-    /// The registered result without secrets.
+    /// The registered result, with secrets redacted.
     pub value: Value,
-    /// The reason why it failed, was skipped or is unknown.
+    /// Why the task failed, was skipped or is unknown.
     pub message: Option<String>,
-    /// What to do about a failure.
+    /// A suggestion for fixing the failure.
     pub hint: Option<String>,
-    /// What the failure is about, with its place, if the message does not say it.
+    /// The diagnostic behind the failure, with its source location, if it adds to the message.
     #[serde(skip)]
     pub problem: Option<Arc<Diagnostic>>,
-    /// Things the user should know.
+    /// Warnings for the user.
     pub warnings: Vec<String>,
-    /// The host that did the work, if it is another.
+    /// The host that the task was delegated to, if any.
     pub delegate: Option<String>,
-    /// The label of a loop's item.
+    /// The loop item's label.
     pub item: Option<String>,
-    /// How long it took.
+    /// The duration.
     #[serde(serialize_with = "seconds")]
     pub elapsed: Duration,
     /// True if `no_log` hides the result.
     pub hidden: bool,
-    /// True if the task wants little to be said about it (`quiet`).
+    /// True if the task requested brief output (`quiet`).
     #[serde(skip)]
     pub quiet: bool,
-    /// True if it sums up the items of a loop, which were already reported.
+    /// True if this summarizes a loop whose items were already reported.
     #[serde(skip)]
     pub looped: bool,
-    /// True if the run that this one resumes had already done it.
+    /// True if the task was not run again because the interrupted run had already completed it.
     pub earlier: bool,
 }
 
@@ -194,19 +194,19 @@ fn seconds<S: serde::Serializer>(elapsed: &Duration, s: S) -> Result<S::Ok, S::E
     s.serialize_f64(elapsed.as_secs_f64())
 }
 
-/// How a task ended on a host.
+/// The final status of a task on a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Status {
-    /// Done.
+    /// The task succeeded.
     Ok,
-    /// Its condition did not hold.
+    /// The task's condition was false.
     Skipped,
-    /// It failed.
+    /// The task failed.
     Failed,
-    /// Its host could not be reached.
+    /// The host was unreachable.
     Unreachable,
-    /// Only apply will know.
+    /// The result is known only after apply.
     Unknown,
 }
 
@@ -235,7 +235,7 @@ impl TaskResult {
         }
     }
 
-    /// Why the task failed, in short. The whole error is shown when the run is over.
+    /// Returns a short reason for the failure. The full error is printed at the end of the run.
     pub(crate) fn reason(&self) -> &str {
         match &self.problem {
             Some(problem) => &problem.summary,
@@ -253,108 +253,110 @@ impl TaskResult {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Changed {
-    /// It did, or will.
+    /// The task changed something, or will.
     Yes,
-    /// It did not.
+    /// The task changed nothing.
     No,
-    /// Only apply will know.
+    /// Known only after apply.
     Unknown,
 }
 
 /// A batch of a play's hosts (`serial`).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Wave {
-    /// Its number, from 1.
+    /// The batch number, starting at 1.
     pub number: usize,
-    /// How many there are.
+    /// The total number of batches.
     pub of: usize,
     /// The run ends after a batch in which more than this percentage of hosts fail.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub most_failed: Option<f64>,
 }
 
-/// The fingerprints of an attribute before and after; `None` if only apply will know it.
+/// The fingerprints of an attribute's old and new values. Each is `None` if the value is known only
+/// after apply.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fingerprint {
-    /// Before.
+    /// The fingerprint of the old value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
-    /// After.
+    /// The fingerprint of the new value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
-    /// The fingerprint of the new value without the folder of this clone, if it contains that.
+    /// The fingerprint of the new value without this clone's directory, if the value contains it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub anywhere: Option<String>,
 }
 
-/// What a run did on one host, as Ansible's recap counts it.
+/// A host's task counts, as in Ansible's play recap.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Tasks that ended well, changed or not.
+    /// Tasks that succeeded, with or without changes.
     pub ok: usize,
     /// Tasks that changed something.
     pub changed: usize,
-    /// Failed attempts to reach the host.
+    /// Failed attempts to connect to the host.
     pub unreachable: usize,
     /// Tasks that failed and were neither rescued nor ignored.
     pub failed: usize,
-    /// Tasks whose condition did not hold.
+    /// Tasks whose condition was false.
     pub skipped: usize,
-    /// Failures that a `rescue` took up.
+    /// Failures handled by a `rescue`.
     pub rescued: usize,
     /// Failures that were ignored.
     pub ignored: usize,
-    /// Tasks whose result only apply will know.
+    /// Tasks whose result is known only after apply.
     pub unknown: usize,
     /// Unknown tasks that may change something.
     pub undecided: usize,
 }
 
-/// What a host has not reached, because the run ended or the host left it.
+/// The work that a host did not reach, because the run ended or the host left it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnfinishedHost {
     /// The host.
     pub host: String,
-    /// How many tasks, as far as they are known.
+    /// The number of remaining tasks, as far as known.
     pub tasks: usize,
-    /// The name of the first task.
+    /// The name of the first remaining task.
     pub first: Option<String>,
     /// The handlers that were notified and did not run.
     pub handlers: Vec<String>,
 }
 
-/// What happens beside the events: callbacks of Ansible and the services that run its playbooks hear of it.
+/// Notifications sent in addition to events, for Ansible callbacks and for services that run
+/// Ansible playbooks.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub enum Notice {
     /// A task has notified a handler.
     Notified {
-        /// The name or topic that the task gave.
+        /// The handler name or topic that the task notified.
         handler: String,
         /// The host.
         host: String,
     },
-    /// The answer for a variable in `vars_prompt` is wanted.
+    /// A `vars_prompt` variable is being prompted for.
     Asked {
         /// The variable.
         variable: String,
-        /// What is asked.
+        /// The prompt text.
         question: String,
-        /// True if the answer is not shown.
+        /// True if the input is hidden.
         private: bool,
     },
-    /// A job that a task has started in the background, and waits for, goes on or is over.
+    /// A polled background job is still running or has finished.
     Background {
         /// The task.
         task: Arc<TaskName>,
         /// The host.
         host: String,
-        /// Its number.
+        /// The job ID.
         job: String,
-        /// How it ended; nothing while it goes on.
+        /// The final status, or `None` while the job is running.
         status: Option<Status>,
     },
-    /// More hosts have failed than `max_fail_percentage` allows, so that the play ends for all.
+    /// More hosts have failed than `max_fail_percentage` allows, so the play ends for all hosts.
     TooManyFailed,
     /// In a plan: a task will or may act on its host without reporting a change, for example because of `changed_when: false`.
     Unreported {
@@ -362,9 +364,9 @@ pub enum Notice {
         task: Arc<TaskName>,
         /// The host.
         host: String,
-        /// What it does, without secrets.
+        /// The action, with secrets redacted.
         change: Change,
-        /// True if only the apply will know whether the task runs, or with which arguments.
+        /// True if whether the task runs, or its arguments, are known only after apply.
         unknown: bool,
     },
 }
@@ -374,16 +376,16 @@ pub trait Observer: Send + Sync {
     /// Receives one event.
     fn observe(&self, event: &Event);
 
-    /// Receives what is no event. Most do not need it.
+    /// Receives a notice. Most observers can ignore these.
     fn notice(&self, _notice: &Notice) {}
 
-    /// Returns true if it needs the return values of tasks, and not only changes and errors.
+    /// Returns true if the observer needs the return values of tasks, not just changes and errors.
     fn is_curious(&self) -> bool {
         true
     }
 }
 
-/// Several observers as one.
+/// Forwards events to several observers.
 pub struct Observers(pub Vec<Arc<dyn Observer>>);
 
 impl Observer for Observers {

@@ -1,4 +1,4 @@
-//! A play as a graph of steps and hosts, whose edges keep Ansible's order.
+//! A play as a graph of steps and hosts, whose edges preserve Ansible's execution order.
 
 pub(crate) mod check;
 pub mod compile;
@@ -8,7 +8,7 @@ pub mod draw;
 pub mod scheduler;
 pub mod tags;
 
-// The earlier name of this module, for programs that use it.
+// The old name of this module, kept for external users.
 pub use self::dependencies as outlook;
 
 use crate::event::TaskName;
@@ -21,24 +21,25 @@ use std::sync::{Arc, OnceLock};
 /// One step of a play, the same for all hosts.
 #[derive(Debug, Clone)]
 pub struct Step {
-    /// Unique in the run; events refer to it.
+    /// Unique within the run. Events refer to it.
     pub id: u32,
-    /// What identifies the step in every run of the same input, whichever hosts take part: the place of its context, its line, and its
-    /// number among the steps of that line.
+    /// Identifies the step across runs of the same input, regardless of which hosts take part. It
+    /// consists of the context's location, the line, and the step's index among the steps on that
+    /// line.
     pub path: Arc<str>,
-    /// The value, computed when it is first needed.
+    /// What the step does.
     pub kind: StepKind,
-    /// Everything that it inherits, with its own keywords.
+    /// The inherited context, including the step's own keywords.
     pub context: Arc<Context>,
-    /// What it inherits without its own keywords. An include passes this on.
+    /// The inherited context without the step's own keywords. An include passes this on.
     pub outer: Arc<Context>,
-    /// The name of its task, if that is the same for all hosts.
+    /// The task name, cached if it is the same for all hosts.
     pub name: Found<Arc<TaskName>>,
-    /// True if the step may be prepared before earlier steps are over, as far as the step itself decides that.
+    /// True if nothing in the step itself prevents preparing it before earlier steps have finished.
     pub plain: Found<bool>,
 }
 
-/// A value that is computed once for all hosts. A copy of a step may differ, so it computes the value again.
+/// A value computed once for all hosts. Cloning resets it, because a copy of a step may differ.
 #[derive(Debug)]
 pub struct Found<T>(OnceLock<T>);
 
@@ -66,16 +67,16 @@ impl<T> Clone for Found<T> {
 pub enum StepKind {
     /// A task.
     Task(Arc<Task>),
-    /// A handler with its number in the play. It runs on the hosts that it was notified for.
+    /// A handler and its number in the play. It runs on the hosts that notified it.
     Handler(Arc<Task>, usize),
-    /// The notified handlers run here. With the task that flushes them, if there is one.
+    /// Runs the notified handlers. Holds the task that requested the flush, if any.
     Flush(Option<Arc<Task>>),
-    /// The end of a block with `rescue` or `always`. A failure that was not rescued is passed on from here.
+    /// The end of a block with `rescue` or `always`. An unrescued failure is propagated from here.
     BlockEnd(Section),
 }
 
 impl Step {
-    /// The task, if it has one.
+    /// Returns the step's task, if it has one.
     pub fn task(&self) -> Option<&Arc<Task>> {
         match &self.kind {
             StepKind::Task(task) | StepKind::Handler(task, _) => Some(task),
@@ -87,12 +88,12 @@ impl Step {
     pub fn module(&self) -> &str {
         self.task().map_or("", |t| crate::playbook::short_name(&t.action.module))
     }
-    /// Returns true if it stands for steps that are only known when it is reached.
+    /// Returns true for a dynamic include, whose steps are known only when it is reached.
     pub fn is_include(&self) -> bool {
         matches!(self.module(), "include_tasks" | "include_role" | "include")
     }
 
-    /// Returns true if the step acts on the whole play, so that the first host runs it for all.
+    /// Returns true if the step acts on the whole play, so the first host runs it on behalf of all.
     pub(crate) fn is_for_all(&self) -> bool {
         let meta = || self.task().and_then(|t| t.action.free_form.as_ref()).and_then(Node::as_str).unwrap_or_default();
         match self.module() {

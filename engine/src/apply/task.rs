@@ -32,7 +32,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-/// Runs the task of a `meta: flush_handlers`, which may have a condition. Returns true if handlers run on `host` now.
+/// Runs a `meta: flush_handlers` task, which may have a condition. Returns true if handlers should
+/// run on `host` now.
 pub(crate) async fn flushes(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, host: &Arc<str>) -> bool {
     let slot = run.queues.push(host, None, None, 1);
     let snapshot = slot.snapshot(false, false).await;
@@ -101,7 +102,7 @@ async fn perform_tracked(
     let has_begun = ctx.start().await;
     if !has_begun || ctx.was_refused.load(Ordering::Relaxed) {
         if has_begun {
-            // The host did not: the task is still to be done, and nothing of it runs.
+            // The host refused the task, so it is no longer running and still has to be done.
             run.progress.end(host);
         }
         return Err(RolledBack { depends_on_pending_hosts: snapshot.depends_on_pending_hosts() });
@@ -118,21 +119,22 @@ async fn perform_tracked(
         run.progress.note_change_in_blocks(host, &step.context.sections);
     }
     let unchanged = run.live && outcome.changed == Changed::No && task.changed_when.is_some() && task.notify.is_some();
-    let goes_on = settle(&ctx, step, outcome, run.progress.kept(host, started));
+    let goes_on = apply_outcome(&ctx, step, outcome, run.progress.kept(host, started));
     run.end_task(host, goes_on, status == Status::Failed).await;
     run.progress.end(host);
     if unchanged {
-        // The host had written down handlers that are not notified after all.
+        // The host recorded handlers as pending that turned out not to be notified.
         match ctx.notified(&ctx.scope) {
             Ok(names) if task.looped.is_none() => batch.withdraw(run, host, names.into_iter().map(|(name, _)| name).collect()).await,
-            // The names may differ from item to item.
+            // The names may differ between items.
             _ => batch.settle_host(run, host, false).await,
         }
     }
     Ok(Some(status))
 }
 
-/// The task with the rendered name of its module, if that is a template (`action: "{{ module }} …"`).
+/// Returns the task with its module name rendered, if that is a template
+/// (`action: "{{ module }} …"`).
 fn module_called(run: &Run, task: &Task, scope: &HostScope) -> Result<Option<Arc<Task>>> {
     if !task.action.module.contains("{{") {
         return Ok(None);
@@ -143,21 +145,22 @@ fn module_called(run: &Run, task: &Task, scope: &HostScope) -> Result<Option<Arc
     Ok(Some(Arc::new(task)))
 }
 
-/// Applies the result: registers it, remembers facts, notifies handlers, passes failures to the blocks around, and reports it. Returns
-/// false if the task has failed.
-fn settle(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, elapsed: Duration) -> bool {
+/// Applies the result: registers it, stores facts, notifies handlers, propagates failures to the
+/// enclosing blocks, and reports it. Returns false if the task failed.
+fn apply_outcome(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, elapsed: Duration) -> bool {
     let run = ctx.run;
     let registered = ctx.registers(&mut outcome);
     if matches!(outcome.status, Status::Failed | Status::Unreachable) {
         let keyword = if outcome.status == Status::Failed { "ignore_errors" } else { "ignore_unreachable" };
-        // A loop has evaluated this for each item.
+        // A loop has already evaluated this for each item.
         match if outcome.looped { Ok(outcome.ignored) } else { ctx.flag(keyword) } {
             Ok(ignored) => outcome.ignored |= ignored,
             Err(error) => outcome = TaskOutcome::broken(&error),
         }
     }
     outcome.ignored &= !run.has_deviated(ctx.host);
-    // All hosts get the result of a task with `run_once`, also those that left the play and may be in the next.
+    // All hosts get the result of a `run_once` task, including those that left the play and may be
+    // in the next one.
     let once = ctx.batch.is_linear() && ctx.flag_or("run_once", false).unwrap_or(false);
     let others = ctx.batch.instance.batch.iter().chain(&ctx.batch.failed_earlier).map(String::as_str).filter(|host| *host != ctx.host);
     let others = others.filter(|host| run.progress.gone(host) != Some(HostExit::Unreachable));
@@ -182,17 +185,18 @@ fn settle(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, elapsed:
         run.progress.ran_role(ctx.host, role);
     }
     if outcome.changed != Changed::No && matches!(outcome.status, Status::Ok | Status::Unknown) {
-        // A loop has evaluated this for each item. If the items are unknown, the names may be too.
+        // A loop has already evaluated this for each item. If the items are unknown, the names may
+        // be too.
         let names = match (&outcome.notifies, &ctx.task.looped) {
             (Some(names), _) => Ok(names.clone()),
             (None, Some(_)) => Ok(ctx.notified(&ctx.scope).unwrap_or_default()),
             (None, None) => ctx.notified(&ctx.scope),
         };
-        // The change may already have happened by then, but it is planned like any other.
+        // The change may already have happened by apply time, but it is planned like any other.
         let is_planned = outcome.changes.iter().any(|change| !change.is_sure() && !change.may_find_nothing());
         let sure = outcome.changed == Changed::Yes || is_planned || unknown::surely_runs(ctx, &outcome);
         match names.map(|names| handlers::notify(ctx, names, sure)) {
-            // A mistake in the playbook ends the run. A `rescue` is not meant for it.
+            // An error in the playbook ends the run and cannot be rescued.
             Ok(Err(error)) => run.reject(*error),
             // The host has changed, but its handlers are unknown. Only this host fails.
             Err(error) => outcome.fail_evaluation("notify", &error),
@@ -200,7 +204,7 @@ fn settle(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, elapsed:
         }
     }
     let mut result = outcome.report(elapsed, None);
-    // A guard has checked the changes already.
+    // The plan guard has already checked the changes.
     let sealer = run.settings.sealer.as_ref().filter(|_| run.held_to.get().is_none());
     result.seals = sealer.map(|sealer| sealer.seals(&outcome.changes, outcome.hidden)).unwrap_or_default();
     ctx.report_unreported(&outcome);
@@ -208,7 +212,7 @@ fn settle(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, elapsed:
         result.rescued = failure::fail(ctx, step, &outcome, once || step.is_for_all());
     }
     if step.module() == "meta" {
-        // Like Ansible, this program does not report or count `meta` unless it fails.
+        // As in Ansible, `meta` is not reported or counted unless it fails.
         if result.status == Status::Ok {
             let text = result.message.clone().unwrap_or_default();
             run.observer.observe(&Event::Meta { task: ctx.name.clone(), host: ctx.host.to_string(), text });
@@ -224,12 +228,12 @@ fn settle(ctx: &TaskContext<'_>, step: &Step, mut outcome: TaskOutcome, elapsed:
     goes_on
 }
 
-/// Remembers the facts that a result tells of a host.
+/// Stores the facts in a result for the host that they belong to.
 fn learn(run: &Run, host: &str, outcome: &TaskOutcome) {
     let Some(facts) = &outcome.facts else { return };
     match &outcome.learner {
         FactOwner::Own => run.fleet.hear(host, facts),
-        // `set_fact`: the user's own values, which become variables as well.
+        // `set_fact`: values set by the user, which also become variables.
         FactOwner::Delegate(other) if !outcome.set.is_empty() => run.fleet.learn(other, facts),
         FactOwner::Delegate(other) => run.fleet.hear(other, facts),
         FactOwner::Nobody => {}
@@ -237,7 +241,8 @@ fn learn(run: &Run, host: &str, outcome: &TaskOutcome) {
 }
 
 impl TaskContext<'_> {
-    /// Runs the task for one item of its loop, or once if it has none: condition, retries, verdict.
+    /// Runs the task for one loop item, or once if there is no loop: evaluates the condition,
+    /// retries, and determines the outcome.
     async fn once(&self, scope: &HostScope) -> TaskOutcome {
         let scope = &scope.hiding(self.hides(scope));
         let outcome = self.done(scope).await;
@@ -250,14 +255,15 @@ impl TaskContext<'_> {
         if let Some(error) = crate::graph::check::late_flags(self.task).or_else(|| empty_delegate(self, scope)) {
             return TaskOutcome::broken(&error);
         }
-        let mut outcome = self.fail_if_out_of_reach(self.conditional(scope).await);
+        let mut outcome = self.fail_if_out_of_reach(self.run_if_condition_holds(scope).await);
         self.leave_failure_open(scope, &mut outcome);
         self.covered(self.without_unreported(outcome))
     }
 
-    /// Stops reporting the changes that a plan is unsure about if the task claims to change nothing, or is not selected by `--target`.
+    /// Stops reporting changes that are uncertain at plan time if the task declares that it changes
+    /// nothing or is not selected by `--target`.
     fn without_unreported(&self, mut outcome: TaskOutcome) -> TaskOutcome {
-        // A temporary file counts as a change unless `changed_when` denies it.
+        // A temporary file is a change unless `changed_when` overrides that.
         let fleeting = !self.run.live && short_name(&self.task.action.module) == "tempfile";
         if outcome.status != Status::Unknown && !fleeting {
             return outcome;
@@ -272,7 +278,7 @@ impl TaskContext<'_> {
         outcome
     }
 
-    /// Notifies observers of what the task does without reporting it, if the plan is to be applied.
+    /// Notifies observers of the task's unreported actions, if the plan is going to be applied.
     fn report_unreported(&self, outcome: &TaskOutcome) {
         if self.run.live || self.run.settings.sealer.is_none() {
             return;
@@ -282,7 +288,7 @@ impl TaskContext<'_> {
         }
     }
 
-    /// Removes from the messages of a result the secrets that were used to render them.
+    /// Redacts the secrets that were used to render a result's messages.
     fn covered(&self, outcome: TaskOutcome) -> TaskOutcome {
         let secrets = crate::vars::lock(&self.scope.secrets);
         if secrets.is_empty() || outcome.says_nothing() {
@@ -291,25 +297,25 @@ impl TaskContext<'_> {
         outcome.covered(&Cover::of(secrets.iter(), self.run.templates.vault()))
     }
 
-    /// The result if the condition does not hold. The task still counts as declared.
+    /// Returns the outcome for a false condition. The task is still treated as declared.
     pub(crate) fn skipped_by_condition(&self, condition: Option<String>) -> TaskOutcome {
         self.note_unevaluated();
         TaskOutcome::skipped(condition)
     }
 
-    /// Returns true if the task only looks, so that a plan need not show it.
+    /// Returns true if the task is read-only, so that a plan need not show it.
     pub(crate) fn changes_nothing(&self) -> bool {
         let name = crate::playbook::short_name(&self.task.action.module);
-        // A request that reads as far as its module knows may still be a change if the author says so.
+        // `changed_when` can declare a change even for a read-only module.
         if let Some(says) = &self.task.changed_when {
             return matches!(says.data(), crate::yaml::Data::Bool(false));
         }
         modules::registry::only_reads(name) || controller_actions::has(name, Trait::OnlyLooks)
     }
 
-    /// Evaluates `when` and, if it holds, runs the task with its retries. If a plan cannot tell whether the task runs, the outcome is
-    /// unknown.
-    async fn conditional(&self, scope: &HostScope) -> TaskOutcome {
+    /// Evaluates `when` and, if it is true, runs the task with its retries. If the condition is
+    /// unknown at plan time, so is the outcome.
+    async fn run_if_condition_holds(&self, scope: &HostScope) -> TaskOutcome {
         let is_meta = short_name(&self.task.action.module) == "meta";
         match self.holds(&self.inherited.when, &self.seeing_earlier_items(scope)) {
             Ok((Condition::True, _)) if self.may_not_be_notified => {
@@ -323,7 +329,7 @@ impl TaskContext<'_> {
                 let warning = Diagnostic::input("this kind of `meta` knows no condition: it runs whatever `when` says");
                 self.run.warn(warning.at(&self.task.place));
             }
-            // The loop notes which items it has skipped.
+            // The loop records which items it skipped.
             Ok((Condition::False, condition)) if self.task.looped.is_some() => return TaskOutcome::skipped(condition),
             Ok((Condition::False, condition)) => return self.skipped_by_condition(condition),
             Ok((Condition::Unknown(what), _)) => {

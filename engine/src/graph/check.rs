@@ -1,4 +1,4 @@
-//! Checks a task without any host: the syntax of its templates, the names of its arguments, and values that are no templates.
+//! Static checks of a task that need no host: template syntax, argument names and literal values.
 
 use crate::error::Diagnostic;
 use crate::playbook::controller_actions;
@@ -11,14 +11,14 @@ use modules::args::{Argument, ArgumentError, refuse_other_words, refuse_unknown}
 use modules::module::Module;
 use modules::value::{Map, Value};
 
-/// Modules whose arguments the controller completes, so that only the names can be checked now.
-const COMPLETED: [&str; 4] = ["copy", "unarchive", "script", "binary"];
+/// Modules whose arguments the controller completes later, so only the names can be checked now.
+const CONTROLLER_COMPLETED_MODULES: [&str; 4] = ["copy", "unarchive", "script", "binary"];
 
-/// Arguments that a task may give although their names start with `_`.
-const PLAIN: [&str; 2] = [FREE, "_diff_peek"];
+/// Arguments that a task may set although their names start with `_`.
+const ALLOWED_UNDERSCORE_ARGUMENTS: [&str; 2] = [FREE, "_diff_peek"];
 
-/// Returns the mistakes in a task that can be found without a host. `defaults` is true if `module_defaults` may supply arguments that the
-/// task lacks.
+/// Returns the errors in a task that can be found without a host. `defaults` is true if
+/// `module_defaults` may supply missing arguments.
 pub(crate) fn mistakes(task: &Task, templates: &Templates, defaults: bool) -> Vec<Diagnostic> {
     let mut found: Vec<Diagnostic> = syntax_error(task, templates).into_iter().collect();
     found.extend(late_flags(task));
@@ -26,12 +26,12 @@ pub(crate) fn mistakes(task: &Task, templates: &Templates, defaults: bool) -> Ve
     found
 }
 
-/// Returns true if it is certain that a task has words among its arguments that are no `name=value`.
+/// Returns true if a task's arguments definitely contain words that are not `name=value`.
 pub(crate) fn has_stray_text(task: &Task) -> bool {
     task.action.stray && !task.action.free_form.as_ref().is_some_and(has_template)
 }
 
-/// The error for words among the arguments that are no `name=value`.
+/// Builds the error for argument words that are not `name=value`.
 pub(crate) fn stray_text(task: &Task) -> Diagnostic {
     let action = &task.action;
     let place = action.free_form.as_ref().map_or(&action.place, Node::place);
@@ -41,7 +41,7 @@ pub(crate) fn stray_text(task: &Task) -> Diagnostic {
     error.said(format!("Action '{module}' does not support raw params."))
 }
 
-/// Returns the error for the first boolean keyword of a task whose value is a string that is no boolean.
+/// Returns an error for the task's first boolean keyword whose string value is not a valid boolean.
 pub(crate) fn late_flags(task: &Task) -> Option<Diagnostic> {
     task.keywords.others.iter().find_map(|(name, node)| {
         let text = node.as_str().filter(|text| crate::playbook::is_no_flag(name, text))?;
@@ -70,8 +70,9 @@ pub(crate) fn readable_variables(vars: &Vars, templates: &Templates) -> Option<D
     vars.iter().map(|(_, node)| templates.readable(node)).find_map(Result::err).map(|error| *error)
 }
 
-/// Returns the first mistake in a task's arguments; `None` also if they cannot be checked before they are rendered. With `defaults`,
-/// required arguments may be missing, as `module_defaults` may supply them.
+/// Returns the first error in a task's arguments. Also returns `None` if they cannot be checked
+/// before rendering. With `defaults`, required arguments may be missing, because `module_defaults`
+/// may supply them.
 fn arguments(task: &Task, defaults: bool) -> Option<ArgumentError> {
     let name = short_name(&task.action.module);
     if !task.action.templates.is_empty() || task.action.stray {
@@ -93,7 +94,8 @@ fn arguments(task: &Task, defaults: bool) -> Option<ArgumentError> {
     module_argument_error(module, &given, task, defaults)
 }
 
-/// The error for an unknown argument that is only accepted as long as its template omits it.
+/// Returns the error for an unknown argument that is accepted only while its template yields
+/// `omit`.
 pub(crate) fn refused_unless_omitted(task: &Task) -> Option<Diagnostic> {
     let module = modules::registry::find(short_name(&task.action.module))?;
     let args = task.action.args.iter().filter(|(_, value)| may_be_omitted(value));
@@ -112,8 +114,8 @@ fn declares(module: &Module, name: &str) -> bool {
     (module.arguments)().iter().any(|argument| argument.name == name || argument.aliases.contains(&name))
 }
 
-/// Returns the first mistake in the arguments of a controller action: an unknown argument, an unknown `meta` action or, unless `defaults`
-/// is true, a missing argument.
+/// Returns the first error in a controller action's arguments: an unknown argument, an unknown
+/// `meta` action or, unless `defaults` is true, a missing argument.
 fn action_argument_error(task: &Task, action: &Action, defaults: bool) -> Option<ArgumentError> {
     let given = |name: &str| if name == FREE { task.action.free_form.is_some() } else { task.action.args.iter().any(|(k, _)| k == name) };
     let (name, known) = (action.name, action.arguments);
@@ -147,11 +149,11 @@ fn action_argument_error(task: &Task, action: &Action, defaults: bool) -> Option
     Some(ArgumentError { argument: None, message, hint: None, familiar })
 }
 
-/// Returns the first mistake in the arguments `given` to a module. With `defaults`, only unknown names count; values that are templates are
-/// not checked.
+/// Returns the first error in the arguments `given` to a module. With `defaults`, only unknown
+/// names are reported. Templated values are not checked.
 fn module_argument_error(module: &Module, given: &Map, task: &Task, defaults: bool) -> Option<ArgumentError> {
     let declared = (module.arguments)();
-    let hidden = given.keys().filter_map(Value::as_str).find(|k| k.starts_with('_') && !PLAIN.contains(k));
+    let hidden = given.keys().filter_map(Value::as_str).find(|k| k.starts_with('_') && !ALLOWED_UNDERSCORE_ARGUMENTS.contains(k));
     if let Some(name) = hidden {
         let message = format!("`{}` has no argument `{name}`", module.name);
         return Some(ArgumentError { argument: Some(name.to_string()), message, hint: None, familiar: None });
@@ -166,11 +168,11 @@ fn module_argument_error(module: &Module, given: &Map, task: &Task, defaults: bo
     let missing = declared.iter().find(|argument| argument.required && !names(argument));
     let open = task.action.args.iter().any(|(_, node)| has_template(node)) || task.action.free_form.as_ref().is_some_and(has_template);
     match missing {
-        Some(argument) if open || COMPLETED.contains(&module.name) => {
+        Some(argument) if open || CONTROLLER_COMPLETED_MODULES.contains(&module.name) => {
             let message = format!("`{}` needs the argument `{}`", module.name, argument.name);
             Some(ArgumentError { argument: None, message, hint: None, familiar: None })
         }
-        _ if open || COMPLETED.contains(&module.name) => {
+        _ if open || CONTROLLER_COMPLETED_MODULES.contains(&module.name) => {
             let plain = task.action.args.iter().filter(|(_, node)| !has_template(node));
             refuse_other_words(module.name, &plain.map(|(name, node)| (Value::str(name), node.raw())).collect(), declared).err()
         }
@@ -178,7 +180,7 @@ fn module_argument_error(module: &Module, given: &Map, task: &Task, defaults: bo
     }
 }
 
-/// Returns true if one of these `module_defaults` may be meant for a task's module.
+/// Returns true if any of these `module_defaults` may apply to a task's module.
 pub(crate) fn may_have_defaults<'a>(task: &Task, mut defaults: impl Iterator<Item = &'a Node>) -> bool {
     let short = short_name(&task.action.module);
     let is_meant = |name: &str| name.starts_with("group/") || short_name(name) == short || !known_module(name);
@@ -194,7 +196,7 @@ fn located_error(task: &Task, error: ArgumentError) -> Diagnostic {
     let place = match argument {
         Some((name, node)) if error.message.contains("has no argument") => argument_name_place(node.place(), name),
         Some((_, node)) => node.place().clone(),
-        // What is missing stands nowhere: the whole task is meant.
+        // A missing argument has no location, so point at the whole task.
         None if short_name(&task.action.module) == "include_tasks" => task.place.clone(),
         None => task.action.place.clone(),
     };
@@ -208,7 +210,8 @@ fn located_error(task: &Task, error: ArgumentError) -> Diagnostic {
     diagnostic
 }
 
-/// Returns the source position of an argument's name if it stands on the line of its value, or else that of the value.
+/// Returns the source position of an argument's name if it is on the same line as its value, and
+/// otherwise that of the value.
 fn argument_name_place(value: &Place, name: &str) -> Place {
     let line = value.source.line(value.line).unwrap_or_default();
     let lead: String = line.chars().take((value.column as usize).saturating_sub(1) + name.chars().count() + 1).collect();

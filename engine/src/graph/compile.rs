@@ -1,4 +1,5 @@
-//! Turns plays into steps: expands static imports and roles, passes on keywords, and selects by tags. Nothing runs here.
+//! Compiles plays into steps: expands static imports and roles, propagates keywords, and filters by
+//! tags. Nothing runs here.
 
 mod arguments;
 mod files;
@@ -25,29 +26,30 @@ use unknown_tags::TagSurvey;
 pub use files::{missing_file, task_file};
 pub use roles::RoleCall;
 
-/// How deep imports, includes and roles may be nested before that counts as a recursion.
+/// The nesting depth of imports, includes and roles beyond which recursion is assumed.
 const DEPTH: usize = 50;
 
-/// What is needed to expand plays. A run has one.
+/// Compiles plays into steps. Each run has one.
 pub struct Compiler {
     /// Reads files.
     pub loader: Arc<Loader>,
-    /// Renders names of files and roles.
+    /// Renders file and role names.
     pub templates: Arc<Templates>,
     /// `--tags`, `--skip-tags`.
     pub selection: Selection,
-    /// Tasks that the tags have left out.
+    /// Tasks excluded by tags.
     pub left_out: Mutex<Vec<Arc<Task>>>,
     /// `private_role_vars`: true if the variables of a role are hidden from the play unless the role is called as `public`.
     pub private_roles: Option<bool>,
-    /// `facts_modules`: what gathers facts when a play begins; `setup` where it is empty.
+    /// `facts_modules`: the modules that gather facts at the start of a play. If empty, `setup` is
+    /// used.
     pub facts_modules: Vec<String>,
     numbers: AtomicU32,
     /// Collects tags until `unknown_tags` is called. `None` if the selection names no tag.
     tag_survey: Mutex<Option<TagSurvey>>,
 }
 
-/// Handlers of a play, in the order in which they run.
+/// One of a play's handlers, which are listed in execution order.
 #[derive(Debug, Clone)]
 pub struct Handler {
     /// The step that runs it.
@@ -59,9 +61,9 @@ pub struct Handler {
 pub struct Unfolded {
     /// Steps in order.
     pub steps: Vec<Arc<Step>>,
-    /// Handlers of roles, which have no numbers yet.
+    /// Role handlers, which are not numbered yet.
     pub handlers: Vec<(Item, Context)>,
-    /// Mistakes that were found now.
+    /// Errors found during the expansion.
     pub problems: Vec<Diagnostic>,
 }
 
@@ -74,7 +76,7 @@ struct Unfold<'a> {
     depth: usize,
     /// True within a block of handlers.
     in_handler_block: bool,
-    /// How many steps each line has produced.
+    /// The number of steps produced by each source line.
     lines: HashMap<String, usize>,
 }
 
@@ -99,11 +101,12 @@ impl Compiler {
         self.numbers.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// Expands a whole play: facts, `pre_tasks`, roles, tasks and `post_tasks`, with flushes of handlers between them.
+    /// Expands a whole play: fact gathering, `pre_tasks`, roles, tasks and `post_tasks`, with
+    /// handler flushes in between.
     pub fn play(&self, fleet: &Arc<Fleet>, play: &Arc<PlayInstance>, base: &Context) -> Result<Unfolded> {
         let mut unfold = Unfold::new(self, fleet, play, 0);
         let written = play.play.clone();
-        // The variables of the play have a precedence of their own, below those of blocks and tasks.
+        // Play variables have their own precedence, below that of block and task variables.
         let keywords = Keywords { vars: Vars::new(), ..(*written.keywords).clone() };
         let context = unfold.inherit(base, &keywords)?;
         for (name, node) in &written.keywords.vars {
@@ -112,7 +115,7 @@ impl Compiler {
         unfold.out.problems.extend(super::check::readable_variables(&written.keywords.vars, &self.templates));
         unfold.gather(&context)?;
         unfold.play_validation(&context)?;
-        // The whole play sees the variables of its roles, so they are read before the first task.
+        // Role variables are visible to the whole play, so load them before the first task.
         let mut roles = Vec::new();
         for role in &written.roles {
             unfold.resolve_role(role, &context, None, false, &mut roles)?;
@@ -139,7 +142,7 @@ impl Compiler {
         if unfold.out.handlers.is_empty() {
             unfold.flush(&context);
         } else {
-            // A handler may have notified another one before it, so they are flushed once more.
+            // A handler may notify one that is defined before it, so flush once more.
             unfold.push(StepKind::Flush(None), context.clone(), &context);
         }
         Ok(unfold.out)
@@ -167,11 +170,11 @@ impl Compiler {
         let mut handlers = Vec::new();
         for (item, context) in items {
             let mut unfold = Unfold::new(self, fleet, play, 0);
-            // It is the same handler of the play, whichever include has brought it.
+            // The handler has the same identity in the play, regardless of which include added it.
             let trail = context.trail.split('/').next().unwrap_or_default().into();
-            // Nor does it belong to the blocks around that include.
+            // It also does not belong to the blocks around that include.
             let context = &Context { handler: true, trail, sections: Vec::new(), notify: Vec::new(), ..context.clone() };
-            // A handler runs whatever its tags, because a selected task has notified it.
+            // A handler runs regardless of its tags, because a selected task notified it.
             unfold.each_item(std::slice::from_ref(item), context, false)?;
             for step in unfold.out.steps {
                 let StepKind::Task(task) = &step.kind else { continue };
@@ -183,7 +186,8 @@ impl Compiler {
     }
 }
 
-/// Returns a copy of `context` with the folder of `file` added to the folders in which relative paths are looked up.
+/// Returns a copy of `context` with the directory of `file` added to the search path for relative
+/// paths.
 fn in_dir(context: &Context, file: &Path) -> Context {
     let mut context = context.clone();
     context.dirs.push(file.parent().map_or_else(PathBuf::new, Path::to_path_buf));
@@ -199,7 +203,7 @@ impl<'a> Unfold<'a> {
     /// Empty for a step without a task.
     fn path(&mut self, kind: &StepKind, context: &Context) -> Arc<str> {
         let (StepKind::Task(task) | StepKind::Handler(task, _) | StepKind::Flush(Some(task))) = kind else { return Arc::default() };
-        // The path of the file differs between machines.
+        // Use only the file name, because the full path differs between machines.
         let file = task.place.source.path().file_name().unwrap_or_default().to_string_lossy();
         let role = context.role.as_ref().map(|role| format!("{}:", role.name)).unwrap_or_default();
         let own = format!("{}/{role}{file}:{}", context.trail, task.place.line);
@@ -213,7 +217,7 @@ impl<'a> Unfold<'a> {
         HostScope::of_run(self.fleet).in_play(self.play.clone()).in_context(Arc::new(context.clone())).shared()
     }
 
-    /// Renders a text without any host: the names of imported files and roles.
+    /// Renders the name of an imported file or role without any host variables.
     fn static_text(&self, node: &Node, context: &Context, what: &str) -> Result<String> {
         let value = self.compiler.templates.value(node, &self.scope(context)).map_err(|e| {
             let include = what.replace("import", "include");
@@ -281,7 +285,7 @@ impl<'a> Unfold<'a> {
         }));
     }
 
-    /// Adds a flush of handlers, unless nothing could have notified any since the last one.
+    /// Adds a handler flush, unless nothing since the last flush could have notified a handler.
     fn flush(&mut self, context: &Context) {
         let notifies =
             |step: &Step| step.is_include() || !step.context.notify.is_empty() || step.task().is_some_and(|t| t.notify.is_some());
@@ -292,12 +296,12 @@ impl<'a> Unfold<'a> {
         }
     }
 
-    /// Expands tasks and blocks into steps, leaving out those that the tags do not select.
+    /// Expands tasks and blocks into steps, omitting those excluded by tags.
     fn items(&mut self, items: &[Item], context: &Context) -> Result<()> {
         self.each_item(items, context, true)
     }
 
-    /// Expands tasks and blocks into steps. With `select`, leaves out those that the tags do not select.
+    /// Expands tasks and blocks into steps. If `select` is true, omits those excluded by tags.
     fn each_item(&mut self, items: &[Item], context: &Context, select: bool) -> Result<()> {
         for item in items {
             match item {
@@ -308,19 +312,19 @@ impl<'a> Unfold<'a> {
         Ok(())
     }
 
-    /// Expands a block into steps, as `parts` does. Fails for a block within a block of handlers.
+    /// Expands a block into steps, as `expand_sections` does. Fails for a block within a block of handlers.
     fn block(&mut self, block: &Arc<Block>, outer: &Context, select: bool) -> Result<()> {
         if outer.handler && std::mem::replace(&mut self.in_handler_block, true) {
             let error = Diagnostic::input("a handler cannot be a block within a block").at(&block.place);
             return Err(Box::new(error.said("Using a block as a handler is not supported.")));
         }
-        let done = self.parts(block, outer, select);
+        let done = self.expand_sections(block, outer, select);
         self.in_handler_block = false;
         done
     }
 
     /// Expands the `block`, `rescue` and `always` sections of a block, and adds an end step if it has either of the last two.
-    fn parts(&mut self, block: &Arc<Block>, outer: &Context, select: bool) -> Result<()> {
+    fn expand_sections(&mut self, block: &Arc<Block>, outer: &Context, select: bool) -> Result<()> {
         let mut context = self.inherit(outer, &block.keywords)?;
         context.notify.extend(block.notify.iter().cloned());
         let section = Section {
@@ -339,7 +343,7 @@ impl<'a> Unfold<'a> {
             rescues &= part != Part::Rescue || self.out.steps[before..].iter().any(|step| step.task().is_some());
         }
         if rescues != section.rescues {
-            // The tags have left no task in the `rescue`, so it rescues nothing.
+            // Tags have excluded every task in the `rescue`, so it rescues nothing.
             self.out.steps[first..].iter_mut().for_each(|step| *step = Arc::new(without_rescue(step, section.block)));
         }
         if rescues || section.always {
@@ -348,8 +352,8 @@ impl<'a> Unfold<'a> {
         Ok(())
     }
 
-    /// Adds the step for a task and records its mistakes, or expands the task if it is a static import. With `select`, leaves it out unless
-    /// the tags select it.
+    /// Adds the step for a task and records its errors, or expands the task if it is a static
+    /// import. If `select` is true, omits a task excluded by tags.
     fn task(&mut self, task: &Arc<Task>, outer: &Context, select: bool) -> Result<()> {
         let context = self.inherit(outer, &task.keywords)?;
         if let Some(survey) = &mut *crate::vars::lock(&self.compiler.tag_survey) {
@@ -391,24 +395,24 @@ impl<'a> Unfold<'a> {
             }
             _ => {}
         }
-        // Handlers run whatever their tags, and so do the tasks that they import.
+        // Handlers run regardless of their tags, and so do the tasks that they import.
         if select && !context.handler && !self.compiler.selection.takes(&context.tags) {
             crate::vars::lock(&self.compiler.left_out).push(task.clone());
             return Ok(());
         }
         if let Some(first) = context.when.first().filter(|_| failure_is_fatal(task, &context)) {
-            // The first condition is evaluated in any case.
+            // The first condition is always evaluated.
             self.out.problems.extend(self.compiler.templates.readable_condition(first).err().map(|error| error.at(&task.place)));
         }
-        if certain(task, &context) {
+        if always_runs_and_is_fatal(task, &context) {
             let defaults = super::check::may_have_defaults(task, context.others.get("module_defaults").into_iter().flatten());
             self.out.problems.extend(super::check::mistakes(task, &self.compiler.templates, defaults));
-            // As in Ansible, this is no mistake of a play that nobody plays.
+            // As in Ansible, this is not an error in a play without hosts.
             if !self.play.all_hosts.is_empty() && super::check::has_stray_text(task) {
                 self.out.problems.push(super::check::stray_text(task));
             }
         }
-        // A `rescue` is not meant for an unknown module.
+        // An unknown module cannot be rescued.
         if context.when.is_empty() {
             let module = &task.action.module;
             let known = crate::playbook::known_module(module) || module.contains("{{");
@@ -445,13 +449,14 @@ fn without_rescue(step: &Step, block: u32) -> Step {
     Step { context: changed(&step.context), outer: changed(&step.outer), ..step.clone() }
 }
 
-/// Returns true if the outdated `include` is expanded at once, because nothing of it depends on a host.
+/// Returns true if a legacy `include` can be expanded statically, because it does not depend on a
+/// host.
 fn is_import(task: &Task) -> bool {
     let file = task.action.args.iter().find(|(k, _)| k == "file").map(|(_, v)| v).or(task.action.free_form.as_ref());
     task.looped.is_none() && task.action.templates.is_empty() && file.is_some_and(|file| !super::check::has_template(file))
 }
 
-/// The variables that the outdated `include` takes as arguments.
+/// Returns the variables passed as arguments to a legacy `include`.
 pub(crate) fn included_variables(task: &Task) -> Vars {
     task.action.args.iter().filter(|(name, _)| !["file", "apply"].contains(&name.as_str())).cloned().collect()
 }
@@ -461,13 +466,14 @@ fn meta_of(task: &Task) -> Option<&str> {
     task.action.free_form.as_ref().and_then(Node::as_str)
 }
 
-/// Returns true if a task surely runs and ends the play if it fails. Its mistakes stop the run before it starts. Other tasks fail when they
-/// are reached, as in Ansible.
-fn certain(task: &Task, context: &Context) -> bool {
+/// Returns true if a task definitely runs and its failure ends the play. Errors in such a task stop
+/// the run before it starts. Other tasks fail when they are reached, as in Ansible.
+fn always_runs_and_is_fatal(task: &Task, context: &Context) -> bool {
     context.when.is_empty() && failure_is_fatal(task, context)
 }
 
-/// Returns true if the failure of a task surely ends the play: it has no loop, `failed_when`, `ignore_errors` or `rescue`.
+/// Returns true if a task's failure definitely ends the play: it has no loop, `failed_when`,
+/// `ignore_errors` or `rescue`.
 fn failure_is_fatal(task: &Task, context: &Context) -> bool {
     let forgiven = task.failed_when.is_some() || context.others.contains_key("ignore_errors");
     let rescued = context.sections.iter().any(|s| s.rescues && s.part == Part::Body);
@@ -508,7 +514,7 @@ fn own_task(module: &str, place: Place, path: &Path, name: Node, args: Vars) -> 
     }
 }
 
-/// The place at which a task names its role.
+/// Returns the source location of the role name in a task.
 pub(crate) fn named_at(task: &Task) -> Place {
     let name = task.action.args.iter().find(|(k, _)| matches!(k.as_str(), "name" | "role"));
     name.map_or(&task.place, |(_, node)| node.place()).clone()

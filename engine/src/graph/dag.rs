@@ -1,4 +1,4 @@
-//! Builds the graph of a play: a node for each step and host, and edges where one has to wait for another.
+//! Builds a play's graph: a node for each step and host, and an edge for each ordering constraint.
 
 use super::dependencies::Needs;
 use super::{Step, StepKind};
@@ -11,50 +11,53 @@ use petgraph::visit::EdgeRef;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The graph of a play. An edge says that its target waits for its source.
+/// A play's graph. The target of an edge waits for its source.
 pub type Dag = StableDiGraph<Vertex, Edge>;
 
-/// Hosts that go through the same steps.
+/// Hosts that run the same steps.
 pub type Hosts = Arc<[Arc<str>]>;
 
-/// One node.
+/// A node in a play's graph.
 #[derive(Debug, Clone)]
 pub enum Vertex {
-    /// A step on one host. Later steps of the host may start before it is over, but end after it.
+    /// A step on one host. The host's later steps may start before it finishes, but finish after
+    /// it.
     Run {
-        /// What.
+        /// The step.
         step: Arc<Step>,
-        /// Where.
+        /// The host.
         host: Arc<str>,
         /// True if all hosts have reached this point, and wait until this step has read their variables.
         level: bool,
     },
-    /// A step that one host runs for all of these (`run_once`).
+    /// A step that one host runs on behalf of all these hosts (`run_once`).
     Once {
-        /// What.
+        /// The step.
         step: Arc<Step>,
-        /// The hosts. The first that is still in the play runs it.
+        /// The hosts. The first one still in the play runs the step.
         hosts: Hosts,
     },
-    /// An include, or a flush of handlers: more nodes are added here once all these hosts have reached it.
+    /// An include or handler flush. More nodes are added here once all these hosts have reached it.
     Unfold {
         /// The include or flush.
         step: Arc<Step>,
-        /// For whom.
+        /// The hosts that it applies to.
         hosts: Hosts,
     },
-    /// Hosts wait here until all of them have finished the steps before.
+    /// Hosts wait here until all of them have finished the preceding steps.
     Barrier {
-        /// Who.
+        /// The hosts that wait.
         hosts: Hosts,
     },
-    /// Hosts continue together from here, so that none changes what an earlier step of another still reads.
+    /// Hosts continue together from here, so that no host changes what another host's earlier step
+    /// is still reading.
     Gate,
-    /// Hosts wait here for each other, because a failure of the step may end the play for all.
+    /// Hosts wait for each other here, because a failure of the step may end the play for all of
+    /// them.
     Meet {
-        /// The step before.
+        /// The preceding step.
         step: Arc<Step>,
-        /// Who.
+        /// The hosts that wait.
         hosts: Hosts,
     },
 }
@@ -62,7 +65,7 @@ pub enum Vertex {
 /// Why one node waits for another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Edge {
-    /// They belong to the same host.
+    /// Both nodes belong to the same host.
     Order,
     /// The hosts wait for each other.
     Barrier,
@@ -71,7 +74,8 @@ pub enum Edge {
 /// How the hosts of a play wait for each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Strategy {
-    /// A task that can see other hosts starts when all of them have finished the tasks before it.
+    /// A task that can observe other hosts starts only when all of them have finished the preceding
+    /// tasks.
     Linear,
     /// Hosts do not wait for each other.
     Free,
@@ -81,20 +85,21 @@ pub enum Strategy {
 pub struct Order<'a> {
     /// The play's strategy.
     pub strategy: Strategy,
-    /// What a step reads besides its own host.
+    /// Returns what a step reads other than its own host.
     pub needs: Box<dyn Fn(&Step) -> Needs + 'a>,
-    /// True if some hosts are the controller, so that changes of their files can be seen there.
+    /// True if some hosts are the controller, so that their file changes are visible on it.
     pub here: bool,
     /// Returns true if one host runs a step for all.
     pub once: Box<dyn Fn(&Step) -> bool + 'a>,
-    /// Returns true if hosts meet after a step, because its failure may end the play for others.
+    /// Returns true if hosts synchronize after a step, because its failure may end the play for
+    /// other hosts.
     pub meets: Box<dyn Fn(&Step) -> bool + 'a>,
 }
 
-/// The last node of each host so far. What is added next waits for it.
+/// Each host's current last node. The next node added for that host waits for it.
 pub type Tails = IndexMap<Arc<str>, NodeIndex>;
 
-/// Steps with the hosts that go through them together.
+/// Steps and the hosts that run them together.
 pub type Fragment = (Vec<Arc<Step>>, Hosts);
 
 /// Adds steps for hosts, after the node `entry` if it is given. Returns the last node of each host.
@@ -106,15 +111,15 @@ pub fn append(dag: &mut Dag, fragments: &[Fragment], entry: Option<NodeIndex>, o
                 tails.entry(host.clone()).or_insert(entry);
             }
         }
-        // Earlier steps may have changed files of the controller.
-        let mut track = Track { dag, hosts, tails: &mut tails, order, observed: false, stirred: entry.is_some() };
+        // Earlier steps may have changed files on the controller.
+        let mut track = GraphBuilder { dag, hosts, tails: &mut tails, order, observed: false, stirred: entry.is_some() };
         steps.iter().for_each(|step| track.add(step));
     }
     tails
 }
 
-/// Makes the nodes `after` wait for the newly added nodes `tails`: each for the tail of its own host or, with `together`, for those of all
-/// hosts.
+/// Makes the nodes `after` wait for the newly added nodes `tails`. Each waits for its own host's
+/// tail or, if `together` is true, for the tails of all hosts.
 pub fn insert(dag: &mut Dag, after: &[(NodeIndex, Edge)], mut tails: Tails, together: bool) {
     if together && after.len() > 1 {
         let gate = dag.add_node(Vertex::Gate);
@@ -161,19 +166,20 @@ fn connect(dag: &mut Dag, before: impl Iterator<Item = NodeIndex>, node: NodeInd
     }
 }
 
-/// The state of hosts while steps are added for them.
-struct Track<'a> {
+/// The builder state while steps are added for a set of hosts.
+struct GraphBuilder<'a> {
     dag: &'a mut Dag,
     hosts: &'a Hosts,
     tails: &'a mut Tails,
     order: &'a Order<'a>,
-    /// True if the last step reads other hosts, which must not continue before everybody has started it.
+    /// True if the last step reads other hosts, which must not continue until every host has
+    /// started it.
     observed: bool,
-    /// True if steps since the last barrier may have changed files of the controller.
+    /// True if steps since the last barrier may have changed files on the controller.
     stirred: bool,
 }
 
-impl Track<'_> {
+impl GraphBuilder<'_> {
     /// Adds the nodes of one step for these hosts, with the barriers that it needs before and after it.
     fn add(&mut self, step: &Arc<Step>) {
         let linear = self.order.strategy == Strategy::Linear;
@@ -187,7 +193,7 @@ impl Track<'_> {
                 }
             }
             _ => {
-                let level = !linear || self.hosts.len() == 1 || self.line_up(step);
+                let level = !linear || self.hosts.len() == 1 || self.synchronize_before(step);
                 for host in self.hosts.iter() {
                     let node = self.dag.add_node(Vertex::Run { step: step.clone(), host: host.clone(), level });
                     if let Some(before) = self.tails.insert(host.clone(), node) {
@@ -205,13 +211,13 @@ impl Track<'_> {
     }
 
     /// Adds a barrier if the step needs one, and returns true if the step may observe other hosts.
-    fn line_up(&mut self, step: &Step) -> bool {
+    fn synchronize_before(&mut self, step: &Step) -> bool {
         let (needs, wide) = ((self.order.needs)(step), is_wide(step));
         let observes = wide || needs.others || needs.files && self.stirred;
         let observed = std::mem::replace(&mut self.observed, observes);
         self.stirred = self.stirred && !observes || wide || step.is_include() || self.order.here;
         let before: BTreeSet<NodeIndex> = self.hosts.iter().filter_map(|host| self.tails.get(host).copied()).collect();
-        // Hosts that come from one of these have already waited.
+        // Hosts that come from one of these nodes have already synchronized.
         let waited = |node: &NodeIndex| matches!(self.dag[*node], Vertex::Barrier { .. } | Vertex::Once { .. } | Vertex::Meet { .. });
         if observes && !(before.len() <= 1 && before.iter().all(waited)) {
             self.join(Vertex::Barrier { hosts: self.hosts.clone() });
@@ -243,22 +249,22 @@ impl Track<'_> {
     }
 }
 
-/// Returns true if a step can see other hosts, because of its module or its arguments.
+/// Returns true if a step can observe other hosts, because of its module or its arguments.
 pub fn observes(step: &Step, order: &Order<'_>) -> bool {
     is_wide(step) || (order.needs)(step).others
 }
 
-/// Returns true if another machine than the step's host does the work.
-fn is_elsewhere(step: &Step) -> bool {
+/// Returns true if the step runs on a machine other than its host.
+fn is_delegated(step: &Step) -> bool {
     step.context.nearest("delegate_to").is_some() || step.task().is_some_and(|task| task.action.local)
 }
 
-/// Returns true if a step may see or change more than its own host.
+/// Returns true if a step may observe or change more than its own host.
 pub(crate) fn is_wide(step: &Step) -> bool {
     if matches!(step.kind, StepKind::BlockEnd(_)) {
         return false;
     }
-    is_elsewhere(step)
+    is_delegated(step)
         || match step.module() {
             name if controller_actions::has(name, Trait::ObservesOwnHostOnly) => false,
             name => modules::registry::find(name).is_none_or(|module| module.effects == Effects::World),

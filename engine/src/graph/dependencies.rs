@@ -1,8 +1,10 @@
-//! Finds out which steps read variables of other hosts, and which read files of the controller that other hosts may have changed. It
-//! searches the words of their templates, and of the variables that these use.
+//! Determines which steps read other hosts' variables, and which read controller files that other
+//! hosts may have changed. It scans the identifiers in their templates and in the variables that
+//! those templates use.
 //!
-//! Any word counts, so a step may wait for others without need. A dependency that is missed here, for instance in a file of variables that
-//! is read later, is noticed when it is read: see [`crate::vars::PendingView`].
+//! Every identifier counts, so a step may wait for others unnecessarily. A dependency missed here,
+//! for example in a variables file that is loaded later, is detected when it is read. See
+//! [`crate::vars::PendingView`].
 
 use super::Step;
 use crate::inventory::{LOCAL_NAMES, PlaybookVars, Var};
@@ -15,14 +17,14 @@ use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-// The earlier name of this type, for programs that use it.
+// The old name of this type, kept for external users.
 pub use self::Dependencies as Outlook;
 
-/// Words by which a template reads variables with computed names.
-const BY_NAME: [&str; 2] = ["vars", "varnames"];
+/// Identifiers that let a template read variables by computed name.
+const DYNAMIC_VARIABLE_WORDS: [&str; 2] = ["vars", "varnames"];
 
-/// Words by which a template reads files.
-const BY_FILE: [&str; 14] = [
+/// Identifiers that let a template read files.
+const FILE_ACCESS_WORDS: [&str; 14] = [
     "lookup",
     "query",
     "q",
@@ -39,26 +41,26 @@ const BY_FILE: [&str; 14] = [
     "same_file",
 ];
 
-/// Modules that read files of the controller.
-const CARRYING: [&str; 8] = ["assemble", "binary", "copy", "k8s", "script", "synchronize", "unarchive", "uri"];
+/// Modules that read files on the controller.
+const FILE_READING_MODULES: [&str; 8] = ["assemble", "binary", "copy", "k8s", "script", "synchronize", "unarchive", "uri"];
 
-/// Lookups for loops that only read variables.
-const OF_VARIABLES: [&str; 10] =
+/// Loop lookups that read only variables.
+const VARIABLE_ONLY_LOOKUPS: [&str; 10] =
     ["dict", "flattened", "indexed_items", "items", "list", "nested", "random_choice", "sequence", "subelements", "together"];
 
-/// What a step reads besides its own host.
+/// What a step reads other than its own host.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Needs {
-    /// True if it reads variables of other hosts.
+    /// True if the step reads other hosts' variables.
     pub others: bool,
-    /// True if it reads files of the controller.
+    /// True if the step reads files on the controller.
     pub files: bool,
 }
 
-/// The words in the templates of variables and files.
+/// An index of the identifiers used in the templates of variables and files.
 #[derive(Debug, Default)]
 pub struct Dependencies {
-    /// What all plays share.
+    /// The index shared by all plays.
     below: Option<Arc<Dependencies>>,
     words: HashMap<String, HashSet<Box<str>>>,
     files: HashMap<PathBuf, HashSet<Box<str>>>,
@@ -69,7 +71,7 @@ pub struct Dependencies {
 }
 
 impl Dependencies {
-    /// Indexes the template words in the variables of the inventory and of the command line.
+    /// Indexes the template identifiers in inventory and command-line variables.
     pub fn of(fleet: &Fleet) -> Dependencies {
         let mut outlook = Dependencies::default();
         let beside = read(&fleet.playbook_vars).clone();
@@ -78,7 +80,7 @@ impl Dependencies {
         let groups = inventory.groups.values().flat_map(|group| [&group.vars, &group.files]);
         let PlaybookVars { groups: beside_groups, hosts: beside_hosts, .. } = &*beside;
         for (name, var) in hosts.chain(groups).chain(beside_groups.values()).chain(beside_hosts.values()).flat_map(|vars| vars.iter()) {
-            outlook.here |= is_here(name, || var.raw().to_string());
+            outlook.here |= may_be_controller(name, || var.raw().to_string());
             if let Var::Source(node) = var {
                 outlook.define(name, node);
             }
@@ -123,56 +125,57 @@ impl Dependencies {
         read(&role.dependencies).iter().for_each(|role| self.define_all(&role.vars));
     }
 
-    /// Indexes the template words of each variable in `vars`.
+    /// Indexes the template identifiers of each variable in `vars`.
     fn define_all(&mut self, vars: &Vars) {
         vars.iter().for_each(|(name, node)| self.define(name, node));
     }
 
-    /// Records the template words of one variable, and whether it reads other hosts or may make a host the controller.
+    /// Records the template identifiers of one variable, and whether it reads other hosts or may
+    /// make a host the controller.
     fn define(&mut self, name: &str, node: &Node) {
-        self.here |= is_here(name, || node.raw().to_string());
+        self.here |= may_be_controller(name, || node.raw().to_string());
         let mut words = HashSet::new();
-        in_templates(node, &mut words);
+        collect_template_words(node, &mut words);
         if !words.is_empty() {
             self.leads |= OF_OTHERS.iter().any(|word| words.contains(*word));
             self.words.entry(name.to_owned()).or_default().extend(words);
         }
     }
 
-    /// What a step may read besides its own host.
+    /// Returns what a step may read other than its own host.
     pub fn needs(&mut self, step: &Step, play: &PlayInstance) -> Needs {
         let Some(task) = step.task() else { return Needs::default() };
         let mut words = HashSet::new();
         let expressions = step.context.when.iter().chain(&task.until).chain(&task.changed_when).chain(&task.failed_when);
-        expressions.chain(&task.loop_control).for_each(|node| in_expressions(node, &mut words));
+        expressions.chain(&task.loop_control).for_each(|node| collect_expression_words(node, &mut words));
         let action = &task.action;
-        // `assert` and `debug` take conditions and names of variables without braces.
+        // `assert` and `debug` accept conditions and variable names without braces.
         match step.module() {
-            "assert" | "debug" => action.args.iter().for_each(|(_, node)| in_expressions(node, &mut words)),
-            _ => action.args.iter().for_each(|(_, node)| in_templates(node, &mut words)),
+            "assert" | "debug" => action.args.iter().for_each(|(_, node)| collect_expression_words(node, &mut words)),
+            _ => action.args.iter().for_each(|(_, node)| collect_template_words(node, &mut words)),
         }
         let others = step.context.others.values().flatten().chain(&step.context.notify).chain(&task.notify);
         let written =
             others.chain(&action.free_form).chain(&action.templates).chain(&task.name).chain(task.looped.iter().map(|l| &l.items));
-        written.for_each(|node| in_templates(node, &mut words));
+        written.for_each(|node| collect_template_words(node, &mut words));
         if step.module() == "template" {
-            self.in_file(step, play, &mut words);
+            self.collect_file_words(step, play, &mut words);
         }
         let looks = task.looped.as_ref().and_then(|looped| looped.lookup.as_deref());
-        let looks = looks.is_some_and(|lookup| !OF_VARIABLES.contains(&lookup.rsplit('.').next().unwrap_or(lookup)));
+        let looks = looks.is_some_and(|lookup| !VARIABLE_ONLY_LOOKUPS.contains(&lookup.rsplit('.').next().unwrap_or(lookup)));
         let needs = self.lead_to(words);
         Needs {
             files: needs.files
                 || looks
-                || CARRYING.contains(&step.module())
+                || FILE_READING_MODULES.contains(&step.module())
                 || controller_actions::has(step.module(), Trait::ReadsControllerFiles),
             ..needs
         }
     }
 
-    /// Adds to `words` the template words of the file that a `template` step renders, or of all files in `templates` folders if its name is
-    /// a template.
-    fn in_file(&mut self, step: &Step, play: &PlayInstance, words: &mut HashSet<Box<str>>) {
+    /// Adds to `words` the template identifiers in the file that a `template` step renders. If the
+    /// file name is itself a template, uses all files in `templates` directories.
+    fn collect_file_words(&mut self, step: &Step, play: &PlayInstance, words: &mut HashSet<Box<str>>) {
         let source = step.task().and_then(|task| task.action.args.iter().find(|(name, _)| name == "src"));
         let source = source.and_then(|(_, node)| node.as_str()).unwrap_or("{{ }}");
         let role = std::iter::successors(step.context.role.as_ref(), |role| role.parent.as_ref()).map(|role| role.role.path.as_path());
@@ -192,13 +195,14 @@ impl Dependencies {
         }
     }
 
-    /// Returns whether these template words read other hosts or files of the controller, directly or through the variables that they name.
+    /// Returns whether these identifiers read other hosts or controller files, directly or through
+    /// the variables that they name.
     fn lead_to(&self, words: HashSet<Box<str>>) -> Needs {
         let (mut needs, mut seen) = (Needs::default(), HashSet::new());
         let mut open: Vec<&str> = words.iter().map(|word| &**word).collect();
         while let Some(word) = open.pop().filter(|_| !needs.others) {
-            needs.others = OF_OTHERS.contains(&word) || self.leads && BY_NAME.contains(&word);
-            needs.files |= BY_FILE.contains(&word) || BY_NAME.contains(&word);
+            needs.others = OF_OTHERS.contains(&word) || self.leads && DYNAMIC_VARIABLE_WORDS.contains(&word);
+            needs.files |= FILE_ACCESS_WORDS.contains(&word) || DYNAMIC_VARIABLE_WORDS.contains(&word);
             if seen.insert(word) {
                 let below = self.below.iter().filter_map(|below| below.words.get(word));
                 open.extend(self.words.get(word).into_iter().chain(below).flatten().map(|word| &**word));
@@ -209,7 +213,7 @@ impl Dependencies {
 }
 
 /// Returns true if a variable may make a host the controller.
-fn is_here(name: &str, value: impl Fn() -> String) -> bool {
+fn may_be_controller(name: &str, value: impl Fn() -> String) -> bool {
     match name {
         "ansible_connection" => !value().ends_with("ssh"),
         "ansible_host" | "ansible_ssh_host" => LOCAL_NAMES.contains(&value().as_str()),
@@ -218,29 +222,29 @@ fn is_here(name: &str, value: impl Fn() -> String) -> bool {
 }
 
 /// Adds to `words` the identifiers inside all templates of a value, recursively.
-fn in_templates(node: &Node, words: &mut HashSet<Box<str>>) {
+fn collect_template_words(node: &Node, words: &mut HashSet<Box<str>>) {
     match node.data() {
         Data::Str(text) => templates_in(text, words),
-        Data::List(items) => items.iter().for_each(|item| in_templates(item, words)),
+        Data::List(items) => items.iter().for_each(|item| collect_template_words(item, words)),
         Data::Map(pairs) => pairs.iter().for_each(|(key, value)| {
-            in_templates(key, words);
-            in_templates(value, words);
+            collect_template_words(key, words);
+            collect_template_words(value, words);
         }),
         _ => {}
     }
 }
 
 /// Adds to `words` the identifiers of a value whose strings are bare Jinja expressions, recursively.
-fn in_expressions(node: &Node, words: &mut HashSet<Box<str>>) {
+fn collect_expression_words(node: &Node, words: &mut HashSet<Box<str>>) {
     match node.data() {
         Data::Str(text) => words_in(text, words),
-        Data::List(items) => items.iter().for_each(|item| in_expressions(item, words)),
-        Data::Map(pairs) => pairs.iter().for_each(|(_, value)| in_expressions(value, words)),
+        Data::List(items) => items.iter().for_each(|item| collect_expression_words(item, words)),
+        Data::Map(pairs) => pairs.iter().for_each(|(_, value)| collect_expression_words(value, words)),
         _ => {}
     }
 }
 
-/// Adds to `words` the identifiers inside the `{{ }}` and `{% %}` of a text.
+/// Adds to `words` the identifiers inside the `{{ }}` and `{% %}` of a string.
 fn templates_in(text: &str, words: &mut HashSet<Box<str>>) {
     let mut rest = text;
     while let Some(start) = rest.find("{{").into_iter().chain(rest.find("{%")).min() {
@@ -266,7 +270,7 @@ fn files_below(folder: &Path) -> Vec<PathBuf> {
     entries.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect()
 }
 
-/// A method by the name that it had in release 0.1.0, for programs that call it.
+/// A method kept under its 0.1.0 name for external users.
 #[doc(hidden)]
 impl Fleet {
     /// Returns `Dependencies::of` this fleet.

@@ -13,7 +13,7 @@ use std::fmt::Write;
 /// A play's name and graph.
 pub type Play = (String, Dag);
 
-/// A graph in the language of Graphviz, with a cluster for each play.
+/// Renders plays as Graphviz DOT, with a cluster for each play.
 pub fn dot(plays: &[Play]) -> String {
     let mut out = String::from("digraph engine {\n  rankdir=TB;\n  compound=true;\n  node [shape=box, fontname=\"sans-serif\"];\n");
     for (number, (name, dag)) in plays.iter().enumerate() {
@@ -28,7 +28,7 @@ pub fn dot(plays: &[Play]) -> String {
         }
         out.push_str("  }\n");
     }
-    // Plays follow each other. The edges end at the borders of the clusters.
+    // Link consecutive plays with edges that end at the cluster borders.
     let drawn: Vec<usize> = plays.iter().enumerate().filter(|(_, (_, dag))| dag.node_count() > 0).map(|(n, _)| n).collect();
     for pair in drawn.windows(2) {
         if let (Some(last), Some(first)) = (plays[pair[0]].1.node_indices().next_back(), plays[pair[1]].1.node_indices().next()) {
@@ -40,7 +40,8 @@ pub fn dot(plays: &[Play]) -> String {
     out
 }
 
-/// A flowchart of Mermaid, with a subgraph for each play. Code forges draw it in Markdown.
+/// Renders plays as a Mermaid flowchart, with a subgraph for each play. Code forges display it in
+/// Markdown.
 pub fn mermaid(plays: &[Play]) -> String {
     let mut out = String::from("flowchart TD\n");
     for (number, (name, dag)) in plays.iter().enumerate() {
@@ -86,12 +87,12 @@ fn step_name(kind: &StepKind) -> String {
     }
 }
 
-/// Returns a text as an escaped, quoted DOT string on one line.
+/// Returns `text` as an escaped, quoted, single-line DOT string.
 fn dot_string(text: &str) -> String {
     format!("\"{}\"", line(text).replace('\\', "\\\\").replace('"', "\\\"").replace('\n', " "))
 }
 
-/// Returns a text as an escaped, quoted Mermaid label on one line.
+/// Returns `text` as an escaped, quoted, single-line Mermaid label.
 fn mermaid_text(text: &str) -> String {
     format!("\"{}\"", line(text).replace('#', "#35;").replace('"', "#quot;").replace('<', "#lt;").replace('>', "#gt;").replace('\n', " "))
 }
@@ -100,7 +101,8 @@ const BOX: (usize, usize) = (220, 30);
 const GAP: (usize, usize) = (24, 22);
 const MARGIN: usize = 20;
 
-/// An SVG drawing. Each play is a frame, and each row shows what can run at the same time.
+/// Renders plays as SVG. Each play is a frame, and each row shows the nodes that can run
+/// concurrently.
 pub fn svg(plays: &[Play]) -> String {
     let mut body = String::new();
     let (mut top, mut width) = (MARGIN, 0);

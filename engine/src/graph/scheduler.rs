@@ -1,5 +1,5 @@
-//! Walks a graph in parallel: a node starts when all nodes that it waits for are over or have let it continue. This knows nothing of hosts
-//! or tasks.
+//! Walks a graph in parallel. A node starts when all its predecessors have finished or released it.
+//! The scheduler is independent of hosts and tasks.
 
 mod chains;
 
@@ -11,14 +11,15 @@ use petgraph::stable_graph::{NodeIndex, StableDiGraph};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 
-// The earlier name of this type, for programs that use it.
+// The old name of this type, kept for external users.
 pub use self::Continuation as Way;
 
-/// The result of a node: a change of the graph after it, or nothing. Nodes that it adds must wait for this one, directly or not. Nodes that
-/// wait for this one may be made to wait for the new ones.
+/// The result of a node: an optional modification of the graph after it. Added nodes must wait for
+/// this node, directly or indirectly. Its existing successors may be made to wait for the new
+/// nodes.
 pub type Growth<N, E> = Option<Box<dyn FnOnce(&mut StableDiGraph<N, E>, NodeIndex) + Send>>;
 
-/// Lets the nodes after a node start while it still runs.
+/// Lets a node's successors start while it is still running.
 #[derive(Clone)]
 pub struct Continuation {
     node: NodeIndex,
@@ -32,15 +33,16 @@ impl Continuation {
 
     /// Lets the successors of this node start while it still runs. The node cannot change the graph after that.
     pub fn make(&self) {
-        // This fails when the walk is over, and then nothing waits.
+        // This fails only if the walk has ended, in which case nothing is waiting.
         let _ = self.free.send(self.node);
     }
 }
 
-/// Runs every node once, and as many at a time as are ready. With `spread` they run on all cores, or else they start in the order of their
-/// numbers. Returns when all nodes are over.
+/// Runs every node once, with as many running concurrently as are ready. If `spread` is true they
+/// run on all cores. Otherwise they start in index order. Returns when all nodes have finished.
 ///
-/// Plays on all cores go by `walk_in_chains` instead, which is faster, but has to own the graph and to share `run` among threads.
+/// Plays that run on all cores use `walk_in_chains` instead. It is faster, but must own the graph
+/// and share `run` between threads.
 pub async fn walk<N, E, F>(dag: &mut StableDiGraph<N, E>, spread: bool, mut run: F)
 where
     N: Clone + 'static,
@@ -82,7 +84,7 @@ impl<T: Send + 'static> Running<T> {
         }
     }
 
-    /// The result of the next node that ends, or `None` if none is left.
+    /// Returns the result of the next node to finish, or `None` if none is left.
     async fn next(&mut self) -> Option<T> {
         match self {
             // Nodes are never aborted, so an error is a panic.
@@ -95,16 +97,18 @@ impl<T: Send + 'static> Running<T> {
 /// The state of the walk.
 #[derive(Default)]
 struct Waiting {
-    /// How many nodes each node waits for, by its number; 0 once it has started.
+    /// The number of predecessors that each node still waits for, by node index. 0 once the node
+    /// has started.
     counts: Vec<u32>,
-    /// The nodes that others no longer wait for, by their numbers.
+    /// Whether each node has released its successors, by node index.
     free: Vec<bool>,
 }
 
 impl Waiting {
-    /// Takes note that a node has ended or lets its successors start, and returns the nodes that start now, in order.
+    /// Records that a node has finished or released its successors. Returns the nodes that can now
+    /// start, in order.
     fn release<N, E>(&mut self, dag: &mut StableDiGraph<N, E>, node: NodeIndex, growth: Growth<N, E>) -> Vec<NodeIndex> {
-        if self.made_way(node) {
+        if self.has_released(node) {
             return Vec::new();
         }
         if let Some(grow) = growth {
@@ -113,14 +117,14 @@ impl Waiting {
         self.after(dag, node)
     }
 
-    /// Returns true if a node has ended or has let its successors start.
-    fn made_way(&self, node: NodeIndex) -> bool {
+    /// Returns true if a node has finished or released its successors.
+    fn has_released(&self, node: NodeIndex) -> bool {
         self.free.get(node.index()).copied().unwrap_or(false)
     }
 
     /// Counts and stores how many predecessors a node still waits for. Returns true if there are none.
     fn look_at<N, E>(&mut self, dag: &StableDiGraph<N, E>, node: NodeIndex) -> bool {
-        let count = dag.neighbors_directed(node, Direction::Incoming).filter(|before| !self.made_way(*before)).count();
+        let count = dag.neighbors_directed(node, Direction::Incoming).filter(|before| !self.has_released(*before)).count();
         if self.counts.len() <= node.index() {
             self.counts.resize(dag.node_count().max(node.index() + 1), 0);
         }
@@ -130,7 +134,7 @@ impl Waiting {
 
     /// Lets a node change the graph, and updates the counts.
     fn grow<N, E>(&mut self, dag: &mut StableDiGraph<N, E>, node: NodeIndex, grow: impl FnOnce(&mut StableDiGraph<N, E>, NodeIndex)) {
-        // Nodes are never removed, so new ones have higher numbers.
+        // Nodes are never removed, so new ones have higher indices.
         let first = dag.node_count();
         let mut touched: Vec<NodeIndex> = dag.neighbors(node).collect();
         grow(dag, node);
@@ -166,7 +170,7 @@ mod tests {
     use super::*;
     use std::sync::{Arc, Mutex};
 
-    /// In which order nodes begin (their name) and end (the same in capitals).
+    /// Returns the order in which nodes start (their name) and finish (their name in upper case).
     fn trace(dag: &mut StableDiGraph<&'static str, ()>, grow_at: &'static str, makes_way: &'static str) -> Vec<String> {
         let seen = Arc::new(Mutex::new(Vec::new()));
         let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
@@ -210,7 +214,7 @@ mod tests {
             dag.add_edge(from, to, ());
         }
         let mut seen = trace(&mut dag, "", "");
-        // The two in the middle wait only for the first.
+        // The two middle nodes wait only for the first.
         seen[2..4].sort_unstable();
         seen[4..6].sort_unstable();
         assert_eq!(seen, ["a", "A", "b", "c", "B", "C", "d", "D"]);

@@ -1,4 +1,4 @@
-//! `--step`: asks before each task whether it is to run.
+//! `--step`: prompts for confirmation before each task.
 
 use super::batch::Batch;
 use crate::graph::{Step, StepKind};
@@ -7,16 +7,16 @@ use crate::report::output::print;
 use crate::vars::lock;
 use std::sync::{Arc, Mutex};
 
-/// A task of a batch, and whether it is to run.
+/// A batch, one of its steps, and whether to run that step.
 type Answer = (Arc<Batch>, Arc<Step>, bool);
 
-/// Remembers the answers, so that all hosts of a batch follow the same one.
+/// Caches the answers, so that one answer applies to all hosts of a batch.
 #[derive(Default)]
 pub struct Confirmation {
-    /// True while somebody is asked: there is one question at a time.
+    /// Held while prompting, so that only one prompt is shown at a time.
     turn: tokio::sync::Mutex<()>,
     answers: Mutex<Vec<Answer>>,
-    /// True once the user wants no more questions.
+    /// True once the user has chosen to continue without further prompts.
     goes_on: Mutex<bool>,
 }
 
@@ -27,7 +27,7 @@ impl std::fmt::Debug for Confirmation {
 }
 
 impl Confirmation {
-    /// Returns true if the user wants the task of this step to run. Nobody is asked about `meta`.
+    /// Returns true if the user confirms this step's task. `meta` tasks run without a prompt.
     pub(crate) async fn allows(&self, batch: &Arc<Batch>, step: &Arc<Step>) -> bool {
         let Some(task) = step.task().filter(|_| step.module() != "meta") else { return true };
         let _turn = self.turn.lock().await;
@@ -54,7 +54,7 @@ impl Confirmation {
 fn ask(question: &str) -> String {
     print(question);
     let mut line = String::new();
-    // Without an answer, nothing is to run.
+    // A read error leaves the answer empty, which means no.
     let _ = std::io::stdin().read_line(&mut line);
     print("\n");
     line

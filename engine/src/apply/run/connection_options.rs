@@ -1,4 +1,5 @@
-//! How a host is reached, and as which user: from variables, keywords and options, in this order of precedence.
+//! Resolves a host's connection and `become` user from variables, keywords and options, in that
+//! order of precedence.
 
 use super::Run;
 use super::settings::Settings;
@@ -12,18 +13,19 @@ use modules::args::FromValue;
 use modules::value::Value;
 use std::time::Duration;
 
-/// The variables and keywords that decide about the connection of a task.
+/// The variables and keywords that determine a task's connection.
 pub(crate) struct ConnectionOptions<'a> {
     run: &'a Run,
-    /// The scope of the `ansible_*` variables: that of the host, or of the host that the task is delegated to.
+    /// The scope for the `ansible_*` variables: that of the host, or of the delegate.
     scope: HostScope,
-    /// The keywords of the task.
+    /// The task's keywords.
     context: &'a Context,
-    /// The scope in which keywords are rendered, which is always that of the task.
+    /// The scope for rendering keywords, which is always the task's own.
     own: HostScope,
 }
 
-/// A variable about the connection, unless it is null or `omit`. Facts of the host do not count: a host must not decide how it is reached.
+/// Returns a connection variable, or `None` if it is null or `omit`. Facts are ignored, because a
+/// host must not control how it is connected to.
 pub(crate) fn variable(run: &Run, scope: &HostScope, name: &str) -> Result<Option<Value>> {
     let scope = &scope.as_told();
     let value = match scope.lookup(name) {
@@ -38,7 +40,7 @@ pub(crate) fn variable(run: &Run, scope: &HostScope, name: &str) -> Result<Optio
 }
 
 impl<'a> ConnectionOptions<'a> {
-    /// The options of a task on its own host, or on the `target` that it is delegated to.
+    /// Creates the options for a task that runs on `target`, which is its own host or a delegate.
     pub(crate) fn new(run: &'a Run, own: &HostScope, target: &HostScope, context: &'a Context) -> ConnectionOptions<'a> {
         let scope = target.as_told();
         let own = if std::ptr::eq(own, target) { scope.clone() } else { own.as_told() };
@@ -63,7 +65,7 @@ impl<'a> ConnectionOptions<'a> {
             if let Some(what) = value.first_unknown() {
                 return Err(Box::new(Diagnostic::unknown(name, what)));
             }
-            // `omit` leaves it to the block around.
+            // `omit` defers to the enclosing block.
             if value.as_str() != Some(crate::template::OMIT) {
                 return Ok(Some(value).filter(|v| !matches!(v, Value::Null)));
             }
@@ -104,7 +106,7 @@ impl<'a> ConnectionOptions<'a> {
         let given = self.text(&["ansible_connection"], "connection")?.or_else(|| settings.connection.clone());
         let kind = given.unwrap_or_else(|| if is_here() { "local" } else { "ssh" }.to_string());
         let short = match kind.rsplit('.').next().unwrap_or(&kind) {
-            // Docker's own program reaches the same engine.
+            // The Docker CLI talks to the same daemon.
             "docker_api" => "docker",
             short => short,
         };
@@ -154,7 +156,7 @@ impl<'a> ConnectionOptions<'a> {
         Ok(Connection { host, kind })
     }
 
-    /// The connection into a container or the like.
+    /// Resolves the connection to a container or similar environment.
     fn inside(&self, kind: &str, host: &str) -> Result<ContainerConnection> {
         let name = self.text(&["ansible_host"], "")?.unwrap_or_else(|| host.to_owned());
         let user = self.text(&[&format!("ansible_{kind}_user"), "ansible_user"], "remote_user")?;
@@ -201,14 +203,14 @@ impl<'a> ConnectionOptions<'a> {
         })
     }
 
-    /// The user that the task becomes on the host, if any.
+    /// Returns the task's `become` user, or `None` if `become` is off.
     pub(crate) fn user(&self) -> Result<Option<Become>> {
         let settings = &self.run.settings;
         let wanted = self.flag(&["ansible_become"], "become")?.unwrap_or(settings.becomes);
         if wanted { self.becoming().map(Some) } else { Ok(None) }
     }
 
-    /// The user to become, whether or not that is asked for.
+    /// Returns the `become` user, whether or not `become` is on.
     fn becoming(&self) -> Result<Become> {
         let settings = &self.run.settings;
         let method = self.text(&["ansible_become_method"], "become_method")?.or_else(|| settings.become_method.clone());
@@ -228,7 +230,8 @@ impl<'a> ConnectionOptions<'a> {
     }
 }
 
-/// Where the work of a task is done: the connection, the user to become, and the name of the host if it is not the task's own.
+/// Where a task runs: the connection, the `become` user, and the delegate's name if it is not the
+/// task's own host.
 pub(crate) struct Target {
     pub(crate) connection: Connection,
     pub(crate) user: Option<Become>,
@@ -236,7 +239,7 @@ pub(crate) struct Target {
 }
 
 impl Run {
-    /// The connection to a host and the user to become there, without any task.
+    /// Resolves a host's connection and `become` user outside any task.
     pub(crate) fn way(&self, host: &str) -> Result<(Connection, Option<Become>)> {
         let scope = HostScope::of_host(&self.fleet, host);
         let context = Context::default();
@@ -244,7 +247,7 @@ impl Run {
         Ok((reach.connection()?, reach.user()?))
     }
 
-    /// The user that tasks of a host become where a play asks for it.
+    /// Returns the user that a host's tasks would become if a play enabled `become`.
     pub(crate) fn becoming(&self, host: &str) -> Result<Become> {
         let scope = HostScope::of_host(&self.fleet, host);
         ConnectionOptions::new(self, &scope, &scope, &Context::default()).becoming()

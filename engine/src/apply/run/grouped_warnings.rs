@@ -1,4 +1,4 @@
-//! Warnings that hold for several hosts: each is told once, with their names.
+//! Warnings that apply to several hosts. Each is printed once, with the host names.
 
 use crate::apply::run::Run;
 use crate::error::Diagnostic;
@@ -6,15 +6,15 @@ use crate::vars::lock;
 use indexmap::{IndexMap, IndexSet};
 use std::sync::Mutex;
 
-/// How many hosts are named.
-const NAMED: usize = 8;
+/// The number of hosts listed in a shortened warning.
+const MAX_LISTED_HOSTS: usize = 8;
 
-/// A warning and what helps.
-type Told = (String, Vec<String>);
+/// A warning and its hints.
+type WarningWithHints = (String, Vec<String>);
 
-/// Warnings with the hosts that they hold for.
+/// Warnings and the hosts that they apply to.
 #[derive(Default)]
-pub(crate) struct GroupedWarnings(Mutex<IndexMap<Told, IndexSet<String>>>);
+pub(crate) struct GroupedWarnings(Mutex<IndexMap<WarningWithHints, IndexSet<String>>>);
 
 impl GroupedWarnings {
     /// Adds a warning about a host.
@@ -39,11 +39,11 @@ impl GroupedWarnings {
     }
 }
 
-/// Joins host names with commas, shortening a long list to the first `NAMED` and "and N more".
+/// Joins host names with commas, shortening a long list to the first `MAX_LISTED_HOSTS` and "and N more".
 fn named(hosts: &[String]) -> String {
-    match hosts.len().checked_sub(NAMED) {
+    match hosts.len().checked_sub(MAX_LISTED_HOSTS) {
         None | Some(0 | 1) => hosts.join(", "),
-        Some(more) => format!("{} and {more} more", hosts[..NAMED].join(", ")),
+        Some(more) => format!("{} and {more} more", hosts[..MAX_LISTED_HOSTS].join(", ")),
     }
 }
 

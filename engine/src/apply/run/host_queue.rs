@@ -1,6 +1,8 @@
-//! The steps of each host in program order. A step may be prepared and sent while the steps before it still run (speculative execution), but
-//! its result only counts once they are over (in-order commit). A slot also holds the step's ticket, which extends this rule to the other
-//! hosts of the batch: see [`super::turns`] for the invariant, and `engine/README.md` for the whole design.
+//! Each host's steps in program order. A step may be prepared and sent while earlier steps are
+//! still running (speculative execution), but its result takes effect only after they have finished
+//! (in-order commit). A slot also holds the step's ticket, which extends this rule to the other
+//! hosts of the batch. See [`super::turns`] for the invariant and `engine/README.md` for the
+//! overall design.
 
 use super::turns::{Ticket, TurnRule};
 use crate::graph::scheduler::Continuation;
@@ -14,12 +16,13 @@ use std::sync::{Arc, Mutex, Weak};
 use std::task::{Poll, Waker};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
-/// How many steps of a host may be in flight at a time.
+/// The maximum number of steps in flight per host.
 const MAX_IN_FLIGHT: usize = 32;
-/// How many steps of all hosts together may wait for their turns. This bounds the controller's memory in large batches.
+/// The maximum number of steps waiting for their turns, across all hosts. This bounds the
+/// controller's memory in large batches.
 const MAX_WAITING_FOR_TURNS: usize = 8192;
 
-/// The connection that a request takes, and the user that it becomes there.
+/// A request's connection and `become` user.
 type Route = (Connection, Option<Become>);
 
 /// The queues of all hosts.
@@ -30,9 +33,9 @@ pub(crate) struct HostQueues(Mutex<HashMap<Arc<str>, Arc<HostQueue>>>);
 #[derive(Default)]
 struct HostQueue {
     state: Mutex<QueueState>,
-    /// Notified when the last step in flight is over.
+    /// Notified when the last step in flight finishes.
     drained: Notify,
-    /// The permit that lets the host work, which its steps share.
+    /// The host's `forks` permit, shared by its steps.
     permit: tokio::sync::Mutex<Weak<OwnedSemaphorePermit>>,
 }
 
@@ -40,63 +43,68 @@ struct HostQueue {
 struct QueueState {
     /// The number of the newest step.
     last: u64,
-    /// The steps that are not over, oldest first.
+    /// The unfinished steps, oldest first.
     in_flight: VecDeque<InFlight>,
-    /// How many requests have failed on the host. A step that was prepared before the latest failure is void.
+    /// The number of requests that have failed on the host. A step prepared before the latest
+    /// failure is invalid.
     failures: u64,
-    /// The newest step at the time of the latest failure. Up to this one, steps wait for each other.
+    /// The newest step at the time of the latest failure. Steps up to this one run sequentially.
     rollback_to: u64,
-    /// True if the host is known to be another machine than the controller.
+    /// True if the host is known to be a different machine from the controller.
     is_remote: bool,
 }
 
 struct InFlight {
     number: u64,
-    /// How many steps the host may have in flight while this is one of them.
+    /// The maximum number of steps that the host may have in flight while this step is one of them.
     window: usize,
-    /// What later steps may rely on; `None` until the step has said so, and they have to wait.
+    /// The effects that later steps may rely on. `None` until the step publishes them, and later
+    /// steps must wait until then.
     effects: Option<Arc<ExpectedEffects>>,
     route: Option<Arc<Route>>,
-    /// Who waits for this step to be the oldest. Each step has its own, so that the end of one does not wake all behind it.
+    /// The tasks waiting for this step to become the oldest. Kept per step, so that finishing one
+    /// step does not wake all later ones.
     waiting: Vec<Waker>,
 }
 
-/// The place of one step in the queue of its host. Dropping it ends the step.
+/// A step's position in its host's queue. Dropping it ends the step.
 pub(crate) struct QueueSlot {
     queue: Arc<HostQueue>,
     number: u64,
-    /// Lets the next step of the host start.
+    /// Lets the host's next step start.
     continuation: Option<Continuation>,
     /// `None` if the host need not wait for others.
     ticket: Option<Ticket>,
 }
 
-/// What was known when a step was prepared.
+/// The state that was visible when a step was prepared.
 pub(crate) struct Snapshot {
-    /// What earlier steps have yet to bring about; `None` if nothing is pending.
+    /// The pending effects of earlier steps, or `None` if there are none.
     pub(crate) pending: Option<Arc<PendingView>>,
-    /// How many failures of the host were known.
+    /// The host's failure count at that time.
     pub(crate) failures: u64,
-    /// How many changes of earlier steps, on any host, were known.
+    /// The number of changes made by earlier steps on any host at that time.
     earlier_changes: u64,
-    /// True if all earlier steps that this one has to wait for were over.
+    /// True if all earlier steps that this one must wait for had finished.
     pub(crate) is_next: bool,
 }
 
 impl Snapshot {
-    /// Marks all earlier steps as over, so that variables read from here on count as final.
+    /// Marks all earlier steps as finished, so that variables read from now on are final.
     pub(crate) fn settle(&self) {
         self.pending.iter().for_each(|pending| pending.settle());
     }
 
-    /// Returns true if the step has read something of other hosts that may not have reached this point yet.
+    /// Returns true if the step has read state from other hosts that may not have reached this
+    /// point yet.
     pub(crate) fn depends_on_pending_hosts(&self) -> bool {
         self.pending.as_ref().is_some_and(|pending| pending.depends_on_pending_hosts())
     }
 }
 
 impl HostQueues {
-    /// Adds a step to the queue of a host, which is one of `batch_size`. `continuation` lets the step after it start.
+    /// Adds a step to the queue of a host in a batch of `batch_size` hosts. `continuation` lets the
+    /// next step start.
     pub(crate) fn push(&self, host: &Arc<str>, continuation: Option<Continuation>, ticket: Option<Ticket>, batch_size: usize) -> QueueSlot {
         let waits = ticket.as_ref().is_some_and(|ticket| ticket.rule() != TurnRule::Unobservable);
         let window = if waits { MAX_IN_FLIGHT.min(MAX_WAITING_FOR_TURNS / batch_size) } else { MAX_IN_FLIGHT };
@@ -117,7 +125,7 @@ impl HostQueues {
         };
         for queue in queues {
             loop {
-                // Made before the look at the queue, so that no notice is missed.
+                // Create this before checking the queue, so that no notification is missed.
                 let drained = queue.drained.notified();
                 if lock(&queue.state).in_flight.is_empty() {
                     break;
@@ -129,7 +137,8 @@ impl HostQueues {
 }
 
 impl QueueSlot {
-    /// Waits until the step may commit: all earlier steps are over, on all hosts that could observe this one.
+    /// Waits until the step may commit: all earlier steps have finished on every host that could
+    /// observe it.
     pub(crate) async fn wait_for_earlier(&self) {
         self.wait_for_own_host().await;
         if self.is_before_turn() {
@@ -149,12 +158,13 @@ impl QueueSlot {
         self.ticket.as_ref().is_some_and(|ticket| ticket.rule() != TurnRule::Unobservable && !ticket.is_open())
     }
 
-    /// Records that the step may have changed something, which voids what later steps of any host have read.
+    /// Records that the step may have changed something, which invalidates what later steps on any
+    /// host have read.
     pub(crate) fn note_change(&self) {
         self.ticket.iter().for_each(Ticket::note_change);
     }
 
-    /// Returns how often an earlier step of any host may have changed something.
+    /// Returns the number of possible changes made by earlier steps on any host.
     pub(crate) fn earlier_changes(&self) -> u64 {
         self.ticket.as_ref().map_or(0, Ticket::earlier_changes)
     }
@@ -172,9 +182,10 @@ impl QueueSlot {
         .await;
     }
 
-    /// Returns the view of pending earlier steps against which this step is prepared. Waits for those steps unless `may_speculate` holds
-    /// and each has published its effects. `is_final` says that what the step does next cannot be repeated: then it also waits for steps
-    /// whose failure the host survives.
+    /// Returns the view of pending earlier steps against which this step is prepared. Waits for
+    /// those steps unless `may_speculate` is true and each has published its effects. If `is_final`
+    /// is true, the step's next action cannot be repeated, so it also waits for steps whose failure
+    /// the host would survive.
     pub(crate) async fn snapshot(&self, may_speculate: bool, is_final: bool) -> Snapshot {
         let rule = self.ticket.as_ref().map(Ticket::rule);
         if !may_speculate || rule == Some(TurnRule::StartInTurn) || lock(&self.queue.state).must_wait(self.number, is_final) {
@@ -186,7 +197,8 @@ impl QueueSlot {
         let state = lock(&self.queue.state);
         let mut effects: Vec<Arc<ExpectedEffects>> = state.before(self.number).filter_map(|step| step.effects.clone()).collect();
         if is_early && !runs_ahead && effects.is_empty() {
-            // Stands for the unfinished steps of other hosts. They set nothing on this host, but what needs a settled state must wait.
+            // Represents the unfinished steps of other hosts. They set nothing on this host, but
+            // anything that needs a settled state must wait.
             effects.push(Arc::default());
         }
         let is_next = effects.is_empty();
@@ -206,7 +218,7 @@ impl QueueSlot {
         lock(&self.queue.state).in_flight.iter().any(|step| step.number == self.number && step.effects.is_some())
     }
 
-    /// Publishes what later steps may rely on, and lets the next step of the host start.
+    /// Publishes the effects that later steps may rely on, and lets the host's next step start.
     pub(crate) fn release_next(&self, effects: ExpectedEffects) {
         let mut state = lock(&self.queue.state);
         if state.in_flight.iter().any(|step| state.in_flight.len() >= step.window) {
@@ -218,20 +230,22 @@ impl QueueSlot {
         }
     }
 
-    /// Voids what later steps have prepared, since this one has failed on the host or is void itself. The agent refuses the requests that they have sent.
+    /// Invalidates what later steps have prepared, because this step failed on the host or is
+    /// itself invalid. The agent refuses the requests that they have sent.
     pub(crate) fn roll_back_later(&self) {
         let mut state = lock(&self.queue.state);
         state.failures += 1;
         state.rollback_to = state.last;
     }
 
-    /// The number of the step in the queue of its host.
+    /// Returns the step's sequence number in its host's queue.
     pub(crate) fn number(&self) -> u64 {
         self.number
     }
 
-    /// Records the step's connection and user, after waiting for the earlier steps if one has another or if `request` removes a user. A
-    /// single agent keeps requests in order by itself.
+    /// Records the step's connection and user. First waits for the earlier steps if any of them
+    /// uses a different route, or if `request` removes a user. A single agent keeps its own
+    /// requests in order.
     pub(crate) async fn wait_for_route(&self, connection: &Connection, user: Option<&Become>, request: &Request) {
         let is_same = |route: &Arc<Route>| route.0 == *connection && route.1.as_ref() == user;
         let one_agent = lock(&self.queue.state).before(self.number).all(|step| step.route.as_ref().is_none_or(is_same));
@@ -245,12 +259,12 @@ impl QueueSlot {
         }
     }
 
-    /// Remembers whether the host is another machine than the controller.
+    /// Records whether the host is a different machine from the controller.
     pub(crate) fn set_remote(&self, is_remote: bool) {
         lock(&self.queue.state).is_remote = is_remote;
     }
 
-    /// Returns true if the host is known to be another machine than the controller.
+    /// Returns true if the host is known to be a different machine from the controller.
     pub(crate) fn is_remote(&self) -> bool {
         lock(&self.queue.state).is_remote
     }
@@ -269,7 +283,8 @@ impl QueueSlot {
 
 impl Drop for QueueSlot {
     fn drop(&mut self) {
-        // First, so that the next turn is open by the time that a barrier finds the queues empty.
+        // Drop the ticket first, so that the next turn is open by the time a barrier finds the
+        // queues empty.
         drop(self.ticket.take());
         let waiting = {
             let mut state = lock(&self.queue.state);

@@ -1,4 +1,5 @@
-//! The secrets that a run has sent to each host. A value loses its mark on the host, so later tasks are searched for these.
+//! The secrets that a run has sent to each host. A value loses its secret marker on the host, so
+//! later tasks are scanned for these values.
 
 use super::redaction::Redactor;
 use crate::vars::lock;
@@ -18,9 +19,10 @@ pub(crate) struct HostSecrets {
 
 #[derive(Debug, Default)]
 struct Known {
-    /// For results. It also has the other lines of texts with a secret that tasks have written.
+    /// Used for results. Also includes the other lines of any content with a secret that tasks have
+    /// written.
     results: Arc<Redactor>,
-    /// For arguments. It has only the secret values themselves.
+    /// Used for arguments. Includes only the secret values themselves.
     values: Arc<Redactor>,
 }
 
@@ -59,7 +61,7 @@ impl HostSecrets {
         }
     }
 
-    /// Makes a host's secret values known for all hosts.
+    /// Shares a host's secret values with all hosts.
     pub(crate) fn share(&self, host: &str) {
         let Some(values) = lock(&self.hosts).get(host).map(|known| known.values.clone()) else { return };
         let mut shared = lock(&self.shared);
@@ -78,16 +80,16 @@ impl HostSecrets {
         let (own, shared) = (lock(&self.hosts).get(host).map(|known| known.values.clone()), lock(&self.shared).clone());
         let secrets: Vec<&str> = own.iter().chain([&shared]).flat_map(|redactor| redactor.texts()).collect();
         if !secrets.is_empty() {
-            args.values_mut().for_each(|value| *value = marked(value, &secrets));
+            args.values_mut().for_each(|value| *value = mark_secrets(value, &secrets));
         }
     }
 }
 
-fn marked(value: &Value, secrets: &[&str]) -> Value {
+fn mark_secrets(value: &Value, secrets: &[&str]) -> Value {
     match value {
         Value::Str(text) if secrets.iter().any(|secret| contains_word(text, secret)) => value.clone().into_secret(),
-        Value::List(items) => Value::list(items.iter().map(|item| marked(item, secrets))),
-        Value::Map(map) => map.iter().map(|(name, value)| (name.clone(), marked(value, secrets))).collect::<Map>().into(),
+        Value::List(items) => Value::list(items.iter().map(|item| mark_secrets(item, secrets))),
+        Value::Map(map) => map.iter().map(|(name, value)| (name.clone(), mark_secrets(value, secrets))).collect::<Map>().into(),
         other => other.clone(),
     }
 }

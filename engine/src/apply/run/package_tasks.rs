@@ -1,8 +1,9 @@
-//! The tasks of a plan that install system packages, and a guess at what they will ask of a host. The host resolves all of it at once, as a
-//! package manager takes about as long for one package as for a hundred.
+//! Tracks the tasks in a plan that install system packages, and predicts which packages they will
+//! request on a host. The host resolves them all at once, because a package manager takes about as
+//! long for one package as for a hundred.
 //!
-//! Only tasks that were read anyway count: the plays of the run, and what was included so far. Reading more would register the plugins of
-//! roles that may never run.
+//! Only tasks that are already loaded are considered: the run's plays and the includes expanded so
+//! far. Loading more would register the plugins of roles that may never run.
 
 use crate::graph::{Context, Step};
 use crate::playbook::Task;
@@ -13,38 +14,40 @@ use modules::value::{Map, Value};
 use std::collections::{HashSet, VecDeque};
 use std::sync::{Arc, Mutex};
 
-/// How many names a guess has at most, and how many items of one loop are looked at.
-const MOST: usize = 1000;
-/// A longer text is no name of a package. So a guess always fits into one message.
-const LONGEST: usize = 200;
+/// The maximum number of names in a prediction, and of items examined per loop.
+const MAX_PACKAGES: usize = 1000;
+/// A longer string is not a package name. This limit ensures that a prediction fits in one message.
+const MAX_NAME_BYTES: usize = 200;
 
-/// Keywords with which a task installs elsewhere, or wants to be alone.
-const APART: [&str; 3] = ["connection", "delegate_to", "throttle"];
+/// Keywords that make a task install on another host, or limit its concurrency.
+const EXCLUDING_KEYWORDS: [&str; 3] = ["connection", "delegate_to", "throttle"];
 
-/// The tasks of a play, or of what it has included, that install packages.
+/// The package installation tasks of a play or of one of its includes.
 struct Group {
     play: Arc<PlayInstance>,
     steps: Vec<Arc<Step>>,
-    /// The hosts that go through them. Empty for a play whose hosts only earlier plays will add.
+    /// The hosts that run these tasks. Empty for a play whose hosts will only be added by earlier
+    /// plays.
     hosts: HashSet<String>,
 }
 
 /// The tasks of a plan that install system packages.
 #[derive(Default)]
 pub(crate) struct PackageTasks {
-    /// Those of the running batch, with what was included last in front.
+    /// The tasks of the running batch, with the most recent include first.
     running: Mutex<VecDeque<Arc<Group>>>,
-    /// Those of each play that has not begun.
+    /// The tasks of each play that has not started.
     to_come: Mutex<VecDeque<Option<Arc<Group>>>>,
 }
 
-/// Returns true if a module installs system packages, and its manager is asked for those of several tasks at once.
+/// Returns true if a task installs system packages that can be resolved together with those of
+/// other tasks.
 pub(crate) fn is_resolved_ahead(module: &str, context: &Context) -> bool {
-    matches!(module, "apt" | "dnf" | "dnf5" | "package" | "yum") && APART.iter().all(|keyword| context.nearest(keyword).is_none())
+    matches!(module, "apt" | "dnf" | "dnf5" | "package" | "yum") && EXCLUDING_KEYWORDS.iter().all(|keyword| context.nearest(keyword).is_none())
 }
 
 impl Group {
-    /// Picks the steps that install packages; `None` if there are none.
+    /// Selects the steps that install packages. Returns `None` if there are none.
     fn of(play: &Arc<PlayInstance>, steps: &[Arc<Step>], hosts: &[impl AsRef<str>]) -> Option<Arc<Group>> {
         let steps: Vec<Arc<Step>> = steps.iter().filter(|step| is_resolved_ahead(step.module(), &step.context)).cloned().collect();
         let hosts = hosts.iter().map(|host| host.as_ref().to_owned());
@@ -53,29 +56,30 @@ impl Group {
 }
 
 impl PackageTasks {
-    /// Adds the next play of the run, before any has begun.
+    /// Adds the run's next play. Called before any play has started.
     pub(crate) fn expect_play(&self, play: &Arc<PlayInstance>, steps: &[Arc<Step>]) {
         lock(&self.to_come).push_back(Group::of(play, steps, &play.all_hosts));
     }
 
-    /// Notes that the next play begins.
+    /// Records that the next play is starting.
     pub(crate) fn begin_play(&self) {
         lock(&self.to_come).pop_front();
     }
 
-    /// Notes that a batch of the running play begins with these steps.
+    /// Records that a batch of the current play is starting with these steps.
     pub(crate) fn begin_batch(&self, play: &Arc<PlayInstance>, steps: &[Arc<Step>]) {
         *lock(&self.running) = Group::of(play, steps, &play.batch).into_iter().collect();
     }
 
-    /// Adds what some hosts of the running batch have included, each part with its hosts.
+    /// Adds the steps included by hosts of the running batch. Each part lists its hosts.
     pub(crate) fn include<'a>(&self, play: &Arc<PlayInstance>, parts: impl DoubleEndedIterator<Item = (&'a [Arc<Step>], &'a [Arc<str>])>) {
         let mut running = lock(&self.running);
         parts.rev().filter_map(|(steps, hosts)| Group::of(play, steps, hosts)).for_each(|group| running.push_front(group));
     }
 
-    /// Returns the packages that the tasks are likely to install on a host, by its variables as they are now. Those of tasks that have
-    /// run are among them: the host knows that it has these. `manager` is the module that asks.
+    /// Returns the packages that the tasks are likely to install on a host, based on its current
+    /// variables. This includes the packages of tasks that have already run, which the host
+    /// recognizes as installed. `manager` is the calling module.
     pub(crate) fn guess(&self, fleet: &Arc<Fleet>, templates: &Templates, host: &str, manager: &str) -> Vec<String> {
         let is_of_host = |group: &&Arc<Group>| group.hosts.is_empty() || group.hosts.contains(host);
         let mut groups: Vec<Arc<Group>> = lock(&self.running).iter().filter(is_of_host).cloned().collect();
@@ -88,18 +92,19 @@ impl PackageTasks {
             guessing(|| Guess { templates, step }.packages(&scope)).unwrap_or_default()
         });
         let mut seen = HashSet::new();
-        names.filter(|name| name.len() <= LONGEST && seen.insert(name.clone())).take(MOST).collect()
+        names.filter(|name| name.len() <= MAX_NAME_BYTES && seen.insert(name.clone())).take(MAX_PACKAGES).collect()
     }
 }
 
-/// Renders a task as far as that can be done before its turn.
+/// Renders as much of a task as possible before its turn.
 struct Guess<'a> {
     templates: &'a Templates,
     step: &'a Step,
 }
 
 impl Guess<'_> {
-    /// Returns the packages of all items of the task; `None` if there is no telling, or they are hidden.
+    /// Returns the packages of all the task's items, or `None` if they cannot be determined or are
+    /// hidden.
     fn packages(&self, scope: &HostScope) -> Option<Vec<String>> {
         let task = self.step.task().filter(|_| self.step.context.nearest("no_log").is_none())?;
         let Some(looped) = &task.looped else { return self.of_item(task, scope) };
@@ -109,11 +114,12 @@ impl Guess<'_> {
         };
         let variable = task.loop_control.as_ref().and_then(|control| control.get("loop_var")?.as_str()).unwrap_or("item");
         let scopes =
-            items.as_list()?.iter().take(MOST).map(|item| scope.with_locals(Map::from_iter([(Value::str(variable), item.clone())])));
+            items.as_list()?.iter().take(MAX_PACKAGES).map(|item| scope.with_locals(Map::from_iter([(Value::str(variable), item.clone())])));
         Some(scopes.filter_map(|scope| self.of_item(task, &scope)).flatten().collect())
     }
 
-    /// Returns the packages that the task installs in this scope. A condition that cannot be told yet counts as true.
+    /// Returns the packages that the task installs in this scope. A condition that cannot be
+    /// evaluated yet is treated as true.
     fn of_item(&self, task: &Task, scope: &HostScope) -> Option<Vec<String>> {
         let is_false = |condition: &Node| matches!(self.templates.condition(condition, &scope.shared()), Ok(Condition::False));
         if self.step.context.when.iter().any(is_false) {
@@ -134,7 +140,7 @@ impl Guess<'_> {
     }
 }
 
-/// Returns true if a value may go to a host that has not asked for it.
+/// Returns true if a value is safe to send to a host speculatively.
 fn is_open(value: &Value) -> bool {
     !value.has_secret()
 }

@@ -17,18 +17,18 @@ use std::time::{Duration, Instant};
 pub enum HostExit {
     /// A task failed.
     Failed,
-    /// It could not be reached.
+    /// The host was unreachable.
     Unreachable,
-    /// `meta: end_host` and the like.
+    /// The host was ended by `meta: end_host` or similar.
     Ended,
-    /// It is not as the saved plan saw it.
+    /// The host's state differs from what the saved plan expects.
     Stale,
 }
 
 #[derive(Debug, Default)]
 struct BlockState {
     failed: bool,
-    /// True if a plan cannot tell whether the block fails.
+    /// True if it is unknown at plan time whether the block fails.
     doubtful: bool,
     /// True if the plan has changes in the block. Any change can fail.
     has_changes: bool,
@@ -41,11 +41,11 @@ struct HostProgress {
     gone: Option<HostExit>,
     blocks: HashMap<u32, BlockState>,
     notified: BTreeSet<usize>,
-    /// The handlers of which a plan cannot tell whether anything notifies them.
+    /// The handlers for which it is unknown at plan time whether they are notified.
     may_not_be_notified: BTreeSet<usize>,
-    /// The guards of the changes that notified handlers.
+    /// The rollback timers of the changes that notified handlers.
     guards: HashMap<usize, Guard>,
-    /// Notified names, with those of their handlers that have not run yet.
+    /// Each notified name, with its handlers that have not run yet.
     owed: HashMap<String, BTreeSet<usize>>,
     /// The inverse of `owed`.
     names_by_handler: HashMap<usize, BTreeSet<String>>,
@@ -60,15 +60,15 @@ struct HostProgress {
     next: Option<String>,
     /// The task that is running.
     current: Option<Arc<TaskName>>,
-    /// When the last task was done.
+    /// When the last task finished.
     settled: Option<Instant>,
 }
 
-/// The state of all hosts. A host is known from its first step on.
+/// The state of all hosts. A host is added at its first step.
 #[derive(Debug, Default)]
 pub struct Progress {
     hosts: Mutex<IndexMap<String, HostProgress>>,
-    /// The counts of all hosts together, as far as each task asks for them.
+    /// Totals across all hosts, kept only for the counts that every task checks.
     total: Mutex<Counts>,
 }
 
@@ -81,8 +81,9 @@ impl Progress {
         }
     }
 
-    /// Returns how long a task that just finished occupied its host: since `started`, or since the previous task ended if it began ahead of
-    /// its turn. Records now as that end.
+    /// Returns how long a task that just finished occupied its host: since `started`, or since the
+    /// previous task ended if it started before its turn. Records the current time as the task's
+    /// end.
     pub(crate) fn kept(&self, host: &str, started: Instant) -> Duration {
         let now = Instant::now();
         let last = self.with(host, |h| h.settled.replace(now));
@@ -94,12 +95,12 @@ impl Progress {
         lock(&self.hosts).get(host).and_then(|h| h.gone)
     }
 
-    /// Takes the host out of the play.
+    /// Removes the host from the play.
     pub fn leave(&self, host: &str, why: HostExit) {
         self.with(host, |h| h.gone = Some(why));
     }
 
-    /// Returns true if a step in these sections of blocks runs on the host now.
+    /// Returns true if the host should currently run a step in these block sections.
     pub fn active(&self, host: &str, sections: &[Section]) -> bool {
         self.with(host, |h| {
             h.gone.is_none()
@@ -114,7 +115,7 @@ impl Progress {
         })
     }
 
-    /// Notes that a plan cannot tell whether a step in these sections fails.
+    /// Records that it is unknown at plan time whether a step in these sections fails.
     pub fn doubt(&self, host: &str, sections: &[Section]) {
         self.with(host, |h| {
             for section in sections.iter().filter(|s| s.part == Part::Body && s.rescues) {
@@ -123,7 +124,7 @@ impl Progress {
         });
     }
 
-    /// Notes that a plan has a change in these sections, which it expects to succeed.
+    /// Records that the plan has a change in these sections, which is expected to succeed.
     pub(crate) fn note_change_in_blocks(&self, host: &str, sections: &[Section]) {
         self.with(host, |h| {
             for section in sections.iter().filter(|s| s.part == Part::Body && s.rescues) {
@@ -137,7 +138,8 @@ impl Progress {
         self.reaches_rescue_if(host, sections, |block| block.doubtful)
     }
 
-    /// Returns true if the host reaches a step in a `rescue` should one of the planned changes fail.
+    /// Returns true if the host would reach a step in a `rescue` if one of the planned changes
+    /// failed.
     pub(crate) fn rescues_failed_change(&self, host: &str, sections: &[Section]) -> bool {
         self.reaches_rescue_if(host, sections, |block| block.doubtful || block.has_changes)
     }
@@ -156,8 +158,9 @@ impl Progress {
         })
     }
 
-    /// Returns true if the host has left the play, or has a failure that already keeps it from steps in these sections. That is not so
-    /// for a host that only skips a `rescue` because its block succeeded.
+    /// Returns true if the host has left the play, or has a failure that already excludes it from
+    /// steps in these sections. Returns false for a host that only skips a `rescue` because its
+    /// block succeeded.
     pub(crate) fn has_failed_in(&self, host: &str, sections: &[Section]) -> bool {
         self.with(host, |h| {
             let has_failed = |section: &Section| {
@@ -171,8 +174,9 @@ impl Progress {
         })
     }
 
-    /// Handles a failed step: the innermost block with a `rescue` or `always` goes on, or the host leaves the play. Returns true if a
-    /// `rescue` follows, at once or after the `always` of an inner block.
+    /// Handles a failed step: execution continues in the innermost block with a `rescue` or
+    /// `always`, or the host leaves the play. Returns true if a `rescue` follows, either
+    /// immediately or after an inner block's `always`.
     pub fn fail(&self, host: &str, sections: &[Section], failure: Map) -> bool {
         let is_rescued = sections.iter().any(|section| section.part == Part::Body && section.rescues);
         self.with(host, |h| {
@@ -204,14 +208,14 @@ impl Progress {
                 }
             }
             if section.always {
-                // `always` still runs. The end of the block passes the failure on.
+                // `always` still runs. The end of the block propagates the failure.
                 return;
             }
         }
         host.gone = Some(HostExit::Failed);
     }
 
-    /// Ends a block. A failure that it has not rescued is passed on to the blocks around it.
+    /// Ends a block. An unrescued failure is propagated to the enclosing blocks.
     pub fn end_block(&self, host: &str, block: &Section, outer: &[Section]) {
         self.with(host, |h| {
             let state = h.blocks.remove(&block.block).unwrap_or_default();
@@ -229,7 +233,7 @@ impl Progress {
         self.with(host, |h| h.failure.clone())
     }
 
-    /// Marks handlers as notified. `sure` is false if a plan cannot tell whether they are.
+    /// Marks handlers as notified. `sure` is false if the notification is uncertain at plan time.
     pub fn notify(&self, host: &str, name: &str, handlers: &[usize], sure: bool) {
         self.with(host, |h| {
             for handler in handlers {
@@ -247,7 +251,7 @@ impl Progress {
         });
     }
 
-    /// Returns true if a plan cannot tell whether this handler is notified, and clears that mark.
+    /// Returns true if this handler's notification is uncertain at plan time, and clears that flag.
     pub fn is_unsure(&self, host: &str, handler: usize) -> bool {
         self.with(host, |h| h.may_not_be_notified.remove(&handler))
     }
@@ -262,7 +266,7 @@ impl Progress {
         self.with(host, |h| h.guards.get(&handler).cloned())
     }
 
-    /// Notes that a handler has run. Returns the notified names of which all handlers have run now.
+    /// Records that a handler has run. Returns the notified names whose handlers have now all run.
     pub fn settle(&self, host: &str, handler: usize) -> Vec<String> {
         self.with(host, |h| {
             let mut settled = Vec::new();
@@ -306,7 +310,8 @@ impl Progress {
         self.with(host, |h| !h.notified.is_empty())
     }
 
-    /// Prepares the host for a play: forgets blocks and handlers. A host that only ended the last play takes part again.
+    /// Resets the host's block and handler state for a new play. A host that left the previous play
+    /// without failing takes part again.
     pub fn enter_play(&self, host: &str) {
         self.with(host, |h| {
             h.blocks.clear();
@@ -327,7 +332,8 @@ impl Progress {
     pub fn clear_errors(&self) {
         for h in lock(&self.hosts).values_mut() {
             h.gone = h.gone.map(|why| if why == HostExit::Stale { why } else { HostExit::Ended });
-            // A host that is about to be rescued still runs the `rescue`. Other failures that a block holds are forgotten.
+            // A host that is about to be rescued still runs the `rescue`. Other failures recorded
+            // in blocks are cleared.
             h.blocks.retain(|_, block| block.failed && !block.rescue_failed && !block.always_failed);
             if h.blocks.is_empty() {
                 h.failure.clear();
@@ -340,15 +346,15 @@ impl Progress {
         self.with(host, |h| h.ended.push(role.clone()));
     }
 
-    /// Remembers that a task of this role ran on the host.
+    /// Records that a task of this role ran on the host.
     pub fn ran_role(&self, host: &str, role: &Arc<RoleInstance>) {
         self.with(host, |h| {
             h.ran.entry(Self::key(role)).or_insert_with(|| role.clone());
         });
     }
 
-    /// Returns true if this use of a role is to be skipped as a duplicate: it, or a role that led to it, runs only once, and another use of
-    /// that has run on the host.
+    /// Returns true if this use of a role should be skipped as a duplicate: it or one of its parent
+    /// roles runs only once, and another use of that role has already run on the host.
     pub fn has_run(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
         let mut repeated = std::iter::successors(role, |r| r.parent.as_ref()).filter(|r| r.once).peekable();
         repeated.peek().is_some()
@@ -360,13 +366,13 @@ impl Progress {
         Arc::as_ptr(role.first.as_ref().unwrap_or(role)) as usize
     }
 
-    /// Returns true if a role, or one that led to it, has ended on the host.
+    /// Returns true if a role or one of its parent roles has ended on the host.
     pub fn has_ended(&self, host: &str, role: Option<&Arc<RoleInstance>>) -> bool {
         let mut chain = std::iter::successors(role, |r| r.parent.as_ref());
         role.is_some() && self.with(host, |h| chain.any(|role| h.ended.iter().any(|ended| Arc::ptr_eq(ended, role))))
     }
 
-    /// Notes that the host does not reach a task.
+    /// Records that the host did not reach a task.
     pub fn leave_undone(&self, host: &str, name: impl FnOnce() -> String) {
         self.with(host, |h| {
             h.undone += 1;
@@ -374,7 +380,7 @@ impl Progress {
         });
     }
 
-    /// Notes that a task starts.
+    /// Records that a task has started.
     pub fn begin(&self, host: &str, task: &Arc<TaskName>) {
         self.with(host, |h| {
             h.current = Some(task.clone());
@@ -382,7 +388,7 @@ impl Progress {
         });
     }
 
-    /// Notes that the running task is over.
+    /// Records that the running task has finished.
     pub fn end(&self, host: &str) {
         self.with(host, |h| h.current = None);
     }
@@ -396,7 +402,7 @@ impl Progress {
         let one = |(host, h): (&String, &HostProgress)| {
             let mut handlers: Vec<String> = h.owed.keys().cloned().collect();
             handlers.sort();
-            // While a task is running, nobody knows how many follow.
+            // While a task is running, the number of remaining tasks is unknown.
             let tasks = if h.current.is_some() { usize::MAX } else { h.undone };
             UnfinishedHost {
                 host: host.clone(),
@@ -409,12 +415,12 @@ impl Progress {
         all.filter(|undone| undone.tasks > 0 || !undone.handlers.is_empty()).collect()
     }
 
-    /// Notes a skipped task.
+    /// Records a skipped task.
     pub fn pass(&self, host: &str, task: &Task, name: &str, place: &str) {
         self.with(host, |h| h.declared.pass(task, name, place));
     }
 
-    /// Notes an item that a loop has skipped, while it ran others.
+    /// Records a loop item that was skipped while other items ran.
     pub(crate) fn pass_item(&self, host: &str, task: &Task, name: &TaskName, item: &str) {
         self.with(host, |h| h.declared.pass_item(task, name, item));
     }
@@ -424,7 +430,7 @@ impl Progress {
         self.with(host, |h| h.declared.clone())
     }
 
-    /// Changes the counts of a host.
+    /// Updates a host's counts.
     pub fn count(&self, host: &str, change: impl FnOnce(&mut Counts)) {
         self.with(host, |h| {
             let before = h.counts;
@@ -440,7 +446,7 @@ impl Progress {
         });
     }
 
-    /// Returns true if nothing has changed on any host, as far as that is known.
+    /// Returns true if nothing is known to have changed on any host.
     pub fn is_untouched(&self) -> bool {
         let total = lock(&self.total);
         total.changed + total.undecided == 0

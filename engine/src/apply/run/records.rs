@@ -1,4 +1,4 @@
-//! What hosts write down about runs, and how later runs use it.
+//! The records that hosts keep about runs, and how later runs use them.
 
 pub(crate) mod commit;
 pub(crate) mod former_names;

@@ -1,4 +1,4 @@
-//! Removes the secrets that a task was given from its result.
+//! Redacts the secrets that a task was given from its result.
 
 use crate::apply::outcome::action_result::ActionResult;
 use crate::apply::outcome::hidden_names;
@@ -13,27 +13,29 @@ use modules::wire::{Response, Status};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Arguments that make up a program. Its output may contain anything that was derived from them.
-const PROGRAM: [&str; 4] = ["_raw_params", "cmd", "argv", "stdin"];
-/// Return values that contain the output of a program.
-const WORDS: [&str; 6] = ["cmd", "stdout", "stderr", "stdout_lines", "stderr_lines", "msg"];
+/// Arguments that form a program's command line or input. Its output may contain anything derived
+/// from them.
+const PROGRAM_ARGUMENTS: [&str; 4] = ["_raw_params", "cmd", "argv", "stdin"];
+/// Return values that contain a program's output.
+const OUTPUT_KEYS: [&str; 6] = ["cmd", "stdout", "stderr", "stdout_lines", "stderr_lines", "msg"];
 
-/// Arguments whose names contain one of these are secret, wherever their values come from.
+/// An argument whose name contains one of these is secret, regardless of where its value comes
+/// from.
 pub(crate) const PASSWORDS: [&str; 5] = ["password", "passphrase", "secret", "token", "api_key"];
 
-/// Secret arguments whose names do not show it, by module.
-const CONTENTS: [(&str, &str); 1] = [("docker_secret", "data")];
+/// Secret arguments that cannot be recognized by name, with their modules.
+const SECRET_ARGUMENTS: [(&str, &str); 1] = [("docker_secret", "data")];
 
-/// Arguments that identify the resource of a task. A plan shows them even with `no_log`.
-const NAMES: [&str; 3] = ["path", "dest", "name"];
-/// Shorter arguments of a task with `no_log` are common words like `root`, and stay visible.
-const SHORTEST: usize = 8;
+/// Arguments that identify a task's resource. A plan shows them even with `no_log`.
+const IDENTIFYING_ARGUMENTS: [&str; 3] = ["path", "dest", "name"];
+/// Shorter arguments of a `no_log` task are common words such as `root`, and stay visible.
+const MIN_SECRET_BYTES: usize = 8;
 
-/// Marks arguments as secret that hold passwords, or that `no_log` hides.
+/// Marks password arguments, and arguments hidden by `no_log`, as secret.
 pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) -> Map {
-    let is_named = |name: &str| PASSWORDS.iter().any(|part| name.contains(part)) || CONTENTS.contains(&(module, name));
+    let is_named = |name: &str| PASSWORDS.iter().any(|part| name.contains(part)) || SECRET_ARGUMENTS.contains(&(module, name));
     let known = modules::registry::find(module);
-    // The other actions of the controller handle variables, which stay as they are.
+    // The other controller actions handle variables, which are left unchanged.
     if known.is_none() && module != "raw" {
         return args;
     }
@@ -43,11 +45,11 @@ pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) 
         let argument = declared.iter().find(|argument| argument.name == name || argument.aliases.contains(&name));
         let is_secret = match value {
             Value::Null | Value::Unknown(_) => false,
-            // Arguments of other types only say how to handle passwords.
+            // Arguments of other types are only options for handling passwords.
             _ if is_named(name) && argument.is_some_and(|argument| argument.kind == String::KIND && argument.choices.is_empty()) => true,
-            Value::Str(text) if text.len() < SHORTEST => false,
+            Value::Str(text) if text.len() < MIN_SECRET_BYTES => false,
             Value::Str(_) | Value::List(_) | Value::Map(_) => {
-                is_hidden && !NAMES.contains(&name) && argument.is_none_or(|argument| argument.kind != PathBuf::KIND)
+                is_hidden && !IDENTIFYING_ARGUMENTS.contains(&name) && argument.is_none_or(|argument| argument.kind != PathBuf::KIND)
             }
             _ => false,
         };
@@ -58,17 +60,17 @@ pub(crate) fn with_secrets_marked(module: &str, mut args: Map, is_hidden: bool) 
     with_content_marked(module, args)
 }
 
-/// Marks secrets within the definitions of Kubernetes objects.
+/// Marks secrets in Kubernetes object definitions.
 pub(crate) fn with_content_marked(module: &str, args: Map) -> Map {
     let speaks_to_cluster = module.starts_with("k8s") || module.starts_with("helm") || module == "kubernetes";
     if speaks_to_cluster { modules::kubernetes::secrets::marked(args) } else { args }
 }
 
-/// The secrets that a task was given, and how to remove them from what it returns.
+/// Holds the secrets that a task was given, and redacts them in its result.
 #[derive(Debug, Default)]
 pub(crate) struct Redactor {
     secrets: Cover,
-    /// True if the command line or input of a program is secret. Then all of its output is.
+    /// True if a program's command line or input is secret, which makes all its output secret.
     program: bool,
 }
 
@@ -78,7 +80,8 @@ impl Redactor {
         Redactor { secrets: Cover::of(values, vault), program: false }
     }
 
-    /// A redactor for only the secret values that these were rendered from, without the text around them.
+    /// A redactor for only the secret values that `values` were rendered from, without the
+    /// surrounding text.
     pub(crate) fn of_parts<'a>(values: impl IntoIterator<Item = &'a Value>, vault: &Vault) -> Redactor {
         let secret = values.into_iter().filter(|value| value.has_secret());
         let parts: Vec<Arc<str>> = secret.flat_map(|value| vault.within(&value.revealed().to_string())).collect();
@@ -94,7 +97,8 @@ impl Redactor {
         Redactor::of(&names, &Vault::default())
     }
 
-    /// Returns this redactor with the longer secrets of another, or `None` if it has them already.
+    /// Returns this redactor extended with the long secrets of `other`, or `None` if it already has
+    /// them.
     pub(super) fn extended(&self, other: &Redactor) -> Option<Redactor> {
         self.secrets.with_long(&other.secrets).map(|secrets| Redactor { secrets, program: false })
     }
@@ -110,11 +114,12 @@ impl Redactor {
 
     /// A redactor for the secrets in the arguments of a task, and in `others`.
     pub(crate) fn of_task(args: &Map, others: &[Value], vault: &Vault) -> Redactor {
-        let program = args.iter().any(|(name, value)| value.has_secret() && name.as_str().is_some_and(|n| PROGRAM.contains(&n)));
+        let program = args.iter().any(|(name, value)| value.has_secret() && name.as_str().is_some_and(|n| PROGRAM_ARGUMENTS.contains(&n)));
         Redactor { program, ..Redactor::of(args.values().chain(others), vault) }
     }
 
-    /// Removes the secrets from the response of an agent. Return values that contain one stay usable, but are marked as secret.
+    /// Redacts the secrets in an agent's response. Return values that contain a secret stay usable
+    /// but are marked as secret.
     pub(crate) fn cover(&self, response: &mut Response) {
         if self.secrets.is_empty() {
             return;
@@ -133,7 +138,7 @@ impl Redactor {
         }
     }
 
-    /// Removes the secrets from the result or the error of an action.
+    /// Redacts the secrets in an action's result or error.
     pub(crate) fn done(&self, done: Result<ActionResult>) -> Result<ActionResult> {
         if self.secrets.is_empty() {
             return done;
@@ -163,7 +168,7 @@ impl Redactor {
         for field in &mut change.fields {
             field.name = self.text(&field.name);
             (field.before, field.after) = (self.value(&field.before), self.value(&field.after));
-            // The old value in the place of a secret is probably the previous secret.
+            // A value that is replaced by a secret is probably the previous secret.
             if field.before.has_secret() || field.after.has_secret() {
                 let hide = |value: &Value| if matches!(value, Value::Null) { Value::Null } else { value.clone().into_secret() };
                 (field.before, field.after) = (hide(&field.before), hide(&field.after));
@@ -174,16 +179,17 @@ impl Redactor {
     /// Marks the keys and values that contain a secret as secret, and all of a program's output if its command line or input is secret.
     pub(crate) fn map(&self, map: &mut Map) {
         let cover = |(name, value): (Value, Value)| {
-            let said = self.program && name.as_str().is_some_and(|n| WORDS.contains(&n));
+            let said = self.program && name.as_str().is_some_and(|n| OUTPUT_KEYS.contains(&n));
             (self.value(&name), if said { value.into_secret() } else { self.value(&value) })
         };
         *map = std::mem::take(map).into_iter().map(cover).collect();
     }
 
-    /// Returns true if a text is Base64, as `slurp` returns it, and decodes to something with a secret.
+    /// Returns true if a string is Base64, as returned by `slurp`, and its decoded form contains a
+    /// secret.
     fn is_in_base64(&self, text: &str) -> bool {
         // Shorter words are often valid Base64 by chance.
-        text.len() >= SHORTEST && STANDARD.decode(text.trim_end()).is_ok_and(|bytes| self.secrets.repeats(&String::from_utf8_lossy(&bytes)))
+        text.len() >= MIN_SECRET_BYTES && STANDARD.decode(text.trim_end()).is_ok_and(|bytes| self.secrets.repeats(&String::from_utf8_lossy(&bytes)))
     }
 
     /// Returns the value with every string that contains a secret marked as secret, at any depth.

@@ -1,4 +1,5 @@
-//! Connects requests to the guard of a reviewed plan, which decides about changes before hosts make them.
+//! Connects requests to the guard of a reviewed plan, which approves or refuses changes before
+//! hosts make them.
 
 use super::Run;
 use super::redaction::Redactor;
@@ -31,7 +32,7 @@ pub(crate) struct Reviewer<'a> {
 }
 
 impl Run {
-    /// Returns the reviewer for a task on a host, or `None` if the run is not held to a plan.
+    /// Returns the reviewer for a task on a host, or `None` if the run does not enforce a plan.
     pub(crate) fn reviewer<'a>(&'a self, task: &'a TaskName, host: &'a str) -> Option<Reviewer<'a>> {
         let guard = self.held_to.get()?;
         Some(Reviewer { run: self, guard, task, host, hidden: false, redactors: Vec::new(), may_not_report: false })
@@ -79,8 +80,9 @@ impl Reviewer<'_> {
         request.packages = Some(review.packages());
     }
 
-    /// Awaits the `response` to the request `id`, and meanwhile decides about the changes for which its agent needs approval.
-    /// `is_its_turn` must wait until the earlier tasks of the host are over, and return false if the task was rolled back.
+    /// Awaits the `response` to request `id`, and meanwhile approves or refuses the changes that
+    /// its agent submits. `is_its_turn` must wait until the host's earlier tasks have finished, and
+    /// return false if the task was rolled back.
     pub(crate) async fn supervise<T, F>(&self, id: u64, response: impl Future<Output = T>, is_its_turn: impl Fn() -> F) -> T
     where
         F: Future<Output = bool>,
@@ -89,7 +91,7 @@ impl Reviewer<'_> {
         let decide = async {
             while let Some(request) = approver.requests.recv().await {
                 let is_approved = is_its_turn().await && self.approve(request.changes).await;
-                // The connection may have ended meanwhile, which the response reports.
+                // If the connection has closed in the meantime, the response reports that.
                 let _ = request.verdict.send(is_approved);
             }
             std::future::pending().await

@@ -1,5 +1,5 @@
-//! `--target`: limits a run to hosts, or to single resources of them. The other tasks of these hosts are only planned, so that later tasks
-//! know their results.
+//! `--target`: limits a run to certain hosts, or to individual resources on them. The hosts' other
+//! tasks are only planned, so that their results are available to later tasks.
 
 use super::Run;
 use crate::error::{Diagnostic, Result};
@@ -12,7 +12,7 @@ use std::sync::Mutex;
 /// The value of one `--target`.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TargetFilter {
-    /// The value as it was given.
+    /// The original argument.
     pub text: String,
     /// The selected hosts.
     pub hosts: Vec<String>,
@@ -21,13 +21,14 @@ pub struct TargetFilter {
 }
 
 impl TargetFilter {
-    /// Reads `HOST[:RESOURCE]`. The host may be a pattern. The resource may have its kind before the name: `unit nginx.service`.
+    /// Parses `HOST[:RESOURCE]`. The host may be a pattern. The resource name may be preceded by
+    /// its kind: `unit nginx.service`.
     ///
     /// # Errors
     /// If no host matches.
     pub fn parse(text: &str, inventory: &Inventory) -> Result<TargetFilter> {
         let colons = text.match_indices(':').map(|(at, _)| at);
-        // Names of hosts may contain colons, as IPv6 addresses do.
+        // Host names may contain colons, as IPv6 addresses do.
         let named = std::iter::once(text.len()).chain(colons.clone().rev()).find(|at| inventory.hosts.contains_key(&text[..*at]));
         let end = named.or_else(|| colons.clone().next()).unwrap_or(text.len());
         let (pattern, rest) = text.split_at(end);
@@ -46,11 +47,11 @@ impl TargetFilter {
     }
 }
 
-/// The selected resources for which a task was found.
+/// The targeted resources that matched a task.
 #[derive(Default)]
 pub(crate) struct MatchedTargets(pub(crate) Mutex<HashSet<Named>>);
 
-/// The resources of a host that the run is limited to, or `None` if it is not.
+/// Returns the resources that the run is limited to on a host, or `None` if there is no limit.
 pub(crate) fn only(run: &Run, host: &str) -> Option<Vec<Named>> {
     if run.settings.aims.is_empty() {
         return None;
@@ -63,7 +64,7 @@ pub(crate) fn only(run: &Run, host: &str) -> Option<Vec<Named>> {
 }
 
 impl Run {
-    /// Warns of selected resources that no task manages.
+    /// Warns about targeted resources that no task manages.
     pub(crate) fn warn_of_unmatched_targets(&self) {
         let met = lock(&self.matched_targets.0);
         for aim in &self.settings.aims {

@@ -33,114 +33,119 @@ pub struct Settings {
     pub become_password: Option<String>,
     /// `-k`.
     pub password: Option<String>,
-    /// The port of hosts for which nothing else gives one.
+    /// The default port for hosts that do not set one.
     pub port: Option<u16>,
-    /// `-f`: how many hosts work at a time.
+    /// `-f`: the maximum number of hosts processed in parallel.
     pub forks: usize,
     /// `--force-handlers`.
     pub force_handlers: bool,
-    /// The `strategy` of plays that name none.
+    /// The default `strategy` for plays.
     pub strategy: Option<String>,
-    /// True if notifying an unknown handler is an error, and not only a warning.
+    /// If true, notifying an unknown handler is an error instead of a warning.
     pub error_on_missing_handler: bool,
-    /// `poll_interval`: the seconds between two polls of a background task.
+    /// `poll_interval`: the polling interval for background tasks, in seconds.
     pub poll: Option<f64>,
     /// `--start-at-task`: the tasks before this one are skipped.
     pub start_at: Option<String>,
-    /// The `no_log` of tasks that do not set it.
+    /// The default `no_log` for tasks.
     pub no_log: bool,
-    /// The `any_errors_fatal` of plays that do not set it.
+    /// The default `any_errors_fatal` for plays.
     pub any_errors_fatal: bool,
     /// `--limit`.
     pub limit: Option<String>,
     /// True if all hosts wait for each other before every task.
     pub lockstep: bool,
-    /// True if tasks in check mode see hosts as they are, as in Ansible, and not as earlier tasks would leave them.
+    /// If true, tasks in check mode see the hosts' actual state, as in Ansible, instead of the
+    /// state that earlier tasks would produce.
     pub forgetful: bool,
-    /// True if hosts remember handlers that were notified and have not run.
+    /// If true, hosts record handlers that were notified but have not run.
     pub remembers: bool,
-    /// The project under which hosts record what is declared. Without one, they record nothing.
+    /// The project under which hosts record declared resources. Without one, they record nothing.
     pub project: Option<String>,
-    /// `--target`: what the run is limited to; empty for everything.
+    /// `--target`: the hosts and resources that the run is limited to. Empty means no limit.
     pub aims: Vec<TargetFilter>,
     /// `--prune`: whether and how undeclared resources are removed.
     pub prune: Option<Prune>,
-    /// `--resume`: whether to resume the last run of the project that broke off.
+    /// `--resume`: if true, resume the project's last interrupted run.
     pub resumes: bool,
     /// How long the run waits for a host that another run has locked.
     pub lock_timeout: std::time::Duration,
     /// True if the run covers the whole project: no limit, no tags.
     pub whole: bool,
-    /// Who answers `vars_prompt`.
+    /// Provides the answers to `vars_prompt`.
     pub prompts: Prompts,
-    /// Makes fingerprints of changes, for a plan that is saved or applied.
+    /// Computes change fingerprints for a plan that is being saved or applied.
     pub sealer: Option<Arc<crate::plan::fingerprint::Fingerprinter>>,
 }
 
-/// Options that came after release 0.1.0. They are not in [`Settings`], since programs that build one would no longer compile.
+/// Options added after release 0.1.0. Adding them to [`Settings`] would break programs that
+/// construct that struct.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct MoreSettings {
-    /// `become_exe`, of tasks that do not set it.
+    /// The default `become_exe` for tasks.
     pub become_exe: Option<String>,
-    /// `become_flags`, of tasks that do not set them.
+    /// The default `become_flags` for tasks.
     pub become_flags: Option<String>,
-    /// `ssh_executable`: the program that stands for ssh.
+    /// `ssh_executable`: the SSH client program.
     pub ssh_program: Option<String>,
-    /// `executable`: the shell of `shell` tasks that do not name one.
+    /// `executable`: the default shell for `shell` tasks.
     pub shell: Option<String>,
-    /// `interpreter_python`: what runs modules in Python on hosts that do not name an interpreter.
+    /// `interpreter_python`: the default interpreter for Python modules on hosts.
     pub python: Option<String>,
-    /// `inject_invocation`: results name the arguments of their module.
+    /// `inject_invocation`: if true, results include their module's arguments.
     pub invocation: bool,
-    /// `task_timeout`: the `timeout` of tasks that do not set it.
+    /// `task_timeout`: the default `timeout` for tasks.
     pub task_timeout: Option<std::time::Duration>,
-    /// `--step`: who asks before each task whether it is to run.
+    /// `--step`: prompts for confirmation before each task.
     pub steps: Option<Arc<Confirmation>>,
     /// Names under which earlier versions may have recorded the project.
     pub formerly: Vec<String>,
-    /// What tells this clone from others, if only the name of its folder identifies the project.
+    /// Distinguishes this clone from others if the project is identified only by its directory
+    /// name.
     pub clone: Option<String>,
     /// The first playbook, whose repository's commit is recorded.
     pub(crate) playbook: Option<PathBuf>,
     /// `--lockstep`: turns off speculation, batching and caching, and puts a barrier after every task.
     pub lockstep: bool,
-    /// The saved plan that is applied.
+    /// The saved plan being applied.
     pub plan: Option<ReviewedPlan>,
-    /// The command by which another controller would take up the run, if one may.
+    /// The command that another controller would use to take over the run, if takeover is allowed.
     pub command: Option<CommandLine>,
-    /// The ID of a run of a controller that is gone: this one takes it up.
+    /// The ID of a run to take over from a controller that has died.
     pub takes_over: Option<String>,
 }
 
-/// A command of this program, where it was given.
+/// An `engine` command line and its working directory.
 #[derive(Debug, Clone)]
 pub struct CommandLine {
-    /// The folder.
+    /// The working directory.
     pub folder: PathBuf,
     /// The arguments.
     pub arguments: Vec<String>,
-    /// False if somebody typed passwords besides.
+    /// False if the user also typed passwords.
     pub is_whole: bool,
 }
 
-/// A saved plan that is applied.
+/// A saved plan being applied.
 #[derive(Debug, Clone)]
 pub struct ReviewedPlan {
-    /// Its file.
+    /// The path of the plan file.
     pub path: PathBuf,
-    /// A key that all copies of this plan share, and no other plan.
+    /// A key that is unique to this plan and shared by all its copies.
     pub key: String,
 }
 
-/// `--prune`: how much of what is no longer declared may be removed.
+/// `--prune`: limits on removing resources that are no longer declared.
 #[derive(Debug, Clone, Default)]
 pub struct Prune {
-    /// `--prune-max`: how many resources of a host may be removed, whatever share of them that is.
+    /// `--prune-max`: the maximum number of resources to remove from a host, regardless of their
+    /// share of the total.
     pub most: Option<usize>,
     /// True if packages are removed too.
     pub packages: bool,
-    /// The resources that a saved plan removes, as host, kind and name. Nothing else is removed then.
+    /// The resources that a saved plan removes, as host, kind and name. If set, nothing else is
+    /// removed.
     pub reviewed: Option<Arc<HashSet<(String, String, String)>>>,
 }
 

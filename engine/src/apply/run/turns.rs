@@ -22,7 +22,7 @@ use tokio::sync::Notify;
 /// A step's position in the playbook's order. The steps of an include or a flush extend its position, so they sort right after it.
 type Position = Box<[usize]>;
 
-/// How a step relates to its turn.
+/// What a step may do before its turn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TurnRule {
     /// The step is not even prepared before its turn.
@@ -43,7 +43,7 @@ pub(crate) struct Turns {
 
 #[derive(Default)]
 struct State {
-    /// The first one is open.
+    /// The unfinished turns, of which the first is open.
     unfinished: BTreeMap<Position, Arc<Turn>>,
     /// Each turn with the first of its nodes in the graph, in ascending order.
     by_first_node: Vec<(NodeIndex, Arc<Turn>)>,
@@ -130,7 +130,8 @@ impl Ticket {
         }
     }
 
-    /// Returns a counter that grows whenever an earlier step has changed something. It is final once the turn is open.
+    /// Returns a counter that increases whenever an earlier step changes something. It is final
+    /// once the turn is open.
     pub(crate) fn earlier_changes(&self) -> u64 {
         // Read first: if the turn is still closed afterwards, the value includes no change of this step or a later one.
         let current = self.turns.changes.load(Ordering::SeqCst);

@@ -1,4 +1,4 @@
-//! Passes a task's dependence on `ansible_check_mode` on to everything that the task influences.
+//! Propagates a task's dependence on `ansible_check_mode` to everything that the task influences.
 
 use crate::apply::context::TaskContext;
 use crate::graph::Step;

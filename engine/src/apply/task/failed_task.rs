@@ -6,10 +6,10 @@ use crate::vars::lock;
 use crate::yaml::Node;
 use modules::value::{Map, Value};
 
-/// Keywords that a task may inherit, and that are null unless they are set.
+/// Inheritable keywords that default to null.
 const OPTIONAL: [&str; 9] =
     ["become_exe", "become_flags", "become_user", "debugger", "delegate_facts", "delegate_to", "port", "remote_user", "run_once"];
-/// Keywords that a task may inherit, and that are false unless they are set.
+/// Inheritable keywords that default to false.
 const FLAGS: [&str; 7] = ["any_errors_fatal", "become", "check_mode", "diff", "ignore_errors", "ignore_unreachable", "no_log"];
 
 pub(super) fn failed_task(ctx: &TaskContext<'_>) -> Value {

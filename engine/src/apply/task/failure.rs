@@ -1,4 +1,4 @@
-//! What the failure of a task means for its host and for others.
+//! Applies a task's failure to its host and to the other hosts.
 
 use super::failed_task::failed_task;
 use crate::apply::context::TaskContext;
@@ -8,8 +8,8 @@ use crate::event::Status;
 use crate::graph::Step;
 use modules::value::{Map, Value};
 
-/// Passes a failure to the `rescue` of the host, or takes the host out of the play. `all` does the same for all other hosts. Returns true
-/// if a `rescue` follows.
+/// Passes a failure to the host's `rescue`, or removes the host from the play. If `all` is true,
+/// does the same for all other hosts. Returns true if a `rescue` follows.
 pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, all: bool) -> bool {
     let may_be_rescued = step.context.sections.iter().any(|section| section.rescues);
     let task = if may_be_rescued { failed_task(ctx) } else { Value::Null };
@@ -29,7 +29,7 @@ pub(crate) fn fail(ctx: &TaskContext<'_>, step: &Step, outcome: &TaskOutcome, al
             ctx.batch.leave(run, ctx.host, HostExit::Unreachable);
             false
         }
-        // A `rescue` is meant for failures of the task, and may well be destructive.
+        // A `rescue` is meant for task failures, and may be destructive.
         _ if has_deviated => {
             ctx.batch.leave(run, ctx.host, HostExit::Stale);
             false

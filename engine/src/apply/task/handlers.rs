@@ -6,8 +6,8 @@ use crate::error::{Diagnostic, Result};
 use crate::event::Notice;
 use crate::yaml::Node;
 
-/// Notifies the handlers of these names: by name, by `role : name`, or by a topic that they listen to. `sure` is false if a plan cannot
-/// tell whether the task changes anything.
+/// Notifies the handlers that match these names by name, by `role : name`, or by a `listen` topic.
+/// `sure` is false if it is unknown at plan time whether the task changes anything.
 pub(crate) fn notify(ctx: &TaskContext<'_>, names: Vec<(String, Node)>, sure: bool) -> Result<()> {
     let guard = if ctx.run.live { revert_after::wanted(ctx, &ctx.scope)? } else { None };
     for (name, node) in names {

@@ -21,10 +21,10 @@ use std::sync::Arc;
 
 pub(crate) use unknown::imagine;
 
-/// Evaluates an include on a host, and keeps the request until all hosts have reached the include.
+/// Evaluates an include on a host, and stores the request until all hosts have reached the include.
 pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>) -> TaskOutcome {
     match requests(ctx, step) {
-        // It was evaluated too early, and will be evaluated again.
+        // The include was evaluated too early and will be evaluated again.
         Ok(IncludeDecision::Wanted(_)) if !ctx.may_send(&ctx.scope) => TaskOutcome::skipped(None),
         Ok(IncludeDecision::Wanted(wanted)) => {
             lock(&ctx.batch.requests).entry(step.id).or_default().insert(host.clone(), wanted.clone());
@@ -47,7 +47,8 @@ pub(crate) async fn request(ctx: &TaskContext<'_>, step: &Step, host: &Arc<str>)
     }
 }
 
-/// Returns true unless `include_role` says that a role which is missing or wrong ends the run.
+/// Returns true unless `include_role` sets `rescuable: false`, in which case a missing or invalid
+/// role ends the run.
 fn is_rescuable(ctx: &TaskContext<'_>) -> bool {
     let asked = ctx.task.action.args.iter().find(|(name, _)| name == "rescuable").map(|(_, node)| node);
     let value = asked.and_then(|node| ctx.run.templates.value(node, &ctx.scope.shared()).ok());
@@ -60,9 +61,10 @@ enum IncludeDecision {
     Unknown(String),
 }
 
-/// Decides what this host includes, for all items of the loop: the files or roles, or that the include is skipped or unknown to the plan.
+/// Decides what this host includes across all loop items: a list of files or roles, or that the
+/// include is skipped or unknown at plan time.
 fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
-    let Some(looped) = &ctx.task.looped else { return one(ctx, step, &ctx.scope, Map::default()) };
+    let Some(looped) = &ctx.task.looped else { return evaluate_item(ctx, step, &ctx.scope, Map::default()) };
     let items = match ctx.items(looped) {
         Ok(Items::Known(items)) => items,
         Ok(Items::Unknown(what)) => return Ok(IncludeDecision::Unknown(format!("includes for items that depend on {what}"))),
@@ -76,7 +78,7 @@ fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
     for number in 0..items.len() {
         let locals = control.locals(&items, number);
         let scope = ctx.scope.with_locals(locals.clone());
-        match one(ctx, step, &scope, locals)? {
+        match evaluate_item(ctx, step, &scope, locals)? {
             IncludeDecision::Wanted(more) => {
                 let label = if control.is_labelled() { Some(ctx.label(&control, &items[number], &scope)?) } else { None };
                 wanted.extend(more.into_iter().map(|request| IncludeRequest { number, label: label.clone(), ..request }));
@@ -95,7 +97,7 @@ fn requests(ctx: &TaskContext<'_>, step: &Step) -> Result<IncludeDecision> {
 }
 
 /// Evaluates the condition and arguments of an include for one loop item, or once if there is no loop.
-fn one(ctx: &TaskContext<'_>, step: &Step, scope: &HostScope, locals: Map) -> Result<IncludeDecision> {
+fn evaluate_item(ctx: &TaskContext<'_>, step: &Step, scope: &HostScope, locals: Map) -> Result<IncludeDecision> {
     match ctx.holds(&ctx.inherited.when, scope)? {
         (Condition::True, _) => {}
         (Condition::False, condition) => return Ok(IncludeDecision::Skipped(condition)),
@@ -119,7 +121,8 @@ pub(crate) fn wanted(ctx: &TaskContext<'_>, step: &Step, scope: &HostScope, loca
     let (what, key) = match short_name(&ctx.task.action.module) {
         "include_role" => {
             let call = role_call(ctx, &text, args)?;
-            // Reading it now makes a missing or wrong role a failure of this task, which a `rescue` can handle.
+            // Load the role now, so that a missing or invalid role fails this task and a `rescue`
+            // can handle it.
             let near = context.role.as_ref().and_then(|role| role.role.path.parent());
             let role = ctx.run.compiler.loader.role(&call.name, &ctx.batch.instance.dir, near).map_err(|e| e.at(&call.place))?;
             role.tasks(&call.tasks_from)?;
@@ -128,7 +131,7 @@ pub(crate) fn wanted(ctx: &TaskContext<'_>, step: &Step, scope: &HostScope, loca
                 from.iter().try_for_each(|from| role.variables(kind, from).map(drop)).map_err(|e| e.at(&call.place))?;
             }
             let key = call.key();
-            if imports(&role.tasks(&call.tasks_from)?) && !is_requested(ctx, step, &key) {
+            if has_imports(&role.tasks(&call.tasks_from)?) && !is_requested(ctx, step, &key) {
                 ctx.run.compiler.include_role(&ctx.run.fleet, &ctx.batch.instance, &call, &context).map_err(|e| e.at(&call.place))?;
             }
             (IncludeTarget::Role(Box::new(call)), key)
@@ -143,7 +146,7 @@ pub(crate) fn wanted(ctx: &TaskContext<'_>, step: &Step, scope: &HostScope, loca
             let path = path.ok_or_else(|| missing_file(&name, &context, &ctx.batch.instance, place))?;
             let items = ctx.run.compiler.loader.tasks(&path).map_err(|e| e.at(place))?;
             let key = std::path::absolute(&path).unwrap_or_else(|_| path.clone()).display().to_string();
-            if imports(&items) && !is_requested(ctx, step, &key) {
+            if has_imports(&items) && !is_requested(ctx, step, &key) {
                 ctx.run.compiler.include_tasks(&ctx.run.fleet, &ctx.batch.instance, &path, &context).map_err(|e| e.at(place))?;
             }
             (IncludeTarget::Tasks(path), key)
@@ -153,15 +156,15 @@ pub(crate) fn wanted(ctx: &TaskContext<'_>, step: &Step, scope: &HostScope, loca
     Ok(IncludeRequest { what, context, key, place, number: 0, label: None, hidden: ctx.hides(scope) })
 }
 
-/// Returns true if tasks import others, which are a part of them: where these are missing, the include fails.
-fn imports(items: &[Item]) -> bool {
+/// Returns true if these tasks contain static imports. A missing import makes the include fail.
+fn has_imports(items: &[Item]) -> bool {
     items.iter().any(|item| match item {
         Item::Task(task) => matches!(short_name(&task.action.module), "import_tasks" | "import_role"),
-        Item::Block(block) => imports(&block.body) || imports(&block.rescue) || imports(&block.always),
+        Item::Block(block) => has_imports(&block.body) || has_imports(&block.rescue) || has_imports(&block.always),
     })
 }
 
-/// Returns true if another host has asked for the same already.
+/// Returns true if another host has already requested the same include.
 fn is_requested(ctx: &TaskContext<'_>, step: &Step, key: &str) -> bool {
     let requests = lock(&ctx.batch.requests);
     requests.get(&step.id).is_some_and(|hosts| hosts.values().flatten().any(|request| request.key == key))
@@ -181,7 +184,7 @@ fn role_call(ctx: &TaskContext<'_>, text: &dyn Fn(&str) -> Option<String>, args:
         handlers_from: text("handlers_from").unwrap_or_else(|| "main".into()),
         vars_from: text("vars_from"),
         defaults_from: text("defaults_from"),
-        // The variables of an included role are private unless the configuration says otherwise.
+        // An included role's variables are private unless configured otherwise.
         public: args.get("public").map_or(ctx.run.compiler.private_roles == Some(false), |v| bool::from_value(v).unwrap_or(false)),
         repeats: args.get("allow_duplicates").is_none_or(|v| bool::from_value(v).unwrap_or(true)),
         validates: args.get("rolespec_validate").is_none_or(|v| bool::from_value(v).unwrap_or(true)),
@@ -189,7 +192,8 @@ fn role_call(ctx: &TaskContext<'_>, text: &dyn Fn(&str) -> Option<String>, args:
     })
 }
 
-/// What included tasks inherit: everything around the include, its `vars` and `apply`, and the item of its loop.
+/// Returns the context that included tasks inherit: the include's enclosing context, its `vars` and
+/// `apply`, and its loop item.
 fn inherited_by_included(ctx: &TaskContext<'_>, step: &Step, locals: Map) -> Result<Context> {
     let mut context = (*step.outer).clone();
     let own: Vec<Arc<Vars>> = ctx.inherited.vars.iter().skip(context.vars.len()).cloned().collect();

@@ -1,4 +1,4 @@
-//! Loops: the items of `loop` and `with_…`, and how their results become one.
+//! Loops: evaluates the items of `loop` and `with_*`, and combines their results.
 
 use crate::apply::action::facts::is_name;
 use crate::apply::context::TaskContext;
@@ -20,8 +20,8 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// How many items of a loop may be in flight on a host.
-const AT_ONCE: usize = 32;
+/// The maximum number of loop items in flight on a host.
+const MAX_ITEMS_IN_FLIGHT: usize = 32;
 
 /// The result of every item is kept until the loop ends, at more than a kilobyte each.
 const MAX_ITEMS: usize = 500_000;
@@ -30,7 +30,7 @@ const MAX_ITEMS: usize = 500_000;
 pub(crate) enum Items {
     /// The items in order.
     Known(Vec<Value>),
-    /// Only apply will know them. Names what they depend on.
+    /// The items are known only after apply. Holds a description of what they depend on.
     Unknown(String),
 }
 
@@ -47,7 +47,8 @@ pub(crate) struct LoopControl {
 }
 
 impl TaskContext<'_> {
-    /// Evaluates `loop` or `with_*` into the items of a task, which a plan may not know yet. The items of a secret list stay secret.
+    /// Evaluates `loop` or `with_*` into a task's items, which may be unknown at plan time. The
+    /// items of a secret list stay secret.
     pub(crate) fn items(&self, looped: &Loop) -> Result<Items> {
         let shared = self.scope.shared();
         let value = match &looped.lookup {
@@ -124,7 +125,7 @@ impl TaskContext<'_> {
         Ok(control)
     }
 
-    /// Returns the scope of an item that depends on `what`, which only the apply will know.
+    /// Returns the scope for an item that depends on `what`, which is known only after apply.
     pub(crate) fn with_unknown_item(&self, what: &str) -> HostScope {
         let mut locals = self.control().map(|control| control.locals(&[Value::Null], 0)).unwrap_or_default();
         locals.retain(|name, _| !matches!(name.as_str(), Some("ansible_loop_var" | "ansible_index_var")));
@@ -139,7 +140,8 @@ impl TaskContext<'_> {
         match self.run_items(looped).await {
             Ok(outcome) => outcome,
             Err(error) => {
-                // As in Ansible, only an undefined variable in the loop is forgiven if the condition is false.
+                // As in Ansible, a false condition suppresses only undefined-variable errors in the
+                // loop expression.
                 if error.kind == Kind::Undefined
                     && let Ok((Condition::False, condition)) = self.holds(&self.inherited.when, &self.scope)
                 {
@@ -166,19 +168,21 @@ impl TaskContext<'_> {
         let control = match self.control() {
             Ok(control) => control,
             Err(error) => {
-                // Nothing of the task has begun: that is how Ansible words it.
+                // The task has not started, so Ansible reports the error without a prefix.
                 let mut outcome = TaskOutcome { hidden: self.no_log_of_loop(), ..TaskOutcome::broken(&error) };
                 outcome.set_value("msg", error.words().into());
                 return Ok(outcome);
             }
         };
         self.items_to_send.store(items.len(), Ordering::Relaxed);
-        let most = if self.may_send_ahead(&control) { AT_ONCE } else { 1 };
+        let most = if self.may_send_ahead(&control) { MAX_ITEMS_IN_FLIGHT } else { 1 };
         let (before, last) = (Arc::new(self.effects_between_items()), Mutex::default());
-        // Each item is prepared when it is its turn, and the items are sent one after another, so that the host gets them in order.
+        // Items are prepared lazily and sent one after another, so that the host receives them in
+        // order.
         let mut running = stream::iter(0..items.len()).map(|number| self.item(&control, &items, number, &before, &last)).buffered(most);
         let mut outcomes = Vec::new();
-        // As since ansible-core 2.21: where one item ignores failures, those of all items are ignored.
+        // As in ansible-core 2.21 and later, if one item ignores failures, the failures of all
+        // items are ignored.
         let mut forgiven = false;
         let mut taken = self.run.journal.taken(self.host);
         while let Some((mut scope, mut outcome, elapsed)) = running.next().await {
@@ -189,9 +193,9 @@ impl TaskContext<'_> {
             let is_void = scope.pending.as_ref().is_some_and(|pending| !pending.is_valid());
             scope = scope.with_pending(None);
             if is_void {
-                // All earlier items are over now, and no later one has started.
+                // All earlier items have now finished, and no later one has started.
                 self.run.journal.void(self.host, taken);
-                scope = self.after(scope, &last);
+                scope = self.with_previous_result(scope, &last);
                 outcome = self.once(&scope).await;
             }
             taken = self.run.journal.taken(self.host);
@@ -200,9 +204,9 @@ impl TaskContext<'_> {
             if control.variable != "item" {
                 outcome.set_value(&control.variable, item.clone());
             }
-            // The next item may need what this one has found.
+            // The next item may need this item's facts.
             super::learn(self.run, self.host, &outcome);
-            let ends = self.breaks(&control, &scope, &mut outcome);
+            let ends = self.should_break(&control, &scope, &mut outcome);
             match outcome.status {
                 Status::Skipped => {}
                 Status::Unreachable => outcome.ignored = self.flag_in(&scope, "ignore_unreachable").unwrap_or(false),
@@ -217,7 +221,7 @@ impl TaskContext<'_> {
             }
             let label = match self.label(&control, item, &self.seeing(&scope, &outcome)) {
                 Ok(label) => Some(label),
-                // It may be made of results that a skipped item does not have.
+                // The label may refer to results that a skipped item does not have.
                 Err(error) if outcome.status == Status::Skipped => {
                     outcome.warn(format!("Failed to template loop_control label: {}", error.words()));
                     None
@@ -231,7 +235,7 @@ impl TaskContext<'_> {
             forgiven |= outcome.ignored && outcome.status == Status::Failed;
             let result = Arc::new(outcome.report(elapsed, Some(label.unwrap_or_else(|| "None".into()))));
             self.run.observer.observe(&Event::ItemDone { task: self.name.clone(), host: self.host.to_string(), result });
-            // A later item may forgive it.
+            // With `ignore_unreachable`, a later item may still cause it to be ignored.
             let unreachable = outcome.status == Status::Unreachable && self.inherited.nearest("ignore_unreachable").is_none();
             outcome.hide();
             self.finish_item(&scope, &outcome);
@@ -252,7 +256,7 @@ impl TaskContext<'_> {
     }
 
     /// Returns true if the loop ends after this item. A `break_when` that cannot be evaluated fails the item, and ends the loop too.
-    fn breaks(&self, control: &LoopControl, scope: &HostScope, outcome: &mut TaskOutcome) -> bool {
+    fn should_break(&self, control: &LoopControl, scope: &HostScope, outcome: &mut TaskOutcome) -> bool {
         if control.break_when.is_empty() {
             return false;
         }
@@ -268,7 +272,7 @@ impl TaskContext<'_> {
         }
     }
 
-    /// Runs the task for one item. Returns the scope that it used, the result, and how long it took.
+    /// Runs the task for one item. Returns the scope used, the outcome and the duration.
     async fn item(
         &self,
         control: &LoopControl,
@@ -284,7 +288,7 @@ impl TaskContext<'_> {
         let mut scope = self.scope.with_locals(control.locals(items, number));
         scope = match number > 0 && self.may_speculate {
             true => scope.behind_step(before.clone()),
-            false => self.after(scope, last),
+            false => self.with_previous_result(scope, last),
         };
         if self.items_run_singly.load(Ordering::Relaxed) {
             scope.pending.iter().for_each(|pending| pending.invalidate());
@@ -296,20 +300,21 @@ impl TaskContext<'_> {
             self.item_sent(self.may_release_next());
         }
         let elapsed = started.elapsed();
-        // Awaited here, where later items still make progress: the task only starts once their probes have been answered.
+        // Await here, where later items still make progress, because the task starts only after
+        // their probes have been answered.
         self.start().await;
         (scope, outcome, elapsed)
     }
 
-    /// Adds the result of the previous item to the scope, under the name that the task registers.
-    fn after(&self, scope: HostScope, last: &Mutex<Option<Value>>) -> HostScope {
+    /// Adds the previous item's result to the scope, under the task's `register` name.
+    fn with_previous_result(&self, scope: HostScope, last: &Mutex<Option<Value>>) -> HostScope {
         match (&self.task.register, lock(last).clone()) {
             (Some(name), Some(result)) => scope.with_locals([(Value::str(name), result)].into_iter().collect()),
             _ => scope,
         }
     }
 
-    /// Returns true if an item may be sent before the previous one is over.
+    /// Returns true if an item may be sent before the previous one has finished.
     fn may_send_ahead(&self, control: &LoopControl) -> bool {
         let carried = modules::registry::find(&self.task.action.module).is_some() || self.task.action.module.ends_with("template");
         self.may_speculate && carried && control.pause == 0.0 && control.break_when.is_empty()
@@ -320,7 +325,7 @@ impl TaskContext<'_> {
         let label = match &control.label {
             None => item.clone(),
             Some(node) => match self.run.templates.value(node, &scope.shared()) {
-                // A plan may not know the label, so the item itself is shown.
+                // If the label is unknown at plan time, show the item itself.
                 Ok(label) if label.first_unknown().is_some() => item.clone(),
                 label => label?,
             },
@@ -330,12 +335,12 @@ impl TaskContext<'_> {
 }
 
 impl LoopControl {
-    /// Returns true if `label` says what is shown of items.
+    /// Returns true if `loop_control.label` is set.
     pub(crate) fn is_labelled(&self) -> bool {
         self.label.is_some()
     }
 
-    /// The variables of the loop for one item.
+    /// Returns the loop variables for one item.
     pub(crate) fn locals(&self, items: &[Value], number: usize) -> Map {
         let mut locals = Map::default();
         let mut set = |name: &str, value: Value| locals.insert(Value::str(name), value);
@@ -374,8 +379,8 @@ impl LoopControl {
     }
 }
 
-/// Combines the outcomes of all items into that of the task. `forgiven` says that `ignore_errors` held for some item, which ignores all
-/// failures.
+/// Combines the outcomes of all items into the task's outcome. `forgiven` is true if
+/// `ignore_errors` was true for any item, which ignores all failures.
 fn combine_items(outcomes: Vec<TaskOutcome>, forgiven: bool) -> TaskOutcome {
     let any = |status: Status| outcomes.iter().any(|o| o.status == status);
     let ignored = match any(Status::Unreachable) {

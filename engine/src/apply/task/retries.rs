@@ -1,4 +1,5 @@
-//! Retries: runs a task until it succeeds, each attempt with a time limit, and evaluates `until`, `changed_when` and `failed_when`.
+//! Retries a task until it succeeds, with a timeout for each attempt, and evaluates `until`,
+//! `changed_when` and `failed_when`.
 
 use crate::apply::action;
 use crate::apply::context::TaskContext;
@@ -13,12 +14,14 @@ use crate::vars::HostScope;
 use modules::value::Value;
 use std::time::{Duration, Instant};
 
-/// How long a plan repeats a task that only looks. For instance, a cluster may be electing a leader, and an apply would wait for that too.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// How long a plan keeps retrying a read-only task. For example, a cluster may be electing a
+/// leader, which an apply would also wait for.
+const PLAN_RETRY_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl TaskContext<'_> {
-    /// Runs the task once or, with `until` or `retries`, until `until` holds (without it: until it succeeds) or the retries run out. A plan
-    /// retries only briefly, and only tasks that change nothing.
+    /// Runs the task once or, with `until` or `retries`, until it succeeds or the retries run out.
+    /// If `until` is set, it defines success. A plan retries only briefly, and only tasks that
+    /// change nothing.
     pub(crate) async fn tries(&self, scope: &HostScope) -> Result<TaskOutcome> {
         let retries = self.number(self.task.retries.as_ref(), "retries", scope)?;
         let tries = match (&self.task.until, retries) {
@@ -28,7 +31,7 @@ impl TaskContext<'_> {
         let delay = self.number(self.task.delay.as_ref(), "delay", scope)?.unwrap_or(5.0).max(0.0);
         let (mut attempt, taken, began) = (1, self.run.journal.taken(self.host), Instant::now());
         loop {
-            // Of a loop whose items were sent together, others may have finished since.
+            // If loop items were pipelined, other items may have finished in the meantime.
             if attempt == 1 || scope.pending.is_none() {
                 self.run.journal.try_again(self.host, taken);
             }
@@ -37,7 +40,7 @@ impl TaskContext<'_> {
                 return self.verdict(scope, performed);
             }
             if performed.status == Status::Failed && self.run.has_deviated(self.host) {
-                // Neither `failed_when` nor a retry gets past a refusal.
+                // Neither `failed_when` nor a retry can override a refusal.
                 return Ok(TaskOutcome::of(performed, self.register_name()));
             }
             let (before, only_looked) = (performed.earlier, performed.changes.is_empty());
@@ -58,14 +61,15 @@ impl TaskContext<'_> {
                 _ => outcome.status != Status::Failed,
             };
             if !good && before.is_some_and(|earlier| earlier.finished && !earlier.stands) {
-                // This result comes from the resumed run, which had not finished retrying. The next attempt follows.
+                // This result was replayed from the interrupted run, which had not finished
+                // retrying. Continue with the next attempt.
                 continue;
             }
             if good || tries == 1 || outcome.status == Status::Unreachable {
                 return Ok(outcome);
             }
-            // Waiting does not help if something has yet to change, because a plan does not change it.
-            let may_help = || only_looked && attempt < tries && began.elapsed() < PATIENCE && self.run.progress.is_untouched();
+            // Waiting does not help if a change is pending, because a plan does not make it.
+            let may_help = || only_looked && attempt < tries && began.elapsed() < PLAN_RETRY_TIMEOUT && self.run.progress.is_untouched();
             if !self.run.live && !may_help() {
                 return Ok(outcome);
             }
@@ -73,7 +77,7 @@ impl TaskContext<'_> {
                 // As in Ansible, the first attempt does not count as a retry.
                 outcome.set_value("attempts", Value::Int(tries - 1));
                 outcome.set_value("failed", Value::Bool(true));
-                // The verdict of `failed_when` stands.
+                // `failed_when` takes precedence.
                 if outcome.status != Status::Failed && self.task.failed_when.is_none() {
                     outcome.status = Status::Failed;
                     outcome.message.get_or_insert_with(|| format!("gave up after {tries} tries: `until` never held"));
@@ -83,7 +87,7 @@ impl TaskContext<'_> {
             let left = tries - attempt;
             self.run.observer.observe(&Event::Retry { task: self.name.clone(), host: self.host.to_string(), left });
             let pause = Duration::from_secs_f64(delay);
-            tokio::time::sleep(if self.run.live { pause } else { pause.min(PATIENCE / 10) }).await;
+            tokio::time::sleep(if self.run.live { pause } else { pause.min(PLAN_RETRY_TIMEOUT / 10) }).await;
             attempt += 1;
         }
     }
@@ -96,7 +100,8 @@ impl TaskContext<'_> {
         };
         let started = Instant::now();
         let done = match limit {
-            // The agent stops what runs on the host. This limit is for waiting on the controller.
+            // The agent enforces the timeout on the host. This one limits waiting on the
+            // controller.
             Some(limit) => Box::pin(tokio::time::timeout(limit + Duration::from_secs(15), action::perform(self, scope))).await,
             None => Ok(action::perform(self, scope).await),
         };
@@ -107,7 +112,8 @@ impl TaskContext<'_> {
         }
     }
 
-    /// Adds `diff` to an action's result if that is asked for, or turns its error into an unreachable, failed or unknown result.
+    /// Adds `diff` to an action's result if requested, or converts its error to an unreachable,
+    /// failed or unknown result.
     fn result_of(&self, done: Result<ActionResult>) -> ActionResult {
         match done {
             Ok(performed) => self.with_diff(performed),
@@ -116,7 +122,7 @@ impl TaskContext<'_> {
         }
     }
 
-    /// Adds `diff` to the result if `--diff` or the keyword asks for it.
+    /// Adds `diff` to the result if `--diff` or the `diff` keyword is set.
     fn with_diff(&self, mut performed: ActionResult) -> ActionResult {
         let asked = match self.inherited.nearest("diff") {
             Some(_) => self.flag("diff").unwrap_or(false),

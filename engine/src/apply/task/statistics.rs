@@ -38,7 +38,8 @@ pub(crate) fn count(run: &Run, host: &str, module: &str, result: &TaskResult) {
     });
 }
 
-/// Returns true for modules that only run or look at something, and leave nothing that the ledger of a host would keep.
+/// Returns true for modules that only run or read something, and so leave no entry in a host's
+/// ledger.
 fn declares_nothing(module: &str) -> bool {
     modules::registry::only_reads(module)
         || controller_actions::has(module, Trait::DeclaresNothing)

@@ -1,5 +1,6 @@
-//! Tasks of which a plan cannot tell whether they run. The variables, handlers and changes that they may bring are unknown from there on,
-//! and never guessed. An apply that depends on something unknown fails.
+//! Tasks for which it is unknown at plan time whether they run. The variables, handlers and changes
+//! that they may produce are unknown from then on, and are never guessed. An apply that depends on
+//! an unknown value fails.
 
 use super::loops::Items;
 use super::{handlers, include};
@@ -28,8 +29,8 @@ use std::time::Duration;
 use tokio::sync::OnceCell;
 
 impl TaskContext<'_> {
-    /// Returns the unknown outcome of a task of which a plan cannot tell whether it runs, with the variables that it may set. Marks what it
-    /// may change on the host as unknown.
+    /// Returns the unknown outcome of a task that may or may not run, with the variables that it
+    /// may set. Marks what it may change on the host as unknown.
     pub(crate) async fn may_run(&self, scope: &HostScope, why: String) -> TaskOutcome {
         let (outcome, args) = self.describe_possible_run(scope, why);
         if let Some(args) = args.filter(|_| !self.run.live) {
@@ -60,7 +61,7 @@ impl TaskContext<'_> {
         if self.run.fleet.prediction.is_none() || outcome.status != Status::Ok {
             return;
         }
-        // A plan predicts failures of file changes. It cannot tell what programs will do.
+        // A plan can predict failures of file changes, but not of programs.
         let runs_program = |change: &Change| !matches!(change.kind.as_str(), "file" | "directory" | "link");
         let is_uncertain =
             may_fail(outcome) && !outcome.changes.is_empty() || !outcome.unreported.is_empty() || outcome.changes.iter().any(runs_program);
@@ -73,7 +74,7 @@ impl TaskContext<'_> {
         }
     }
 
-    /// The variables that the task sets if it runs, except for the registered result.
+    /// Returns the variables that the task sets if it runs, excluding the registered result.
     pub(super) fn names_set(&self, scope: &HostScope, module: &str) -> Vec<UncertainNames> {
         match module {
             "set_fact" => {
@@ -91,7 +92,8 @@ impl TaskContext<'_> {
         }
     }
 
-    /// In an apply, fails a task whose result is still unknown, because it depends on a task in check mode. Nothing is left out silently.
+    /// During apply, fails a task whose result is still unknown because it depends on a task in
+    /// check mode. This ensures that nothing is silently skipped.
     pub(crate) fn fail_if_unknown(&self, outcome: TaskOutcome) -> TaskOutcome {
         let may_be_open = !self.run.live || self.name.checks || !self.run.settings.aims.is_empty();
         match outcome.status {
@@ -104,8 +106,9 @@ impl TaskContext<'_> {
     }
 }
 
-/// Lists a task in a `rescue` as one that may run. If the plan cannot predict whether the block fails, the task's effects are unknown from
-/// there on. If the block only fails when a planned change does, the rest of the plan assumes that it succeeds.
+/// Lists a task in a `rescue` as one that may run. If the plan cannot predict whether the block
+/// fails, the task's effects are unknown from then on. If the block can only fail through a planned
+/// change, the rest of the plan assumes that it succeeds.
 pub(crate) async fn imagine(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>, host: &Arc<str>, slot: &QueueSlot, snapshot: &Snapshot) {
     let Some(task) = step.task() else { return };
     let scope = scope_of(run, batch, step, host, snapshot);
@@ -126,7 +129,8 @@ pub(crate) async fn imagine(run: &Arc<Run>, batch: &Arc<Batch>, step: &Arc<Step>
     prediction::track(run.fleet.prediction.is_some(), describe).await;
 }
 
-/// Handles a task in a file or role that may be included or not. Returns the variables that it may set.
+/// Handles a task in a file or role that may or may not be included. Returns the variables that it
+/// may set.
 pub(crate) async fn imagine_included(
     around: &TaskContext<'_>,
     step: &Arc<Step>,
@@ -149,7 +153,7 @@ pub(crate) async fn imagine_included(
 }
 
 impl TaskContext<'_> {
-    /// What the task registers, as variables that may be set.
+    /// Returns the task's registered names as variables that may be set.
     fn may_register(&self) -> impl Iterator<Item = (UncertainNames, String)> + '_ {
         let whence = self.whence();
         self.task.registered_names().map(move |name| (UncertainNames::Set(name.clone()), whence.clone()))
@@ -173,7 +177,7 @@ impl TaskContext<'_> {
         if !self.changes_nothing()
             && let Ok(names) = self.notified(&self.scope)
         {
-            // A missing handler is only reported if its task surely runs.
+            // A missing handler is reported only if its task definitely runs.
             let known = names.into_iter().filter(|(name, _)| !self.batch.handlers_called(self.run, name).is_empty()).collect();
             let _ = handlers::notify(self, known, false);
         }
@@ -190,7 +194,7 @@ impl TaskContext<'_> {
         scopes.map(|scope| scope.hiding(self.hides(&scope))).collect()
     }
 
-    /// Adds a task that the plan does not reach to the plan.
+    /// Reports a task that the plan does not reach, so that it is listed in the plan.
     fn report_possible_run(&self, outcome: &TaskOutcome) {
         if self.run.fleet.prediction.is_none() {
             return;
@@ -210,7 +214,7 @@ impl TaskContext<'_> {
         }
     }
 
-    /// Marks these variables of the host as unknown to the plan, each with its origin, and returns them.
+    /// Marks these host variables as unknown in the plan, each with its origin, and returns them.
     pub(crate) fn leave_open(&self, may_set: Vec<(UncertainNames, String)>) -> Vec<(UncertainNames, String)> {
         for (names, whence) in &may_set {
             self.run.fleet.add_uncertain(self.host, names.clone(), whence.clone());
@@ -219,19 +223,19 @@ impl TaskContext<'_> {
     }
 }
 
-/// Returns true if a plan cannot tell whether the task fails.
+/// Returns true if it is unknown at plan time whether the task fails.
 pub(crate) fn may_fail(outcome: &TaskOutcome) -> bool {
     outcome.status == Status::Unknown || outcome.value.first_unknown().is_some()
 }
 
-/// Returns true if the task runs a program of which only some words are unknown. That counts as a change in any case.
+/// Returns true if the task runs a command that is only partly unknown. That is always a change.
 pub(crate) fn surely_runs(ctx: &TaskContext<'_>, outcome: &TaskOutcome) -> bool {
     let may_not =
         ctx.task.changed_when.is_some() || ctx.task.action.args.iter().any(|(name, _)| matches!(name.as_str(), "creates" | "removes"));
     outcome.runs && !may_not && outcome.changes.iter().any(|change| matches!(change.kind.as_str(), "command" | "shell" | "raw" | "script"))
 }
 
-/// Returns true if a step stands in a `rescue`.
+/// Returns true if a step is in a `rescue` section.
 pub(crate) fn rescues(step: &Step) -> bool {
     step.context.sections.iter().any(|section| section.part == Part::Rescue)
 }

@@ -1,4 +1,5 @@
-//! The steps that check variables against `argument_specs`: those of a role, and those beside a playbook (`validate_argspec`).
+//! Steps that validate variables against the `argument_specs` of a role or of a playbook
+//! (`validate_argspec`).
 
 use super::{Unfold, own_task};
 use crate::error::{Diagnostic, Result};
@@ -9,10 +10,10 @@ use crate::yaml::{Data, Node};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// The endings of the file beside a playbook, in the order in which they are tried.
-const ENDINGS: [&str; 4] = [".yml", ".yaml", ".json", ""];
+/// The extensions tried for a playbook's `.meta` file, in order.
+const META_EXTENSIONS: [&str; 4] = [".yml", ".yaml", ".json", ""];
 
-/// How Ansible says that a play has no name to go by.
+/// Ansible's error message for an unnamed play.
 const NO_NAME: &str =
     "A play name is required when validate_argspec is True. Alternatively, set validate_argspec to the name of an argument spec.";
 
@@ -26,16 +27,16 @@ fn listed(paths: &[PathBuf]) -> String {
     paths.iter().map(|path| format!("\n  - {}", absolute_text(path))).collect()
 }
 
-/// Whose arguments are checked.
+/// The role or play whose arguments are validated.
 struct Subject<'a> {
     /// `role` or `play`.
     kind: &'a str,
     name: &'a str,
-    /// The entry of `argument_specs`.
+    /// The entry in `argument_specs`.
     entry: &'a str,
-    /// The folder or file that holds the specs.
+    /// The directory or file that contains the specs.
     path: &'a Path,
-    /// Where the check is asked for.
+    /// The source location that requested the validation.
     place: &'a Place,
 }
 
@@ -54,24 +55,24 @@ impl Unfold<'_> {
         self.check_arguments(&subject, options, &title, context, true);
     }
 
-    /// Adds the step that checks the variables of a play, if it has `validate_argspec`.
+    /// Adds the step that validates a play's variables, if it has `validate_argspec`.
     ///
     /// # Errors
-    /// A play without a name, and specs that are not there.
+    /// If the play needs a name and has none, or if the spec does not exist.
     pub(super) fn play_validation(&mut self, context: &Context) -> Result<()> {
         let checked = self.add_play_validation(context);
         checked.map_err(|error| Box::new(error.said_while("Error processing keyword 'validate_argspec'")))
     }
 
-    /// Reads the play's argument spec from the `.meta` file beside the playbook and adds the step that checks it. Does nothing without
-    /// `validate_argspec`.
+    /// Reads the play's argument spec from the `.meta` file next to the playbook and adds the
+    /// validation step. Does nothing without `validate_argspec`.
     fn add_play_validation(&mut self, context: &Context) -> Result<()> {
         let play = self.play.play.clone();
         let Some(asked) = &play.validate_argspec else { return Ok(()) };
         let scope = self.scope(context);
         let value = self.compiler.templates.value(asked, &scope)?;
         let stem = play.path.with_extension("");
-        let beside: Vec<PathBuf> = ENDINGS.iter().map(|ending| PathBuf::from(format!("{}.meta{ending}", stem.display()))).collect();
+        let beside: Vec<PathBuf> = META_EXTENSIONS.iter().map(|ending| PathBuf::from(format!("{}.meta{ending}", stem.display()))).collect();
         let file = beside.iter().find(|path| path.is_file());
         let no_file = || format!("A playbook meta file is required. Considered:{}", listed(&beside));
         let entry = match (value.as_bool(), value.as_str()) {
@@ -110,7 +111,8 @@ impl Unfold<'_> {
         Ok(())
     }
 
-    /// Adds a `validate_argument_spec` step that checks variables against `options`; `always` lets it run whatever tags are asked for.
+    /// Adds a `validate_argument_spec` step that checks variables against `options`. If `always` is
+    /// true, the step is tagged `always`.
     fn check_arguments(&mut self, subject: &Subject<'_>, options: &Node, title: &str, context: &Context, always: bool) {
         let text = |text: &str| Node::new(subject.place.clone(), Data::Str(text.into()));
         let literal = |node: Node| Node::new(node.place().clone(), Data::Unsafe(node));

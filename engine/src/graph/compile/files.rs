@@ -8,7 +8,8 @@ use crate::source::planned::{self, Found};
 use crate::vars::PlayInstance;
 use std::path::PathBuf;
 
-/// Finds the file of an import or include: beside the file that names it, in the `tasks` of the role, or beside the playbook.
+/// Finds the file for an import or include: next to the including file, in the role's `tasks`, or
+/// next to the playbook.
 pub fn task_file(name: &str, context: &Context, play: &PlayInstance) -> Option<PathBuf> {
     match planned::first(candidates(name, context, play), true) {
         Found::There(path) => Some(path),
@@ -16,13 +17,13 @@ pub fn task_file(name: &str, context: &Context, play: &PlayInstance) -> Option<P
     }
 }
 
-/// Returns the paths at which the task file `name` is looked for, in order.
+/// Returns the candidate paths for the task file `name`, in search order.
 fn candidates(name: &str, context: &Context, play: &PlayInstance) -> Vec<PathBuf> {
     let role = context.role.as_ref().map(|r| r.role.path.as_path());
     search::task_folders(role, &context.dirs, &play.dir).iter().map(|dir| dir.join(name)).collect()
 }
 
-/// The error for a task file that was not found, or that a task of the plan would create.
+/// Builds the error for a task file that was not found, or that a planned task would create.
 pub fn missing_file(name: &str, context: &Context, play: &PlayInstance, place: &Place) -> Box<Diagnostic> {
     if let Found::Open(why) = planned::first(candidates(name, context, play), true) {
         return Box::new(Diagnostic::new(Kind::Unknown, why).at(place));

@@ -1,4 +1,4 @@
-//! The tasks that gather facts when a play begins.
+//! The tasks that gather facts at the start of a play.
 
 use super::{Unfold, own_task};
 use crate::error::Result;
@@ -9,7 +9,7 @@ use crate::yaml::{Data, Node};
 use std::sync::Arc;
 
 impl Unfold<'_> {
-    /// Adds the tasks that gather facts before a play, if it wants them.
+    /// Adds the fact-gathering tasks, if the play enables them.
     pub(super) fn gather(&mut self, context: &Context) -> Result<()> {
         let play = &self.play.play;
         let wanted = match &play.gather_facts {
@@ -36,7 +36,7 @@ impl Unfold<'_> {
             own.tags.push("always".into());
         }
         if self.compiler.selection.takes(&own.tags) {
-            // The condition of an import applies to tasks, and not to gathering facts.
+            // An import's condition applies to tasks, not to fact gathering.
             tasks.into_iter().for_each(|task| self.push(StepKind::Task(Arc::new(task)), own.clone(), context));
         }
         Ok(())

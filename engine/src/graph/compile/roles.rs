@@ -1,4 +1,4 @@
-//! Expands roles: those that plays list, those that others depend on, and those that tasks import or include.
+//! Expands roles: those listed in plays, role dependencies, and imported or included roles.
 
 use super::{DEPTH, Unfold, in_dir, named_at, recursive};
 use crate::error::{Diagnostic, Result};
@@ -14,7 +14,7 @@ use std::sync::{Arc, RwLock};
 pub struct RoleCall {
     /// Name of the role.
     pub name: String,
-    /// `tasks_from`, `main` unless given.
+    /// `tasks_from`. Defaults to `main`.
     pub tasks_from: String,
     /// `handlers_from`.
     pub handlers_from: String,
@@ -22,13 +22,14 @@ pub struct RoleCall {
     pub vars_from: Option<String>,
     /// `defaults_from`.
     pub defaults_from: Option<String>,
-    /// True if the whole play sees the variables of the role.
+    /// True if the role's variables are visible to the whole play.
     pub public: bool,
-    /// `allow_duplicates`: true if it runs again although another call has run it.
+    /// `allow_duplicates`: if true, the role runs again even if another call has already run it.
     pub repeats: bool,
-    /// `rolespec_validate`: true if its variables are checked against its `argument_specs`.
+    /// `rolespec_validate`: if true, the role's variables are validated against its
+    /// `argument_specs`.
     pub validates: bool,
-    /// Where it is called.
+    /// The source location of the call.
     pub place: Place,
 }
 
@@ -139,8 +140,9 @@ impl Unfold<'_> {
         self.items(&items, &in_dir(context, &instance.role.path.join("tasks/main.yml")))
     }
 
-    /// Loads a role of `roles:` or of dependencies, and appends it to `into` after the roles that it depends on. Each runs once unless its
-    /// parameters or keywords differ or it allows duplicates.
+    /// Loads a role listed in `roles:` or as a dependency, and appends it to `into` after its own
+    /// dependencies. Each role runs once, unless its parameters or keywords differ or it allows
+    /// duplicates.
     pub(super) fn resolve_role(
         &mut self,
         used: &RoleUse,
@@ -182,13 +184,15 @@ impl Unfold<'_> {
         }
         context.enter(instance.clone());
         if instance.first.is_none() {
-            // Only now, because a role that depends on itself is an error and not a repetition.
+            // Record this only after resolving dependencies, so that a role that depends on itself
+            // is an error and not a duplicate.
             write(&self.play.used).push(RoleRun { instance: instance.clone(), keywords: Some(used.keywords.clone()) });
             if self.compiler.private_roles != Some(true) {
                 write(&self.play.roles).push(instance.clone());
             }
         }
-        // Also for a repeated role: as in Ansible, the last copy of a handler is the one that runs.
+        // Do this for a repeated role too. As in Ansible, the last copy of a handler is the one
+        // that runs.
         self.role_handlers(&instance, "main", &context)?;
         into.push((instance, context));
         self.depth -= 1;

@@ -1,4 +1,4 @@
-//! Prepares a play for its hosts: variables, answers to its prompts, and `vars_files`.
+//! Prepares a play for its hosts: variables, `vars_prompt` answers and `vars_files`.
 
 use super::prompts::answers;
 use crate::apply::run::progress::HostExit;
@@ -13,7 +13,7 @@ use crate::yaml::Node;
 use std::path::Path;
 use std::sync::{Arc, Mutex, RwLock};
 
-/// Creates the state of a play for one batch of its hosts: asks its `vars_prompt` and reads its `vars_files`.
+/// Creates a play's state for one batch of hosts: prompts for `vars_prompt` and reads `vars_files`.
 pub(crate) fn instance(
     run: &Run,
     used: &PlayUse,
@@ -25,7 +25,8 @@ pub(crate) fn instance(
 ) -> Result<Arc<PlayInstance>> {
     let (prompted, rendered) = answers(run, used, &vars)?;
     let vars = vars.into_iter().chain(rendered).collect();
-    // Hosts that failed in an earlier batch or play have left. One that `meta` ended is listed again in the next batch.
+    // Hosts that failed in an earlier batch or play are excluded. A host ended by `meta` is listed
+    // again in the next batch.
     let gone = all_hosts.iter().filter(|h| run.progress.gone(h).is_some_and(|exit| exit != HostExit::Ended)).cloned().collect();
     let instance = PlayInstance {
         play: used.play.clone(),
@@ -44,14 +45,15 @@ pub(crate) fn instance(
     let instance = Arc::new(instance);
     vars_files(run, &instance, None)?;
     for host in &instance.batch {
-        // A file whose name depends on facts is read once these are known.
+        // A file whose name depends on facts is read once the facts are known.
         vars_files(run, &instance, Some(host))?;
     }
     Ok(instance)
 }
 
-/// Reads `vars_files`. Those without templates are read once for the play, and all of them for each host if there are others. As in
-/// Ansible, a file that does not exist or whose name is unknown is left out.
+/// Reads `vars_files`. Files with literal names are read once for the play. If any name is a
+/// template, all files are also read for each host. As in Ansible, a file that does not exist or
+/// whose name is unknown is skipped.
 pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>) -> Result<()> {
     let mut vars = Vars::new();
     if host.is_some() && !play.play.vars_files.iter().any(has_template) {
@@ -63,7 +65,7 @@ pub(crate) fn vars_files(run: &Run, play: &Arc<PlayInstance>, host: Option<&str>
             continue;
         }
         if let Some(host) = host.filter(|_| !vars.is_empty() && choices.iter().any(has_template)) {
-            // The name may use variables of the files before it.
+            // The name may use variables from earlier files.
             write(&play.files).insert(host.to_owned(), vars.clone());
         }
         let scope = host.map_or_else(|| HostScope::of_run(&run.fleet), |host| HostScope::of_host(&run.fleet, host)).in_play(play.clone());

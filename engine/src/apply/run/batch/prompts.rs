@@ -1,4 +1,4 @@
-//! `vars_prompt`: asks whoever runs the playbook for values.
+//! `vars_prompt`: prompts the user for variable values.
 
 use crate::apply::run::{PlayUse, Run};
 use crate::error::{Diagnostic, Result};
@@ -12,17 +12,18 @@ use modules::value::{Map, Value};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 
-/// Asks one question. The flag says that the answer is hidden while it is typed.
+/// Prompts for one value. If the flag is true, the input is not echoed.
 pub type Ask = fn(&str, bool) -> Result<String>;
 
-/// Asks the questions, and remembers the answers: a play asks only once, however often it is read.
+/// Prompts the user and caches the answers, so that a play prompts only once however often it is
+/// loaded.
 #[derive(Clone)]
 pub struct Prompts {
-    /// `None` if nobody can be asked. Then the defaults count.
+    /// `None` if the run is not interactive, in which case the defaults are used.
     pub ask: Option<Ask>,
-    /// True if the user is told that nobody can be asked.
+    /// If true, warn when the run is not interactive.
     pub warns: bool,
-    /// True if the answers to private questions are secret in results.
+    /// If true, answers to private prompts are redacted in results.
     pub covers: bool,
     answers: Arc<Mutex<HashMap<String, Value>>>,
 }
@@ -33,7 +34,7 @@ impl Prompts {
         Prompts { ask, warns: true, covers: true, answers: Arc::default() }
     }
 
-    /// Returns true if somebody has answered a question.
+    /// Returns true if the user has answered a prompt.
     pub(crate) fn were_answered(&self) -> bool {
         self.ask.is_some() && !lock(&self.answers).is_empty()
     }
@@ -58,7 +59,7 @@ pub(crate) fn answers(run: &Run, used: &PlayUse, vars: &Vars) -> Result<(Map, Va
         let private = flag(prompt, "private", true) && run.settings.prompts.covers;
         let trusted = value.as_str().is_some_and(|text| text.contains("{{")) && !flag(prompt, "unsafe", false);
         match value {
-            // As in Ansible, an answer may be a template unless it is marked as unsafe.
+            // As in Ansible, an answer may be a template unless the prompt is marked `unsafe`.
             Value::Str(text) if trusted && !private => sources.push((name, Node::new(prompt.place().clone(), Data::Str(text)))),
             value => {
                 data.insert(Value::str(name), if private { value.into_secret() } else { value });
@@ -68,12 +69,13 @@ pub(crate) fn answers(run: &Run, used: &PlayUse, vars: &Vars) -> Result<(Map, Va
     Ok((data, sources))
 }
 
-/// Returns a boolean option of a prompt, or `usual` if it is missing or no boolean.
+/// Returns a boolean option of a prompt, or `usual` if it is missing or not a boolean.
 fn flag(prompt: &Node, key: &str, usual: bool) -> bool {
     prompt.get(key).map_or(usual, |v| bool::from_value(&v.raw()).unwrap_or(usual))
 }
 
-/// Returns the value of one prompt: cached, typed in, or its default if nobody can be asked. With `encrypt` the value is hashed.
+/// Returns the value of one prompt: cached, typed in, or its default if the run is not interactive.
+/// With `encrypt` the value is hashed.
 fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
     let prompts = &run.settings.prompts;
     let key = format!("{} {name}", prompt.place());
@@ -104,7 +106,7 @@ fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
     };
     let value = match rendered("encrypt")? {
         Some(scheme) if !matches!(value, Value::Null) => {
-            encrypted(run, prompt, &scope, value, scheme, rendered("salt")?, rendered("salt_size")?)?
+            hash_answer(run, prompt, &scope, value, scheme, rendered("salt")?, rendered("salt_size")?)?
         }
         _ => value,
     };
@@ -112,7 +114,8 @@ fn answer(run: &Run, prompt: &Node, name: &str, vars: &Vars) -> Result<Value> {
     Ok(value)
 }
 
-/// Asks a question, with `confirmed` twice until both entries match. An empty answer gives `default`, if there is one.
+/// Prompts for a value. If `confirmed` is true, prompts twice and repeats until both entries match.
+/// An empty answer yields `default`, if there is one.
 fn read_answer(ask: Ask, text: &str, hidden: bool, confirmed: bool, default: Option<Value>) -> Result<Value> {
     loop {
         let answer = ask(&format!("{}: ", crate::report::legible::lines(text)), hidden)?;
@@ -124,8 +127,8 @@ fn read_answer(ask: Ask, text: &str, hidden: bool, confirmed: bool, default: Opt
     }
 }
 
-/// The hash of an answer, made like that of the filter `password_hash`.
-fn encrypted(
+/// Hashes an answer with the `password_hash` filter.
+fn hash_answer(
     run: &Run,
     prompt: &Node,
     scope: &HostScope,

@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 use std::sync::{Mutex, OnceLock};
 use std::thread::JoinHandle;
 
-/// Asks git in the background, since `git status` can take longer than a small plan.
+/// Runs git in the background, because `git status` can take longer than a small plan.
 #[derive(Default)]
 pub(crate) struct CommitProbe {
     id: Option<String>,
@@ -24,7 +24,7 @@ struct Status {
 }
 
 impl CommitProbe {
-    /// Starts to inspect the repository around a playbook, if there is one.
+    /// Starts inspecting the repository that contains a playbook, if there is one.
     pub(crate) fn start(playbook: &Path) -> CommitProbe {
         let playbook = playbook.canonicalize().unwrap_or_else(|_| playbook.to_owned());
         let root = playbook.parent().and_then(crate::source::place::repository).map(Path::to_path_buf);

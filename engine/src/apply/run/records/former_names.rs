@@ -1,4 +1,5 @@
-//! Recognises hosts and projects in ledgers that know them by an earlier name, and finds what is declared no longer.
+//! Recognises hosts and projects that ledgers record under a former name, and finds resources that
+//! are no longer declared.
 
 use super::queries::inspections;
 use crate::apply::run::Run;
@@ -17,29 +18,30 @@ use modules::ledger::{Known, Ledger, Name};
 use std::collections::HashSet;
 use std::sync::Mutex;
 
-/// What the ledgers of hosts have told.
+/// The findings from the hosts' ledgers.
 #[derive(Default)]
 pub(crate) struct FormerNames {
-    /// The earlier names under which a host has entries that are taken over.
+    /// For each host, the former names whose entries are taken over.
     formerly: Mutex<HashMap<String, Vec<Name>>>,
     left: Mutex<Vec<Left>>,
-    /// Names that may be earlier ones of the project, and resources that other projects declare differently.
+    /// Warnings about possible former names of the project, and about resources that other projects
+    /// declare differently.
     likely: GroupedWarnings,
     /// The commits of the project's last runs on the hosts.
     last_commits: Mutex<Vec<Commit>>,
 }
 
 impl FormerNames {
-    /// The earlier names whose entries are taken over on a host.
+    /// Returns the former names whose entries are taken over on a host.
     pub(crate) fn formerly(&self, host: &str) -> Vec<Name> {
         lock(&self.formerly).get(host).cloned().unwrap_or_default()
     }
 }
 
-/// Renames a host in these in-memory ledgers if the inventory has given it another name since. Returns the earlier name and when it was
-/// last used.
+/// Renames a host in these in-memory ledgers if it has been renamed in the inventory. Returns the
+/// former name and when it was last used.
 pub(crate) fn recognised(ledgers: &mut [&mut Ledger], host: &str, inventory: &Inventory) -> Option<(String, String)> {
-    let (name, last) = earlier_name(ledgers, host, inventory)?;
+    let (name, last) = former_host_name(ledgers, host, inventory)?;
     for ledger in ledgers {
         let of_runs = ledger.runs.iter_mut().flat_map(|run| &mut run.hosts).map(|own| &mut own.host);
         let all = ledger.tasks.iter_mut().map(|task| &mut task.host).chain(of_runs);
@@ -48,8 +50,9 @@ pub(crate) fn recognised(ledgers: &mut [&mut Ledger], host: &str, inventory: &In
     Some((name, last))
 }
 
-/// The earlier name of a host in its ledgers and when it was last used, or `None` if that is not clear.
-fn earlier_name(ledgers: &[&mut Ledger], host: &str, inventory: &Inventory) -> Option<(String, String)> {
+/// Returns a host's former name in its ledgers and when it was last used, or `None` if there is no
+/// unambiguous one.
+fn former_host_name(ledgers: &[&mut Ledger], host: &str, inventory: &Inventory) -> Option<(String, String)> {
     let ledgers = || ledgers.iter();
     let of_runs =
         ledgers().flat_map(|ledger| &ledger.runs).flat_map(|run| run.hosts.iter().map(|own| (own.host.as_str(), run.began.as_str())));
@@ -60,24 +63,26 @@ fn earlier_name(ledgers: &[&mut Ledger], host: &str, inventory: &Inventory) -> O
     }
     names.retain(|(name, _)| !inventory.hosts.contains_key(*name));
     let last = names.iter().max_by_key(|(_, began)| *began)?;
-    // A machine with several earlier names may be any of them.
+    // If there are several former names, the host could be any of them.
     names.iter().all(|(name, _)| name == &last.0).then(|| (last.0.to_owned(), last.1.to_owned()))
 }
 
-/// The hosts that were asked what is no longer declared, and whose answers do not change what is written down there.
+/// Outstanding queries for undeclared resources, whose answers do not affect what is recorded on
+/// the hosts.
 #[derive(Default)]
 #[must_use]
 pub(crate) struct PendingAnswers(Vec<(String, Vec<PendingResponse>)>);
 
 impl Run {
-    /// Asks the hosts of this run for earlier names of what is declared, and for what is declared no longer. Entries of the same project or
-    /// host are taken over when the run is written down. Doubtful ones are reported.
+    /// Queries this run's hosts for former names and for resources that are no longer declared.
+    /// Entries of the same project or host are taken over when the run is recorded. Uncertain
+    /// matches are reported.
     pub async fn recognise(&self) {
         self.finish_recognising(self.begin_recognising().await).await;
     }
 
-    /// Does as much of `recognise` as has to be done before the run is written down. Mostly that is only to ask, so that the answers share
-    /// a round trip with the writing.
+    /// Does the part of `recognise` that must happen before the run is recorded. Usually that is
+    /// only sending the queries, so that they share a round trip with the recording.
     pub(crate) async fn begin_recognising(&self) -> PendingAnswers {
         if self.stopped() || self.settings.project.is_none() {
             return PendingAnswers::default();
@@ -86,7 +91,7 @@ impl Run {
         PendingAnswers(futures::future::join_all(hosts).await.into_iter().flatten().collect())
     }
 
-    /// Waits for the answers that `begin_recognising` has left, and reports doubtful names.
+    /// Waits for the answers left pending by `begin_recognising`, and reports uncertain matches.
     pub(crate) async fn finish_recognising(&self, pending: PendingAnswers) {
         for (host, asked) in pending.0 {
             let found = inspections(&host, asked).await;
@@ -95,7 +100,7 @@ impl Run {
         self.former_names.likely.tell(self);
     }
 
-    /// What is left on hosts although nothing declares it any more.
+    /// Returns the resources that remain on hosts although they are no longer declared.
     pub fn left(&self) -> Vec<Left> {
         lock(&self.former_names.left).clone()
     }
@@ -107,8 +112,9 @@ impl Run {
         commits
     }
 
-    /// Inspects the ledgers of a host, and records the former names whose entries a complete run takes over. If no name can be taken
-    /// over, it only asks, and returns the pending answers.
+    /// Inspects a host's ledgers, and records the former names whose entries a complete run takes
+    /// over. If no name can be taken over, only sends the queries and returns the pending
+    /// responses.
     async fn recognise_on(&self, host: &str) -> Option<Vec<PendingResponse>> {
         let report = self.report_of(host).filter(|_| matches!(self.progress.gone(host), None | Some(HostExit::Ended)))?;
         let inspect = async |mut report: RunReport| {
@@ -134,7 +140,8 @@ impl Run {
         None
     }
 
-    /// Notes what a host's ledgers show. `is_recorded` is true if the agents have already written this run into them.
+    /// Records the findings from a host's ledgers. `is_recorded` is true if the agents have already
+    /// written this run to them.
     async fn note_inspections(&self, host: &str, found: &[Inspection], is_recorded: bool) {
         let Some(mut report) = self.report_of(host) else { return };
         let formerly = self.former_names.formerly(host);
@@ -166,7 +173,8 @@ impl Run {
         }
     }
 
-    /// Returns true if a name can be an earlier one: of this host, since the inventory has it no more, or of this project.
+    /// Returns true if `name` may be a former name of this project, or of this host because it is
+    /// no longer in the inventory.
     fn may_be_own(&self, host: &str, name: &Name) -> bool {
         match (name.host == host, self.settings.project.as_ref() == Some(&name.project)) {
             (false, true) => !crate::vars::read(&self.fleet.inventory).hosts.contains_key(&name.host),
@@ -175,7 +183,8 @@ impl Run {
         }
     }
 
-    /// Returns true if a name is surely an earlier one of this project or host. One that may be of the host is reported in any case.
+    /// Returns true if a name is definitely a former name of this project or host. A possible
+    /// former host name is reported either way.
     fn is_own(&self, host: &str, known: &Known) -> bool {
         let Known { name, tasks, same, missing, last } = known;
         if !self.may_be_own(host, name) {
@@ -192,7 +201,8 @@ impl Run {
         fits
     }
 
-    /// Notes a warning if another project, which is not taken over, is likely to be this one under an earlier name.
+    /// Adds a warning if another project, which is not taken over, is probably this one under a
+    /// former name.
     fn note_if_likely(&self, host: &str, known: &Known) {
         let Known { name, same, missing, .. } = known;
         let project = self.settings.project.as_deref().unwrap_or_default();

@@ -1,5 +1,5 @@
-//! The journal of a run: each host writes down the steps that it has finished. A run that resumes a broken one takes their results from
-//! there, up to the first unfinished step.
+//! The run journal: each host records the steps that it has finished. A run that resumes an
+//! interrupted one replays their results, up to the first unfinished step.
 
 use crate::apply::run::Run;
 use crate::apply::run::connection_options::Target;
@@ -15,7 +15,7 @@ use std::sync::{Mutex, OnceLock};
 /// The journals of all hosts.
 #[derive(Default)]
 pub(crate) struct Journal {
-    /// The ID of the run that is resumed, if any.
+    /// The ID of the run being resumed, if any.
     pub(crate) resumed: OnceLock<String>,
     pub(crate) hosts: Mutex<HashMap<String, HostJournal>>,
 }
@@ -31,7 +31,7 @@ pub(crate) struct HostJournal {
     pub(crate) taken: Vec<FinishedStep>,
 }
 
-/// A finished step, and over which connection and as which user it was done.
+/// A finished step, with the connection and user that it ran as.
 #[derive(Clone)]
 pub(crate) struct FinishedStep {
     connection: Connection,
@@ -40,7 +40,8 @@ pub(crate) struct FinishedStep {
     failed: bool,
 }
 
-/// A step with its number. Dropping it unfinished gives the number back, because the step will occur again.
+/// A step and its occurrence number. Dropping it unfinished releases the number, because the step
+/// will run again.
 pub(crate) struct StepReservation<'a> {
     journal: &'a Journal,
     step: Option<Box<Step>>,
@@ -83,12 +84,12 @@ impl Journal {
         self.with(host, |trail| trail.beyond)
     }
 
-    /// How many steps the current task has finished on a host.
+    /// Returns the number of steps that the current task has finished on a host.
     pub(crate) fn taken(&self, host: &str) -> usize {
         self.with(host, |trail| trail.taken.len())
     }
 
-    /// Forgets the steps of the last attempt, because the task is tried again.
+    /// Discards the steps of the last attempt, because the task is being retried.
     pub(crate) fn try_again(&self, host: &str, taken: usize) {
         self.with(host, |trail| trail.taken.truncate(taken));
     }
@@ -119,7 +120,8 @@ impl Journal {
 }
 
 impl Run {
-    /// The ID under which hosts write down steps: that of this run, or of the run that it resumes.
+    /// Returns the run ID under which hosts record steps: that of the resumed run if there is one,
+    /// and otherwise this run's.
     pub(crate) fn written_run(&self) -> &str {
         self.journal.resumed.get().map_or_else(|| self.started.id(), String::as_str)
     }
@@ -129,15 +131,16 @@ impl Run {
         self.journal.resumed.get().map(String::as_str)
     }
 
-    /// Resumes the last run of this project that broke off.
+    /// Resumes this project's last interrupted run.
     pub(crate) async fn resume(&self, hosts: &IndexSet<String>) -> Result<(), Vec<Diagnostic>> {
         let project = self.settings.project.clone().unwrap_or_default();
         let found = futures::future::join_all(hosts.iter().map(|host| self.broken(host, &project))).await;
-        // If a host cannot be reached, its first task will report it. The ID of a run starts with its time.
+        // If a host is unreachable, its first task reports that. Run IDs start with a timestamp, so
+        // the maximum is the latest.
         let Some(last) = found.iter().flatten().flatten().max().cloned() else {
             let unasked: Vec<Diagnostic> = found.into_iter().filter_map(Result::err).map(|error| *error).collect();
             if !unasked.is_empty() {
-                // What could not be asked is unknown, and not "no".
+                // A host that could not be queried may still have an interrupted run.
                 return Err(unasked);
             }
             let error = Diagnostic::new(Kind::Input, format!("no run of the project {project} broke off on these hosts"));
@@ -147,7 +150,8 @@ impl Run {
         Ok(())
     }
 
-    /// Makes this run resume the run with ID `run`. `found` are the hosts, each with the IDs of its interrupted runs.
+    /// Makes this run resume the run with ID `run`. `found` lists the hosts, each with the IDs of
+    /// its interrupted runs.
     pub(crate) fn go_on_with<'a>(&self, run: String, project: String, found: impl Iterator<Item = (&'a String, &'a Result<Vec<String>>)>) {
         let knows = |runs: &Result<Vec<String>>| runs.as_ref().is_ok_and(|runs| runs.contains(&run));
         let hosts = found.filter(|(_, runs)| knows(runs)).map(|(host, _)| host.clone()).collect();
@@ -156,15 +160,15 @@ impl Run {
         let _ = self.journal.resumed.set(run);
     }
 
-    /// Asks a host for the IDs of the project's runs that were interrupted there.
+    /// Queries a host for the IDs of the project's interrupted runs.
     pub(crate) async fn broken(&self, host: &str, project: &str) -> Result<Vec<String>> {
         let (connection, _) = self.way(host)?;
         let _slot = self.forks.acquire().await;
         self.remotes.broken(&connection, None, project).await
     }
 
-    /// Ends a task's journal steps on a host. If something failed but the host `goes_on`, marks them as final, so that a resumed run does
-    /// not repeat them.
+    /// Ends a task's journal steps on a host. If something failed but the host continues
+    /// (`goes_on`), marks them as final so that a resumed run does not repeat them.
     pub(crate) async fn end_task(&self, host: &str, goes_on: bool, failed: bool) {
         let taken = self.journal.with(host, |trail| std::mem::take(&mut trail.taken));
         if self.live && goes_on && (failed || taken.iter().any(|taken| taken.failed)) {

@@ -1,4 +1,4 @@
-//! The ledger: hosts write down the tasks that declare something, and how each run ended.
+//! The ledger, in which hosts record the tasks that declare resources and the outcome of each run.
 
 use crate::apply::run::progress::HostExit;
 use crate::apply::run::settings::ReviewedPlan;
@@ -17,8 +17,8 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// An ID of a task that is the same in every run and on every machine. It is made of the host, the name and the file, and of the line if
-/// the task has no name.
+/// Returns a task ID that is stable across runs and controllers. It is derived from the host, the
+/// task name and the file name, and from the line if the task is unnamed.
 pub(crate) fn declarer(host: &str, name: &str, module: &str, place: &str) -> String {
     let (file, line) = place.rsplit_once(':').unwrap_or((place, ""));
     let file = std::path::Path::new(file).file_name().unwrap_or_default().to_string_lossy();
@@ -27,7 +27,7 @@ pub(crate) fn declarer(host: &str, name: &str, module: &str, place: &str) -> Str
     format!("{:.8x}", Sha256::digest([host, name, &file, line].join("\n")))
 }
 
-/// The ID and the start time of a run.
+/// A run's ID and start time.
 pub(crate) struct RunStart {
     id: String,
     began: String,
@@ -35,7 +35,7 @@ pub(crate) struct RunStart {
 }
 
 impl RunStart {
-    /// A run that starts now.
+    /// Creates the ID and start time for a run that starts now.
     pub(crate) fn now() -> RunStart {
         let began = crate::plan::saved::now();
         let digits = std::process::id() & 0xffff;
@@ -60,8 +60,8 @@ impl ReviewedPlan {
         Sha256::digest(format!("plan {}", self.key)).iter().take(16).map(|byte| format!("{byte:02x}")).collect()
     }
 
-    /// Returns the error for a plan that was applied already: of the kind `Applied` if `whole` (all of it was done, on every host that it
-    /// is for), else `Stale`.
+    /// Returns the error for a plan that was already applied. Its kind is `Applied` if the plan
+    /// completed on all its hosts (`whole`), and `Stale` otherwise.
     pub(crate) fn applied_before(&self, when: &str, by: &str, whole: bool) -> Diagnostic {
         let plan = self.path.display();
         let by = if by.is_empty() { String::new() } else { format!(" by {by}") };
@@ -74,12 +74,13 @@ impl ReviewedPlan {
 }
 
 impl Run {
-    /// What this run tells others about itself when it locks a host.
+    /// Returns the identity that other runs see when this run locks a host.
     fn claim(&self, project: String) -> RunIdentity {
         RunIdentity { run: self.started.id.clone(), project, by: remote::somebody(), since: self.started.began.clone() }
     }
 
-    /// Has the run lock each host against other runs. Plans, and runs without a project, lock nothing, as in Ansible.
+    /// Makes the run lock each host against other runs. Plans and runs without a project lock
+    /// nothing, as in Ansible.
     pub fn claim_hosts(&self) {
         let observer = self.observer.clone();
         let claimant = self.settings.project.clone().filter(|_| self.live).map(|project| LockingRun {
@@ -90,7 +91,8 @@ impl Run {
         self.remotes.claim(claimant);
     }
 
-    /// Marks a saved plan as applied on its hosts, so that no copy of it is applied again. Fails if it has that mark already.
+    /// Marks a saved plan as applied on its hosts, so that no copy of it can be applied again.
+    /// Fails if it is already marked.
     pub(crate) async fn use_up(&self, plan: &ReviewedPlan, hosts: &IndexSet<String>) -> Result<(), Vec<Diagnostic>> {
         let (name, claim) = (plan.name(), self.claim(String::new()));
         let use_up = async |host: &String| -> crate::error::Result<Option<String>> {
@@ -102,34 +104,35 @@ impl Run {
         if told.iter().any(|told| matches!(told, Ok(Some(_)))) {
             return self.refuse_again(plan, hosts.iter().map(String::as_str)).await;
         }
-        // A host that cannot be reached has its say when its turn comes.
+        // An unreachable host is reported when the run reaches it.
         told.into_iter().filter_map(Result::err).find(|error| error.kind == Kind::Failed).map_or(Ok(()), |error| Err(vec![*error]))
     }
 
-    /// Fails if any of these hosts that can be reached has recorded that the saved plan was applied.
+    /// Fails if any reachable host among `hosts` has recorded that the saved plan was applied.
     ///
     /// # Errors
-    /// When it was applied before: kind `Applied` if all of it was done then, else `Stale`.
+    /// If the plan was applied before. The kind is `Applied` if that apply completed, and `Stale`
+    /// otherwise.
     pub(crate) async fn refuse_again(&self, plan: &ReviewedPlan, hosts: impl Iterator<Item = &str>) -> Result<(), Vec<Diagnostic>> {
         let name = plan.name();
         let lost: Vec<String> =
             self.progress.counts().into_iter().filter(|(.., gone)| *gone == Some(HostExit::Unreachable)).map(|(host, ..)| host).collect();
         let find = async |host: &str| {
-            // It was tried just now.
+            // Skip hosts that were just found unreachable.
             let (connection, _) = self.way(host).ok().filter(|_| !lost.iter().any(|lost| lost == host))?;
             let _slot = self.forks.acquire().await;
             self.remotes.find_plan(&connection, &name).await.ok()
         };
-        // Who cannot be asked says nothing of it, and a host that was made anew since has nothing of it.
+        // Unreachable hosts are ignored. A host that was rebuilt since has no record of the plan.
         let found: Vec<Option<PlanUse>> = futures::future::join_all(hosts.map(find)).await.into_iter().flatten().collect();
         let whole = found.iter().all(|used| used.as_ref().is_some_and(|used| used.whole));
         let Some(PlanUse { when, by, .. }) = found.into_iter().flatten().next() else { return Ok(()) };
         Err(vec![plan.applied_before(&when, &by, whole)])
     }
 
-    /// The ledger entry of this run if it ended now, or `None` if it is not written down.
+    /// Returns this run's ledger entry as if it ended now, or `None` if the run is not recorded.
     pub(crate) fn ledger_run(&self) -> Option<ledger::Run> {
-        let mut run = self.ledger_head()?;
+        let mut run = self.ledger_run_without_hosts()?;
         run.hosts = self.progress.counts().into_iter().map(|(host, counts, gone)| self.host_run(host, counts, gone)).collect();
         if self.settings.prune.is_some() {
             // Nothing is declared for a host without a play.
@@ -141,17 +144,17 @@ impl Run {
         Some(run)
     }
 
-    /// Returns the ledger entry of this run as `ledger_run` does, but with one host alone: if each were told of all others, memory would
-    /// grow with the square of their number.
+    /// Like `ledger_run`, but includes only one host. Sending every host the full list would need
+    /// memory quadratic in the number of hosts.
     pub(crate) fn ledger_run_of(&self, host: &str) -> Option<ledger::Run> {
-        let mut run = self.ledger_head()?;
+        let mut run = self.ledger_run_without_hosts()?;
         let counts = self.progress.counts_of(host).or_else(|| self.settings.prune.as_ref().map(|_| (Counts::default(), None)));
         run.hosts = counts.into_iter().map(|(counts, gone)| self.host_run(host.to_owned(), counts, gone)).collect();
         Some(run)
     }
 
     /// Returns the ledger entry of this run without its hosts, or `None` if the run has no project.
-    fn ledger_head(&self) -> Option<ledger::Run> {
+    fn ledger_run_without_hosts(&self) -> Option<ledger::Run> {
         let project = self.settings.project.clone()?;
         let (RunStart { id, began, .. }, clone) = (&self.started, self.more.clone.clone());
         let (id, began, ended) = (id.clone(), began.clone(), crate::plan::saved::now());
@@ -166,20 +169,21 @@ impl Run {
         HostRun { host, ok: counts.ok, changed: counts.changed, failed: counts.failed + counts.unreachable, complete, formerly }
     }
 
-    /// Returns true if everything was done that was asked for.
+    /// Returns true if the run completed all requested work.
     pub fn ended_well(&self) -> bool {
         !self.stopped() && self.progress.counts().iter().all(|(_, _, gone)| matches!(gone, None | Some(HostExit::Ended)))
     }
 
-    /// Renames a project in the ledgers of hosts, or removes it if `to` is `None`. Returns how many of its tasks each host had, for the
-    /// login user and the `become` user together.
+    /// Renames a project in the hosts' ledgers, or removes it if `to` is `None`. Returns the number
+    /// of its tasks on each host, summed over the login user and the `become` user.
     pub async fn rename_project(&self, hosts: &[String], project: &str, to: Option<&str>) -> Vec<(String, crate::error::Result<usize>)> {
         let one = async |host: &String| {
             let rename = async {
                 let (connection, user) = self.way(host)?;
                 let _slot = self.forks.acquire().await;
                 let count = self.remotes.rename_project(&connection, None, project, to).await?;
-                // What plays did as root is renamed, too, also where the command line does not ask for root.
+                // Also rename what plays did as root, even if the command line does not enable
+                // `become`.
                 let Some(other) = user.clone().or_else(|| self.becoming(host).ok()) else { return Ok(count) };
                 match self.remotes.rename_project(&connection, Some(&other), project, to).await {
                     Ok(more) => Ok(count + more),
@@ -210,8 +214,8 @@ impl Run {
         drop(self.query_running_agents(host, &query).await);
     }
 
-    /// Records the end of this run in the ledgers of its hosts. `well` says that nothing is left to do; then a saved plan is marked as
-    /// wholly applied.
+    /// Records the end of this run in its hosts' ledgers. If `well` is true, nothing is left to do,
+    /// and a saved plan is marked as fully applied.
     pub async fn write_down(&self, well: bool) {
         let Some(run) = self.ledger_run() else { return };
         futures::future::join_all(run.hosts.iter().map(|own| self.send_report(&own.host))).await;
@@ -222,7 +226,7 @@ impl Run {
         let (name, hosts) = (plan.name(), self.progress.counts());
         let finish = async |host: &str| {
             let (connection, _) = self.way(host).ok()?;
-            // Where it does not get there, the plan is refused when it is applied again.
+            // If this fails, applying the plan again is still refused.
             self.remotes.finish_plan(&connection, &name).await.ok()
         };
         futures::future::join_all(hosts.iter().map(|(host, ..)| finish(host))).await;

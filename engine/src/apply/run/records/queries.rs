@@ -1,4 +1,5 @@
-//! Sends questions to the ledgers of hosts, together with what only the controller knows about the run.
+//! Sends queries to the hosts' ledgers, along with the details of the run that only the controller
+//! has.
 
 use crate::apply::run::Run;
 use crate::apply::run::connection_options::Target;
@@ -32,7 +33,7 @@ impl LedgerUse {
         lock(&self.0).entry(host.to_owned()).or_default().plays.insert(play.to_owned());
     }
 
-    /// Notes that a task of `host` may declare resources on `target`.
+    /// Records that a task of `host` may declare resources on `target`.
     pub(crate) fn note_task(&self, host: &str, task: &str, target: &Target) {
         let mut hosts = lock(&self.0);
         let Some(own) = hosts.get_mut(host) else { return };
@@ -93,7 +94,7 @@ impl Run {
         self.remotes.ask_running_agents(host, &query.request(self.request_id(), self.live)).await
     }
 
-    /// Returns the login for the ledger of a user whom earlier tasks became.
+    /// Returns the login for the ledger of a `become` user of earlier tasks.
     pub(crate) fn login_as(&self, connection: &Connection, user: &str) -> Result<Login> {
         if user.starts_with('-') {
             return Err(Box::new(Diagnostic::new(Kind::Failed, format!("`{user}` is not the name of a user"))));

@@ -10,7 +10,8 @@ use modules::host::ledger::{SkippedTask, SkippedTasks};
 /// A path with fewer literal characters around its templates would match unrelated resources.
 const MIN_LITERAL_CHARS: usize = 3;
 
-/// The tasks of a project that a run has seen for a host without running them. They count as declared.
+/// The project's tasks that a run saw for a host but did not run. They are still treated as
+/// declared.
 #[derive(Debug, Clone, Default)]
 pub struct DeclaredTasks(pub(super) SkippedTasks);
 
@@ -90,7 +91,8 @@ impl Run {
         self.settings.whole && self.settings.project.is_some()
     }
 
-    /// Notes a step that a host does not reach although it has not failed, as after `meta: end_host`.
+    /// Records a step that a host does not reach although it has not failed, for example after
+    /// `meta: end_host`.
     pub(crate) fn note_unreached(&self, host: &str, step: &Step) {
         if let Some(task) = step.task().filter(|_| self.tracks_skipped_tasks() && !step.context.handler) {
             let (name, place) = unrendered(task);

@@ -1,4 +1,5 @@
-//! Runs that outlive their controller: what the bus keeps of one while it goes on, and how another controller takes it up.
+//! Controller failover: the record of an active run that is kept on the bus, and how another
+//! controller takes the run over.
 
 use crate::apply::run::Run;
 use crate::error::{Diagnostic, Kind};
@@ -10,8 +11,8 @@ use indexmap::IndexSet;
 use std::path::PathBuf;
 
 impl Run {
-    /// Stores on the message bus what another controller needs to take over this apply, if the bus has peers. Only warns if the run depends
-    /// on typed answers.
+    /// Stores the data that another controller needs to take over this apply on the message bus, if
+    /// the bus has peers. If the run depends on interactive input, warns instead.
     pub(crate) async fn keep_on_bus(&self, playbooks: &[PathBuf]) {
         let Some(bus) = self.remotes.bus().filter(|bus| self.live && self.settings.project.is_some() && bus.has_peers()) else { return };
         let alone = "if this machine fails, nobody takes up this run by itself";
@@ -35,18 +36,20 @@ impl Run {
         }
     }
 
-    /// Removes this run's record from the message bus, so that no other controller takes it over: it is finished, or somebody has ended it.
+    /// Removes this run's record from the message bus so that no other controller takes it over.
+    /// Used when the run has finished or the user has stopped it.
     pub async fn forget_on_bus(&self) {
         if let Some(kept) = self.kept.lock().await.take() {
             kept.forget().await;
         }
     }
 
-    /// Resumes the run with this ID, whose controller is gone.
+    /// Resumes the run with this ID, whose controller has died.
     ///
     /// # Errors
-    /// No host has it as interrupted, because it had changed nothing yet or has finished: kind `Applied`. If some hosts cannot be asked,
-    /// their errors instead.
+    /// Returns an error of kind `Applied` if no host records the run as interrupted, because it had
+    /// changed nothing yet or has finished. If some hosts could not be queried, returns their
+    /// errors instead.
     pub(crate) async fn take_up(&self, run: &str, hosts: &IndexSet<String>) -> Result<(), Vec<Diagnostic>> {
         let project = self.settings.project.clone().unwrap_or_default();
         let found = futures::future::join_all(hosts.iter().map(|host| self.broken(host, &project))).await;

@@ -1,5 +1,5 @@
-//! Includes of which a plan cannot tell whether they happen, or what they include. Whatever their tasks may set, notify or change is
-//! unknown from there on.
+//! Includes whose condition or target is unknown at plan time. Anything that their tasks may set,
+//! notify or change is unknown from then on.
 
 use super::wanted;
 use crate::apply::context::{TaskContext, UncertainInclude};
@@ -18,10 +18,10 @@ use modules::value::{Map, Value};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// In a plan, marks as unknown whatever the tasks that an uncertain include may bring could set, notify or change. Returns those variables,
-/// each with its origin.
+/// In a plan, marks everything that the tasks of an uncertain include could set, notify or change
+/// as unknown. Returns those variables, each with its origin.
 pub(crate) async fn imagine(ctx: &TaskContext<'_>, step: &Step) -> Vec<(UncertainNames, String)> {
-    let Some(requests) = without_executing(|| possible(ctx, step)) else { return mark_all_unknown(ctx).await };
+    let Some(requests) = without_executing(|| possible_requests(ctx, step)) else { return mark_all_unknown(ctx).await };
     let mut may_set = Vec::new();
     for request in requests {
         may_set.extend(unfolded(ctx, step, &request).await);
@@ -29,16 +29,16 @@ pub(crate) async fn imagine(ctx: &TaskContext<'_>, step: &Step) -> Vec<(Uncertai
     may_set
 }
 
-/// Marks all variables of the host, and anything on it, as unknown, for an include whose content a plan cannot tell. Returns that mark with
-/// its origin.
+/// Marks all the host's variables and resources as unknown, for an include whose content is unknown
+/// at plan time. Returns that marker with its origin.
 async fn mark_all_unknown(ctx: &TaskContext<'_>) -> Vec<(UncertainNames, String)> {
     let what = format!("the task `{}`", ctx.name.name);
     leave_open(ctx, &ctx.scope, &Map::default(), &what).await;
     ctx.leave_open(vec![(UncertainNames::Any, format!("which {what} may set"))])
 }
 
-/// Everything that the include may ask for, or `None` if that can be any file or role.
-fn possible(ctx: &TaskContext<'_>, step: &Step) -> Option<Vec<IncludeRequest>> {
+/// Returns every request that the include may make, or `None` if it could include any file or role.
+fn possible_requests(ctx: &TaskContext<'_>, step: &Step) -> Option<Vec<IncludeRequest>> {
     let each: Vec<(HostScope, Map)> = match &ctx.task.looped {
         None => vec![(ctx.scope.clone(), Map::default())],
         Some(looped) => {
@@ -57,15 +57,15 @@ fn possible(ctx: &TaskContext<'_>, step: &Step) -> Option<Vec<IncludeRequest>> {
             continue;
         }
         let args = arguments(ctx, &scope).ok()?;
-        for args in named(ctx, &scope, args)? {
+        for args in arguments_per_candidate(ctx, &scope, args)? {
             requests.push(wanted(ctx, step, &scope, locals.clone(), &args).ok()?);
         }
     }
     Some(requests)
 }
 
-/// The arguments of the include, once for each file that its name may stand for.
-fn named(ctx: &TaskContext<'_>, scope: &HostScope, args: Map) -> Option<Vec<Map>> {
+/// Returns the include's arguments once for each file that its name may resolve to.
+fn arguments_per_candidate(ctx: &TaskContext<'_>, scope: &HostScope, args: Map) -> Option<Vec<Map>> {
     let names = ["file", "_raw_params", "name", "role"];
     let Some(name) = names.into_iter().find(|name| args.get(*name).is_some_and(|value| value.first_unknown().is_some())) else {
         return Some(vec![args]);
@@ -86,7 +86,7 @@ fn named(ctx: &TaskContext<'_>, scope: &HostScope, args: Map) -> Option<Vec<Map>
     Some(files.into_iter().map(with).collect())
 }
 
-/// The name of a file with `*` for its unknown parts, or `None` if nothing of it is known.
+/// Returns a glob for a file name, with `*` for its unknown parts, or `None` if no part is known.
 fn pattern(ctx: &TaskContext<'_>, scope: &HostScope, written: &Node) -> Option<String> {
     let (mut pattern, mut rest) = (String::new(), written.as_str()?);
     while let Some((before, (inner, after))) = rest.split_once("{{").and_then(|(before, after)| Some((before, after.split_once("}}")?))) {
@@ -109,7 +109,7 @@ async fn unfolded(ctx: &TaskContext<'_>, step: &Step, request: &IncludeRequest) 
     if std::iter::successors(ctx.uncertain_include.as_ref(), |inclusion| inclusion.parent.as_ref())
         .any(|inclusion| inclusion.key == request.key)
     {
-        // The file includes itself, and was already seen.
+        // The file includes itself and has already been processed.
         return Vec::new();
     }
     let name = match &request.what {
@@ -125,7 +125,7 @@ async fn unfolded(ctx: &TaskContext<'_>, step: &Step, request: &IncludeRequest) 
         !before.iter().any(|known| Arc::ptr_eq(known, role)) && (called || within())
     };
     let mut may_set = Vec::new();
-    // The play sees the variables of its roles. Those of this role are uncertain, so they are taken out again.
+    // A role's variables are visible to the play. This role's are uncertain, so remove them again.
     write(roles).retain(|role| {
         let is_of_it = is_of_it(role);
         if is_of_it {
