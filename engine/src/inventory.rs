@@ -1,4 +1,4 @@
-//! Inventories: hosts, groups, their variables, and the patterns that select among them.
+//! Inventories: hosts, groups, their variables, and host patterns.
 
 mod builder;
 mod export;
@@ -31,10 +31,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 pub(crate) use unreadable::UnreadableVars;
 
-/// Names of the controller. One of them is always a host, even if the inventory lists none.
+/// Names for the controller. They can be used as hosts even if the inventory does not list them.
 pub const LOCAL_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 
-/// The order of variables of groups, weakest first: those in inventories, and those in `group_vars/` beside inventories and playbooks.
+/// The default precedence of group variables, lowest first. It covers variables in inventories, and
+/// in `group_vars/` next to inventories and playbooks.
 pub(crate) const PRECEDENCE: [&str; 6] =
     ["all_inventory", "groups_inventory", "all_plugins_inventory", "all_plugins_play", "groups_plugins_inventory", "groups_plugins_play"];
 
@@ -43,12 +44,12 @@ pub(crate) const PRECEDENCE: [&str; 6] =
 pub enum Var {
     /// Written by the user. Its templates are rendered when it is used.
     Source(Node),
-    /// Data of a script, of `add_host` or of the program. It is never rendered.
+    /// Data from a script, `add_host` or the engine itself. It is never rendered.
     Data(Value),
 }
 
 impl Var {
-    /// What templates get for the variable.
+    /// Returns the variable's binding for templates.
     pub(crate) fn binding(&self) -> Binding {
         match self {
             Var::Source(node) => Binding::Source(node.clone()),
@@ -56,7 +57,7 @@ impl Var {
         }
     }
 
-    /// The value as written, with its templates.
+    /// Returns the unrendered value.
     pub fn raw(&self) -> Value {
         match self {
             Var::Source(node) => node.raw(),
@@ -75,76 +76,80 @@ pub struct Inventory {
     pub hosts: IndexMap<String, Host>,
     /// Groups in the order of their first mention, `all` and `ungrouped` first.
     pub groups: IndexMap<String, Group>,
-    /// The inventory files and folders it was read from.
+    /// The inventory files and directories that it was read from.
     pub sources: Vec<PathBuf>,
-    /// Warnings from reading.
+    /// Warnings produced while reading.
     pub warnings: Vec<Diagnostic>,
-    /// How it was read.
+    /// The options that it was read with.
     pub reading: Reading,
-    /// The `group_vars/` and `host_vars/` beside the sources, for groups and hosts that tasks add later.
+    /// The `group_vars/` and `host_vars/` next to the sources, for groups and hosts that tasks add
+    /// later.
     folders: Vec<Folders>,
-    /// Variables beside the playbook, for an inventory that is only shown.
+    /// The variables next to the playbook, used when the inventory is only displayed.
     beside: Arc<PlaybookVars>,
     /// The variable files that could not be read.
     unreadable: UnreadableVars,
-    /// What is computed from `groups`. It is cleared whenever these change.
+    /// Derived from `groups`, and cleared whenever they change.
     index: OnceLock<Index>,
 }
 
-/// How inventories are read, as options and `ansible.cfg` say.
+/// Options for reading inventories, from the command line and `ansible.cfg`.
 #[derive(Debug, Clone, Default)]
 pub struct Reading {
     /// Decrypts files.
     pub vault: Arc<Vault>,
     /// `hash_behaviour = merge`: dictionaries from several sources are merged.
     pub merge: bool,
-    /// Extra variables, for inventories that are computed with them.
+    /// Extra variables, for inventory plugins that use them.
     pub extra: Arc<modules::value::Map>,
     /// True if an unreadable source is only a warning, as in Ansible.
     pub lenient: bool,
-    /// `any_unparsed_is_failed`: every source has to be readable.
+    /// `any_unparsed_is_failed`: every source must be readable.
     pub needs_all: bool,
-    /// `unparsed_is_failed`: at least one source has to be readable.
+    /// `unparsed_is_failed`: at least one source must be readable.
     pub needs_one: bool,
-    /// `precedence`: the order of variables of groups, weakest first; empty for the usual one.
+    /// `precedence`: the precedence of group variables, lowest first. Empty for the default order.
     pub precedence: Vec<String>,
-    /// `host_pattern_mismatch`: what becomes of patterns that match nothing.
+    /// `host_pattern_mismatch`: how to handle patterns that match nothing.
     pub unmatched: Unmatched,
-    /// `ignore_extensions`: endings of files in folders that are no inventories; the usual ones unless it is set.
+    /// `ignore_extensions`: the file extensions to skip in inventory directories. `None` uses the
+    /// defaults.
     pub ignored_endings: Option<Vec<String>>,
-    /// `ignore_patterns`: expressions of names of such files.
+    /// `ignore_patterns`: regular expressions for file names to skip in inventory directories.
     pub ignored_names: Vec<String>,
-    /// `enable_plugins`: the scripts and plugins that may run, `script`, `auto` or names; all where it is empty.
+    /// `enable_plugins`: the scripts and plugins that may run, as `script`, `auto` or plugin names.
+    /// Empty allows all.
     pub enabled: Vec<String>,
-    /// `force_valid_group_names`: what becomes of names of groups that could be no variables.
+    /// `force_valid_group_names`: how to handle group names that are not valid variable names.
     pub group_names: GroupNames,
-    /// Options of inventory plugins that count where a file does not have them, by name: those of caches, and `use_extra_vars`.
+    /// Default inventory plugin options, used if a file does not set them: the cache options and
+    /// `use_extra_vars`.
     pub plugin_options: Arc<HashMap<String, Value>>,
-    /// True if services are asked whatever caches hold.
+    /// If true, plugins query their services even if a cached response exists.
     pub fresh: bool,
 }
 
-/// What becomes of names of groups with other characters than letters, digits and underscores.
+/// How to handle group names with characters other than letters, digits and underscores.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum GroupNames {
-    /// They stay.
+    /// Keep the name unchanged.
     #[default]
     Kept,
-    /// Each such character becomes an underscore, with a warning.
+    /// Replace each invalid character with an underscore, and warn.
     Changed,
-    /// The same without a warning.
+    /// Replace each invalid character with an underscore, without warning.
     ChangedSilently,
 }
 
-/// What a pattern that matches nothing is.
+/// How to handle a pattern that matches nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Unmatched {
-    /// Worth a warning.
+    /// Print a warning.
     #[default]
     Warned,
-    /// An error.
+    /// Fail with an error.
     Refused,
-    /// Nothing to speak of.
+    /// Ignore it silently.
     Ignored,
 }
 
@@ -153,9 +158,9 @@ pub enum Unmatched {
 pub struct Host {
     /// Variables from the inventory itself.
     pub vars: Arc<Vars>,
-    /// Variables from `host_vars/` beside the inventory.
+    /// Variables from `host_vars/` next to the inventory.
     pub files: Arc<Vars>,
-    /// Groups that list it themselves, in order; without `all`.
+    /// The groups that list the host directly, in order, excluding `all`.
     pub groups: IndexSet<String>,
     /// The source that mentioned it first, or `None` for hosts that tasks add.
     pub source: Option<PathBuf>,
@@ -164,15 +169,15 @@ pub struct Host {
 /// One group.
 #[derive(Debug, Clone)]
 pub struct Group {
-    /// Hosts that it lists itself.
+    /// The hosts that the group lists directly.
     pub hosts: IndexSet<String>,
-    /// Groups that it contains.
+    /// Its child groups.
     pub children: IndexSet<String>,
     /// Variables from the inventory itself.
     pub vars: Arc<Vars>,
-    /// Variables from `group_vars/` beside the inventory.
+    /// Variables from `group_vars/` next to the inventory.
     pub files: Arc<Vars>,
-    /// `ansible_group_priority`, 1 unless set.
+    /// `ansible_group_priority`, which defaults to 1.
     pub priority: i64,
 }
 
@@ -183,7 +188,7 @@ impl Default for Group {
 }
 
 impl Default for Inventory {
-    /// Without hosts; with the groups `all` and `ungrouped`.
+    /// An inventory with no hosts and only the groups `all` and `ungrouped`.
     fn default() -> Inventory {
         let all = Group { children: IndexSet::from(["ungrouped".to_owned()]), ..Group::default() };
         Inventory {
@@ -218,7 +223,8 @@ impl Index {
                 *waiting.entry(child).or_default() += 1;
             }
         }
-        // A group is visited after all of its parents, so that its depth is final when it is passed on.
+        // Visit a group after all of its parents, so that its depth is final before it is
+        // propagated.
         let mut ready: Vec<&str> = groups.keys().map(String::as_str).filter(|g| !waiting.contains_key(g)).collect();
         while let Some(name) = ready.pop() {
             let depth = *index.depth.entry(name.to_owned()).or_default();
@@ -238,8 +244,9 @@ impl Index {
 }
 
 impl Inventory {
-    /// Reads inventories (`-i`): files in YAML or INI, folders, executable scripts, Vagrantfiles, comma lists (`a,b,`). Merged in order.
-    /// Without any: only the implicit `localhost`.
+    /// Reads and merges inventory sources (`-i`) in order: YAML or INI files, directories,
+    /// executable scripts, Vagrantfiles and comma-separated lists (`a,b,`). With no sources, only
+    /// the implicit `localhost` is available.
     pub fn read(sources: &[String]) -> Result<Inventory, Vec<Diagnostic>> {
         Inventory::read_with(sources, &Reading::default())
     }
@@ -257,7 +264,8 @@ impl Inventory {
         self.index.get_or_init(|| Index::of(&self.groups))
     }
 
-    /// All groups of a host, parents included, without `all`; sorted by name as in `group_names`.
+    /// Returns all groups of a host, including ancestors but not `all`, sorted by name as in
+    /// `group_names`.
     pub fn groups_of(&self, host: &str) -> Vec<String> {
         let Some(host) = self.hosts.get(host) else { return Vec::new() };
         let mut found: IndexSet<&str> = host.groups.iter().map(String::as_str).collect();
@@ -271,7 +279,7 @@ impl Inventory {
         names
     }
 
-    /// The hosts of a group and of its children: first its own, then those of its children, then of theirs.
+    /// Returns the hosts of a group and its descendants, breadth first.
     pub fn hosts_of(&self, group: &str) -> Vec<String> {
         let Some((group, _)) = self.groups.get_key_value(group) else { return Vec::new() };
         let mut groups: IndexSet<&str> = IndexSet::from([group.as_str()]);
@@ -287,9 +295,10 @@ impl Inventory {
         hosts.into_iter().map(str::to_owned).collect()
     }
 
-    /// Layers of variables of a host in Ansible's order, weakest first: `all` inline, groups inline (by depth, priority,
-    /// name), `all` files, groups' files, host inline, host files; `playbook_dir`'s group_vars and host_vars, where given,
-    /// come after those beside the inventory on each level.
+    /// Returns a host's variable layers in Ansible's order of precedence, lowest first: inline
+    /// `all`, inline groups (by depth, priority and name), `all` files, group files, inline host,
+    /// host files. The `group_vars` and `host_vars` of `playbook_dir`, if given, follow those next
+    /// to the inventory at each level.
     pub fn variables(&self, host: &str, playbook_dir: Option<&PlaybookVars>) -> Vec<Arc<Vars>> {
         let depth = |name: &String| self.index().depth.get(name).copied().unwrap_or_default();
         let mut groups: Vec<(&String, &Group)> = self.groups_of(host).iter().filter_map(|g| self.groups.get_key_value(g)).collect();
@@ -322,7 +331,8 @@ impl Inventory {
         layers
     }
 
-    /// Returns the variable layers of a localhost that the inventory does not list: the local connection and Python, then its `host_vars/`.
+    /// Returns the variable layers of the implicit localhost: the local connection and Python
+    /// interpreter, then its `host_vars/`.
     fn implicit_local(&self, name: &str) -> Vec<Arc<Vars>> {
         let mut own = Vars::from_iter([("ansible_connection".to_owned(), Var::Data(Value::str("local")))]);
         own.extend(python().map(|path| ("ansible_python_interpreter".to_owned(), Var::Data(Value::from(path)))));
@@ -332,7 +342,7 @@ impl Inventory {
         layers
     }
 
-    /// Adds a host and its groups, for `add_host`. Returns true if any of it is new.
+    /// Adds a host with its groups and variables, for `add_host`. Returns true if anything changed.
     pub fn add_host(&mut self, name: &str, groups: &[String], vars: Vars) -> bool {
         let mut new = !self.hosts.contains_key(name);
         if new {
@@ -355,12 +365,12 @@ impl Inventory {
         new
     }
 
-    /// Adds a host to a group, for `group_by`. Returns true if it was not in it.
+    /// Adds a host to a group, for `group_by`. Returns true if it was not already a member.
     pub fn add_to_group(&mut self, host: &str, group: &str, parents: &[String]) -> bool {
         self.ensure_group(group);
         for parent in parents {
             self.ensure_group(parent);
-            // A parent inside its own child would be a circle, so nothing happens.
+            // Skip a link that would create a cycle.
             if !self.contains_group(group, parent) {
                 self.link(parent, group);
             }
@@ -424,26 +434,26 @@ impl Inventory {
     }
 }
 
-/// `group_vars/` and `host_vars/` beside a playbook.
+/// The `group_vars/` and `host_vars/` next to a playbook.
 #[derive(Debug, Clone, Default)]
 pub struct PlaybookVars {
-    /// By group.
+    /// Variables by group.
     pub groups: IndexMap<String, Arc<Vars>>,
-    /// By host.
+    /// Variables by host.
     pub hosts: IndexMap<String, Arc<Vars>>,
-    /// Warnings met while reading.
+    /// Warnings produced while reading.
     pub warnings: Vec<Diagnostic>,
 }
 
 impl PlaybookVars {
-    /// Reads what stands beside a playbook.
+    /// Reads the variable files next to a playbook.
     pub fn read(playbook_dir: &Path, vault: &Arc<Vault>) -> Result<PlaybookVars> {
         let (vars, unreadable) = PlaybookVars::read_deferring(playbook_dir, vault)?;
         unreadable.into_errors().into_iter().next().map_or(Ok(vars), |error| Err(Box::new(error)))
     }
 }
 
-/// The place of a variable that the user wrote.
+/// Returns the source location of a user-written variable.
 fn place_of(var: &Var) -> Option<&Place> {
     match var {
         Var::Source(node) => Some(node.place()),
@@ -463,7 +473,8 @@ fn whole(var: &Var) -> Option<i64> {
     }
 }
 
-/// Returns the path of the controller's `python3` in `$PATH`, for commands in playbooks. The program itself does not need it.
+/// Returns the path of the controller's `python3` in `$PATH`, for commands in playbooks. The engine
+/// itself does not need it.
 pub(crate) fn python() -> Option<String> {
     let folders = std::env::var_os("PATH")?;
     let found = std::env::split_paths(&folders).map(|folder| folder.join("python3")).find(|path| path.is_file())?;

@@ -1,4 +1,4 @@
-//! The program `engine`.
+//! The `engine` executable.
 
 use std::process::ExitCode;
 
@@ -6,7 +6,8 @@ use std::process::ExitCode;
 static ALLOCATOR: engine::template::Allocator = engine::template::Allocator;
 
 fn main() -> ExitCode {
-    // First of all: before a thread or a lookup could load a name service that a static program cannot use.
+    // This must run first, before any thread or lookup can load a name service module that a static
+    // binary cannot use.
     modules::agent::pin_name_service();
     if let Some(code) = engine::transport::askpass::answer() {
         return code;

@@ -1,4 +1,4 @@
-//! The full agent that is built and installed beside `engine`.
+//! The full agent, which is built and installed alongside `engine`.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! The core agent that is built and installed beside `engine`.
+//! The core agent, which is built and installed alongside `engine`.
 
 use std::process::ExitCode;
 

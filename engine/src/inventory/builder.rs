@@ -1,4 +1,4 @@
-//! Collects an inventory while its sources are read. The readers of all formats fill it.
+//! Builds an inventory as its sources are read. The parsers of all formats write to the builder.
 
 use super::{Group, GroupNames, Host, Inventory, Reading, Var, Vars, host_names, place_of, whole};
 use crate::error::Diagnostic;
@@ -24,10 +24,10 @@ fn add(vars: &mut Arc<Vars>, more: Vars, merge: bool) {
     }
 }
 
-/// Variables that become words on the command line of ssh.
-const ADDRESSES: [&str; 4] = ["ansible_host", "ansible_ssh_host", "ansible_user", "ansible_ssh_user"];
+/// Variables that are passed as arguments to `ssh`.
+const SSH_ARGUMENT_VARS: [&str; 4] = ["ansible_host", "ansible_ssh_host", "ansible_user", "ansible_ssh_user"];
 
-/// What was read so far, and the errors.
+/// The inventory and errors accumulated so far.
 #[derive(Default)]
 pub(super) struct InventoryBuilder {
     pub(super) inventory: Inventory,
@@ -39,7 +39,7 @@ pub(super) struct InventoryBuilder {
 }
 
 impl InventoryBuilder {
-    /// Records an input error at `place`; reading goes on.
+    /// Records an input error at `place` without stopping.
     pub(super) fn refuse(&mut self, place: &Place, summary: impl Into<String>) {
         self.errors.push(Diagnostic::input(summary).at(place));
     }
@@ -55,7 +55,8 @@ impl InventoryBuilder {
         self.inventory.groups.entry(name).or_default()
     }
 
-    /// Returns a group's name with invalid characters replaced by `_`, if `force_valid_group_names` asks for that.
+    /// Returns a group's name, with invalid characters replaced by `_` if `force_valid_group_names`
+    /// requires it.
     fn group_name(&mut self, written: &str) -> String {
         if self.reading.group_names == GroupNames::Kept {
             return written.to_owned();
@@ -68,7 +69,8 @@ impl InventoryBuilder {
         name
     }
 
-    /// Refuses a script or plugin that `enable_plugins` does not name. `names` are those by which it may be named.
+    /// Fails if `enable_plugins` does not allow a script or plugin. `names` are the names under
+    /// which it may be listed.
     pub(super) fn may_run(&self, names: &[&str], path: &Path) -> crate::error::Result<()> {
         let enabled = &self.reading.enabled;
         if enabled.is_empty() || enabled.iter().any(|name| names.contains(&name.as_str())) {
@@ -78,7 +80,7 @@ impl InventoryBuilder {
         Err(Box::new(error.hint("add it to `enable_plugins` in the section `inventory` of `ansible.cfg`")))
     }
 
-    /// Adds a group to another. A circle is an error.
+    /// Adds a child group to a parent. A cycle is an error.
     pub(super) fn child(&mut self, parent: &str, child: &str, place: &Place) {
         let (parent, child) = (&*self.group_name(parent), &*self.group_name(child));
         self.group(child);
@@ -91,7 +93,8 @@ impl InventoryBuilder {
         self.inventory.link(parent, child);
     }
 
-    /// Adds a host to a group. Its name must have been checked or come from [`host_names::expand`].
+    /// Adds a host to a group. The name must already be validated or come from
+    /// [`host_names::expand`].
     pub(super) fn host(&mut self, name: &str, group: &str) {
         let group = &*self.group_name(group);
         let source = &self.source;
@@ -102,7 +105,7 @@ impl InventoryBuilder {
         self.group(group).hosts.insert(name.to_owned());
     }
 
-    /// Adds the hosts of a range like `web[1:3]`, with their port. Returns their names.
+    /// Adds the hosts in a range such as `web[1:3]`, with their port, and returns their names.
     pub(super) fn hosts(&mut self, written: &str, group: &str, place: &Place) -> Vec<String> {
         let (names, port) = match host_names::expand(written) {
             Ok(expanded) => expanded,
@@ -122,7 +125,7 @@ impl InventoryBuilder {
         names
     }
 
-    /// Sets a variable of a host; an unknown host is ignored.
+    /// Sets a host variable. Does nothing for an unknown host.
     pub(super) fn host_var(&mut self, host: &str, name: &str, var: Var) {
         self.check(name, &var);
         let merge = self.reading.merge;
@@ -131,7 +134,8 @@ impl InventoryBuilder {
         }
     }
 
-    /// Sets a variable of a group, creating the group if needed. `ansible_group_priority` sets the group's priority instead.
+    /// Sets a group variable, creating the group if needed. `ansible_group_priority` sets the
+    /// group's priority instead.
     pub(super) fn group_var(&mut self, group: &str, name: &str, var: Var) {
         self.check(name, &var);
         if name != "ansible_group_priority" {
@@ -151,9 +155,9 @@ impl InventoryBuilder {
         }
     }
 
-    /// Refuses an address or user that ssh would take for an option.
+    /// Rejects an address or user name that `ssh` would parse as an option.
     fn check(&mut self, name: &str, var: &Var) {
-        if !ADDRESSES.contains(&name) {
+        if !SSH_ARGUMENT_VARS.contains(&name) {
             return;
         }
         let value = var.raw();
@@ -164,7 +168,8 @@ impl InventoryBuilder {
         }
     }
 
-    /// Completes the inventory after all sources: every group belongs to `all`, and `ungrouped` holds the other hosts.
+    /// Finalises the inventory after all sources are read: every group descends from `all`, and
+    /// `ungrouped` contains the hosts without a group.
     pub(super) fn settle(&mut self) {
         let within: std::collections::HashSet<String> = self.inventory.groups.values().flat_map(|g| g.children.iter().cloned()).collect();
         let roots: Vec<String> = self.inventory.groups.keys().filter(|g| *g != "all" && !within.contains(*g)).cloned().collect();
@@ -191,7 +196,7 @@ impl InventoryBuilder {
         }
     }
 
-    /// Reads `group_vars/` and `host_vars/` beside the sources that were read so far.
+    /// Reads the `group_vars/` and `host_vars/` next to the sources read so far.
     pub(super) fn read_folders(&mut self) {
         let folders: Vec<PathBuf> = self.inventory.sources.iter().map(|path| super::sources::folder_of(path)).collect();
         folders.iter().for_each(|folder| self.folder(folder));
@@ -202,7 +207,7 @@ impl InventoryBuilder {
         self.inventory.folders.clear();
     }
 
-    /// Reads `group_vars/` and `host_vars/` in a folder.
+    /// Reads the `group_vars/` and `host_vars/` in a directory.
     pub(super) fn folder(&mut self, folder: &Path) {
         let folders = match super::files::Folders::beside(folder, &self.reading.vault) {
             Ok(folders) => folders,

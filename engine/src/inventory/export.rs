@@ -1,4 +1,4 @@
-//! The hosts of an inventory for other programs.
+//! Exports an inventory's hosts for other tools.
 
 use super::Inventory;
 use super::formats::constructed::scope_of;
@@ -21,7 +21,7 @@ pub enum Format {
     Prometheus,
 }
 
-/// Where programs find a host.
+/// The connection details of a host.
 struct Target {
     name: String,
     address: String,
@@ -29,12 +29,12 @@ struct Target {
     port: Option<i64>,
     key: Option<String>,
     groups: Vec<String>,
-    /// The port of its exporter.
+    /// The port of its Prometheus exporter.
     metrics: i64,
 }
 
-/// Connections that no address leads to.
-const ELSEWHERE: [&str; 2] = ["local", "docker"];
+/// Connection types that do not use a network address.
+const NON_NETWORK_CONNECTIONS: [&str; 2] = ["local", "docker"];
 
 impl Inventory {
     /// Renders all hosts that are reached over a network in `format`, sorted by name. Also returns warnings about hosts that cannot be
@@ -65,7 +65,8 @@ fn pretty(json: &Json) -> String {
 }
 
 impl Target {
-    /// Reads a host's address, user, port and key from its variables; `None` for a host with a local or Docker connection.
+    /// Reads a host's address, user, port and key from its variables. Returns `None` for a host
+    /// with a local or Docker connection.
     fn of(name: &str, inventory: &Arc<Inventory>, templates: &Templates) -> Result<Option<Target>> {
         let scope = scope_of(inventory, name);
         let first = |variables: &[&str]| {
@@ -74,7 +75,7 @@ impl Target {
         let text = |variables: &[&str]| Ok::<_, Box<Diagnostic>>(first(variables)?.map(|value| value.to_string()));
         let number = |variables: &[&str]| Ok::<_, Box<Diagnostic>>(text(variables)?.and_then(|text| text.parse().ok()));
         let connection = text(&["ansible_connection"])?.unwrap_or_default();
-        if ELSEWHERE.iter().any(|kind| connection.rsplit('.').next().is_some_and(|short| short.starts_with(kind))) {
+        if NON_NETWORK_CONNECTIONS.iter().any(|kind| connection.rsplit('.').next().is_some_and(|short| short.starts_with(kind))) {
             return Ok(None);
         }
         Ok(Some(Target {
@@ -89,7 +90,8 @@ impl Target {
     }
 }
 
-/// Returns the rendered and revealed value of a variable; `None` if it is undefined, null or empty.
+/// Returns the rendered, unredacted value of a variable, or `None` if it is undefined, null or
+/// empty.
 fn rendered_variable(variable: &str, templates: &Templates, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
     if scope.lookup(variable).is_none() {
         return Ok(None);
@@ -99,8 +101,8 @@ fn rendered_variable(variable: &str, templates: &Templates, scope: &Arc<dyn Scop
     Ok(Some(value.reveal().clone()).filter(|value| !matches!(value, Value::Null) && value.as_str() != Some("")))
 }
 
-/// Renders the targets as `Host` blocks of an ssh configuration. Leaves out, with a warning, those with special characters, such as
-/// wildcards that would match other hosts too.
+/// Renders the targets as `Host` blocks for an SSH configuration. Skips, with a warning, targets
+/// with special characters, such as wildcards that would also match other hosts.
 fn ssh_config(targets: &[Target], warnings: &mut Vec<Diagnostic>) -> String {
     let mut out = String::new();
     for target in targets {
@@ -118,10 +120,10 @@ fn ssh_config(targets: &[Target], warnings: &mut Vec<Diagnostic>) -> String {
             warnings.push(warning.note("it is left out: a word of it has characters that mean something else there"));
             continue;
         }
-        // Writing into a text cannot fail.
+        // Writing to a `String` cannot fail.
         let _ = writeln!(out, "Host {}", quoted(&target.name));
         for (keyword, value) in lines.iter().filter_map(|(keyword, value)| Some((keyword, (*value)?))) {
-            // There a percent sign begins what ssh fills in.
+            // `ssh` expands `%` tokens in these options.
             let value = if matches!(*keyword, "HostName" | "IdentityFile") { value.replace('%', "%%") } else { value.clone() };
             let _ = writeln!(out, "  {keyword} {}", quoted(&value));
         }
@@ -129,7 +131,7 @@ fn ssh_config(targets: &[Target], warnings: &mut Vec<Diagnostic>) -> String {
     out
 }
 
-/// Puts a word of an ssh configuration in double quotes if it has a space, `#` or `=`.
+/// Quotes an SSH configuration value if it contains a space, `#` or `=`.
 fn quoted(word: &str) -> String {
     if word.contains([' ', '#', '=']) { format!("\"{word}\"") } else { word.to_owned() }
 }
@@ -144,7 +146,8 @@ fn of_terraform(target: &Target) -> (String, Json) {
 /// <https://prometheus.io/docs/prometheus/latest/configuration/configuration/#file_sd_config>.
 fn of_prometheus(target: &Target) -> Json {
     let address = if target.address.contains(':') { format!("[{}]", target.address) } else { target.address.clone() };
-    // With commas around each, as Prometheus has the tags of Consul: a rule finds a whole name by `.*,web,.*`.
+    // Surround every group with commas, as Prometheus does for Consul tags, so that `.*,web,.*`
+    // matches a whole name.
     let groups = format!(",{},", target.groups.join(","));
     json!({"targets": [format!("{address}:{}", target.metrics)], "labels": {"instance": target.name, "groups": groups}})
 }

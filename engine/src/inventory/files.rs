@@ -1,4 +1,5 @@
-//! `group_vars/` and `host_vars/`: files named after groups and hosts, or folders of files.
+//! Reads `group_vars/` and `host_vars/`, which contain files or directories named after groups and
+//! hosts.
 
 use super::{PlaybookVars, UnreadableVars, Var, Vars};
 use crate::error::{Diagnostic, Result};
@@ -9,11 +10,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// The endings of files with variables. If there are several, the first counts.
-const ENDINGS: [&str; 4] = ["", ".yml", ".yaml", ".json"];
+/// The extensions of variable files. If several files exist for a name, the first extension wins.
+const EXTENSIONS: [&str; 4] = ["", ".yml", ".yaml", ".json"];
 
-/// The endings of those that SOPS has encrypted. They come after the others, whose values they may replace.
-const SEALED: [&str; 3] = [".sops.yaml", ".sops.yml", ".sops.json"];
+/// The extensions of SOPS-encrypted files. They are read after the plain file and override its
+/// values.
+const SOPS_EXTENSIONS: [&str; 3] = [".sops.yaml", ".sops.yml", ".sops.json"];
 
 /// The files of one `group_vars/` and one `host_vars/`, by group and host.
 #[derive(Debug, Clone, Default)]
@@ -24,7 +26,7 @@ pub(super) struct Folders {
 }
 
 impl Folders {
-    /// Lists the files of `group_vars/` and `host_vars/` in a folder, without reading them.
+    /// Lists the files in a directory's `group_vars/` and `host_vars/`, without reading them.
     pub(super) fn beside(folder: &Path, vault: &Arc<Vault>) -> Result<Folders> {
         Ok(Folders {
             groups: files_by_name(&folder.join("group_vars"))?,
@@ -33,12 +35,12 @@ impl Folders {
         })
     }
 
-    /// The variables of a group. Adds warnings to those given.
+    /// Reads a group's variables, appending any warnings to `warnings`.
     pub(super) fn group(&self, name: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
         self.groups.get(name).map_or(Ok(Vars::default()), |paths| read_all(paths, &self.vault, warnings))
     }
 
-    /// The variables of a host. Adds warnings to those given.
+    /// Reads a host's variables, appending any warnings to `warnings`.
     pub(super) fn host(&self, name: &str, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
         self.hosts.get(name).map_or(Ok(Vars::default()), |paths| read_all(paths, &self.vault, warnings))
     }
@@ -60,7 +62,7 @@ impl Folders {
     }
 }
 
-/// The sorted names in a folder, or none if it does not exist.
+/// Returns the sorted entry names of a directory, or an empty list if it does not exist.
 pub(super) fn entries(folder: &Path) -> Result<Vec<String>> {
     let failed =
         |e: std::io::Error| Box::new(Diagnostic::input(format!("cannot read the folder `{}`", folder.display())).note(e.to_string()));
@@ -78,8 +80,8 @@ pub(super) fn entries(folder: &Path) -> Result<Vec<String>> {
     Ok(names)
 }
 
-/// Maps each group or host name in a folder to its files: the first of `web`, `web.yml`, `web.yaml` and `web.json`, then those that SOPS
-/// has encrypted.
+/// Maps each group or host name in a directory to its files: the first of `web`, `web.yml`,
+/// `web.yaml` and `web.json`, followed by any SOPS-encrypted files.
 fn files_by_name(folder: &Path) -> Result<IndexMap<String, Vec<PathBuf>>> {
     let mut best: IndexMap<String, (usize, PathBuf)> = IndexMap::new();
     let names = entries(folder)?;
@@ -91,11 +93,11 @@ fn files_by_name(folder: &Path) -> Result<IndexMap<String, Vec<PathBuf>>> {
     };
     let mut sealed: IndexMap<String, Vec<PathBuf>> = IndexMap::new();
     for file in names.iter().filter(|n| !n.starts_with('.') && !n.ends_with('~')) {
-        if let Some(name) = SEALED.iter().find_map(|ending| file.strip_suffix(ending)).filter(|name| !name.is_empty()) {
+        if let Some(name) = SOPS_EXTENSIONS.iter().find_map(|ending| file.strip_suffix(ending)).filter(|name| !name.is_empty()) {
             sealed.entry(name.to_owned()).or_default().push(folder.join(file));
             continue;
         }
-        for (rank, ending) in ENDINGS.iter().enumerate() {
+        for (rank, ending) in EXTENSIONS.iter().enumerate() {
             if let Some(name) = file.strip_suffix(ending).filter(|n| !n.is_empty()) {
                 offer(name, rank, file);
             }
@@ -106,7 +108,7 @@ fn files_by_name(folder: &Path) -> Result<IndexMap<String, Vec<PathBuf>>> {
     Ok(found)
 }
 
-/// The variables of several files, of which the later ones win.
+/// Reads the variables in several files. Later files take precedence.
 fn read_all(paths: &[PathBuf], vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
     let mut vars = Vars::default();
     for path in paths {
@@ -115,7 +117,7 @@ fn read_all(paths: &[PathBuf], vault: &Vault, warnings: &mut Vec<Diagnostic>) ->
     Ok(vars)
 }
 
-/// The variables of a file, or of all files in a folder, of which the later ones win.
+/// Reads the variables in a file, or in all files of a directory. Later files take precedence.
 fn read(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Vars> {
     if !path.is_dir() {
         return read_file(path, vault, warnings);
@@ -124,7 +126,7 @@ fn read(path: &Path, vault: &Vault, warnings: &mut Vec<Diagnostic>) -> Result<Va
     for name in entries(path)?.iter().filter(|n| !n.starts_with('.') && !n.ends_with('~')) {
         let inner = path.join(name);
         let ending = Path::new(name).extension().map(|e| format!(".{}", e.to_string_lossy())).unwrap_or_default();
-        if (inner.is_dir() && ending.is_empty()) || (inner.is_file() && ENDINGS.contains(&ending.as_str())) {
+        if (inner.is_dir() && ending.is_empty()) || (inner.is_file() && EXTENSIONS.contains(&ending.as_str())) {
             vars.extend(read(&inner, vault, warnings)?);
         }
     }

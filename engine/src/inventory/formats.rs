@@ -1,4 +1,4 @@
-//! The formats of inventories: files, programs, and plugins that compute groups.
+//! Inventory formats: static files, scripts, and plugins that compute groups.
 
 pub(crate) mod constructed;
 pub(crate) mod ini;

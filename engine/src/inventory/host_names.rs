@@ -1,14 +1,15 @@
-//! Names of hosts in inventories: with ports, IPv6 addresses in brackets, and ranges.
+//! Parses inventory host names, including ports, bracketed IPv6 addresses and ranges.
 
 use std::net::Ipv6Addr;
 
-/// The size of a range that is accepted. Larger ones are typing errors.
+/// The maximum number of hosts in a range. A larger range is assumed to be a typo.
 const RANGE_LIMIT: usize = 100_000;
 
-/// Expands `host`, `host:port` or `[ipv6]:port`, with ranges such as `web[1:3]`, into the host names and the port.
+/// Expands `host`, `host:port` or `[ipv6]:port`, with ranges such as `web[1:3]`, into the host
+/// names and the port.
 ///
 /// # Errors
-/// What is wrong, to be completed with the place.
+/// Returns a description of the problem, to which the caller adds the location.
 pub(super) fn expand(written: &str) -> Result<(Vec<String>, Option<u16>), String> {
     if written.matches('[').count() != written.matches(']').count() {
         return Err("a `[` or `]` is missing its partner".into());
@@ -21,7 +22,7 @@ pub(super) fn expand(written: &str) -> Result<(Vec<String>, Option<u16>), String
     }
 }
 
-/// The reason why a name is not allowed, if it is not.
+/// Returns the reason if a host name is invalid.
 pub(super) fn refusal(name: &str) -> Option<String> {
     if name.trim().is_empty() {
         Some("a host needs a name".into())
@@ -34,7 +35,7 @@ pub(super) fn refusal(name: &str) -> Option<String> {
     }
 }
 
-/// The name without its port; IPv6 addresses with a port stand in brackets.
+/// Splits a name from its port. An IPv6 address with a port must be in brackets.
 pub(super) fn split_port(written: &str) -> Result<(&str, Option<u16>), String> {
     if written.parse::<Ipv6Addr>().is_ok() {
         return Ok((written, None));
@@ -63,7 +64,7 @@ fn parse_port(port: &str) -> Result<u16, String> {
     port.parse().map_err(|_| format!("`{port}` is not a port number"))
 }
 
-/// Expands all ranges in a host name, such as `web[1:3]`, into the names that it stands for.
+/// Expands all ranges in a host name, such as `web[1:3]`.
 fn expand_ranges(name: &str) -> Result<Vec<String>, String> {
     let mut names = vec![String::new()];
     let mut rest = name;
@@ -79,7 +80,7 @@ fn expand_ranges(name: &str) -> Result<Vec<String>, String> {
     Ok(names)
 }
 
-/// The text before the first `[x:y]`, what is in it, and the text after it.
+/// Splits `text` around the first `[x:y]`, returning the text before, inside and after it.
 fn next_range(text: &str) -> Option<(&str, &str, &str)> {
     let open = text.find('[')?;
     let close = open + text[open..].find(']')?;
@@ -121,7 +122,7 @@ fn items(range: &str) -> Result<Vec<String>, String> {
     }
 }
 
-/// Returns `from..=to`; fails if that is reversed or longer than `RANGE_LIMIT`.
+/// Returns `from..=to`, or fails if that is reversed or longer than `RANGE_LIMIT`.
 fn checked_range(range: &str, from: u32, to: u32) -> Result<std::ops::RangeInclusive<u32>, String> {
     if from > to {
         return Err(format!("`[{range}]` ends before it begins"));

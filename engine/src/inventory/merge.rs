@@ -1,4 +1,4 @@
-//! Merges dictionaries of several levels, for `hash_behaviour = merge`.
+//! Merges dictionaries across precedence levels, for `hash_behaviour = merge`.
 
 use crate::inventory::{Var, Vars};
 use crate::source::Place;
@@ -6,7 +6,7 @@ use crate::template::Binding;
 use crate::yaml::{Data, Node};
 use modules::value::Value;
 
-/// Merges `strong` into `weak`: dictionaries recursively, while other values are replaced.
+/// Merges `strong` into `weak`. Dictionaries are merged recursively, and other values are replaced.
 pub(crate) fn nodes(weak: &Node, strong: &Node) -> Node {
     let (Some(below), Some(above)) = (weak.as_map(), strong.as_map()) else { return strong.clone() };
     let mut pairs = below.to_vec();
@@ -20,7 +20,7 @@ pub(crate) fn nodes(weak: &Node, strong: &Node) -> Node {
     Node::new(strong.place().clone(), Data::Map(pairs))
 }
 
-/// Like [`nodes`], for data.
+/// Like [`nodes`], for values.
 pub(crate) fn values(weak: &Value, strong: &Value) -> Value {
     let (Value::Map(below), Value::Map(above)) = (weak, strong) else { return strong.clone() };
     let mut map = (**below).clone();
@@ -48,7 +48,7 @@ pub(crate) fn bindings(weak: &Binding, strong: Binding) -> Binding {
     }
 }
 
-/// Sets an inventory variable, merging dictionaries recursively into its present value.
+/// Sets an inventory variable, merging dictionaries recursively into its current value.
 pub(crate) fn insert(vars: &mut Vars, name: String, var: Var) {
     let merged = match (vars.get(&name), &var) {
         (Some(Var::Source(below)), Var::Source(above)) => Some(Var::Source(nodes(below, above))),
@@ -60,7 +60,7 @@ pub(crate) fn insert(vars: &mut Vars, name: String, var: Var) {
     vars.insert(name, merged.unwrap_or(var));
 }
 
-/// Returns true if lower levels do not matter, because this value is no dictionary.
+/// Returns true if this value is not a dictionary, so that lower levels cannot affect it.
 pub(crate) fn ends(binding: &Binding) -> bool {
     match binding {
         Binding::Source(node) => node.as_map().is_none(),
@@ -69,7 +69,8 @@ pub(crate) fn ends(binding: &Binding) -> bool {
     }
 }
 
-/// Data as a node that is never rendered, or `None` if a node cannot hold it.
+/// Converts a value to a node that is never rendered, or returns `None` if a node cannot represent
+/// it.
 fn node(value: &Value, place: &Place) -> Option<Node> {
     let data = match value {
         Value::Null => Data::Null,
@@ -79,7 +80,7 @@ fn node(value: &Value, place: &Place) -> Option<Node> {
         Value::Str(s) => Data::Unsafe(Node::new(place.clone(), Data::Str(s.clone()))),
         Value::List(items) => Data::List(items.iter().map(|v| node(v, place)).collect::<Option<_>>()?),
         Value::Map(pairs) => {
-            // Keys are text, and never rendered.
+            // Keys are strings and are never rendered.
             let pair = |(k, v): (&Value, &Value)| Some((key(k, place)?, node(v, place)?));
             Data::Map(pairs.iter().map(pair).collect::<Option<_>>()?)
         }

@@ -1,4 +1,5 @@
-//! What a file with `plugin:` says. An option may be a template, as in `profile: "{{ lookup('env', 'AWS_PROFILE') }}"`.
+//! Reads the options in an inventory plugin's configuration file. An option may be a template, as
+//! in `profile: "{{ lookup('env', 'AWS_PROFILE') }}"`.
 
 use crate::error::{Diagnostic, Result};
 use crate::inventory::Reading;
@@ -14,13 +15,13 @@ use std::sync::Arc;
 pub(super) struct Options<'a> {
     pub(super) file: &'a Node,
     pub(super) reading: &'a Reading,
-    /// The variables of this process.
+    /// The process environment.
     pub(super) around: Environment,
     pub(super) templates: Templates,
     scope: Arc<dyn Scope>,
 }
 
-/// All that a template may read.
+/// A template scope that contains only these variables.
 pub(super) struct Pairs(pub(super) Arc<Map>);
 
 impl Scope for Pairs {
@@ -41,18 +42,21 @@ impl<'a> Options<'a> {
         Options { file, reading, around: Environment::of_process(), templates: Templates::decrypting(reading.vault.clone()), scope }
     }
 
-    /// Returns the rendered value of the first of these aliases that the file has; `None` if it has none or the value is null.
+    /// Returns the rendered value of the first of these aliases that the file sets, or `None` if
+    /// none is set or the value is null.
     pub(super) fn value(&self, names: &[&str]) -> Result<Option<Value>> {
         let Some(node) = names.iter().find_map(|name| self.file.get(name)) else { return Ok(None) };
         Ok(Some(self.templates.value(node, &self.scope)?).filter(|value| !matches!(value, Value::Null)))
     }
 
-    /// Returns an option, by any of its aliases, as rendered and revealed text; `None` if it is unset or empty.
+    /// Returns an option, by any of its aliases, as a rendered and unredacted string. Returns
+    /// `None` if it is unset or empty.
     pub(super) fn text(&self, names: &[&str]) -> Result<Option<String>> {
         Ok(self.value(names)?.map(|value| value.reveal().to_string()).filter(|text| !text.is_empty()))
     }
 
-    /// Returns an option as text, or else the first of the environment variables `variables` that is set.
+    /// Returns an option as a string, or else the first of the environment variables `variables`
+    /// that is set.
     pub(super) fn text_or(&self, names: &[&str], variables: &[&str]) -> Result<Option<String>> {
         Ok(self.text(names)?.or_else(|| self.around.first(variables).map(str::to_owned)))
     }
@@ -68,7 +72,8 @@ impl<'a> Options<'a> {
         })
     }
 
-    /// Returns an option from the file, or else the default that `ansible.cfg` or the environment set for all plugins.
+    /// Returns an option from the file, or else the default for all plugins from `ansible.cfg` or
+    /// the environment.
     pub(super) fn setting(&self, name: &str) -> Result<Option<Value>> {
         Ok(self.value(&[name])?.or_else(|| self.reading.plugin_options.get(name).cloned()))
     }
@@ -86,13 +91,14 @@ impl<'a> Options<'a> {
         bool::from_value(&value).map_err(|_| self.wrong(name, "is yes or no", &value))
     }
 
-    /// Returns an option that is a whole number, or the default `usual` if it is unset.
+    /// Returns a non-negative integer option, or the default `usual` if it is unset.
     pub(super) fn number(&self, name: &str, usual: u64) -> Result<u64> {
         let Some(value) = self.value(&[name])? else { return Ok(usual) };
         value.to_string().trim().parse().map_err(|_| self.wrong(name, "is a number", &value))
     }
 
-    /// Returns an option as a list: a string is split at commas, another single value is a list of one, and an unset option is empty.
+    /// Returns an option as a list. A string is split at commas, any other single value becomes a
+    /// one-item list, and an unset option is empty.
     pub(super) fn list(&self, name: &str) -> Result<Vec<Value>> {
         Ok(match self.value(&[name])? {
             None => Vec::new(),
@@ -102,7 +108,7 @@ impl<'a> Options<'a> {
         })
     }
 
-    /// Returns an option as a list of strings, read as by `list`.
+    /// Like `list`, but converts the items to strings.
     pub(super) fn texts(&self, name: &str) -> Result<Vec<String>> {
         Ok(self.list(name)?.iter().map(ToString::to_string).collect())
     }
@@ -113,20 +119,21 @@ impl<'a> Options<'a> {
         Box::new(Diagnostic::input(format!("`{name}` {what}")).at(place).label(format!("this is {}", value.redacted())))
     }
 
-    /// Passes a text through Jinja filters such as `upper | replace('-', '')`. The text is data for them, and never a part of the template.
+    /// Passes a string through Jinja filters such as `upper | replace('-', '')`. The string is
+    /// passed as data and never becomes part of the template.
     pub(super) fn filtered(&self, text: &str, filters: &str) -> Result<Value> {
         let names = Map::from_iter([(Value::str("found"), Value::str(text))]);
         let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(names)));
         self.templates.text(&format!("{{{{ found | {filters} }}}}"), self.file.place(), &scope)
     }
 
-    /// Renders a template of the file with only these variables.
+    /// Renders a template from the file with only these variables.
     pub(super) fn rendered(&self, template: &Node, variables: &Map) -> Result<Value> {
         let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(variables.clone())));
         self.templates.value(template, &scope)
     }
 
-    /// Evaluates a Jinja expression of the file, written without braces, in `scope`.
+    /// Evaluates a Jinja expression from the file, written without braces, in `scope`.
     pub(super) fn evaluated(&self, expression: &Node, scope: &Arc<dyn Scope>) -> Result<Value> {
         let text = format!("{{{{ {} }}}}", expression.raw());
         self.templates.value(&Node::new(expression.place().clone(), Data::Str(text.into())), scope)
@@ -138,14 +145,14 @@ impl<'a> Options<'a> {
         Ok(matches!(self.templates.condition(condition, &scope)?, Condition::True))
     }
 
-    /// The conditions that an option lists; a single one is a list of one.
+    /// Returns the conditions in an option, which may be a list or a single condition.
     pub(super) fn conditions(&self, name: &str) -> &'a [Node] {
         let given = self.file.get(name).filter(|node| !node.is_null());
         given.map_or(&[], |node| node.as_list().unwrap_or(std::slice::from_ref(node)))
     }
 
-    /// Returns true if all conditions of the option `name` hold with `facts` as variables. One that fails to evaluate counts as false, or
-    /// is an error with `strict`.
+    /// Returns true if all conditions in the option `name` hold with `facts` as variables. A
+    /// condition that fails to evaluate is false, or an error with `strict`.
     pub(super) fn holds_all(&self, name: &str, facts: &Map) -> Result<bool> {
         for condition in self.conditions(name) {
             match self.holds(condition, facts) {
@@ -157,7 +164,8 @@ impl<'a> Options<'a> {
         Ok(true)
     }
 
-    /// Picks from the API object `known` the fields that the option `attributes` lists, or else those in `usual`, and prefixes their names.
+    /// Picks the fields listed in the `attributes` option, or else in `usual`, from the API object
+    /// `known`, and prefixes their names.
     pub(super) fn attributes(&self, known: &Value, usual: &[&str], prefix: &str) -> Result<Map> {
         let names = match self.texts("attributes")? {
             names if names.is_empty() => usual.iter().map(|name| (*name).to_owned()).collect(),
@@ -167,7 +175,7 @@ impl<'a> Options<'a> {
         Ok(names.into_iter().filter_map(named).collect())
     }
 
-    /// Turns a failure of the service into a diagnostic that points at the file's `plugin:` line.
+    /// Converts a service failure to a diagnostic that points at the file's `plugin:` line.
     pub(super) fn failed(&self, failure: Failure) -> Box<Diagnostic> {
         let error = Diagnostic::input(failure.summary).at(self.file.get("plugin").map_or_else(|| self.file.place(), Node::place));
         let error = failure.notes.into_iter().fold(error, Diagnostic::note);

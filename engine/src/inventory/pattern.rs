@@ -9,14 +9,14 @@ use std::collections::HashSet;
 
 /// One part of a pattern.
 struct Part {
-    how: How,
+    how: Operator,
     /// The expression without its operator and slice.
     expression: String,
     slice: Option<Slice>,
 }
 
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
-enum How {
+enum Operator {
     Add,
     Intersect,
     Exclude,
@@ -31,29 +31,31 @@ enum Slice {
 }
 
 impl Inventory {
-    /// Hosts that a pattern selects (`web:&prod:!db[0]`, `~regex`, `all`, comma or colon lists, `@file` of patterns), in
-    /// inventory order.
-    /// The implicit `localhost` answers to its names when no host has them.
+    /// Returns the hosts that a pattern selects, in inventory order. Supports `web:&prod:!db[0]`,
+    /// `~regex`, `all`, comma- or colon-separated lists, and `@file`. A localhost name selects the
+    /// implicit `localhost` if no host has such a name.
     ///
     /// # Errors
-    /// A malformed pattern. A pattern that matches nothing gives an empty list; see [`Inventory::warnings_for`].
+    /// Fails if the pattern is malformed. A pattern that matches nothing returns an empty list; see
+    /// [`Inventory::warnings_for`].
     pub fn select(&self, pattern: &str) -> Result<Vec<String>> {
         let mut parts = parts(pattern)?;
-        // As in Ansible, hosts are first added, then intersected, then excluded, in whatever order the operators stand.
+        // As in Ansible, unions are applied first, then intersections, then exclusions, regardless
+        // of their order in the pattern.
         parts.sort_by(|a, b| a.how.partial_cmp(&b.how).unwrap_or(std::cmp::Ordering::Equal));
-        if parts.first().is_none_or(|p| p.how != How::Add) {
-            parts.insert(0, Part { how: How::Add, expression: "all".into(), slice: None });
+        if parts.first().is_none_or(|p| p.how != Operator::Add) {
+            parts.insert(0, Part { how: Operator::Add, expression: "all".into(), slice: None });
         }
         let mut selected: IndexSet<String> = IndexSet::new();
         for part in &parts {
             let hosts = self.matches(part)?;
             match part.how {
-                How::Add => selected.extend(hosts),
-                How::Intersect => {
+                Operator::Add => selected.extend(hosts),
+                Operator::Intersect => {
                     let hosts: HashSet<String> = hosts.into_iter().collect();
                     selected.retain(|h| hosts.contains(h));
                 }
-                How::Exclude => {
+                Operator::Exclude => {
                     let hosts: HashSet<String> = hosts.into_iter().collect();
                     selected.retain(|h| !hosts.contains(h));
                 }
@@ -62,7 +64,8 @@ impl Inventory {
         Ok(selected.into_iter().collect())
     }
 
-    /// A warning with the closest name for each part of a pattern that matches nothing.
+    /// Returns a warning, with a spelling suggestion, for each part of a pattern that matches
+    /// nothing.
     pub fn warnings_for(&self, pattern: &str) -> Vec<Diagnostic> {
         let names = || self.groups.keys().chain(self.hosts.keys()).map(String::as_str);
         let unmatched = |part: &Part| {
@@ -121,7 +124,7 @@ impl Slice {
     }
 }
 
-/// The regular expression for `~regex` or a glob, or `None` for a plain name.
+/// Compiles a `~regex` or a glob, or returns `None` for a plain name.
 fn matcher(expression: &str) -> Result<Option<Pattern>> {
     let source = match expression.strip_prefix('~') {
         Some(regex) => regex.to_owned(),
@@ -134,12 +137,12 @@ fn matcher(expression: &str) -> Result<Option<Pattern>> {
     }
 }
 
-/// Returns true if a text matches a glob.
+/// Returns true if `text` matches a glob.
 pub(crate) fn is_like(text: &str, pattern: &str) -> bool {
     Pattern::at_start(&glob(pattern), Flags::default()).is_ok_and(|pattern| pattern.found(text))
 }
 
-/// Translates a glob into the source of a regular expression for the whole name.
+/// Translates a glob into a regular expression that matches the whole name.
 fn glob(expression: &str) -> String {
     let mut out = String::from("(?s:");
     let mut rest = expression;
@@ -184,7 +187,8 @@ fn parts(pattern: &str) -> Result<Vec<Part>> {
     Ok(out)
 }
 
-/// Splits a host pattern at commas and colons, and at white space if it has no comma. Keeps IPv6 addresses, brackets and `@file` whole.
+/// Splits a host pattern at commas and colons, and at whitespace if it has no comma. Keeps IPv6
+/// addresses, brackets and `@file` intact.
 fn split(pattern: &str) -> Vec<&str> {
     let mut pieces = Vec::new();
     for piece in pattern.split(',') {
@@ -219,9 +223,9 @@ fn split_outside_brackets(piece: &str, is_separator: impl Fn(char) -> bool) -> V
 /// Parses one part of a host pattern: its operator `!` or `&`, its expression and its slice.
 fn part(piece: &str) -> Result<Part> {
     let (how, rest) = match piece.chars().next() {
-        Some('!') => (How::Exclude, &piece[1..]),
-        Some('&') => (How::Intersect, &piece[1..]),
-        _ => (How::Add, piece),
+        Some('!') => (Operator::Exclude, &piece[1..]),
+        Some('&') => (Operator::Intersect, &piece[1..]),
+        _ => (Operator::Add, piece),
     };
     let rest = rest.trim();
     if let Some((name, from, to)) = old_range(rest).filter(|_| !rest.starts_with('~')) {
@@ -234,7 +238,8 @@ fn part(piece: &str) -> Result<Part> {
     })
 }
 
-/// Splits the obsolete range syntax `name[1-2]`, which Ansible rejects too, into name, start and end.
+/// Splits the obsolete range syntax `name[1-2]`, which Ansible also rejects, into name, start and
+/// end.
 fn old_range(text: &str) -> Option<(&str, &str, &str)> {
     let (name, inside) = text.strip_suffix(']')?.rsplit_once('[')?;
     let (from, to) = inside.split_once('-')?;

@@ -1,7 +1,9 @@
-//! Inventory plugins: hosts that a service knows, for files that name it with `plugin:`.
+//! Built-in inventory plugins, which fetch hosts from a service. An inventory file selects one with
+//! `plugin:`.
 //!
-//! A new one is a file below `plugins/` with a [`Plugin`], and a line in [`ALL`]. It says how its service is asked and what hosts the answer
-//! holds; names, groups, variables, `compose`, `groups`, `keyed_groups` and caches are the same for all, and stand here.
+//! To add a plugin, define a [`Plugin`] in a file below `plugins/` and list it in [`ALL`]. A plugin
+//! only queries its service and extracts hosts from the response. This module handles the rest for
+//! all plugins: names, groups, variables, `compose`, `groups`, `keyed_groups` and caching.
 
 mod cache;
 mod clouds;
@@ -53,25 +55,27 @@ const ALL: [&Plugin; 21] = [
     &vultr::PLUGIN,
 ];
 
-/// How the hosts of one service get into an inventory.
+/// The definition of an inventory plugin.
 struct Plugin {
-    /// Its full name, which ends with the short one.
+    /// Its fully qualified name.
     name: &'static str,
-    /// Full names that it had before.
+    /// Its former fully qualified names.
     earlier: &'static [&'static str],
-    /// What the names of its files end with, before `.yml` or `.yaml`; any where this is empty.
+    /// The required suffixes of its file names, before `.yml` or `.yaml`. If empty, any name is
+    /// accepted.
     endings: &'static [&'static str],
-    /// Options that only the original heeds, which an installed ansible-core runs.
+    /// Options that only Ansible's own plugin supports. Using one requires an installed
+    /// ansible-core.
     beyond: &'static [&'static str],
-    /// The group that all of its hosts are in.
+    /// The group to which all of its hosts are added.
     group: Option<&'static str>,
-    /// Asks the service. The answer is what a cache keeps.
+    /// Queries the service. The response is what gets cached.
     ask: fn(&Options<'_>) -> Result<Value>,
-    /// What is in an answer.
+    /// Extracts the hosts and groups from a response.
     hosts: fn(&Value, &Options<'_>) -> Result<Findings>,
 }
 
-/// What an answer comes to.
+/// The hosts, groups and warnings extracted from a response.
 #[derive(Debug, Default)]
 struct Findings {
     hosts: Vec<Found>,
@@ -79,7 +83,7 @@ struct Findings {
     warnings: Vec<Diagnostic>,
 }
 
-/// A group that a service knows.
+/// A group reported by a service.
 #[derive(Debug)]
 struct FoundGroup {
     name: String,
@@ -87,20 +91,20 @@ struct FoundGroup {
     vars: Map,
 }
 
-/// A host that a service knows.
+/// A host reported by a service.
 #[derive(Debug, Default)]
 struct Found {
-    /// What it is called in the inventory: usually one name.
+    /// Its inventory names, usually just one.
     names: Vec<String>,
     /// Its variables.
     vars: Map,
-    /// What only the file's expressions see, before the variables.
+    /// Data that only the file's expressions can see. It takes precedence over the variables.
     facts: Map,
-    /// Groups besides those that the file asks for.
+    /// Its groups, in addition to those that the file constructs.
     groups: Vec<String>,
 }
 
-/// Questions need no content from elsewhere.
+/// An empty blob store, because service queries need no file content.
 struct NoContent;
 
 impl Blobs for NoContent {
@@ -114,13 +118,13 @@ fn asking_host() -> Host {
     Host::new(Box::new(NoContent))
 }
 
-/// Returns the value at a dotted path such as `metadata.name`; `None` if it is missing or null.
+/// Returns the value at a dotted path such as `metadata.name`, or `None` if it is missing or null.
 fn at(value: &Value, way: &str) -> Option<Value> {
     way.split('.').try_fold(value.clone(), |at, name| at.get(name).cloned()).filter(|value| !matches!(value, Value::Null))
 }
 
-/// Runs the built-in inventory plugin `named` and adds its hosts. Returns `None` if there is no such plugin, or if the file uses an option
-/// that is left to an installed ansible-core.
+/// Runs the built-in inventory plugin `named` and adds its hosts. Returns `None` if there is no
+/// such plugin, or if the file uses an option that an installed ansible-core must handle.
 pub(super) fn read(config: &Node, named: &str, draft: &mut InventoryBuilder) -> Option<Result<()>> {
     let plugin = ALL.into_iter().find(|p| p.name == named || p.earlier.contains(&named) || crate::playbook::short_name(p.name) == named)?;
     let asks = |name: &&&str| config.get(name).is_some_and(|value| value.raw().truthy() && value.as_str() != Some("false"));

@@ -1,4 +1,5 @@
-//! Inventories as output: what `ansible-inventory` prints for `--list`, `--host` and `--graph`.
+//! Formats inventories for display, as `ansible-inventory` does for `--list`, `--host` and
+//! `--graph`.
 
 use super::{Group, Inventory, PlaybookVars, Var, Vars};
 use crate::yaml::{Data, Node};
@@ -7,12 +8,12 @@ use serde_json::{Map, Value as Json, json};
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-/// What to show of an inventory, and how.
+/// Options for displaying an inventory.
 #[derive(Debug, Clone, Default)]
 pub struct View {
-    /// Only these hosts.
+    /// If set, only these hosts are shown.
     pub hosts: Option<HashSet<String>>,
-    /// True if variables are shown where they were set, and not merged for each host.
+    /// If true, variables are shown where they are defined instead of merged for each host.
     pub export: bool,
 }
 
@@ -22,8 +23,8 @@ impl View {
     }
 }
 
-/// Returns a variable as written, for display. Vault values look as in Ansible's JSON, and values from encrypted files are marked as
-/// secret.
+/// Returns an unrendered variable for display. Vault values use Ansible's JSON format, and values
+/// from encrypted files are marked as secret.
 fn shown(var: &Var) -> Value {
     match var {
         Var::Source(node) => written(node),
@@ -60,13 +61,14 @@ impl Inventory {
         merged([&*group.vars, &*group.files].into_iter().chain(self.beside.groups.get(name).map(AsRef::as_ref)))
     }
 
-    /// Hosts, groups and variables in the shape that inventory scripts print with `--list`; templates as written.
+    /// Returns the hosts, groups and unrendered variables in the `--list` format of inventory
+    /// scripts.
     pub fn to_json_list(&self) -> Json {
         self.to_json_view(&View::default())
     }
 
-    /// Returns the JSON of `ansible-inventory --list` for the hosts of `view`. With `view.export`, variables stand at the group or host
-    /// that sets them.
+    /// Returns the JSON of `ansible-inventory --list` for the hosts in `view`. With `view.export`,
+    /// variables appear on the group or host that defines them.
     pub fn to_json_view(&self, view: &View) -> Json {
         let mut hostvars = Map::new();
         let mut hosts: Vec<&String> = self.hosts.keys().filter(|h| view.shows(h)).collect();
@@ -100,13 +102,14 @@ impl Inventory {
         Json::Object(out)
     }
 
-    /// Returns the hosts of `view` as nested groups, in the shape of a YAML inventory. Variables stand at a host's first mention.
+    /// Returns the hosts in `view` as nested groups, in the format of a YAML inventory. A host's
+    /// variables appear at its first mention.
     pub fn to_nested_view(&self, view: &View) -> Value {
         Value::map([("all", self.nested("all", view, &mut HashSet::new()))])
     }
 
-    /// Returns one group in the shape of a YAML inventory. Hosts in `seen` are listed without their variables, and the others are added to
-    /// it.
+    /// Returns one group in the format of a YAML inventory. Hosts already in `seen` are listed
+    /// without their variables; the others are added to `seen`.
     fn nested(&self, name: &str, view: &View, seen: &mut HashSet<String>) -> Value {
         let Some(group) = self.groups.get(name) else { return Value::Null };
         let mut body = BTreeMap::new();
@@ -135,7 +138,8 @@ impl Inventory {
         Value::map(body)
     }
 
-    /// Returns a host's variables for display: only its own with `view.export`, else merged with those of its groups.
+    /// Returns a host's variables for display: only its own with `view.export`, and otherwise
+    /// merged with those of its groups.
     fn shown_of_host(&self, host: &str, view: &View) -> Value {
         match self.hosts.get(host) {
             Some(own) if view.export => merged([&*own.vars, &*own.files].into_iter().chain(self.beside.hosts.get(host).map(AsRef::as_ref))),
@@ -143,7 +147,7 @@ impl Inventory {
         }
     }
 
-    /// All variables of a host merged and sorted by name, templates as written.
+    /// Returns all variables of a host, merged, unrendered and sorted by name.
     pub fn raw_variables(&self, host: &str, playbook_dir: Option<&PlaybookVars>) -> Value {
         let layers = self.variables(host, Some(playbook_dir.unwrap_or(&self.beside)));
         match self.reading.merge {
@@ -158,7 +162,8 @@ impl Inventory {
         }
     }
 
-    /// A group, the groups in it and their hosts as a tree, with their variables if wanted; empty if there is no such group.
+    /// Draws a group with its descendants and hosts as a tree, optionally with variables. Returns
+    /// an empty string if the group does not exist.
     pub fn to_graph(&self, group: &str, vars: bool, view: &View) -> String {
         let mut out = String::new();
         if self.groups.contains_key(group) {
@@ -196,9 +201,9 @@ fn draw_vars(vars: &Value, depth: usize, out: &mut String) {
     }
 }
 
-/// Variables sorted by name, those of later layers stronger.
+/// Merges variable layers and sorts the result by name. Later layers take precedence.
 fn merged<'a>(layers: impl IntoIterator<Item = &'a Vars>) -> Value {
-    // Only what is seen is turned into values.
+    // Convert only the variables that are not overridden.
     let mut names: BTreeMap<&str, &Var> = BTreeMap::new();
     for layer in layers {
         names.extend(layer.iter().map(|(name, var)| (name.as_str(), var)));

@@ -1,4 +1,5 @@
-//! Finds out what each `-i` is, and reads it: a file, a folder, a script, a Vagrantfile or a list of hosts.
+//! Detects the type of each `-i` source and reads it: a file, directory, script, Vagrantfile or
+//! list of hosts.
 
 use super::builder::InventoryBuilder;
 use super::formats::{ini, script, toml, vagrant, yaml};
@@ -11,13 +12,13 @@ use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-/// Endings of files that are no inventories.
-const IGNORED: [&str; 12] = [".pyc", ".pyo", ".swp", ".bak", "~", ".rpm", ".md", ".txt", ".rst", ".orig", ".cfg", ".retry"];
+/// The file suffixes that are skipped by default in inventory directories.
+const DEFAULT_IGNORED_SUFFIXES: [&str; 12] = [".pyc", ".pyo", ".swp", ".bak", "~", ".rpm", ".md", ".txt", ".rst", ".orig", ".cfg", ".retry"];
 
-/// The file that makes a folder a project of Vagrant.
+/// The file that marks a directory as a Vagrant project.
 const VAGRANTFILE: &str = "Vagrantfile";
 
-/// The depth of nested folders that is accepted.
+/// The maximum directory nesting depth.
 const DEPTH_LIMIT: usize = 20;
 
 /// Reads all sources, and reports all errors at once.
@@ -50,7 +51,8 @@ pub(super) fn read(sources: &[String], reading: &Reading) -> Result<Inventory, V
     if draft.errors.is_empty() { Ok(draft.inventory) } else { Err(draft.errors) }
 }
 
-/// Restores the inventory to `before` an unreadable source, and turns that source's errors into warnings.
+/// Restores the inventory to its state `before` an unreadable source, and turns that source's
+/// errors into warnings.
 fn skip_source(written: &str, before: Inventory, draft: &mut InventoryBuilder) {
     draft.inventory = before;
     for error in std::mem::take(&mut draft.errors) {
@@ -61,7 +63,7 @@ fn skip_source(written: &str, before: Inventory, draft: &mut InventoryBuilder) {
     draft.warn(Diagnostic::input(format!("Unable to parse {written} as an inventory source")));
 }
 
-/// The folder whose `group_vars/` and `host_vars/` belong to a source.
+/// Returns the directory that contains a source's `group_vars/` and `host_vars/`.
 pub(super) fn folder_of(path: &Path) -> PathBuf {
     let parent = || path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new(".")).to_path_buf();
     if path.is_dir() { path.to_path_buf() } else { parent() }
@@ -72,7 +74,7 @@ pub(crate) fn is_list(written: &str) -> bool {
     written.contains(',') && !Path::new(written).exists()
 }
 
-/// Reads one `-i` argument into `draft`: a comma list of hosts, a folder or a file.
+/// Reads one `-i` argument into `draft`: a comma-separated list of hosts, a directory or a file.
 fn source(written: &str, draft: &mut InventoryBuilder) {
     if is_list(written) {
         let place = Place { length: 0, ..Place::nowhere("--inventory") };
@@ -95,9 +97,9 @@ fn source(written: &str, draft: &mut InventoryBuilder) {
     draft.source = None;
 }
 
-/// Reads all inventory files below a folder into `draft`, or only its Vagrantfile if it has one.
+/// Reads all inventory files below a directory into `draft`, or only its Vagrantfile if it has one.
 fn folder(path: &Path, draft: &mut InventoryBuilder, depth: usize) {
-    // The other files there belong to the project.
+    // The other files in a Vagrant project are not inventories.
     let vagrantfile = path.join(VAGRANTFILE);
     if vagrantfile.is_file() {
         if let Err(error) = vagrant::read(&vagrantfile, draft) {
@@ -126,7 +128,8 @@ fn folder(path: &Path, draft: &mut InventoryBuilder, depth: usize) {
             draft.errors.push(*error);
         }
         draft.source = around;
-        // Keys, certificates and notes may lie beside inventories. Only files that look like inventories must be readable.
+        // Keys, certificates and notes may be stored next to inventories, so errors are fatal only
+        // for files that look like inventories.
         if !matches!(ending(&inner).as_str(), "" | "yml" | "yaml" | "json" | "ini") {
             let excused = draft.errors.split_off(errors);
             draft.inventory.warnings.extend(excused.into_iter().map(|e| e.note(format!("`{}` is skipped", inner.display()))));
@@ -134,17 +137,17 @@ fn folder(path: &Path, draft: &mut InventoryBuilder, depth: usize) {
     }
 }
 
-/// Returns true if the configuration leaves out files of this name.
+/// Returns true if the configuration excludes files with this name.
 fn is_ignored(name: &str, reading: &Reading) -> bool {
     let by_ending = match &reading.ignored_endings {
         Some(endings) => endings.iter().any(|ending| name.ends_with(ending)),
-        None => IGNORED.iter().any(|ending| name.ends_with(ending)),
+        None => DEFAULT_IGNORED_SUFFIXES.iter().any(|ending| name.ends_with(ending)),
     };
     let fits = |pattern: &String| Pattern::new(pattern, Flags::default()).is_ok_and(|pattern| pattern.found(name));
     by_ending || reading.ignored_names.iter().any(fits)
 }
 
-/// Returns a file's extension in lower case; empty if it has none.
+/// Returns a file's lowercased extension, or an empty string if it has none.
 fn ending(path: &Path) -> String {
     path.extension().map(|e| e.to_string_lossy().to_lowercase()).unwrap_or_default()
 }
@@ -154,12 +157,12 @@ fn file(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
     if path.file_name().is_some_and(|name| name == VAGRANTFILE) {
         return vagrant::read(path, draft);
     }
-    match nature(path) {
-        Nature::Script => {
+    match file_kind(path) {
+        FileKind::Script => {
             draft.may_run(&["script", "ansible.builtin.script"], path)?;
             return script::read(path, draft);
         }
-        Nature::Unstarted if !matches!(ending(path).as_str(), "yml" | "yaml" | "json" | "ini") => {
+        FileKind::Unstarted if !matches!(ending(path).as_str(), "yml" | "yaml" | "json" | "ini") => {
             return Err(Box::new(
                 Diagnostic::input(format!("`{}` looks like an inventory script but is not executable", path.display()))
                     .hint(format!("make it so: chmod +x {}", path.display())),
@@ -179,7 +182,8 @@ fn file(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
     text(&source, draft)
 }
 
-/// Reads a text as YAML if it is a dictionary, or else as INI. If both fail, the error is that of the more likely format.
+/// Reads a source as YAML if it is a dictionary, or else as INI. If both fail, returns the error
+/// for the more likely format.
 fn text(source: &Source, draft: &mut InventoryBuilder) -> Result<()> {
     let not_yaml = match crate::yaml::parse(source) {
         Ok(documents) => match documents.nodes.first() {
@@ -213,7 +217,7 @@ fn text(source: &Source, draft: &mut InventoryBuilder) -> Result<()> {
     Ok(())
 }
 
-enum Nature {
+enum FileKind {
     /// An executable program.
     Script,
     /// Starts with `#!`, but is not executable.
@@ -221,17 +225,18 @@ enum Nature {
     Text,
 }
 
-/// Tells by a file's first bytes and mode whether it is an executable program, a program that is not executable, or text.
-fn nature(path: &Path) -> Nature {
-    // Reading the start of a pipe would take it away from the reader.
-    let Some(meta) = fs::metadata(path).ok().filter(fs::Metadata::is_file) else { return Nature::Text };
+/// Uses a file's first bytes and mode to classify it as an executable program, a non-executable
+/// program or text.
+fn file_kind(path: &Path) -> FileKind {
+    // Only probe regular files: reading from a pipe would consume its first bytes.
+    let Some(meta) = fs::metadata(path).ok().filter(fs::Metadata::is_file) else { return FileKind::Text };
     let mut start = [0; 4];
     let read = fs::File::open(path).and_then(|mut f| f.read(&mut start)).unwrap_or(0);
     let program = start[..read].starts_with(b"#!") || start[..read] == *b"\x7fELF";
     let executable = meta.permissions().mode() & 0o111 != 0;
     match (program, executable) {
-        (true, true) => Nature::Script,
-        (true, false) => Nature::Unstarted,
-        _ => Nature::Text,
+        (true, true) => FileKind::Script,
+        (true, false) => FileKind::Unstarted,
+        _ => FileKind::Text,
     }
 }

@@ -1,4 +1,4 @@
-//! Inventories of all kinds; what is expected is what ansible-inventory 2.19.14 answers.
+//! Tests for all inventory formats. The expected values come from ansible-inventory 2.19.14.
 
 mod constructed;
 mod plugins;
@@ -8,7 +8,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use tempfile::TempDir;
 
-/// A folder with files; those that begin with `#!` are executable.
+/// Creates a temporary directory with these files. Files that start with `#!` are executable.
 fn folder(files: &[(&str, &str)]) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     for (name, text) in files {
@@ -105,7 +105,8 @@ all:
             "ungrouped": {"hosts": ["u1", "z1", "m01.ex.com", "m02.ex.com", "m03.ex.com"]},
             "web": {"children": ["front"], "hosts": ["w1", "2001:db8::1", "2001:db8::2"]},
         })
-        // `front` is deeper than `db`, but sets nothing; `web` and `db` are equally deep, and priority decides.
+        // `front` is deeper than `db` but sets nothing. `web` and `db` have the same depth, so
+        // priority decides.
         .as_object()
         .map(|o| {
             let mut o = o.clone();
@@ -477,11 +478,12 @@ fn ten_thousand_hosts_are_read_linearly() {
     assert_eq!(inventory.select("parents:!g0").unwrap().len(), 9980);
     let names: Vec<&String> = inventory.hosts.keys().collect();
     assert_eq!(names.iter().map(|h| inventory.variables(h, None).len()).sum::<usize>(), 20_000);
-    // Far above what it takes without optimisation; a quadratic step takes minutes.
+    // The limit is far above the time of an unoptimised build. Quadratic behaviour would take
+    // minutes.
     assert!(start.elapsed().as_secs() < 10, "{:?}", start.elapsed());
 }
 
-/// As `hash_behaviour = merge` has it.
+/// Tests `hash_behaviour = merge`.
 #[test]
 fn dictionaries_of_several_sources_are_one() {
     let folder = tempfile::tempdir().unwrap();

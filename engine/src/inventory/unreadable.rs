@@ -35,8 +35,8 @@ impl UnreadableVars {
 }
 
 impl PlaybookVars {
-    /// Reads the variables beside a playbook, and returns the errors in single files separately. Every host needs the group `all`, so an
-    /// error there is not deferred.
+    /// Reads the variables next to a playbook, and returns errors in individual files separately.
+    /// Every host needs the group `all`, so an error in its files is not deferred.
     pub(crate) fn read_deferring(playbook_dir: &Path, vault: &Arc<Vault>) -> Result<(PlaybookVars, UnreadableVars)> {
         let (vars, mut unreadable) = Folders::beside(playbook_dir, vault)?.all();
         unreadable.groups.shift_remove("all").map_or(Ok((vars, unreadable)), |error| Err(Box::new(error)))
@@ -49,7 +49,7 @@ impl Inventory {
         sources::read(sources, reading)
     }
 
-    /// Attaches the variables beside a playbook for display, deferring errors in single files.
+    /// Attaches the variables next to a playbook for display, deferring errors in individual files.
     pub(crate) fn beside_dir(mut self, playbook_dir: &Path) -> Result<Inventory> {
         let (vars, unreadable) = PlaybookVars::read_deferring(playbook_dir, &self.reading.vault)?;
         self.unreadable.groups.extend(unreadable.groups);

@@ -1,4 +1,4 @@
-//! Inventories that are computed from others: `constructed` and `generator`.
+//! The `constructed` and `generator` plugins, which compute inventories from templates.
 
 use crate::error::{Diagnostic, Result};
 use crate::inventory::builder::InventoryBuilder;
@@ -10,16 +10,16 @@ use modules::value::{Map, Value};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// The variables of a host while the inventory is read.
-struct HostNames {
+/// A host's variables while the inventory is being read.
+struct HostScope {
     inventory: Arc<Inventory>,
     host: String,
     extra: Arc<Map>,
-    /// What a plugin knows of the host besides its variables.
+    /// Additional data that a plugin provides about the host.
     facts: Arc<Map>,
 }
 
-impl Scope for HostNames {
+impl Scope for HostScope {
     fn lookup(&self, name: &str) -> Option<Binding> {
         match name {
             "inventory_hostname" => return Some(Binding::Value(Value::str(&self.host))),
@@ -41,13 +41,13 @@ impl Scope for HostNames {
     }
 }
 
-/// Everything that templates may read of a host while nothing runs.
+/// Returns the template scope of a host outside a run.
 pub(in crate::inventory) fn scope_of(inventory: &Arc<Inventory>, host: &str) -> Arc<dyn Scope> {
-    Arc::new(HostNames { inventory: inventory.clone(), host: host.to_owned(), extra: Arc::default(), facts: Arc::default() })
+    Arc::new(HostScope { inventory: inventory.clone(), host: host.to_owned(), extra: Arc::default(), facts: Arc::default() })
 }
 
-/// Sanitises a group name as Ansible's inventory plugins do, replacing invalid characters with `_`. With `dashes`, keeps dashes and a
-/// leading digit, as the old script `ec2.py` did.
+/// Sanitises a group name as Ansible's inventory plugins do, replacing invalid characters with `_`.
+/// With `dashes`, keeps dashes and a leading digit, like the legacy `ec2.py` script.
 pub(in crate::inventory) fn safe(name: &str, dashes: bool) -> String {
     let mut out: String = name.chars().map(|c| if c.is_alphanumeric() || c == '_' || dashes && c == '-' { c } else { '_' }).collect();
     if !dashes && out.starts_with(|c: char| c.is_ascii_digit()) {
@@ -56,7 +56,8 @@ pub(in crate::inventory) fn safe(name: &str, dashes: bool) -> String {
     out
 }
 
-/// `constructed`: variables (`compose`) and groups (`groups`, `keyed_groups`) of the hosts read so far.
+/// The `constructed` plugin: adds variables (`compose`) and groups (`groups`, `keyed_groups`) to
+/// the hosts read so far.
 pub(crate) fn constructed(config: &Node, draft: &mut InventoryBuilder) -> Result<()> {
     let reading = draft.reading.clone();
     let options = Options::new(config, &reading);
@@ -67,10 +68,11 @@ pub(crate) fn constructed(config: &Node, draft: &mut InventoryBuilder) -> Result
     of_hosts(&options, &hosts, draft)
 }
 
-/// A host, and what expressions may read of it besides its variables.
+/// A host name, and the data that expressions can read in addition to its variables.
 pub(crate) type KnownHost = (String, Arc<Map>);
 
-/// Applies `compose`, `groups` and `keyed_groups` to these hosts alone, such as those that another plugin has found.
+/// Applies `compose`, `groups` and `keyed_groups` to these hosts only, such as those that another
+/// plugin found.
 pub(in crate::inventory) fn of_hosts(options: &Options<'_>, hosts: &[KnownHost], draft: &mut InventoryBuilder) -> Result<()> {
     let construction = Construction {
         options,
@@ -79,7 +81,8 @@ pub(in crate::inventory) fn of_hosts(options: &Options<'_>, hosts: &[KnownHost],
         leads: options.flag("leading_separator", true)?,
         extra: if options.flag("use_extra_vars", false)? { options.reading.extra.clone() } else { Arc::default() },
     };
-    // The groups are completed later, but each host should see those that it already has.
+    // Group membership is finalised later, but expressions can already see each host's current
+    // groups.
     let composed = construction.composed(hosts, draft)?;
     for (host, name, value) in composed {
         draft.host_var(&host, &name, Var::Data(value));
@@ -94,15 +97,15 @@ pub(in crate::inventory) fn of_hosts(options: &Options<'_>, hosts: &[KnownHost],
     Ok(())
 }
 
-/// A host, a group for it, and the parent of that group.
-type Placed = (String, String, Option<String>);
+/// A host, a group to add it to, and that group's parent.
+type GroupAssignment = (String, String, Option<String>);
 
 struct Construction<'a> {
     options: &'a Options<'a>,
     strict: bool,
-    /// Whether names of groups may have dashes.
+    /// Whether group names may contain dashes.
     dashes: bool,
-    /// Whether a name without prefix begins with the separator.
+    /// Whether a group name without a prefix starts with the separator.
     leads: bool,
     extra: Arc<Map>,
 }
@@ -112,14 +115,14 @@ impl Construction<'_> {
     fn scopes(&self, hosts: &[KnownHost], draft: &InventoryBuilder) -> Vec<(String, Arc<dyn Scope>)> {
         let inventory = Arc::new(draft.inventory.clone());
         let scope = |(host, facts): &KnownHost| {
-            let names = HostNames { inventory: inventory.clone(), host: host.clone(), extra: self.extra.clone(), facts: facts.clone() };
+            let names = HostScope { inventory: inventory.clone(), host: host.clone(), extra: self.extra.clone(), facts: facts.clone() };
             (host.clone(), Arc::new(names) as Arc<dyn Scope>)
         };
         hosts.iter().map(scope).collect()
     }
 
-    /// The value of an expression, or `None` if it cannot be evaluated and `strict` is off.
-    fn said(&self, expression: &Node, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
+    /// Evaluates an expression. Returns `None` if evaluation fails and `strict` is off.
+    fn evaluate(&self, expression: &Node, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
         match self.options.evaluated(expression, scope) {
             Ok(value) => Ok(Some(value)),
             Err(error) if self.strict => Err(error),
@@ -133,7 +136,7 @@ impl Construction<'_> {
         let wanted = self.options.file.get("compose").and_then(Node::as_map).unwrap_or_default();
         for (host, scope) in self.scopes(hosts, draft) {
             for (name, expression) in wanted {
-                if let Some(value) = self.said(expression, &scope)? {
+                if let Some(value) = self.evaluate(expression, &scope)? {
                     out.push((host.clone(), name.raw().to_string(), value));
                 }
             }
@@ -142,7 +145,7 @@ impl Construction<'_> {
     }
 
     /// Evaluates `groups` and `keyed_groups` for each host. Returns host, group and parent group.
-    fn groups(&self, hosts: &[KnownHost], draft: &InventoryBuilder) -> Result<Vec<Placed>> {
+    fn groups(&self, hosts: &[KnownHost], draft: &InventoryBuilder) -> Result<Vec<GroupAssignment>> {
         let mut out = Vec::new();
         let conditions = self.options.file.get("groups").and_then(Node::as_map).unwrap_or_default();
         let keyed = self.options.file.get("keyed_groups").and_then(Node::as_list).unwrap_or_default();
@@ -163,12 +166,12 @@ impl Construction<'_> {
         Ok(out)
     }
 
-    /// The groups for one entry of `keyed_groups`, with their parents.
+    /// Returns the groups for one `keyed_groups` entry, with their parents.
     fn keyed(&self, entry: &Node, scope: &Arc<dyn Scope>) -> Result<Vec<(String, Option<String>)>> {
         let Some(key) = entry.get("key") else {
             return Err(Box::new(Diagnostic::input("an entry of `keyed_groups` needs the key `key`").at(entry.place())));
         };
-        let Some(value) = self.said(key, scope)? else { return Ok(Vec::new()) };
+        let Some(value) = self.evaluate(key, scope)? else { return Ok(Vec::new()) };
         let text = |name: &str| entry.get(name).filter(|n| !n.is_null()).map(|n| n.raw().to_string());
         let prefix = text("prefix").unwrap_or_default();
         let separator = entry.get("separator").map_or_else(|| "_".to_owned(), |s| s.raw().to_string());
@@ -185,7 +188,7 @@ impl Construction<'_> {
         }
         let leads = !prefix.is_empty() || self.leads;
         let before = format!("{prefix}{}", if leads { separator.as_str() } else { "" });
-        // Of all parts, this one alone is a template.
+        // `parent_group` is the only field that is a template.
         let parent = match entry.get("parent_group").filter(|node| !node.is_null()) {
             None => None,
             Some(node) => match self.options.templates.value(node, scope) {
@@ -198,8 +201,9 @@ impl Construction<'_> {
     }
 }
 
-/// Returns the unsanitised group names for the value of a `keyed_groups` key: a string, the items of a list, or a dictionary's keys with
-/// their values. `usual` replaces empty values; `None` for other types.
+/// Returns the unsanitised group names for the value of a `keyed_groups` key: a string, the items
+/// of a list, or a dictionary's keys with their values. `usual` replaces empty values. Returns
+/// `None` for other types.
 fn raw_names(value: &Value, separator: &str, usual: Option<&str>, trailing: bool) -> Option<Vec<String>> {
     let filled = |value: &Value| match usual {
         Some(usual) if !value.truthy() => usual.to_owned(),
@@ -221,7 +225,8 @@ fn raw_names(value: &Value, separator: &str, usual: Option<&str>, trailing: bool
     })
 }
 
-/// `generator`: adds a host for every combination of `layers`, in the groups of its `parents`.
+/// The `generator` plugin: adds a host for every combination of `layers`, in the groups named by
+/// its `parents`.
 pub(crate) fn generator(config: &Node, draft: &mut InventoryBuilder) -> Result<()> {
     let wrong = |what: &str| Box::new(Diagnostic::input(format!("the inventory plugin `generator` needs {what}")).at(config.place()));
     let hosts = config.get("hosts").ok_or_else(|| wrong("`hosts`"))?;
@@ -265,7 +270,8 @@ struct Generation<'a> {
 }
 
 impl Generation<'_> {
-    /// Makes the parents of an element with their own parents and variables. Returns the direct ones.
+    /// Creates an element's parent groups recursively, with their variables. Returns the direct
+    /// parents.
     fn parents(&self, element: &Node, name: &str, draft: &mut InventoryBuilder) -> Result<Vec<String>> {
         let mut groups = Vec::new();
         for parent in element.get("parents").and_then(Node::as_list).unwrap_or_default() {

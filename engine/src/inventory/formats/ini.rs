@@ -1,4 +1,4 @@
-//! Inventories in INI: host lines, `[group]`, `[group:vars]`, `[group:children]`.
+//! INI inventories: host lines, `[group]`, `[group:vars]` and `[group:children]`.
 
 use super::python_literal;
 use crate::error::Diagnostic;
@@ -13,7 +13,7 @@ enum Section {
     Children(String),
 }
 
-/// Groups that were mentioned by sections, and those that were declared.
+/// Tracks which groups the file declares and which it refers to.
 #[derive(Default)]
 struct Declared {
     groups: HashSet<String>,
@@ -139,7 +139,7 @@ fn host(text: &str, group: &str, place: &Place, draft: &mut InventoryBuilder) {
     }
 }
 
-/// An unquoted word with its position in the line.
+/// A word with its quotes removed, and its position in the line.
 struct Word {
     text: String,
     start: usize,
@@ -154,7 +154,7 @@ impl Word {
     }
 }
 
-/// Splits a line like a shell: with quotes, backslashes and comments after `#`.
+/// Splits a line like a shell, honouring quotes, backslashes and `#` comments.
 fn words(line: &str) -> Result<Vec<Word>, String> {
     let mut words: Vec<Word> = Vec::new();
     let mut open: Option<Word> = None;

@@ -1,12 +1,13 @@
-//! Values in INI inventories: literals of Python (<https://docs.python.org/3/reference/lexical_analysis.html#literals>), or else text.
+//! Parses values in INI inventories as Python literals
+//! (<https://docs.python.org/3/reference/lexical_analysis.html#literals>), falling back to strings.
 
 use crate::source::Place;
 use crate::yaml::{Data, Node};
 
-/// The depth of nested lists and dictionaries that is accepted.
+/// The maximum nesting depth of lists and dictionaries.
 const DEPTH_LIMIT: usize = 100;
 
-/// Parses the text after `=` as a Python literal, or keeps it as a string if it is none.
+/// Parses the text after `=` as a Python literal, or keeps it as a string if it is not one.
 pub(crate) fn value(text: &str, place: &Place) -> Node {
     let mut reader = Reader { rest: text.trim_start_matches([' ', '\t']), place, depth: 0 };
     let literal = reader.line().filter(|_| {
@@ -46,7 +47,7 @@ impl Reader<'_> {
         }
     }
 
-    /// One value, or a tuple without parentheses: `1, 2`.
+    /// Parses one value, or a tuple without parentheses such as `1, 2`.
     fn line(&mut self) -> Option<Node> {
         let first = self.expression()?;
         if !self.take(',') {
@@ -81,7 +82,7 @@ impl Reader<'_> {
         node
     }
 
-    /// The items up to the closing bracket, and whether there was a comma.
+    /// Parses the items up to the closing bracket. Also returns whether there was a comma.
     fn sequence(&mut self, open: char, close: char) -> Option<(Vec<Node>, bool)> {
         let (mut items, mut comma) = (Vec::new(), false);
         if !self.take(open) {
@@ -101,13 +102,13 @@ impl Reader<'_> {
         Some((items, comma))
     }
 
-    /// A tuple, or one value in parentheses.
+    /// Parses a tuple or a parenthesised value.
     fn parenthesis(&mut self) -> Option<Node> {
         let (mut items, comma) = self.sequence('(', ')')?;
         if items.len() == 1 && !comma { items.pop() } else { Some(self.node(Data::List(items))) }
     }
 
-    /// A dictionary or a set.
+    /// Parses a dictionary or a set.
     fn braces(&mut self) -> Option<Node> {
         let mut pairs: Vec<(Node, Node)> = Vec::new();
         let mut items = Vec::new();
@@ -135,14 +136,14 @@ impl Reader<'_> {
         }
     }
 
-    /// The length of the prefix if a string starts here: `'`, `r'`, `u'`, `b'`, `rb'`.
+    /// Returns the prefix length if a string literal starts here: `'`, `r'`, `u'`, `b'` or `rb'`.
     fn prefix(&self) -> Option<usize> {
         let letters = self.rest.find(['\'', '"'])?;
         let known = ["", "r", "u", "b", "rb", "br"].contains(&self.rest.get(..letters)?.to_ascii_lowercase().as_str());
         known.then_some(letters)
     }
 
-    /// A string. Several in a row are joined.
+    /// Parses a string, concatenating adjacent literals.
     fn texts(&mut self) -> Option<Node> {
         let mut text = String::new();
         while let Some(letters) = self.prefix() {
@@ -154,7 +155,8 @@ impl Reader<'_> {
         Some(self.node(Data::Str(text.into())))
     }
 
-    /// Consumes one quoted string and returns its content, with escapes resolved unless `raw`; `None` if it is malformed.
+    /// Consumes one quoted string and returns its content, with escapes resolved unless `raw` is
+    /// true. Returns `None` if it is malformed.
     fn quoted(&mut self, raw: bool) -> Option<String> {
         let quote = self.rest.chars().next()?;
         let mut text = String::new();
@@ -184,14 +186,14 @@ impl Reader<'_> {
             .find(|(i, c)| !(c.is_ascii_alphanumeric() || matches!(c, '.' | '_') || (matches!(c, '+' | '-') && exponent(*i))))
             .map_or(body.len(), |(i, _)| i);
         let (digits, rest) = body.split_at(end);
-        // Values without a counterpart in YAML stay text, as in Ansible: `...` and complex numbers.
+        // As in Ansible, values with no YAML equivalent stay strings: `...` and complex numbers.
         let written = &self.rest[..self.rest.len() - rest.len()];
-        let complex = digits.strip_suffix(['j', 'J']).is_some_and(|d| whole(d, negative).is_some() || real(d, negative).is_some());
+        let complex = digits.strip_suffix(['j', 'J']).is_some_and(|d| parse_integer(d, negative).is_some() || parse_float(d, negative).is_some());
         self.rest = rest;
         if complex || digits == "..." {
             return Some(self.node(Data::Str(written.into())));
         }
-        Some(self.node(whole(digits, negative).map(Data::Int).or_else(|| real(digits, negative).map(Data::Float))?))
+        Some(self.node(parse_integer(digits, negative).map(Data::Int).or_else(|| parse_float(digits, negative).map(Data::Float))?))
     }
 
     /// Parses `True`, `False`, `None` or `set()`.
@@ -213,7 +215,7 @@ impl Reader<'_> {
     }
 }
 
-/// Reads an escape after a backslash. An unknown one stays as it is.
+/// Decodes the escape sequence after a backslash. An unknown sequence is kept unchanged.
 fn escape(chars: &mut std::str::Chars<'_>, text: &mut String) -> Option<()> {
     let code = |chars: &mut std::str::Chars<'_>, length: usize| {
         let digits = chars.as_str().get(..length)?;
@@ -234,14 +236,14 @@ fn escape(chars: &mut std::str::Chars<'_>, text: &mut String) -> Option<()> {
     Some(())
 }
 
-/// Removes underscores, which may only stand between digits.
+/// Removes underscores, which are only allowed between digits.
 fn plain_digits(digits: &str) -> Option<String> {
     let misplaced = digits.starts_with('_') || digits.ends_with('_') || digits.contains("__");
     (!misplaced && !digits.is_empty()).then(|| digits.replace('_', ""))
 }
 
 /// Parses a Python integer literal without its sign, in decimal, hex, octal or binary.
-fn whole(digits: &str, negative: bool) -> Option<i64> {
+fn parse_integer(digits: &str, negative: bool) -> Option<i64> {
     let lower = digits.to_ascii_lowercase();
     let (radix, body) = match lower.get(..2) {
         Some("0x") => (16, &lower[2..]),
@@ -250,7 +252,7 @@ fn whole(digits: &str, negative: bool) -> Option<i64> {
         _ => (10, lower.as_str()),
     };
     let body = plain_digits(body)?;
-    // `0755` is no number in Python, so it stays text.
+    // `0755` is not a valid Python integer, so it stays a string.
     if radix == 10 && body.len() > 1 && body.starts_with('0') && body.bytes().any(|b| b != b'0') {
         return None;
     }
@@ -259,7 +261,7 @@ fn whole(digits: &str, negative: bool) -> Option<i64> {
 }
 
 /// Parses a Python float literal without its sign; it must have a point or an exponent.
-fn real(digits: &str, negative: bool) -> Option<f64> {
+fn parse_float(digits: &str, negative: bool) -> Option<f64> {
     let body = plain_digits(digits)?;
     let numeric = body.bytes().all(|b| matches!(b, b'0'..=b'9' | b'.' | b'e' | b'E' | b'+' | b'-'));
     let pointed = body.contains(['.', 'e', 'E']) && body.bytes().any(|b| b.is_ascii_digit());

@@ -1,4 +1,5 @@
-//! Inventories that a program prints as JSON: executable files called with `--list`, and Ansible's inventory plugins.
+//! Inventories that a program prints as JSON: executable scripts called with `--list`, and
+//! Ansible's inventory plugins.
 
 use crate::error::{Diagnostic, Result};
 use crate::inventory::builder::InventoryBuilder;
@@ -10,17 +11,19 @@ use modules::value::{Map, Value};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// Runs a script and reads what it prints.
+/// Runs an inventory script and parses its output.
 ///
 /// # Errors
-/// The script cannot be run, fails, or prints something else; its standard error is in the message.
+/// Fails if the script cannot be run, fails, or prints invalid output. The error includes its
+/// stderr.
 pub(crate) fn read(path: &Path, draft: &mut InventoryBuilder) -> Result<()> {
-    // A path without a folder would be searched in PATH.
+    // A bare file name would be looked up in `PATH`.
     let program = path.canonicalize().unwrap_or_else(|_| path.to_owned());
     listed(path, &|args| run(path, Command::new(&program).args(args)), draft)
 }
 
-/// Runs the inventory plugin that a file names with an installed ansible-core. Returns `None` if ansible-core is not installed.
+/// Runs the inventory plugin named in a file, using an installed ansible-core. Returns `None` if
+/// ansible-core is not installed.
 pub(crate) fn of_plugin(path: &Path, draft: &mut InventoryBuilder) -> Option<Result<()>> {
     let python = &library::installed()?.python;
     let ask =
@@ -28,8 +31,8 @@ pub(crate) fn of_plugin(path: &Path, draft: &mut InventoryBuilder) -> Option<Res
     Some(listed(path, &ask, draft))
 }
 
-/// Adds the groups and hosts that `ask` returns for `--list`. Asks `--host` for each host's variables unless the output has
-/// `_meta.hostvars`.
+/// Adds the groups and hosts that `ask` returns for `--list`. Calls `--host` for each host's
+/// variables unless the output contains `_meta.hostvars`.
 fn listed(path: &Path, ask: &dyn Fn(&[&str]) -> Result<Value>, draft: &mut InventoryBuilder) -> Result<()> {
     let output = ask(&["--list"])?;
     let place = Place::nowhere(&path.display().to_string());
@@ -45,16 +48,16 @@ fn listed(path: &Path, ask: &dyn Fn(&[&str]) -> Result<Value>, draft: &mut Inven
     match output.get("_meta").and_then(|m| m.get("hostvars")) {
         Some(hostvars) => {
             for (host, vars) in hostvars.as_map().into_iter().flatten() {
-                // Variables of a host without a group are not used.
+                // Variables of a host that is in no group are ignored.
                 variables(&host.to_string(), vars, draft);
             }
         }
-        // Only the hosts that it lists: it may know nothing of others.
+        // Query only the hosts that this script listed, because it may not recognise others.
         None => {
             for host in hosts_of(groups) {
                 match ask(&["--host", &host]) {
                     Ok(vars) => variables(&host, &vars, draft),
-                    // The other hosts keep theirs.
+                    // Only warn, so that the other hosts keep their variables.
                     Err(error) => draft.warn(error.note(format!("`{host}` has no variables of this script"))),
                 }
             }
@@ -63,7 +66,7 @@ fn listed(path: &Path, ask: &dyn Fn(&[&str]) -> Result<Value>, draft: &mut Inven
     Ok(())
 }
 
-/// The hosts that the output lists, each once.
+/// Returns the distinct hosts in the script's output.
 fn hosts_of(groups: &Map) -> IndexSet<String> {
     let listed = |body: &Value| body.as_list().or_else(|| body.get("hosts")?.as_list()).unwrap_or_default().to_vec();
     groups
@@ -74,7 +77,7 @@ fn hosts_of(groups: &Map) -> IndexSet<String> {
         .collect()
 }
 
-/// Sets the entries of the dictionary `vars` as variables of a host, which are never rendered.
+/// Sets the entries of the dictionary `vars` as host variables that are never rendered.
 fn variables(host: &str, vars: &Value, draft: &mut InventoryBuilder) {
     for (key, value) in vars.as_map().into_iter().flatten() {
         draft.host_var(host, &key.to_string(), Var::Data(value.clone()));
@@ -91,7 +94,7 @@ fn group(name: &str, body: &Value, place: &Place, draft: &mut InventoryBuilder) 
     let map = body.as_map().ok_or_else(|| malformed("neither a list of hosts nor a dictionary is the value"))?;
     let sections = ["hosts", "vars", "children"];
     if !map.is_empty() && !sections.iter().any(|s| map.contains_key(*s)) {
-        // The oldest form: a single host with its variables.
+        // The legacy form: a single host with its variables.
         add_host(&Value::str(name), name, place, draft)?;
         variables(name, body, draft);
         return Ok(());
@@ -108,7 +111,8 @@ fn group(name: &str, body: &Value, place: &Place, draft: &mut InventoryBuilder) 
     Ok(())
 }
 
-/// Returns the list under `key`: empty if it is missing or null, `None` if it is of another type.
+/// Returns the list under `key`, which is empty if the key is missing or null. Returns `None` for
+/// any other type.
 fn list<'a>(map: &'a Map, key: &str) -> Option<&'a [Value]> {
     match map.get(key) {
         None | Some(Value::Null) => Some(&[]),

@@ -1,4 +1,5 @@
-//! Inventories in TOML: the same groups as in YAML; `children` is a list of names.
+//! TOML inventories. They have the same structure as YAML inventories, except that `children` is a
+//! list of names.
 
 use crate::error::{Diagnostic, Result};
 use crate::source::{Place, Source};
@@ -6,10 +7,10 @@ use crate::yaml::{Data, Node};
 use std::ops::Range;
 use toml::de::{DeTable, DeValue};
 
-/// The groups of a document, as their YAML would give them.
+/// Parses a TOML inventory into the equivalent YAML node.
 ///
 /// # Errors
-/// What is no TOML, with its place.
+/// Returns the syntax error and its location if the source is not valid TOML.
 pub(crate) fn parse(source: &Source) -> Result<Node> {
     let text = source.text();
     let document = DeTable::parse(text).map_err(|error| {
@@ -21,7 +22,7 @@ pub(crate) fn parse(source: &Source) -> Result<Node> {
     Ok(Node::new(place(source, &(0..0)), Data::Map(groups.collect())))
 }
 
-/// Returns a group with its `children` list turned into a dictionary, as YAML inventories have it.
+/// Converts a group's `children` list to the dictionary that YAML inventories use.
 fn group(body: &Node) -> Node {
     let Some(pairs) = body.as_map() else { return body.clone() };
     let child = |name: &Node| (name.clone(), Node::new(name.place().clone(), Data::Null));
@@ -59,7 +60,7 @@ fn node(source: &Source, value: &toml::Spanned<DeValue<'_>>) -> Node {
     Node::new(place(source, &value.span()), data)
 }
 
-/// The place of a range of bytes.
+/// Converts a byte range to a source position.
 fn place(source: &Source, range: &Range<usize>) -> Place {
     let before = source.text().get(..range.start).unwrap_or_default();
     let line = before.bytes().filter(|byte| *byte == b'\n').count() + 1;

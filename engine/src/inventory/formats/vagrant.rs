@@ -1,4 +1,4 @@
-//! Machines of Vagrant: a folder with a Vagrantfile is an inventory, read from `vagrant ssh-config`.
+//! Vagrant inventories: a directory with a Vagrantfile is read through `vagrant ssh-config`.
 
 use crate::error::{Diagnostic, Result};
 use crate::inventory::builder::InventoryBuilder;
@@ -12,36 +12,38 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-/// Prints the networks of a machine: bridges, the default route, then addresses. It needs nothing but a shell and `ip`.
+/// A script that prints a machine's bridges, default route and addresses. It needs only a shell and
+/// `ip`.
 const NETWORKS: &str = "for b in /sys/class/net/*/bridge; do b=${b%/bridge}; echo \"bridge ${b##*/}\"; done; \
     ip -4 route show default; ip -4 -o address show scope global";
 
-/// Options of ssh for which there are variables.
+/// SSH options that map to host variables.
 const VARIABLES: [(&str, &str); 4] =
     [("HostName", "ansible_host"), ("User", "ansible_user"), ("Port", "ansible_port"), ("IdentityFile", "ansible_ssh_private_key_file")];
 
-/// A machine in the configuration of ssh.
+/// A machine's `Host` block in the SSH configuration.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Machine {
     name: String,
     options: Vec<(String, String)>,
 }
 
-/// How long to wait for another Vagrant process that works on the machines.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// How long to wait for another Vagrant process that is using the machines.
+const BUSY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Adds the machines of a Vagrantfile: how to reach each, its address in a private network as `private_ip`, and a group
-/// for those whose names differ in their number only.
+/// Adds the machines of a Vagrantfile, with their connection variables and their private network
+/// address as `private_ip`. Machines whose names differ only in a trailing number form a group.
 ///
 /// # Errors
-/// Vagrant is not installed, has no machines here, or not all of them run.
+/// Fails if Vagrant is not installed, has no machines here, or some machines are not running.
 pub(crate) fn read(vagrantfile: &Path, draft: &mut InventoryBuilder) -> Result<()> {
     let folder = folder_of(vagrantfile);
     let place = Place::nowhere(&vagrantfile.display().to_string());
     let ask = || vagrant(&folder, &["ssh-config"]).map_err(|error| Box::new(error.at(&place)));
     let (began, mut output) = (Instant::now(), ask()?);
-    // `vagrant up` boots machines in parallel, and says nothing about those that are not ready.
-    while !output.status.success() && is_busy(&output) && began.elapsed() < PATIENCE {
+    // `vagrant up` boots machines in parallel, and their configuration is unavailable until they
+    // are ready.
+    while !output.status.success() && is_busy(&output) && began.elapsed() < BUSY_TIMEOUT {
         std::thread::sleep(Duration::from_secs(1));
         output = ask()?;
     }
@@ -75,7 +77,7 @@ pub(crate) fn read(vagrantfile: &Path, draft: &mut InventoryBuilder) -> Result<(
 fn vagrant(folder: &Path, args: &[&str]) -> Result<Output> {
     let mut command = Command::new("vagrant");
     command.args(args).current_dir(folder).stdin(Stdio::null());
-    // The working folder selects the machines. Checking for updates of Vagrant would only take time.
+    // The working directory selects the machines. Vagrant's update check would only add delay.
     command.env_remove("VAGRANT_CWD").env("VAGRANT_CHECKPOINT_DISABLE", "1").env("VAGRANT_NO_COLOR", "1");
     crate::source::output::of(&mut command, &format!("vagrant {}", args.join(" "))).map_err(|error| {
         Box::new(match error.kind() {
@@ -86,7 +88,8 @@ fn vagrant(folder: &Path, args: &[&str]) -> Result<Output> {
     })
 }
 
-/// Returns true if another Vagrant process works on a machine. Its message is always in English.
+/// Returns true if another Vagrant process is using a machine. Vagrant always prints this message
+/// in English.
 fn is_busy(output: &Output) -> bool {
     String::from_utf8_lossy(&output.stderr).split_whitespace().collect::<Vec<_>>().join(" ").contains("another Vagrant process")
 }
@@ -104,7 +107,8 @@ fn ssh_config_error(folder: &Path, output: &Output) -> Diagnostic {
         .hint(format!("boot what is down: cd {} && vagrant up", quote(&folder.display().to_string())))
 }
 
-/// The machines that are not running, with their state, from `vagrant status --machine-readable`: `time,machine,state,VALUE`.
+/// Returns the machines that are not running, with their states. Parses the
+/// `time,machine,state,VALUE` rows of `vagrant status --machine-readable`.
 fn stopped(text: &str) -> Vec<(&str, &str)> {
     let rows = text.lines().map(|line| line.split(',').collect::<Vec<_>>());
     rows.filter_map(|row| match row[..] {
@@ -114,7 +118,7 @@ fn stopped(text: &str) -> Vec<(&str, &str)> {
     .collect()
 }
 
-/// Reads the blocks of an ssh configuration. Values with spaces are quoted.
+/// Parses the `Host` blocks of an SSH configuration. Values with spaces are quoted.
 fn machines(config: &str) -> Result<Vec<Machine>> {
     let mut machines: Vec<Machine> = Vec::new();
     for line in config.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {
@@ -132,7 +136,8 @@ fn machines(config: &str) -> Result<Vec<Machine>> {
     Ok(machines)
 }
 
-/// Turns the options of a machine into variables. Those without a variable become arguments of ssh.
+/// Converts a machine's SSH options to variables. Options without a matching variable become `ssh`
+/// arguments.
 fn variables(machine: &Machine) -> Vec<(&'static str, Value)> {
     let mut found: Vec<(&'static str, Value)> = Vec::new();
     let mut args = Vec::new();
@@ -142,7 +147,7 @@ fn variables(machine: &Machine) -> Vec<(&'static str, Value)> {
                 found.push((name, value.parse::<i64>().map_or_else(|_| Value::str(value), Value::from)));
             }
             _ if key == "Include" => args.push(format!("-F {}", quote(value))),
-            // A lower level would hide why ssh cannot reach a machine.
+            // A quieter level would hide why `ssh` cannot reach a machine.
             _ if key == "LogLevel" => args.push("-o LogLevel=ERROR".to_owned()),
             _ => args.push(format!("-o {}", quote(&format!("{key}={value}")))),
         }
@@ -153,14 +158,16 @@ fn variables(machine: &Machine) -> Vec<(&'static str, Value)> {
     found
 }
 
-/// Returns a machine's name without its trailing number, such as `web` for `web-1` and `web2`; `None` for a name without a number.
+/// Returns a machine's name without its trailing number, such as `web` for `web-1` and `web2`.
+/// Returns `None` for a name without a number.
 fn family(name: &str) -> Option<&str> {
     let family = name.trim_end_matches(|c: char| c.is_ascii_digit());
     let bare = family.trim_end_matches(['-', '_', '.']);
     (family.len() < name.len() && !bare.is_empty()).then_some(bare)
 }
 
-/// The private address of each machine, if it has one. All machines are asked in parallel. Errors are the messages of ssh.
+/// Queries all machines in parallel for their private addresses. An error contains the messages
+/// from `ssh`.
 fn private_addresses(config: &str, machines: &[Machine]) -> Vec<Result<Option<String>, Vec<String>>> {
     let file = tempfile::NamedTempFile::new().and_then(|mut file| file.write_all(config.as_bytes()).map(|()| file));
     let file = match file {
@@ -182,12 +189,13 @@ fn private_addresses(config: &str, machines: &[Machine]) -> Vec<Result<Option<St
     })
 }
 
-/// The word that follows another.
+/// Returns the word that follows `word` in a row.
 fn after<'a>(row: &[&'a str], word: &str) -> Option<&'a str> {
     row.iter().position(|w| *w == word).and_then(|at| row.get(at + 1).copied())
 }
 
-/// The first address in a machine's response to [`NETWORKS`] that belongs neither to the default route nor to a bridge.
+/// Returns the first address in the output of [`NETWORKS`] that belongs to neither the default
+/// route's interface nor a bridge.
 fn private_address(answer: &str) -> Option<&str> {
     let rows: Vec<Vec<&str>> = answer.lines().map(|line| line.split_whitespace().collect()).collect();
     let others: Vec<&str> = rows

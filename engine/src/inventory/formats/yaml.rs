@@ -1,4 +1,4 @@
-//! Inventories in YAML: groups with `hosts`, `vars` and `children`.
+//! YAML inventories: groups with `hosts`, `vars` and `children`.
 
 use crate::error::Diagnostic;
 use crate::inventory::Var;
@@ -7,7 +7,8 @@ use crate::yaml::Node;
 
 const KEYS: [&str; 3] = ["hosts", "vars", "children"];
 
-/// Adds the groups of a YAML inventory to `draft`, or runs the plugin that its key `plugin` names. Records errors in `draft`.
+/// Adds the groups of a YAML inventory to `draft`, or runs the plugin named by its `plugin` key.
+/// Records errors in `draft`.
 pub(crate) fn read(root: &Node, draft: &mut InventoryBuilder) {
     let pairs = root.as_map().unwrap_or_default();
     if let Some((key, value)) = pairs.iter().find(|(k, _)| k.as_str() == Some("plugin")) {
@@ -38,7 +39,8 @@ fn unknown_plugin(name: &modules::value::Value, place: &crate::source::Place) ->
     error.hint("it runs where ansible-core is installed beside this program; an executable script that prints JSON needs none")
 }
 
-/// Adds a group with its hosts, variables and children, and returns its name. Warns and returns `None` if its body is no dictionary.
+/// Adds a group with its hosts, variables and children, and returns its name. Warns and returns
+/// `None` if its body is not a dictionary.
 fn group(key: &Node, body: &Node, draft: &mut InventoryBuilder) -> Option<String> {
     let name = key.raw().to_string();
     let Some(pairs) = body.as_map().or_else(|| body.is_null().then_some(&[])) else {
@@ -91,7 +93,7 @@ fn entry(section: &str, owner: &str, key: &Node, value: &Node, draft: &mut Inven
     }
 }
 
-/// Adds the hosts that `key` stands for to the group `owner`, with the variables in `value`.
+/// Adds the hosts that `key` expands to, with the variables in `value`, to the group `owner`.
 fn host(owner: &str, key: &Node, value: &Node, draft: &mut InventoryBuilder) {
     let Some(vars) = value.as_map().or_else(|| value.is_null().then_some(&[])) else {
         let error = Diagnostic::input("variables of a host must be a dictionary").at(value.place());

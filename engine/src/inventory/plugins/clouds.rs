@@ -1,4 +1,4 @@
-//! Machines and databases that are rented.
+//! Inventory plugins for cloud providers.
 
 pub(super) mod aws_ec2;
 pub(super) mod aws_rds;

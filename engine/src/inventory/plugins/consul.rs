@@ -1,7 +1,9 @@
-//! `consul`: the nodes of a Consul datacenter. Ansible has no such plugin; the options are this program's own.
+//! `consul`: the nodes of a Consul datacenter. Ansible has no equivalent plugin, so the options are
+//! specific to `engine`.
 //!
-//! Sources: <https://developer.hashicorp.com/consul/api-docs/catalog> for the service,
-//! <https://developer.hashicorp.com/consul/commands#environment-variables> for the variables.
+//! Sources: <https://developer.hashicorp.com/consul/api-docs/catalog> for the API,
+//! <https://developer.hashicorp.com/consul/commands#environment-variables> for the environment
+//! variables.
 
 use super::{Findings, Found, Plugin};
 use crate::error::Result;
@@ -40,7 +42,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let failed = |failure: Box<Failure>| options.failed(*failure);
     let nodes = api.get(&format!("/catalog/nodes?{query}")).map_err(failed)?;
     let names: Vec<String> = nodes.as_array().into_iter().flatten().filter_map(|node| node["Node"].as_str()).map(str::to_owned).collect();
-    // The filter is one of nodes.
+    // The filter applies only to the node list.
     let query: Vec<&str> = query.split('&').filter(|part| !part.starts_with("filter=")).collect();
     let query = query.join("&");
     let told = services::side_by_side(&names, |name| api.get(&format!("/catalog/node-services/{}?{query}", encoded(name))));
@@ -67,7 +69,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
             (Value::str("consul_services"), Value::map(services.iter().map(one))),
         ]);
         if options.holds_all("filters", &vars)? {
-            // Services are what nodes are for, so each is a group.
+            // Add the node to a group for each of its services.
             let groups =
                 services.iter().map(|service| crate::inventory::formats::constructed::safe(&part(service, "Service").to_string(), false));
             found.push(Found { names: vec![name], vars, groups: groups.collect(), ..Found::default() });

@@ -1,18 +1,19 @@
-//! `hostnames`: what machines are called. Those of `aws_ec2` are named by the filters of `DescribeInstances`.
+//! The `hostnames` option, which determines host names. For `aws_ec2`, its entries are
+//! `DescribeInstances` filter names.
 
 use super::aws_ec2::tags;
 use crate::error::Result;
 use crate::inventory::options::Options;
 use modules::value::{Map, Value};
 
-/// Filters whose value stands in the instance under the same name.
-const SAME: &str = "architecture client-token hypervisor iam-instance-profile.arn image-id instance-id instance-lifecycle instance-type \
+/// Filters whose value is in the instance field of the same name.
+const SAME_NAME_FILTERS: &str = "architecture client-token hypervisor iam-instance-profile.arn image-id instance-id instance-lifecycle instance-type \
                     kernel-id key-name launch-time owner-id platform private-dns-name private-ip-address ramdisk-id requester-id \
                     reservation-id root-device-name root-device-type source-dest-check spot-instance-request-id subnet-id \
                     virtualization-type vpc-id";
 
-/// The other filters, and the way to their value.
-const ELSEWHERE: &[(&str, &str)] = &[
+/// The other filters, and the paths to their values.
+const FILTER_PATHS: &[(&str, &str)] = &[
     ("affinity", "placement.affinity"),
     ("availability-zone", "placement.availability_zone"),
     ("block-device-mapping.attach-time", "block_device_mappings.ebs.attach_time"),
@@ -64,8 +65,8 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("tenancy", "placement.tenancy"),
 ];
 
-/// Returns all candidate host names of an EC2 instance by the entries of `hostnames`, in order; without entries, its public and private DNS
-/// names.
+/// Returns an EC2 instance's candidate host names for the entries of `hostnames`, in order.
+/// Defaults to its public and private DNS names.
 pub(super) fn of(instance: &Value, entries: &[Value], options: &Options<'_>) -> Result<Vec<String>> {
     match entries {
         [] => Ok(["dns-name", "private-dns-name"].into_iter().flat_map(|name| plain(instance, name)).collect()),
@@ -73,8 +74,8 @@ pub(super) fn of(instance: &Value, entries: &[Value], options: &Options<'_>) -> 
     }
 }
 
-/// Resolves entries of `hostnames`, which are strings or have `name`, `prefix` and `separator`, into host names. `plain` looks up the
-/// values of one attribute name.
+/// Resolves the entries of `hostnames` into host names. An entry is a string or a dictionary with
+/// `name`, `prefix` and `separator`. `plain` looks up the values of one attribute.
 pub(super) fn chosen(entries: &[Value], options: &Options<'_>, plain: &dyn Fn(&str) -> Vec<String>) -> Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in entries {
@@ -104,28 +105,30 @@ fn one(written: &str, options: &Options<'_>, plain: &dyn Fn(&str) -> Vec<String>
     let Some((name, filters)) = written.split_once('|') else { return Ok(plain(written)) };
     let mut names = Vec::new();
     for value in plain(name.trim()) {
-        // The value is data that anybody with rights to tag may write: it never becomes a part of the expression.
+        // Anyone who can set tags controls this value, so it must never become part of the
+        // expression.
         let name = options.filtered(&value, filters)?.to_string();
         names.extend(Some(name).filter(|name| !name.is_empty()));
     }
     Ok(names)
 }
 
-/// Returns an instance's values for an EC2 filter name or `tag:…`. An unknown name is returned as it is.
+/// Returns an instance's values for an EC2 filter name or `tag:…`. An unknown name is returned
+/// unchanged.
 fn plain(instance: &Value, name: &str) -> Vec<String> {
     if let Some(wanted) = name.strip_prefix("tag:") {
         return of_tags(&tags(instance), wanted);
     }
-    let same = || SAME.split_whitespace().any(|known| known == name).then(|| name.replace('-', "_"));
-    let elsewhere = ELSEWHERE.iter().find(|(known, _)| *known == name).map(|(_, path)| (*path).to_owned());
+    let same = || SAME_NAME_FILTERS.split_whitespace().any(|known| known == name).then(|| name.replace('-', "_"));
+    let elsewhere = FILTER_PATHS.iter().find(|(known, _)| *known == name).map(|(_, path)| (*path).to_owned());
     let Some(path) = elsewhere.or_else(same) else { return vec![name.to_owned()] };
     let step = |at: &Value, name: &str| at.as_list().map_or(Some(at), <[Value]>::first)?.get(name).cloned();
     let found = path.split('.').try_fold(instance.clone(), |at, name| step(&at, name));
     found.map(|value| value.to_string()).filter(|text| !text.is_empty()).into_iter().collect()
 }
 
-/// Returns the host names that a comma list of tags gives: `Name` gives that tag's value, and `Name=web` gives `Name_web` if the tag has
-/// that value.
+/// Returns the host names for a comma-separated list of tags: `Name` yields that tag's value, and
+/// `Name=web` yields `Name_web` if the tag has that value.
 pub(super) fn of_tags(tags: &Map, wanted: &str) -> Vec<String> {
     let one = |part: &str| match part.split_once('=') {
         Some((name, value)) => tags.get(name).filter(|has| has.to_string() == value).map(|_| format!("{name}_{value}")),

@@ -1,4 +1,4 @@
-//! Virtual machines, containers and pods, where they run.
+//! Inventory plugins for hypervisors and container platforms.
 
 pub(super) mod docker_containers;
 pub(super) mod kubernetes;

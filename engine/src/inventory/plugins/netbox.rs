@@ -1,7 +1,8 @@
-//! `netbox.netbox.nb_inventory`: devices and virtual machines of NetBox.
+//! `netbox.netbox.nb_inventory`: NetBox devices and virtual machines.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/netbox/netbox/nb_inventory_inventory.html> for the options,
-//! <https://netboxlabs.com/docs/netbox/integrations/rest-api/> for the service.
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/netbox/netbox/nb_inventory_inventory.html>
+//! for the options, <https://netboxlabs.com/docs/netbox/integrations/rest-api/> for the API.
 
 use super::{Findings, Found, Plugin};
 use crate::error::Result;
@@ -17,8 +18,8 @@ mod variables;
 pub(super) const PLUGIN: Plugin =
     Plugin { name: "netbox.netbox.nb_inventory", earlier: &[], endings: &[], beyond: &[], group: None, ask, hosts };
 
-/// What is told of places and things around machines, by the name in the answer. All of it is small.
-const AROUND: [(&str, &str); 5] = [
+/// The related lists that are always fetched, as response key and API path. All of them are small.
+const RELATED_LISTS: [(&str, &str); 5] = [
     ("sites", "/dcim/sites/"),
     ("regions", "/dcim/regions/"),
     ("site_groups", "/dcim/site-groups/"),
@@ -60,7 +61,8 @@ fn all(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
     api.pages(path, "results", |page| page_of(path, page.get("next")))
 }
 
-/// Returns the filters that the option `name` lists as a percent-encoded query string of `&key=value` parts.
+/// Returns the filters in the option `name` as a percent-encoded query string of `&key=value`
+/// parts.
 fn filters(options: &Options<'_>, name: &str) -> Result<String> {
     let mut query = String::new();
     for entry in options.list(name)? {
@@ -87,7 +89,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let mut machines = services::side_by_side(&machines, |path| all(&api, path)).map_err(failed)?;
     let (virtuals, devices) = (machines.pop().unwrap_or_default(), machines.pop().unwrap_or_default());
 
-    let mut wanted: Vec<(&str, String)> = AROUND.iter().map(|(name, path)| (*name, format!("{path}?limit=0"))).collect();
+    let mut wanted: Vec<(&str, String)> = RELATED_LISTS.iter().map(|(name, path)| (*name, format!("{path}?limit=0"))).collect();
     let mut add = |name: &'static str, path: &str, query: &str| wanted.push((name, format!("{path}?limit=0{query}")));
     if flag("racks", true)? {
         add("racks", "/dcim/racks/", "");
@@ -123,7 +125,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
         }
     }
     let answers = services::side_by_side(&wanted, |(name, path)| match all(&api, path) {
-        // Older versions have no groups of sites or locations.
+        // Older NetBox versions have no site groups or locations.
         Err(failure) if failure.status == Some(404) && ["site_groups", "locations"].contains(name) => Ok(Vec::new()),
         answer => answer,
     });
@@ -136,7 +138,8 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     Ok(answer.into())
 }
 
-/// Splits the ids of these machines into query strings of `&key=id` parts, each at most `longest` bytes long.
+/// Splits the IDs of these machines into query strings of `&key=id` parts, each at most `longest`
+/// bytes long.
 fn id_queries(machines: &[Json], key: &str, longest: usize) -> Vec<String> {
     let mut found: Vec<String> = Vec::new();
     for id in machines.iter().filter_map(|machine| machine["id"].as_u64()) {
@@ -149,7 +152,7 @@ fn id_queries(machines: &[Json], key: &str, longest: usize) -> Vec<String> {
     found
 }
 
-/// Returns the value at a dotted path as text; `None` if it is missing, null or empty.
+/// Returns the value at a dotted path as a string, or `None` if it is missing, null or empty.
 fn text(of: &Value, way: &str) -> Option<String> {
     super::at(of, way).map(|value| value.to_string()).filter(|text| !text.is_empty())
 }
@@ -169,7 +172,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
         }
         let own = field.as_ref().and_then(|field| text(machine, &format!("custom_fields.{field}")));
         let name = own.or_else(|| text(chassis?, "name")).or_else(|| text(machine, "name"));
-        // A device needs no name in NetBox, but its number stays the same.
+        // NetBox devices may be unnamed, so fall back to the ID, which is stable.
         let name = name.unwrap_or_else(|| format!("device-{}", text(machine, "id").unwrap_or_default()));
         let known = telling.of(machine, is_virtual)?;
         let groups = grouping.of(machine, &known);

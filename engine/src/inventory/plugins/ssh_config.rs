@@ -1,6 +1,7 @@
-//! `ssh_config`: the hosts that a configuration of ssh names. Ansible has no such plugin; the options are this program's own.
+//! `ssh_config`: the hosts in an SSH configuration file. Ansible has no equivalent plugin, so the
+//! options are specific to `engine`.
 //!
-//! Source: <https://man.openbsd.org/ssh_config> for the file.
+//! Source: <https://man.openbsd.org/ssh_config> for the file format.
 
 use super::{Findings, Found, Plugin};
 use crate::error::Result;
@@ -13,42 +14,44 @@ use std::path::{Path, PathBuf};
 
 pub(super) const PLUGIN: Plugin = Plugin { name: "engine.ssh_config", earlier: &[], endings: &[], beyond: &[], group: None, ask, hosts };
 
-/// How deep files may include each other, as for ssh itself.
-const DEPTH: usize = 16;
+/// The maximum `Include` depth, the same as in `ssh`.
+const MAX_INCLUDE_DEPTH: usize = 16;
 
-/// Names, each with the options that its own lines have.
+/// Host names, each with the options in its own `Host` blocks.
 type Hosts = IndexMap<String, Map>;
 
-/// The file that ssh reads by itself.
-const USUAL: &str = "~/.ssh/config";
+/// The file that `ssh` reads by default.
+const DEFAULT_PATH: &str = "~/.ssh/config";
 
-/// Reads the ssh configuration at the option `path`, by default `~/.ssh/config`, and returns each host's options by its name.
+/// Reads the SSH configuration at the option `path`, by default `~/.ssh/config`, and returns each
+/// host's options by name.
 fn ask(options: &Options<'_>) -> Result<Value> {
-    let path = options.around.path(&options.text(&["path"])?.unwrap_or_else(|| USUAL.into()));
+    let path = options.around.path(&options.text(&["path"])?.unwrap_or_else(|| DEFAULT_PATH.into()));
     let mut found = Hosts::new();
     read(&path, &options.around, 0, &mut Vec::new(), &mut found).map_err(|failure| options.failed(*failure))?;
     Ok(Value::map(found.into_iter().map(|(name, known)| (name, Value::from(known)))))
 }
 
-/// Parses an ssh configuration file into `found`, following `Include`. `block` holds the names of the current `Host` block.
+/// Parses an SSH configuration file into `found`, following `Include`. `block` contains the names
+/// of the current `Host` block.
 fn read(path: &Path, around: &Environment, depth: usize, block: &mut Vec<String>, found: &mut Hosts) -> services::Result<()> {
     let text = std::fs::read_to_string(path)
         .map_err(|e| Box::new(Failure::new(format!("cannot read the configuration of ssh {}", path.display())).note(e.to_string())))?;
     for line in text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')) {
-        // `Port 22`, `Port=22` and `Port = "22"` are the same.
+        // `Port 22`, `Port=22` and `Port = "22"` are equivalent.
         let (key, value) = line.split_at(line.find(|c: char| c.is_whitespace() || c == '=').unwrap_or(line.len()));
         let value = value.trim_start_matches(|c: char| c.is_whitespace() || c == '=');
         let words = split_args(value).unwrap_or_else(|_| vec![value.to_owned()]);
         match key.to_ascii_lowercase().as_str() {
             "host" => {
-                // Patterns are for hosts that have no lines of their own.
+                // Skip wildcard and negated patterns, which do not name a host.
                 *block = words.into_iter().filter(|word| !word.contains(['*', '?', '!'])).collect();
                 for name in block.iter() {
                     found.entry(name.clone()).or_default();
                 }
             }
             "match" => block.clear(),
-            "include" if depth < DEPTH => {
+            "include" if depth < MAX_INCLUDE_DEPTH => {
                 for word in &words {
                     for file in included(word, around) {
                         read(&file, around, depth + 1, &mut block.clone(), found)?;
@@ -57,7 +60,7 @@ fn read(path: &Path, around: &Environment, depth: usize, block: &mut Vec<String>
             }
             key => {
                 for name in block.iter() {
-                    // The first value counts.
+                    // The first value wins.
                     found.entry(name.clone()).or_default().entry(Value::str(key)).or_insert_with(|| Value::from(words.join(" ")));
                 }
             }
@@ -66,7 +69,8 @@ fn read(path: &Path, around: &Environment, depth: usize, block: &mut Vec<String>
     Ok(())
 }
 
-/// The files of `Include`: they are looked for beside the user's configuration, and the last part may be a pattern.
+/// Returns the files for an `Include` argument. Relative paths are resolved against `~/.ssh`, and
+/// the last component may contain a wildcard.
 fn included(written: &str, around: &Environment) -> Vec<PathBuf> {
     let path = around.path(written);
     let path = if path.is_absolute() { path } else { around.path("~/.ssh").join(path) };
@@ -83,10 +87,11 @@ fn included(written: &str, around: &Environment) -> Vec<PathBuf> {
 
 /// Turns the `Host` entries that pass `filters` into inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
-    let path = options.text(&["path"])?.map(|path| options.around.path(&path)).filter(|path| *path != options.around.path(USUAL));
+    let path = options.text(&["path"])?.map(|path| options.around.path(&path)).filter(|path| *path != options.around.path(DEFAULT_PATH));
     let mut found = Vec::new();
     for (name, known) in answer.as_map().into_iter().flatten() {
-        // ssh finds address, user and port by the name; only another file has to be told to it.
+        // `ssh` looks up the address, user and port by host name, so only a non-default file needs
+        // to be passed to it.
         let mut vars = Map::from_iter([(Value::str("ssh_config"), known.clone())]);
         if let Some(path) = &path {
             let path = std::path::absolute(path).unwrap_or_else(|_| path.clone());

@@ -1,7 +1,8 @@
-//! `cloud.terraform.terraform_state` and `cloud.terraform.terraform_provider`: machines in the state of Terraform and OpenTofu.
+//! `cloud.terraform.terraform_state` and `cloud.terraform.terraform_provider`: machines in
+//! Terraform and OpenTofu state.
 //!
-//! Sources: <https://github.com/ansible-collections/cloud.terraform/tree/main/docs> for the options,
-//! <https://developer.hashicorp.com/terraform/language/backend> for where states are.
+//! Sources: <https://github.com/ansible-collections/cloud.terraform/tree/main/docs> for the
+//! options, <https://developer.hashicorp.com/terraform/language/backend> for the backends.
 
 use super::hostnames;
 use super::terraform_backend::{project, state};
@@ -11,7 +12,8 @@ use crate::inventory::options::Options;
 use indexmap::{IndexMap, IndexSet};
 use modules::value::{Map, Value};
 
-/// What machines are in a state: every type that the file maps, else these.
+/// Reads the machine resources in a state: the types in `MACHINE_TYPES` and those in the file's
+/// `provider_mapping`.
 pub(super) const STATE: Plugin = Plugin {
     name: "cloud.terraform.terraform_state",
     earlier: &[],
@@ -22,7 +24,7 @@ pub(super) const STATE: Plugin = Plugin {
     hosts: machines,
 };
 
-/// What a project says itself with the resources `ansible_host` and `ansible_group`.
+/// Reads the `ansible_host` and `ansible_group` resources that a project declares.
 pub(super) const PROVIDER: Plugin = Plugin {
     name: "cloud.terraform.terraform_provider",
     earlier: &[],
@@ -33,8 +35,8 @@ pub(super) const PROVIDER: Plugin = Plugin {
     hosts: declared,
 };
 
-/// Providers, by whatever registry they come from, and their resources that are machines.
-const MACHINES: [(&str, &[&str]); 3] = [
+/// The resource types that are machines, by provider name without the registry.
+const MACHINE_TYPES: [(&str, &[&str]); 3] = [
     ("hashicorp/aws", &["aws_instance"]),
     ("hashicorp/azurerm", &["azurerm_virtual_machine", "azurerm_linux_virtual_machine", "azurerm_windows_virtual_machine"]),
     ("hashicorp/google", &["google_compute_instance"]),
@@ -48,7 +50,8 @@ struct Resource {
     values: Value,
 }
 
-/// The resources of a state file, version 4. Those of child modules only where the file wants them.
+/// Returns the resources in a version 4 state file. Resources in child modules are included only if
+/// `children` is true.
 fn resources(state: &Value, children: bool) -> Vec<Resource> {
     let text = |value: &Value, name: &str| value.get(name).map(ToString::to_string).unwrap_or_default();
     let mut found = Vec::new();
@@ -56,7 +59,8 @@ fn resources(state: &Value, children: bool) -> Vec<Resource> {
         if resource.get("module").is_some() && !children {
             continue;
         }
-        // `provider["registry.terraform.io/hashicorp/aws"]`, with an alias after it.
+        // The format is `provider["registry.terraform.io/hashicorp/aws"]`, optionally followed by
+        // an alias.
         let provider = text(resource, "provider").split('"').nth(1).unwrap_or_default().to_owned();
         for instance in resource.get("instances").and_then(Value::as_list).unwrap_or_default() {
             let values = instance.get("attributes").cloned().unwrap_or_default();
@@ -68,7 +72,7 @@ fn resources(state: &Value, children: bool) -> Vec<Resource> {
     found
 }
 
-/// Returns a value with the part at a path of Terraform's `sensitive_attributes` marked as secret.
+/// Marks the part of a value at a `sensitive_attributes` path as secret.
 fn with_secret_at(value: &Value, path: &[Value]) -> Value {
     let Some((step, rest)) = path.split_first() else { return value.clone().into_secret() };
     let key = step.get("value").map(|key| key.get("value").unwrap_or(key).clone()).unwrap_or_default();
@@ -88,7 +92,8 @@ fn with_secret_at(value: &Value, path: &[Value]) -> Value {
     }
 }
 
-/// The outputs of states as one variable of all hosts, where the file names it with `outputs`. The original has no such option.
+/// Exposes the states' outputs to all hosts as one variable, if the `outputs` option names it.
+/// Ansible's plugin has no such option.
 fn outputs(states: &[Value], options: &Options<'_>) -> Result<Vec<FoundGroup>> {
     let Some(given) = options.value(&["outputs"])? else { return Ok(Vec::new()) };
     let is_name = |text: &&str| !text.is_empty() && text.chars().all(|c| c.is_alphanumeric() || c == '_');
@@ -112,9 +117,9 @@ fn machines(state: &Value, options: &Options<'_>) -> Result<Findings> {
         wanted.push((name.to_string(), types.iter().map(ToString::to_string).collect()));
     }
     let is_machine = |resource: &Resource| {
-        // Terraform and OpenTofu have registries of their own.
+        // Ignore the registry, which differs between Terraform and OpenTofu.
         let short = resource.provider.split_once('/').map_or("", |(_, short)| short);
-        MACHINES.iter().any(|(name, types)| *name == short && types.contains(&resource.kind.as_str()))
+        MACHINE_TYPES.iter().any(|(name, types)| *name == short && types.contains(&resource.kind.as_str()))
             || wanted.iter().any(|(name, types)| (*name == resource.provider || name == short) && types.contains(&resource.kind))
     };
     let names = options.list("hostnames")?;
@@ -126,7 +131,7 @@ fn machines(state: &Value, options: &Options<'_>) -> Result<Findings> {
             [] => Some(format!("{}_{}", resource.kind, resource.name)),
             entries => hostnames::chosen(entries, options, &plain)?.into_iter().next(),
         };
-        // Several of one name are one host, of which the last counts.
+        // Resources with the same name merge into one host, and the last one's values win.
         let Some(name) = name else { continue };
         if found.contains_key(&name) {
             twice.insert(name.clone());

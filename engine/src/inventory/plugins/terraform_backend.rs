@@ -1,4 +1,5 @@
-//! Where the states of Terraform and OpenTofu are: in a file, at an HTTP address, in S3. Other places are read by the program itself.
+//! Fetches Terraform and OpenTofu state. The `local`, `http` and `s3` backends are read directly;
+//! others are read by running Terraform or OpenTofu.
 //!
 //! Source: <https://developer.hashicorp.com/terraform/language/backend>.
 
@@ -12,10 +13,10 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// What a backend is told, by name.
+/// A backend's settings, by name.
 type Config = BTreeMap<String, String>;
 
-/// The state that `backend_type` and `backend_config` name.
+/// Fetches the state specified by `backend_type` and `backend_config`.
 pub(super) fn state(options: &Options<'_>) -> Result<Value> {
     let kind = options.text(&["backend_type"])?.ok_or_else(|| {
         let error = Diagnostic::input("`backend_type` says where the state is, and is missing").at(options.file.place());
@@ -30,22 +31,23 @@ pub(super) fn state(options: &Options<'_>) -> Result<Value> {
         config.extend(text.lines().filter_map(assigned));
     }
     let given = options.value(&["backend_config"])?.unwrap_or_default();
-    flat("", &given, &mut config);
+    flatten_into("", &given, &mut config);
     let program = options.text(&["binary_path"])?;
-    of_backend(&kind, &config, program.as_deref(), options)
+    fetch_state(&kind, &config, program.as_deref(), options)
 }
 
-/// Parses a line `name = "value"` of a backend configuration file; `None` for comments and other lines.
+/// Parses a `name = "value"` line of a backend configuration file. Returns `None` for comments and
+/// other lines.
 fn assigned(line: &str) -> Option<(String, String)> {
     let (name, value) = line.split_once('=').filter(|(name, _)| !name.trim_start().starts_with(['#', '/']))?;
     Some((name.trim().to_owned(), value.trim().trim_matches('"').to_owned()))
 }
 
 /// Flattens nested dictionaries into dotted keys that start with `before`: `endpoints: {s3: …}` becomes `endpoints.s3`. Skips nulls.
-fn flat(before: &str, value: &Value, into: &mut Config) {
+fn flatten_into(before: &str, value: &Value, into: &mut Config) {
     for (name, value) in value.as_map().into_iter().flatten() {
         match value.as_map() {
-            Some(_) => flat(&format!("{before}{name}."), value, into),
+            Some(_) => flatten_into(&format!("{before}{name}."), value, into),
             None if matches!(value, Value::Null) => {}
             None => {
                 into.insert(format!("{before}{name}"), value.reveal().to_string());
@@ -54,7 +56,7 @@ fn flat(before: &str, value: &Value, into: &mut Config) {
     }
 }
 
-/// The states of the projects that `project_path` names, or the file that `state_file` does.
+/// Fetches the states of the projects in `project_path`, or reads `state_file` if it is set.
 pub(super) fn project(options: &Options<'_>) -> Result<Value> {
     let program = options.text(&["binary_path"])?;
     let folders = match options.texts("project_path")? {
@@ -69,18 +71,18 @@ pub(super) fn project(options: &Options<'_>) -> Result<Value> {
             states.push(read(&beside(file), options)?);
             continue;
         }
-        // What `init` has left says where the state is.
+        // `terraform init` records the backend configuration in this file.
         let known =
             std::fs::read_to_string(folder.join(".terraform/terraform.tfstate")).ok().and_then(|text| Value::parse_json(&text).ok());
         match known.as_ref().and_then(|known| known.get("backend")).filter(|backend| backend.truthy()) {
             Some(backend) => {
                 let mut config = Config::new();
-                flat("", backend.get("config").unwrap_or(&Value::Null), &mut config);
+                flatten_into("", backend.get("config").unwrap_or(&Value::Null), &mut config);
                 let kind = backend.get("type").map(ToString::to_string).unwrap_or_default();
                 if kind == "local" {
                     config.insert("path".into(), beside(&local_state(&config, options)).display().to_string());
                 }
-                states.push(of_backend(&kind, &config, program.as_deref(), options)?);
+                states.push(fetch_state(&kind, &config, program.as_deref(), options)?);
             }
             None => states.push(read(&beside("terraform.tfstate"), options)?),
         }
@@ -94,17 +96,18 @@ fn read(path: &Path, options: &Options<'_>) -> Result<Value> {
         let failure = Failure::new(format!("cannot read the state {}", path.display())).note(e.to_string());
         options.failed(failure.hint("apply the project first, or name its state"))
     })?;
-    parsed(&text, &path.display().to_string(), options)
+    parse_state(&text, &path.display().to_string(), options)
 }
 
-/// Parses a Terraform state, which must be unencrypted and of version 4. `place` names its origin in errors.
-fn parsed(text: &[u8], place: &str, options: &Options<'_>) -> Result<Value> {
+/// Parses a Terraform state, which must be unencrypted and in format version 4. `place` names its
+/// origin in errors.
+fn parse_state(text: &[u8], place: &str, options: &Options<'_>) -> Result<Value> {
     let failed = |why: String| options.failed(Failure::new(format!("{place} holds no state of Terraform or OpenTofu")).note(why));
     let state = Value::parse_json(&String::from_utf8_lossy(text)).map_err(|e| failed(e.to_string()))?;
     match state.get("version").and_then(Value::as_int) {
         Some(4) => Ok(state),
         Some(version) => Err(failed(format!("its version is {version}, and 4 is known; newer programs write that one"))),
-        // OpenTofu may encrypt it.
+        // OpenTofu can encrypt the state.
         None if state.get("encrypted_data").is_some() => {
             Err(failed("it is encrypted; set `binary_path` and another `backend_type`".into()))
         }
@@ -113,12 +116,12 @@ fn parsed(text: &[u8], place: &str, options: &Options<'_>) -> Result<Value> {
 }
 
 /// Fetches the state from a backend of this type: `local`, `http` and `s3` directly, others by running Terraform or OpenTofu.
-fn of_backend(kind: &str, config: &Config, program: Option<&str>, options: &Options<'_>) -> Result<Value> {
+fn fetch_state(kind: &str, config: &Config, program: Option<&str>, options: &Options<'_>) -> Result<Value> {
     match kind {
         "local" => read(&options.around.path(&local_state(config, options)), options),
-        "http" => over_http(config, options),
-        "s3" => in_bucket(config, workspace(options), options),
-        _ => by_program(kind, config, program, options),
+        "http" => fetch_from_http(config, options),
+        "s3" => fetch_from_s3(config, workspace(options), options),
+        _ => fetch_with_cli(kind, config, program, options),
     }
 }
 
@@ -127,7 +130,7 @@ fn workspace<'a>(options: &'a Options<'_>) -> Option<&'a str> {
     options.around.get("TF_WORKSPACE").filter(|name| *name != "default")
 }
 
-/// Returns where a `local` backend keeps its state, as seen from the project's folder.
+/// Returns the state path of a `local` backend, relative to the project directory.
 fn local_state(config: &Config, options: &Options<'_>) -> String {
     let get = |name: &str| config.get(name).map(String::as_str).filter(|value| !value.is_empty());
     match (get("path"), workspace(options)) {
@@ -143,7 +146,7 @@ fn option<'a>(config: &'a Config, name: &str, variable: &str, around: &'a Enviro
 }
 
 /// Downloads and parses the state from an `http` backend.
-fn over_http(config: &Config, options: &Options<'_>) -> Result<Value> {
+fn fetch_from_http(config: &Config, options: &Options<'_>) -> Result<Value> {
     let get = |name: &str| option(config, name, &format!("TF_HTTP_{}", name.to_uppercase()), &options.around);
     let address = get("address").ok_or_else(|| options.failed(Failure::new("the backend `http` needs an `address`")))?;
     let request = Request {
@@ -154,7 +157,7 @@ fn over_http(config: &Config, options: &Options<'_>) -> Result<Value> {
     let answer = services::ask(&request, &options.around, |_| false).map_err(|failure| options.failed(*failure))?;
     let place = web::without_password(address);
     match answer.status.unwrap_or_default() {
-        200 => parsed(&answer.body, &place, options),
+        200 => parse_state(&answer.body, &place, options),
         204 | 404 => Err(options.failed(Failure::new(format!("there is no state at {place}")).hint("apply the project first"))),
         status => {
             let failure = Failure::new(format!("{place} does not give the state: {status} {}", answer.reason));
@@ -164,7 +167,7 @@ fn over_http(config: &Config, options: &Options<'_>) -> Result<Value> {
 }
 
 /// Downloads and parses the state of a workspace from an `s3` backend.
-fn in_bucket(config: &Config, workspace: Option<&str>, options: &Options<'_>) -> Result<Value> {
+fn fetch_from_s3(config: &Config, workspace: Option<&str>, options: &Options<'_>) -> Result<Value> {
     let get = |name: &str| config.get(name).map(String::as_str).filter(|value| !value.is_empty());
     let needed = |name: &str| get(name).ok_or_else(|| options.failed(Failure::new(format!("the backend `s3` needs a `{name}`"))));
     let (bucket, key) = (needed("bucket")?, needed("key")?);
@@ -188,11 +191,12 @@ fn in_bucket(config: &Config, workspace: Option<&str>, options: &Options<'_>) ->
     let found = found.ok_or_else(|| {
         options.failed(Failure::new(format!("there is no state at {place}")).hint("apply the project first, or check `key`"))
     })?;
-    parsed(&found, &place, options)
+    parse_state(&found, &place, options)
 }
 
-/// Fetches the state by running `init` and `state pull` in a temporary folder, with `program` or else `terraform` or `tofu`.
-fn by_program(kind: &str, config: &Config, program: Option<&str>, options: &Options<'_>) -> Result<Value> {
+/// Fetches the state by running `init` and `state pull` in a temporary directory, with `program` or
+/// else `terraform` or `tofu`.
+fn fetch_with_cli(kind: &str, config: &Config, program: Option<&str>, options: &Options<'_>) -> Result<Value> {
     let failed = |why: String| {
         let failure = Failure::new(format!("the state of the backend `{kind}` cannot be fetched")).note(why);
         options.failed(failure.hint("`local`, `http` and `s3` are read without any program; for others, name one with `binary_path`"))
@@ -204,7 +208,8 @@ fn by_program(kind: &str, config: &Config, program: Option<&str>, options: &Opti
     let main =
         if kind == "cloud" { "terraform {\n  cloud {}\n}\n".into() } else { format!("terraform {{\n  backend \"{kind}\" {{}}\n}}\n") };
     std::fs::write(folder.path().join("main.tf"), main).map_err(|e| failed(e.to_string()))?;
-    // What it is told may be a secret, which others would see among its arguments.
+    // Pass the settings in a file: they may be secret, and other users can see command-line
+    // arguments.
     let lines: String = config.iter().map(|(name, value)| format!("{name} = {}\n", serde_json::Value::from(value.as_str()))).collect();
     let told = folder.path().join("told.hcl");
     std::fs::write(&told, lines).map_err(|e| failed(e.to_string()))?;
@@ -223,5 +228,5 @@ fn by_program(kind: &str, config: &Config, program: Option<&str>, options: &Opti
     };
     run(&["init", "-input=false", "-no-color", &format!("-backend-config={}", told.display())])?;
     let text = run(&["state", "pull"])?;
-    parsed(&text, &format!("the backend `{kind}`"), options)
+    parse_state(&text, &format!("the backend `{kind}`"), options)
 }

@@ -1,8 +1,8 @@
-//! Inventories that are computed from others: `constructed`, `generator`.
+//! Tests for the `constructed` and `generator` plugins.
 
 use super::*;
 
-/// What ansible-inventory 2.19.14 makes of the same files.
+/// The expected values come from running ansible-inventory 2.19.14 on the same files.
 #[test]
 fn computed_inventories() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,10 +1,11 @@
-//! Inventories that ask a service: here one of our own on this machine, with answers as the services document them.
+//! Tests for inventory plugins, against local mock servers that return the services' documented
+//! responses.
 
 use super::*;
 use services::test_support::serve;
 use std::sync::Mutex;
 
-/// An inventory with keys of its own, so that nothing but its service is asked.
+/// Writes an `aws_ec2` inventory with explicit keys, so that only the mock server is contacted.
 fn instances(folder: &Path, url: &str, more: &str) -> String {
     let path = folder.join("my.aws_ec2.yml");
     let text = format!(
@@ -112,7 +113,7 @@ fn files_have_the_names_that_their_plugin_wants() {
     assert_eq!(error.hints, ["the name has to end with `aws_ec2.yml` or `aws_ec2.yaml`"]);
 }
 
-/// A state of Terraform 1.11, shortened, with an attribute that is marked as sensitive.
+/// An abridged Terraform 1.11 state, with one attribute marked as sensitive.
 const STATE: &str = r#"{"version": 4, "terraform_version": "1.11.4", "serial": 3, "lineage": "x", "outputs": {}, "resources": [
   {"mode": "managed", "type": "aws_instance", "name": "web", "provider": "provider[\"registry.terraform.io/hashicorp/aws\"]", "instances": [
     {"index_key": 0, "schema_version": 1, "attributes": {"private_ip": "10.0.0.1", "password_data": "hidden", "tags": {"Name": "a"}},
@@ -178,7 +179,7 @@ fn states_come_over_http_and_from_buckets() {
     assert_eq!(asked.lock().unwrap().len(), 3);
 }
 
-/// Answers as the Docker Engine API 1.50 documents them.
+/// The responses follow the Docker Engine API 1.50 documentation.
 #[test]
 fn containers_of_an_engine() {
     let folder = tempfile::tempdir().unwrap();
@@ -210,7 +211,7 @@ fn containers_of_an_engine() {
     assert_eq!(vars(&inventory, "web")["ansible_ssh_host"], "127.0.0.1");
 }
 
-/// Answers as <https://docs.hetzner.cloud> documents them.
+/// The responses follow <https://docs.hetzner.cloud>.
 #[test]
 fn servers_of_hetzner() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,7 +1,8 @@
-//! `amazon.aws.aws_ec2`: instances of Amazon EC2.
+//! `amazon.aws.aws_ec2`: Amazon EC2 instances.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/amazon/aws/aws_ec2_inventory.html> for the options,
-//! <https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_DescribeInstances.html> for the service.
+//! Sources: <https://docs.ansible.com/ansible/latest/collections/amazon/aws/aws_ec2_inventory.html>
+//! for the options,
+//! <https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_DescribeInstances.html> for the API.
 
 use crate::error::{Diagnostic, Result};
 use crate::inventory::options::Options;
@@ -21,13 +22,14 @@ pub(in crate::inventory::plugins) const PLUGIN: Plugin = Plugin {
 };
 
 const VERSION: &str = "2016-11-15";
-/// Instances that are gone stay in answers for an hour.
-const STATES: [&str; 4] = ["running", "pending", "stopping", "stopped"];
+/// The default state filter. Without it, terminated instances appear in responses for an hour.
+const DEFAULT_STATES: [&str; 4] = ["running", "pending", "stopping", "stopped"];
 
 /// One filter with its values.
 type Filter = (String, Vec<String>);
 
-/// Reads the AWS connection options. Returns the choice of credentials, the region and the endpoint URL, the last two if they are set.
+/// Reads the AWS connection options. Returns the choice of credentials, and the region and endpoint
+/// URL if they are set.
 pub(in crate::inventory::plugins) fn connection(options: &Options<'_>) -> Result<(Chosen, Option<String>, Option<String>)> {
     let key = options.text(&["access_key", "aws_access_key_id", "aws_access_key"])?;
     let secret = options.text(&["secret_key", "aws_secret_access_key", "aws_secret_key"])?;
@@ -63,7 +65,8 @@ pub(in crate::inventory::plugins) fn connection_of<'a>(
     Ok(Client { service, region: region.to_owned(), endpoint, credentials, around: &options.around })
 }
 
-/// Fetches the EC2 instances of the configured regions, or of all, that pass the include and exclude filters, sorted by id.
+/// Fetches the EC2 instances that pass the include and exclude filters, in the configured regions
+/// or all regions, sorted by ID.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let (chosen, region, url) = connection(options)?;
     let first = region.unwrap_or_else(|| "us-east-1".into());
@@ -82,7 +85,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     }
     let strict = options.flag("strict_permissions", true)?;
     let (excluded, included) = (filters(options, "exclude_filters")?, included(options)?);
-    // What is excluded is asked for as well, since only the service knows what a filter means.
+    // Query the exclude filters too, because only the service can evaluate a filter.
     let questions: Vec<(bool, &Vec<Filter>, &String)> = [(false, &excluded), (true, &included)]
         .into_iter()
         .flat_map(|(wanted, filters)| filters.iter().map(move |filters| (wanted, filters)))
@@ -101,14 +104,15 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     Ok(Value::list(found.into_values().cloned()))
 }
 
-/// The regions that the account has enabled.
+/// Returns the regions that the account has enabled.
 pub(in crate::inventory::plugins) fn regions_of(client: &Client<'_>, options: &Options<'_>) -> Result<Vec<String>> {
     let answer = client.ask(&Query::new("DescribeRegions", VERSION)).map_err(|failure| options.failed(*failure))?;
     let regions = answer.at(&["regionInfo"]).into_iter().flat_map(|id| answer.children(id));
     Ok(regions.filter_map(|(_, region)| answer.child(region, "regionName")).map(|name| answer.content(name)).collect())
 }
 
-/// Fetches the instances that match one set of filters, each with the ids of its reservation, owner and requester.
+/// Fetches the instances that match one filter set, each with its reservation, owner and requester
+/// IDs.
 fn instances(client: &Client<'_>, filters: &[Filter]) -> services::Result<Vec<Value>> {
     let mut query = Query::new("DescribeInstances", VERSION);
     for (number, (name, values)) in filters.iter().enumerate() {
@@ -127,7 +131,8 @@ fn instances(client: &Client<'_>, filters: &[Filter]) -> services::Result<Vec<Va
     Ok(found)
 }
 
-/// Appends to `found` the instances of one reservation in the XML response, with the ids of reservation, owner and requester.
+/// Appends the instances of one reservation in the XML response to `found`, with the reservation,
+/// owner and requester IDs.
 fn of_reservation(answer: &Answer, reservation: usize, found: &mut Vec<Value>) {
     let text = |name: &str| answer.child(reservation, name).map_or(Value::str(""), |id| Value::from(answer.content(id)));
     let around = [("owner_id", text("ownerId")), ("reservation_id", text("reservationId")), ("requester_id", text("requesterId"))];
@@ -138,12 +143,13 @@ fn of_reservation(answer: &Answer, reservation: usize, found: &mut Vec<Value>) {
     }
 }
 
-/// The sets of filters of an option that lists them.
+/// Returns the filter sets listed in an option.
 fn filters(options: &Options<'_>, name: &str) -> Result<Vec<Vec<Filter>>> {
     options.list(name)?.iter().map(|set| parse_filter_set(set, options, name)).collect()
 }
 
-/// Returns the filter sets to query: `filters`, and each of `include_filters`; one default set if there are neither.
+/// Returns the filter sets to query: `filters` and each entry of `include_filters`, or one default
+/// set if neither is given.
 fn included(options: &Options<'_>) -> Result<Vec<Vec<Filter>>> {
     let mut all = filters(options, "include_filters")?;
     let own = options.value(&["filters"])?.filter(Value::truthy);
@@ -153,18 +159,20 @@ fn included(options: &Options<'_>) -> Result<Vec<Vec<Filter>>> {
     Ok(all)
 }
 
-/// Converts a dictionary into EC2 filters. Adds one that leaves out terminated instances, unless it filters by state itself.
+/// Converts a dictionary into EC2 filters. Adds a filter that excludes terminated instances, unless
+/// the dictionary filters by state.
 fn parse_filter_set(set: &Value, options: &Options<'_>, name: &str) -> Result<Vec<Filter>> {
     let pairs = set.as_map().ok_or_else(|| options.wrong(name, "names filters with their values", set))?;
     let texts = |value: &Value| value.as_list().map_or_else(|| vec![filter_text(value)], |items| items.iter().map(filter_text).collect());
     let mut filters: Vec<Filter> = pairs.iter().map(|(name, value)| (name.to_string(), texts(value))).collect();
     if !filters.iter().any(|(name, _)| name == "instance-state-name") {
-        filters.push(("instance-state-name".into(), STATES.map(str::to_owned).to_vec()));
+        filters.push(("instance-state-name".into(), DEFAULT_STATES.map(str::to_owned).to_vec()));
     }
     Ok(filters)
 }
 
-/// Returns a filter value as text, with booleans in lower case: the service knows `true`, not `True`.
+/// Returns a filter value as a string. Booleans are lowercase, because the API accepts `true` but
+/// not `True`.
 fn filter_text(value: &Value) -> String {
     value.as_bool().map_or_else(|| value.to_string(), |flag| flag.to_string())
 }
@@ -213,12 +221,12 @@ fn variables(instance: &Value, tag_keys: bool) -> Map {
     vars
 }
 
-/// The tags of an instance by their names.
+/// Returns an instance's tags by name.
 pub(in crate::inventory::plugins) fn tags(instance: &Value) -> Map {
     tags_in(instance, "tags")
 }
 
-/// The tags in a list of keys and values, by their names.
+/// Converts the list of key-value tags in the field `list` to a map.
 pub(in crate::inventory::plugins) fn tags_in(found: &Value, list: &str) -> Map {
     let text = |tag: &Value, name: &str| tag.get(name).cloned().unwrap_or(Value::str(""));
     found.get(list).and_then(Value::as_list).unwrap_or_default().iter().map(|tag| (text(tag, "key"), text(tag, "value"))).collect()

@@ -1,7 +1,9 @@
-//! `amazon.aws.aws_rds`: databases of Amazon RDS.
+//! `amazon.aws.aws_rds`: Amazon RDS databases.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/amazon/aws/aws_rds_inventory.html> for the options,
-//! <https://docs.aws.amazon.com/AmazonRDS/latest/APIReference/API_DescribeDBInstances.html> for the service.
+//! Sources: <https://docs.ansible.com/ansible/latest/collections/amazon/aws/aws_rds_inventory.html>
+//! for the options,
+//! <https://docs.aws.amazon.com/AmazonRDS/latest/APIReference/API_DescribeDBInstances.html> for the
+//! API.
 
 use super::aws_ec2::{connection, connection_of, regions_of, tags_in};
 use crate::error::Result;
@@ -13,11 +15,12 @@ use services::aws::{Chain, Chosen, Client, Query, Shape, endpoint};
 pub(in crate::inventory::plugins) const PLUGIN: Plugin =
     Plugin { name: "amazon.aws.aws_rds", earlier: &[], endings: &["aws_rds"], beyond: &[], group: Some("aws_rds"), ask, hosts };
 
-/// What is listed: the action, the element that holds all, and the structure of one.
+/// The resource kinds to list: the API action, the list element and the item type.
 const KINDS: [(&str, &str, &str); 2] =
     [("DescribeDBInstances", "DBInstances", "DBInstance"), ("DescribeDBClusters", "DBClusters", "DBCluster")];
 
-/// Fetches the RDS instances, and with `include_clusters` the clusters, of the configured regions or of all.
+/// Fetches the RDS instances, and with `include_clusters` the clusters, in the configured regions
+/// or all regions.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let (chosen, region, url) = connection(options)?;
     let region = region.unwrap_or_else(|| "us-east-1".into());
@@ -51,8 +54,8 @@ fn connection_in<'a>(first: &Client<'a>, region: &str, url: Option<&str>, chosen
     Client { region: region.to_owned(), endpoint: url.map_or_else(usual, str::to_owned), ..first.clone() }
 }
 
-/// Fetches all pages of the RDS call `action` with these filters. `list` is the XML element that holds the results, `structure` the type of
-/// one.
+/// Fetches all pages of the RDS call `action` with these filters. `list` is the XML element that
+/// contains the results, and `structure` is the item type.
 fn databases(
     client: &Client<'_>,
     action: &'static str,
@@ -61,7 +64,7 @@ fn databases(
     filters: &Value,
 ) -> services::Result<Vec<Value>> {
     let mut query = Query::new(action, "2014-10-31");
-    // Clusters know no other filter of those for instances.
+    // Of the instance filters, only `db-cluster-id` applies to clusters.
     let fits = |name: &str| structure == "DBInstance" || name == "db-cluster-id";
     let wanted = filters.as_map().into_iter().flatten().filter(|(name, _)| fits(&name.to_string()));
     for (number, (name, values)) in wanted.enumerate() {
@@ -83,7 +86,7 @@ fn databases(
     Ok(found)
 }
 
-/// Turns the fetched databases that have a wanted status into inventory hosts.
+/// Converts the fetched databases that have one of the requested statuses to inventory hosts.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let statuses = match options.texts("statuses")? {
         statuses if statuses.is_empty() => vec!["creating".to_owned(), "available".to_owned()],

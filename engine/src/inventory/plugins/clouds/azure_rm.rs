@@ -1,7 +1,9 @@
-//! `azure.azcollection.azure_rm`: virtual machines of Azure, alone and in scale sets.
+//! `azure.azcollection.azure_rm`: Azure virtual machines, standalone and in scale sets.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/azure/azcollection/azure_rm_inventory.html> for the options,
-//! <https://learn.microsoft.com/en-us/rest/api/compute/virtual-machines/list-all> and the pages beside it for the service.
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/azure/azcollection/azure_rm_inventory.html>
+//! for the options, <https://learn.microsoft.com/en-us/rest/api/compute/virtual-machines/list-all>
+//! and related pages for the API.
 
 use crate::error::Result;
 use crate::inventory::formats::constructed::safe;
@@ -28,13 +30,13 @@ pub(in crate::inventory::plugins) const PLUGIN: Plugin = Plugin {
 
 const COMPUTE: &str = "api-version=2024-07-01";
 const NETWORK: &str = "api-version=2024-05-01";
-/// Networks of scale sets are asked for in this version alone.
-const SETS: &str = "api-version=2018-10-01";
+/// Network interfaces of scale sets can only be queried with this API version.
+const SCALE_SET_NETWORK_VERSION: &str = "api-version=2018-10-01";
 
-/// Things by their identifier, which Azure writes in any case.
-type Known = HashMap<String, Json>;
+/// Resources by lowercased ID, because Azure's IDs are case-insensitive.
+type ResourcesById = HashMap<String, Json>;
 
-/// Returns the id of an Azure resource in lower case; empty if it has none.
+/// Returns an Azure resource's lowercased ID, or an empty string if it has none.
 fn id_of(thing: &Json) -> String {
     thing.get("id").and_then(Json::as_str).unwrap_or_default().to_lowercase()
 }
@@ -45,11 +47,12 @@ fn all(api: &Api<'_>, path: &str) -> services::Result<Vec<Json>> {
     api.pages(path, "value", next)
 }
 
-/// Fetches each resource in `wanted` that `known` lacks, from its id followed by `end`, and adds it there. A 403 or 404 is stored as null.
-fn fetch_missing(api: &Api<'_>, wanted: &[String], end: &str, version: &str, known: &mut Known) -> services::Result<()> {
+/// Fetches each resource in `wanted` that is missing from `known`, at its ID followed by `end`, and
+/// adds it to `known`. A 403 or 404 is stored as null.
+fn fetch_missing(api: &Api<'_>, wanted: &[String], end: &str, version: &str, known: &mut ResourcesById) -> services::Result<()> {
     let missing: Vec<&String> = wanted.iter().filter(|id| !id.is_empty() && !known.contains_key(&id.to_lowercase())).collect();
     let found = services::side_by_side(&missing, |id| match api.get(&format!("{id}{end}?{version}")) {
-        // It went away meanwhile, or this account may not see it.
+        // The resource was just deleted, or this account cannot see it.
         Err(failure) if matches!(failure.status, Some(403 | 404)) => Ok(Json::Null),
         answer => answer,
     })?;
@@ -57,15 +60,15 @@ fn fetch_missing(api: &Api<'_>, wanted: &[String], end: &str, version: &str, kno
     Ok(())
 }
 
-/// Returns the strings at the JSON pointer `way` in each item of the array at the pointer `list`, such as the ids in a machine's
-/// `/properties/networkProfile/networkInterfaces`.
+/// Returns the strings at the JSON pointer `way` in each item of the array at the pointer `list`,
+/// such as the IDs in a machine's `/properties/networkProfile/networkInterfaces`.
 fn ids(of: &Json, list: &str, way: &str) -> Vec<String> {
     let items = of.pointer(list).and_then(Json::as_array).into_iter().flatten();
     items.filter_map(|item| item.pointer(way)?.as_str()).map(str::to_owned).collect()
 }
 
-const CARDS: &str = "/properties/networkProfile/networkInterfaces";
-const ADDRESSES: &str = "/properties/ipConfigurations";
+const INTERFACES_POINTER: &str = "/properties/networkProfile/networkInterfaces";
+const IP_CONFIGURATIONS_POINTER: &str = "/properties/ipConfigurations";
 
 /// Fetches the virtual machines of the configured resource groups and scale sets.
 fn ask(options: &Options<'_>) -> Result<Value> {
@@ -83,8 +86,8 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     found.map(|found| Value::list(found.iter().map(Value::from_json))).map_err(|failure| options.failed(*failure))
 }
 
-/// Fetches the virtual machines of the resource groups `groups` and of the scale sets in the groups `sets`, each with its state, network
-/// interfaces and public addresses.
+/// Fetches the virtual machines in the resource groups `groups` and those of the scale sets in the
+/// resource groups `sets`, each with its state, network interfaces and public addresses.
 fn machines(chosen: &Chosen, groups: &[String], sets: &[String], options: &Options<'_>) -> services::Result<Vec<Json>> {
     let account = Account::find(chosen, &options.around)?;
     let api = account.manager()?;
@@ -100,10 +103,10 @@ fn machines(chosen: &Chosen, groups: &[String], sets: &[String], options: &Optio
         Ok(lists.into_iter().flatten().collect())
     };
     let mut machines = listed(groups, "Microsoft.Compute/virtualMachines", COMPUTE)?;
-    let table = |items: Vec<Json>| -> Known { items.into_iter().map(|item| (id_of(&item), item)).collect() };
-    let (mut states, mut cards, mut addresses) = (Known::new(), Known::new(), Known::new());
+    let table = |items: Vec<Json>| -> ResourcesById { items.into_iter().map(|item| (id_of(&item), item)).collect() };
+    let (mut states, mut cards, mut addresses) = (ResourcesById::new(), ResourcesById::new(), ResourcesById::new());
     if groups.iter().any(|name| name == "*") && machines.len() > 1 {
-        // Three lists tell of all machines what would else take three questions for each.
+        // Three list requests replace three requests per machine.
         let running = all(&api, &format!("{root}/providers/Microsoft.Compute/virtualMachines?{COMPUTE}&statusOnly=true"))?;
         states = running.iter().filter_map(|one| Some((id_of(one), one.pointer("/properties/instanceView")?.clone()))).collect();
         cards = table(listed(groups, "Microsoft.Network/networkInterfaces", NETWORK)?);
@@ -111,11 +114,11 @@ fn machines(chosen: &Chosen, groups: &[String], sets: &[String], options: &Optio
     }
     for set in if sets.is_empty() { Vec::new() } else { listed(sets, "Microsoft.Compute/virtualMachineScaleSets", COMPUTE)? } {
         let id = set.get("id").and_then(Json::as_str).unwrap_or_default().to_owned();
-        // Machines of flexible sets are among the others.
+        // Machines in flexible scale sets are already in the standalone list.
         if set.pointer("/properties/orchestrationMode").and_then(Json::as_str) == Some("Flexible") {
             continue;
         }
-        cards.extend(table(all(&api, &format!("{id}/networkInterfaces?{SETS}"))?));
+        cards.extend(table(all(&api, &format!("{id}/networkInterfaces?{SCALE_SET_NETWORK_VERSION}"))?));
         for mut machine in all(&api, &format!("{id}/virtualMachines?{COMPUTE}&$expand=instanceView"))? {
             states.extend(machine.pointer("/properties/instanceView").map(|state| (id_of(&machine), state.clone())));
             machine["vmss"] = serde_json::json!({"id": id, "name": set.get("name")});
@@ -124,37 +127,37 @@ fn machines(chosen: &Chosen, groups: &[String], sets: &[String], options: &Optio
     }
     let own: Vec<String> = machines.iter().filter_map(|machine| machine["id"].as_str()).map(str::to_owned).collect();
     fetch_missing(&api, &own, "/instanceView", COMPUTE, &mut states)?;
-    let wanted: Vec<String> = machines.iter().flat_map(|machine| ids(machine, CARDS, "/id")).collect();
+    let wanted: Vec<String> = machines.iter().flat_map(|machine| ids(machine, INTERFACES_POINTER, "/id")).collect();
     fetch_missing(&api, &wanted, "", NETWORK, &mut cards)?;
-    let wanted: Vec<String> = cards.values().flat_map(|card| ids(card, ADDRESSES, "/properties/publicIPAddress/id")).collect();
+    let wanted: Vec<String> = cards.values().flat_map(|card| ids(card, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id")).collect();
     fetch_missing(&api, &wanted, "", NETWORK, &mut addresses)?;
     for machine in &mut machines {
-        let of = |ids: Vec<String>, known: &Known| -> Vec<Json> {
+        let of = |ids: Vec<String>, known: &ResourcesById| -> Vec<Json> {
             ids.iter().filter_map(|id| known.get(&id.to_lowercase())).filter(|it| !it.is_null()).cloned().collect()
         };
-        let own = of(ids(machine, CARDS, "/id"), &cards);
+        let own = of(ids(machine, INTERFACES_POINTER, "/id"), &cards);
         let outside: Vec<Json> =
-            own.iter().flat_map(|card| of(ids(card, ADDRESSES, "/properties/publicIPAddress/id"), &addresses)).collect();
+            own.iter().flat_map(|card| of(ids(card, IP_CONFIGURATIONS_POINTER, "/properties/publicIPAddress/id"), &addresses)).collect();
         let state = states.get(&id_of(machine)).cloned().unwrap_or_default();
         (machine["state"], machine["cards"], machine["addresses"]) = (state, own.into(), outside.into());
     }
     Ok(machines)
 }
 
-/// Returns a machine's default host name: its Azure name and, unless `plain`, four hex digits of the SHA-1 of its id to tell namesakes
-/// apart.
-fn usual_name(machine: &Value, plain: bool) -> String {
+/// Returns a machine's default host name: its Azure name followed, unless `plain` is true, by four
+/// hex digits of the SHA-1 of its ID to make it unique.
+fn default_host_name(machine: &Value, plain: bool) -> String {
     let text = |name: &str| machine.get(name).map(ToString::to_string).unwrap_or_default();
     let digest = modules::host::digest::hex("sha1", text("id").as_bytes()).unwrap_or_default();
     if plain { text("name") } else { format!("{}_{}", text("name"), &digest[..4]) }
 }
 
-/// The variables of a machine.
+/// Returns a machine's host variables.
 fn variables(machine: &Value, name: &str) -> Map {
     let text = |way: &str| at(machine, way).map(|value| value.to_string());
     let list = |way: &str| at(machine, way).and_then(|list| list.as_list().map(<[Value]>::to_vec)).unwrap_or_default();
     let mut cards = list("cards");
-    // The first card is the one that the machine answers on.
+    // Put the primary interface first, because its address is used to connect.
     cards.sort_by_key(|card| !at(card, "properties.primary").is_some_and(|flag| flag.truthy()));
     let of_cards = |way: &str| Value::list(cards.iter().filter_map(|card| at(card, way)));
     let last = |id: &Value| Value::str(id.to_string().rsplit('/').next().unwrap_or_default());
@@ -250,7 +253,8 @@ fn variables(machine: &Value, name: &str) -> Map {
     vars
 }
 
-/// Expressions of the file about one machine. A wrong one is an error, unless `fail_on_template_errors` is off.
+/// Evaluates the file's expressions for a machine. A failing expression is an error unless
+/// `fail_on_template_errors` is off.
 struct Expressions<'a> {
     options: &'a Options<'a>,
     strict: bool,
@@ -262,13 +266,14 @@ impl Expressions<'_> {
         if self.strict { said } else { Ok(said.unwrap_or_default()) }
     }
 
-    /// Evaluates an expression with the variables `known`. An error gives null unless the mode is strict.
+    /// Evaluates an expression with the variables `known`. An error yields null, except in strict
+    /// mode.
     fn value(&self, expression: &Node, known: &Map) -> Result<Value> {
         let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(known.clone())));
         self.forgiven(self.options.evaluated(expression, &scope))
     }
 
-    /// Whether any condition of a list holds; nothing where the file has no such list.
+    /// Returns whether any condition in a list option holds, or `None` if the option is not set.
     fn any(&self, name: &str, known: &Map) -> Result<Option<bool>> {
         if self.options.file.get(name).is_none() {
             return Ok(None);
@@ -281,13 +286,14 @@ impl Expressions<'_> {
         Ok(Some(false))
     }
 
-    /// Returns a machine's host name: the first expression in `hostnames` with a true value, or else the default `usual`.
+    /// Returns a machine's host name: the first truthy expression in `hostnames`, or else the
+    /// default `usual`.
     fn name(&self, usual: &str, known: &Map) -> Result<String> {
         for expression in self.options.file.get("hostnames").and_then(Node::as_list).unwrap_or_default() {
             if expression.as_str() == Some("default") {
                 return Ok(usual.to_owned());
             }
-            // An entry that does not fit leaves the choice to the next one.
+            // If an entry fails or is falsy, try the next one.
             let scope: Arc<dyn Scope> = Arc::new(Pairs(Arc::new(known.clone())));
             if let Ok(name) = self.options.evaluated(expression, &scope)
                 && name.truthy()
@@ -298,7 +304,7 @@ impl Expressions<'_> {
         Ok(usual.to_owned())
     }
 
-    /// Returns the entries of a dictionary option; empty if it is unset.
+    /// Returns the entries of a dictionary option, or none if it is unset.
     fn pairs(&self, name: &str) -> &[(Node, Node)] {
         self.options.file.get(name).and_then(Node::as_map).unwrap_or_default()
     }
@@ -310,7 +316,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let expressions = Expressions { options, strict: options.flag("fail_on_template_errors", true)? };
     let mut found = Vec::new();
     for machine in answer.as_list().unwrap_or_default() {
-        let usual = usual_name(machine, plain);
+        let usual = default_host_name(machine, plain);
         let mut vars = variables(machine, &usual);
         let is = |name: &str, wanted: &str| vars.get(name).and_then(Value::as_str) == Some(wanted);
         let ready = || is("powerstate", "running") && is("provisioning_state", "succeeded");

@@ -1,7 +1,9 @@
-//! `community.digitalocean.digitalocean`: droplets of DigitalOcean.
+//! `community.digitalocean.digitalocean`: DigitalOcean droplets.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/community/digitalocean/digitalocean_inventory.html> for the options,
-//! <https://docs.digitalocean.com/reference/api/reference/droplets/#droplets_list> for the service.
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/community/digitalocean/digitalocean_inventory.html>
+//! for the options, <https://docs.digitalocean.com/reference/api/reference/droplets/#droplets_list>
+//! for the API.
 
 use crate::error::Result;
 use crate::inventory::options::Options;

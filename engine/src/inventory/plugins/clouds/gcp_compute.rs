@@ -1,7 +1,9 @@
-//! `google.cloud.gcp_compute`: instances of Google Compute Engine.
+//! `google.cloud.gcp_compute`: Google Compute Engine instances.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/google/cloud/gcp_compute_inventory.html> for the options,
-//! <https://cloud.google.com/compute/docs/reference/rest/v1/instances/aggregatedList> for the service.
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/google/cloud/gcp_compute_inventory.html>
+//! for the options,
+//! <https://cloud.google.com/compute/docs/reference/rest/v1/instances/aggregatedList> for the API.
 
 use crate::error::Result;
 use crate::inventory::options::Options;
@@ -41,7 +43,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let api = api.map_err(failed)?;
     let mut projects = options.texts("projects")?;
     for folder in options.texts("folders")? {
-        projects.extend(of_folder(&folder, &chosen, options).map_err(failed)?);
+        projects.extend(projects_in_folder(&folder, &chosen, options).map_err(failed)?);
     }
     let filters: Vec<String> = options.texts("filters")?.iter().map(|filter| format!("({filter})")).collect();
     let query = if filters.is_empty() { String::new() } else { format!("?filter={}", encoded(&filters.join(" "))) };
@@ -56,9 +58,9 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     Ok(Value::list(found.map_err(failed)?))
 }
 
-/// Fetches the ids of the active projects in a Google Cloud folder.
-fn of_folder(folder: &str, chosen: &Chosen, options: &Options<'_>) -> services::Result<Vec<String>> {
-    // What lists machines may not list projects.
+/// Fetches the IDs of the active projects in a Google Cloud folder.
+fn projects_in_folder(folder: &str, chosen: &Chosen, options: &Options<'_>) -> services::Result<Vec<String>> {
+    // The compute scope does not allow listing projects.
     let chosen = Chosen { scopes: vec!["https://www.googleapis.com/auth/cloud-platform.read-only".into()], ..chosen.clone() };
     let usual = "https://cloudresourcemanager.googleapis.com/v3";
     let api = google::api("Google's resource manager", "cloudresourcemanager", usual, &chosen, &options.around)?;
@@ -78,7 +80,7 @@ fn aggregated_list(api: &Api<'_>, path: &str, kind: &str) -> services::Result<Ve
     let mut found = Vec::new();
     api.walk(path, |mut page| {
         let after = next(path, &page);
-        // Zones without any have a warning instead.
+        // An empty zone has a warning instead of a list.
         for (_, zone) in page.get_mut("items").and_then(Json::as_object_mut).into_iter().flatten() {
             found.extend(zone.get_mut(kind).and_then(Json::as_array_mut).map(std::mem::take).unwrap_or_default());
         }
@@ -87,7 +89,7 @@ fn aggregated_list(api: &Api<'_>, path: &str, kind: &str) -> services::Result<Ve
     Ok(found)
 }
 
-/// Returns the request path of the next page; `None` on the last page.
+/// Returns the request path of the next page, or `None` on the last page.
 fn next(path: &str, page: &Json) -> Option<String> {
     let token = page.get("nextPageToken")?.as_str().filter(|token| !token.is_empty())?;
     Some(format!("{path}{}pageToken={}", if path.contains('?') { "&" } else { "?" }, encoded(token)))
@@ -98,7 +100,8 @@ fn last(url: &Value) -> String {
     url.to_string().rsplit('/').next().unwrap_or_default().to_owned()
 }
 
-/// Turns the fetched instances in the wanted `zones` into inventory hosts, named by `hostnames`.
+/// Turns the fetched instances in the configured `zones` into inventory hosts, named by
+/// `hostnames`.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let zones = options.texts("zones")?;
     let mut names = options.texts("hostnames")?;
@@ -136,8 +139,8 @@ fn host_name(instance: &Value, kind: &str, suffix: &str) -> Option<String> {
     name.map(ToString::to_string).filter(|name| !name.is_empty())
 }
 
-/// Returns the variables of an instance: its API fields with short names beside the URLs, its metadata as a dictionary, its project and its
-/// image.
+/// Returns an instance's variables: its API fields, with short names in addition to URLs, its
+/// metadata as a dictionary, its project and its image.
 fn facts(instance: &Value, project: Option<&Value>, disks: &[Value]) -> Map {
     let mut facts = instance.as_map().cloned().unwrap_or_default();
     for name in ["zone", "machineType"] {

@@ -1,7 +1,8 @@
-//! `hetzner.hcloud.hcloud`: servers of Hetzner Cloud.
+//! `hetzner.hcloud.hcloud`: Hetzner Cloud servers.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/hetzner/hcloud/hcloud_inventory.html> for the options,
-//! <https://docs.hetzner.cloud> for the service.
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/hetzner/hcloud/hcloud_inventory.html> for
+//! the options, <https://docs.hetzner.cloud> for the API.
 
 use crate::error::Result;
 use crate::inventory::options::Options;
@@ -13,7 +14,7 @@ use services::Api;
 pub(in crate::inventory::plugins) const PLUGIN: Plugin =
     Plugin { name: "hetzner.hcloud.hcloud", earlier: &[], endings: &["hcloud"], beyond: &[], group: None, ask, hosts };
 
-/// Fetches the servers from Hetzner Cloud's API, and the networks if any server is in one.
+/// Fetches the servers from Hetzner Cloud's API, and the networks if any server is attached to one.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let token = options.needed("Hetzner Cloud", &["api_token", "token"], &["HCLOUD_TOKEN"])?;
     let root = options.text_or(&["api_endpoint"], &["HCLOUD_ENDPOINT"])?.unwrap_or_else(|| "https://api.hetzner.cloud/v1".into());
@@ -31,7 +32,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
         query += &format!("status={}&", services::encoded(&status));
     }
     let servers = all("servers", &query)?;
-    // Servers only name their networks by number.
+    // Servers refer to their networks only by ID.
     let is_connected = |server: &Json| server["private_net"].as_array().is_some_and(|networks| !networks.is_empty());
     let networks = if servers.iter().any(is_connected) { all("networks", "")? } else { Vec::new() };
     let list = |items: Vec<Json>| Value::from_json(&Json::Array(items));
@@ -44,7 +45,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let wanted: [(Vec<String>, &[&str]); 4] = [
         (options.texts("locations")?, &["location.name", "datacenter.location.name"]),
         (options.texts("types")?, &["server_type.name"]),
-        // The option takes the names of system images, such as `debian`.
+        // The option takes OS flavours, such as `debian`.
         (options.texts("images")?, &["image.os_flavor"]),
         (options.texts("status")?, &["status"]),
     ];
@@ -91,8 +92,8 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     Ok(Findings { hosts: found, ..Findings::default() })
 }
 
-/// Returns the host variables of a server, without prefix and suffix. `own` are its attachments to private networks, `private` its address
-/// in the selected one.
+/// Returns a server's host variables, without prefix and suffix. `own` lists its private network
+/// attachments, and `private` is its address in the selected network.
 fn variables(server: &Value, own: &[Value], networks: &[Value], private: Option<Value>) -> Map {
     let six = at(server, "public_net.ipv6.ip").map(|ip| ip.to_string());
     let (network, mask) = six.as_deref().and_then(|text| text.split_once('/')).unzip();
@@ -110,7 +111,7 @@ fn variables(server: &Value, own: &[Value], networks: &[Value], private: Option<
         ("server_type", at(server, "server_type.name")),
         ("architecture", at(server, "server_type.architecture")),
         ("ipv4", at(server, "public_net.ipv4.ip")),
-        // The first address of the server's own network.
+        // The first address in the server's IPv6 network.
         ("ipv6", network.map(|network| Value::from(format!("{network}1")))),
         ("ipv6_network", network.map(Value::str)),
         ("ipv6_network_mask", mask.map(Value::str)),

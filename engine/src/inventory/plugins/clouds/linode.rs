@@ -1,7 +1,9 @@
-//! `community.general.linode`: instances of Linode.
+//! `community.general.linode`: Linode instances.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/community/general/linode_inventory.html> for the options,
-//! <https://techdocs.akamai.com/linode-api/reference/get-linode-instances> for the service.
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/community/general/linode_inventory.html>
+//! for the options, <https://techdocs.akamai.com/linode-api/reference/get-linode-instances> for the
+//! API.
 
 use crate::error::Result;
 use crate::inventory::options::Options;
@@ -16,7 +18,7 @@ pub(in crate::inventory::plugins) const PLUGIN: Plugin =
 /// Fetches all Linode instances, with the details of their addresses if `ip_style` is `api`.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let token = options.needed("Linode", &["access_token"], &["LINODE_ACCESS_TOKEN"])?;
-    // The variables are those of Linode's own program.
+    // These are the Linode CLI's environment variables.
     let host = options.around.get("LINODE_CLI_API_HOST").unwrap_or("api.linode.com");
     let (scheme, version) = ("LINODE_CLI_API_SCHEME", "LINODE_CLI_API_VERSION");
     let (scheme, version) = (options.around.get(scheme).unwrap_or("https"), options.around.get(version).unwrap_or("v4"));

@@ -1,8 +1,10 @@
-//! `openstack.cloud.openstack`: servers of OpenStack clouds.
+//! `openstack.cloud.openstack`: OpenStack servers.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/openstack/cloud/openstack_inventory.html> for the options,
-//! <https://docs.openstack.org/api-ref/compute/#list-servers-detailed> for the service,
-//! <https://docs.openstack.org/openstacksdk/latest/user/resources/compute/v2/server.html> for the names of what is told.
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/openstack/cloud/openstack_inventory.html>
+//! for the options, <https://docs.openstack.org/api-ref/compute/#list-servers-detailed> for the
+//! API, <https://docs.openstack.org/openstacksdk/latest/user/resources/compute/v2/server.html> for
+//! the variable names.
 
 use crate::error::{Diagnostic, Result};
 use crate::inventory::options::Options;
@@ -24,7 +26,7 @@ pub(in crate::inventory::plugins) const PLUGIN: Plugin = Plugin {
     hosts,
 };
 
-/// What is told of a server: its name in variables, and in answers. Where there is no second one, both are the same.
+/// The server fields to expose, as `variable=api_field`, or as a single name if both are the same.
 const SERVER: &str = "access_ipv4=accessIPv4 access_ipv6=accessIPv6 addresses admin_password=adminPass \
     availability_zone=OS-EXT-AZ:availability_zone block_device_mapping=block_device_mapping_v2 compute_host=OS-EXT-SRV-ATTR:host config_drive \
     created_at=created description disk_config=OS-DCF:diskConfig fault flavor_id=flavorRef has_config_drive=config_drive host host_id=hostId \
@@ -40,7 +42,7 @@ const FLAVOR: &str = "description disk ephemeral extra_specs id=original_name is
     rxtx_factor swap vcpus";
 const IMAGE: &str = "id links location name properties";
 const ATTACHED: &str = "attachment_id bdm_id delete_on_termination device id location name tag volume_id";
-/// What `expand_hostvars` tells of a volume.
+/// The volume fields that `expand_hostvars` exposes.
 const VOLUME: &str = "attachments availability_zone backup_id cluster_name consistency_group_id=consistencygroup_id consumes_quota created_at \
     description encryption_key_id extended_replication_status=os-volume-replication:extended_status group_id host=os-vol-host-attr:host id \
     image_id=imageRef is_encrypted=encrypted is_multiattach=multiattach metadata migration_id=os-vol-mig-status-attr:name_id \
@@ -48,11 +50,12 @@ const VOLUME: &str = "attachments availability_zone backup_id cluster_name consi
     replication_driver_data=os-volume-replication:driver_data replication_status scheduler_hints=OS-SCH-HNT:scheduler_hints service_uuid \
     shared_targets size snapshot_id source_volume_id=source_volid status updated_at user_id volume_image_metadata volume_type volume_type_id";
 
-/// The newest version of the service whose answers are known here.
-const NEWEST: (u32, u32) = (2, 96);
+/// The newest supported microversion of the compute API.
+const MAX_MICROVERSION: (u32, u32) = (2, 96);
 
-/// Picks fields of an API object by a list of words `variable=field`, or `field` alone. Missing fields are null.
-fn renamed(item: &Value, names: &str) -> Map {
+/// Picks fields from an API object according to a list of `variable=field` or `field` words.
+/// Missing fields are null.
+fn pick_fields(item: &Value, names: &str) -> Map {
     let pair = |word: &str| {
         let (name, source) = word.split_once('=').unwrap_or((word, word));
         (Value::str(name), item.get(source).cloned().unwrap_or_default())
@@ -60,7 +63,8 @@ fn renamed(item: &Value, names: &str) -> Map {
     names.split_whitespace().map(pair).collect()
 }
 
-/// The clouds that are described, by name: in the first `clouds.yaml` there is, and in the environment.
+/// Returns the configured clouds by name, from the first `clouds.yaml` found and from the
+/// environment.
 fn clouds(options: &Options<'_>) -> Result<Vec<(String, Json)>> {
     let around = &options.around;
     let mut places: Vec<PathBuf> = options.texts("clouds_yaml_path")?.iter().map(|path| around.path(path)).collect();
@@ -77,7 +81,7 @@ fn clouds(options: &Options<'_>) -> Result<Vec<(String, Json)>> {
     let mut found = Vec::new();
     for path in &places {
         if let Some(mut known) = read(path)? {
-            // Passwords may stand in a file of their own.
+            // Passwords may be kept in a separate file.
             if let Some(secure) = read(&path.with_file_name("secure.yaml"))? {
                 merge(&mut known, secure);
             }
@@ -97,7 +101,8 @@ fn clouds(options: &Options<'_>) -> Result<Vec<(String, Json)>> {
     Ok(found)
 }
 
-/// Merges the JSON `more` into `into`: objects recursively, while other values are replaced.
+/// Merges the JSON `more` into `into`. Objects are merged recursively, and other values are
+/// replaced.
 fn merge(into: &mut Json, more: Json) {
     match (into, more) {
         (Json::Object(into), Json::Object(more)) => {
@@ -107,8 +112,8 @@ fn merge(into: &mut Json, more: Json) {
     }
 }
 
-/// Fetches the servers of every region of the configured OpenStack clouds. If there are several, a failure is recorded in the result unless
-/// `fail_on_errors` is set.
+/// Fetches the servers in every region of the configured OpenStack clouds. With several regions or
+/// clouds, a failure is recorded in the result instead of returned, unless `fail_on_errors` is set.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let wanted = options.texts("only_clouds")?;
     let known: Vec<(String, Json)> = clouds(options)?.into_iter().filter(|(name, _)| wanted.is_empty() || wanted.contains(name)).collect();
@@ -129,7 +134,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
         known.iter().flat_map(|(name, cloud)| regions(cloud).map(move |region| (name, cloud, region))).collect();
     let strict = options.flag("fail_on_errors", false)?;
     let found =
-        services::side_by_side(&places, |(name, cloud, region)| match of_cloud(name, cloud, region.as_deref(), &path, expands, options) {
+        services::side_by_side(&places, |(name, cloud, region)| match fetch_region(name, cloud, region.as_deref(), &path, expands, options) {
             Err(failure) if !strict && places.len() > 1 => Ok(Value::map([("failure", Value::from(failure.to_string()))])),
             found => found,
         });
@@ -145,16 +150,16 @@ fn regions(cloud: &Json) -> impl Iterator<Item = Option<String>> {
 }
 
 /// Logs in to one region of a cloud and fetches its servers from `path` and, with `expands`, its volumes.
-fn of_cloud(name: &str, cloud: &Json, region: Option<&str>, path: &str, expands: bool, options: &Options<'_>) -> services::Result<Value> {
+fn fetch_region(name: &str, cloud: &Json, region: Option<&str>, path: &str, expands: bool, options: &Options<'_>) -> services::Result<Value> {
     let session = Session::open(name, cloud, region, &options.around)?;
     let mut nova = session.service("OpenStack's compute service", &["compute"])?;
-    // What a server is told of depends on the version that is asked for.
+    // The server fields in the response depend on the requested microversion.
     let about = nova.get("/").unwrap_or_default();
     let version = about.pointer("/version/version").and_then(Json::as_str).and_then(|text| {
         let (major, minor) = text.split_once('.')?;
         Some((major.parse::<u32>().ok()?, minor.parse::<u32>().ok()?))
     });
-    if let Some((major, minor)) = version.map(|version| version.min(NEWEST)) {
+    if let Some((major, minor)) = version.map(|version| version.min(MAX_MICROVERSION)) {
         nova.headers.push(("OpenStack-API-Version".into(), format!("compute {major}.{minor}")));
     }
     let next = |links: &str, page: &Json| {
@@ -172,27 +177,27 @@ fn of_cloud(name: &str, cloud: &Json, region: Option<&str>, path: &str, expands:
     Ok(Value::map([("cloud", Value::str(name)), ("region", region), ("servers", list(servers)), ("volumes", list(volumes))]))
 }
 
-/// The variable `openstack` of a server.
-fn described(server: &Value, cloud: &Value, expands: bool) -> Map {
-    let mut known = renamed(server, SERVER);
+/// Builds a server's `openstack` variable.
+fn openstack_variable(server: &Value, cloud: &Value, expands: bool) -> Map {
+    let mut known = pick_fields(server, SERVER);
     let text = |name: &str| cloud.get(name).cloned().unwrap_or_default();
     let mut add = |name: &str, value: Value| known.insert(Value::str(name), value);
     if let Some(flavor) = server.get("flavor") {
         let old = flavor.get("original_name").is_none();
-        let mut parts = renamed(flavor, FLAVOR);
+        let mut parts = pick_fields(flavor, FLAVOR);
         parts.insert(Value::str("is_public"), true.into());
         parts.extend(flavor.get("id").filter(|_| old).map(|id| (Value::str("id"), id.clone())));
         add("flavor", parts.into());
     }
-    add("image", server.get("image").filter(|image| image.as_map().is_some()).map_or(Value::Null, |image| renamed(image, IMAGE).into()));
+    add("image", server.get("image").filter(|image| image.as_map().is_some()).map_or(Value::Null, |image| pick_fields(image, IMAGE).into()));
     let attached = server.get("os-extended-volumes:volumes_attached").and_then(Value::as_list).unwrap_or_default();
-    let attached = Value::list(attached.iter().map(|one| renamed(one, ATTACHED).into()));
+    let attached = Value::list(attached.iter().map(|one| pick_fields(one, ATTACHED).into()));
     let id = server.get("id").cloned().unwrap_or_default();
     let volumes = cloud.get("volumes").and_then(Value::as_list).unwrap_or_default().iter().filter(|volume| {
         volume.get("attachments").and_then(Value::as_list).into_iter().flatten().any(|one| one.get("server_id") == Some(&id))
     });
     let volume = |one: &Value| {
-        let mut parts = renamed(one, VOLUME);
+        let mut parts = pick_fields(one, VOLUME);
         parts.insert(
             Value::str("is_bootable"),
             one.get("bootable").is_some_and(|flag| flag.to_string().eq_ignore_ascii_case("true")).into(),
@@ -205,7 +210,8 @@ fn described(server: &Value, cloud: &Value, expands: bool) -> Map {
     known
 }
 
-/// Returns a server's floating IP address, else its fixed one, or the other way round with `private`. `only_four` leaves out IPv6.
+/// Returns a server's floating IP address, or else its fixed one. `private` reverses the
+/// preference, and `only_four` excludes IPv6.
 fn address(server: &Value, private: bool, only_four: bool) -> Option<Value> {
     let all = server.get("addresses").and_then(Value::as_map).into_iter().flatten().filter_map(|(_, list)| list.as_list()).flatten();
     let usable: Vec<&Value> = all.filter(|one| !only_four || one.get("version").and_then(Value::as_int) == Some(4)).collect();
@@ -214,7 +220,7 @@ fn address(server: &Value, private: bool, only_four: bool) -> Option<Value> {
     found.or_else(|| usable.first()).and_then(|one| one.get("addr")).cloned()
 }
 
-/// Returns a server's legacy groups: by cloud, region, zone, metadata, id, flavour and image.
+/// Returns a server's legacy groups: by cloud, region, zone, metadata, ID, flavour and image.
 fn groups(known: &Map) -> Vec<String> {
     let known = Value::from(known.clone());
     let text = |way: &str| at(&known, way).map(|value| value.to_string()).filter(|text| !text.is_empty());
@@ -242,7 +248,8 @@ fn groups(known: &Map) -> Vec<String> {
     all
 }
 
-/// Turns the fetched servers into inventory hosts, named by name, or by UUID if that is asked for or the name is not unique.
+/// Turns the fetched servers into inventory hosts. A host is named by its UUID if that is
+/// configured or its name is not unique.
 fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let (private, only_four) = (options.flag("private", false)?, options.flag("only_ipv4", false)?);
     let (use_names, all) = (options.flag("use_names", false)?, options.flag("show_all", false)?);
@@ -269,7 +276,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     let mut count: HashMap<String, usize> = HashMap::new();
     servers.iter().for_each(|(_, server, _)| *count.entry(name(server)).or_default() += 1);
     for (cloud, server, address) in servers {
-        let known = described(server, cloud, expands);
+        let known = openstack_variable(server, cloud, expands);
         let own = name(server);
         let id = server.get("id").map(ToString::to_string).unwrap_or_default();
         let address = if use_names { Some(Value::str(&own)) } else { address };

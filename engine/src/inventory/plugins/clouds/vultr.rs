@@ -1,7 +1,7 @@
-//! `vultr.cloud.vultr`: instances of Vultr.
+//! `vultr.cloud.vultr`: Vultr instances.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/vultr/cloud/vultr_inventory.html> for the options,
-//! <https://www.vultr.com/api/#operation/list-instances> for the service.
+//! Sources: <https://docs.ansible.com/ansible/latest/collections/vultr/cloud/vultr_inventory.html>
+//! for the options, <https://www.vultr.com/api/#operation/list-instances> for the API.
 
 use crate::error::Result;
 use crate::inventory::options::Options;

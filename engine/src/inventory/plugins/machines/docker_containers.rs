@@ -1,7 +1,8 @@
-//! `community.docker.docker_containers`: the containers of a Docker Engine.
+//! `community.docker.docker_containers`: Docker containers.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/community/docker/docker_containers_inventory.html> for the options,
-//! <https://docs.docker.com/reference/api/engine/> for the service.
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/community/docker/docker_containers_inventory.html>
+//! for the options, <https://docs.docker.com/reference/api/engine/> for the API.
 
 use crate::error::{Diagnostic, Result};
 use crate::inventory::options::Options;
@@ -16,7 +17,7 @@ use std::time::Duration;
 pub(in crate::inventory::plugins) const PLUGIN: Plugin =
     Plugin { name: "community.docker.docker_containers", earlier: &[], endings: &["docker"], beyond: &[], group: None, ask, hosts };
 
-/// The options of a connection as the file and the environment have them.
+/// The Docker connection options, from the file and the environment.
 struct Connection {
     address: String,
     version: String,
@@ -87,7 +88,8 @@ impl Connection {
     }
 }
 
-/// Lists all containers of the Docker Engine, stopped ones too, and returns their inspect data.
+/// Lists all containers of the Docker Engine, including stopped ones, and returns their inspect
+/// data.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let engine = Connection::new(options)?.engine(options);
     let question = |path: &str| {
@@ -104,7 +106,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     };
     let all = question("/containers/json?all=1").map_err(|failure| options.failed(*failure))?.unwrap_or_default();
     let ids: Vec<String> = all.as_list().unwrap_or_default().iter().filter_map(|one| one.get("Id")).map(ToString::to_string).collect();
-    // One that is gone meanwhile is no host.
+    // Skip containers that were removed after they were listed.
     let found = services::side_by_side(&ids, |id| question(&format!("/containers/{id}/json")));
     Ok(Value::list(found.map_err(|failure| options.failed(*failure))?.into_iter().flatten()))
 }
@@ -131,7 +133,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
             let state = if running { "running" } else { "stopped" };
             groups.extend([id, name.clone(), short, format!("image_{image}"), connection.address.clone(), state.into()]);
         }
-        // `HostConfig` is `docker_hostconfig`.
+        // For example, `HostConfig` becomes `docker_hostconfig`.
         let about = container.as_map().into_iter().flatten();
         let mut facts: Map =
             about.map(|(key, value)| (Value::from(format!("docker_{}", key.to_string().to_lowercase())), value.clone())).collect();
@@ -187,7 +189,8 @@ fn connection_variables(name: &str, container: &Value, connection: &Connection, 
     }
 }
 
-/// Whether the first of the `filters` that fits wants the container; where none fits, it is wanted.
+/// Returns true if the first matching entry of `filters` includes the container, or if no entry
+/// matches.
 fn is_wanted(known: &Map, options: &Options<'_>) -> Result<bool> {
     for filter in options.file.get("filters").and_then(Node::as_list).unwrap_or_default() {
         for (name, wanted) in [("include", true), ("exclude", false)] {

@@ -1,7 +1,8 @@
-//! `kubernetes.core.k8s`: the containers in the pods of Kubernetes clusters, and the clusters' services.
+//! `kubernetes.core.k8s`: the pod containers and services of Kubernetes clusters.
 //!
-//! Sources: <https://docs.ansible.com/ansible/9/collections/kubernetes/core/k8s_inventory.html> for the options,
-//! <https://kubernetes.io/docs/reference/kubernetes-api/workload-resources/pod-v1/> for what is told.
+//! Sources: <https://docs.ansible.com/ansible/9/collections/kubernetes/core/k8s_inventory.html> for
+//! the options, <https://kubernetes.io/docs/reference/kubernetes-api/workload-resources/pod-v1/>
+//! for the fields.
 
 use crate::error::Result;
 use crate::inventory::options::Options;
@@ -13,11 +14,11 @@ use services::Failure;
 pub(in crate::inventory::plugins) const PLUGIN: Plugin =
     Plugin { name: "kubernetes.core.k8s", earlier: &["community.kubernetes.k8s"], endings: &["k8s"], beyond: &[], group: None, ask, hosts };
 
-/// How a cluster is reached: options of the module that asks it, by the same names.
+/// The connection options, which are passed to the `k8s_info` module under the same names.
 const CONNECTION: [&str; 10] =
     ["kubeconfig", "context", "host", "api_key", "username", "password", "client_cert", "client_key", "ca_cert", "validate_certs"];
 
-/// All objects of a kind, as the module `k8s_info` finds them.
+/// Fetches all objects of a kind, using the `k8s_info` module.
 fn objects(connection: &Map, kind: &str, namespace: Option<&str>) -> services::Result<Vec<Value>> {
     let mut args = connection.clone();
     args.insert(Value::str("kind"), Value::str(kind));
@@ -65,7 +66,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
             ]))
         });
         let host = parts.get("host").map(ToString::to_string).unwrap_or_else(|| "cluster".into());
-        // `https://10.0.0.1:6443` is `10-0-0-1_6443`.
+        // For example, `https://10.0.0.1:6443` becomes `10-0-0-1_6443`.
         let usual = host.split("://").last().unwrap_or_default().trim_end_matches('/').replace('.', "-").replace(':', "_");
         let name = parts.get("name").filter(|name| name.truthy()).map_or(usual, ToString::to_string);
         clusters.push(Value::map([("name", Value::from(name)), ("found", Value::list(found.map_err(failed)?))]));

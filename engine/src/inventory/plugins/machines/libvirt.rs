@@ -1,7 +1,8 @@
-//! `community.libvirt.libvirt`: machines of a libvirt, asked by its program `virsh`.
+//! `community.libvirt.libvirt`: libvirt domains, queried with `virsh`.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/community/libvirt/libvirt_inventory.html> for the options,
-//! <https://www.libvirt.org/manpages/virsh.html> for the program.
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/community/libvirt/libvirt_inventory.html>
+//! for the options, <https://www.libvirt.org/manpages/virsh.html> for `virsh`.
 
 use crate::error::Result;
 use crate::inventory::options::Options;
@@ -15,7 +16,8 @@ use std::process::Command;
 pub(in crate::inventory::plugins) const PLUGIN: Plugin =
     Plugin { name: "community.libvirt.libvirt", earlier: &[], endings: &[], beyond: &[], group: None, ask, hosts };
 
-/// The states of a machine by their numbers: <https://libvirt.org/html/libvirt-libvirt-domain.html#virDomainState>.
+/// Domain states, indexed by number:
+/// <https://libvirt.org/html/libvirt-libvirt-domain.html#virDomainState>.
 const STATES: [(&str, &str); 8] = [
     ("no state", "nostate"),
     ("running", "running"),
@@ -27,7 +29,8 @@ const STATES: [(&str, &str); 8] = [
     ("pmsuspended", "pmsuspended"),
 ];
 
-/// Runs `virsh` and returns each domain's id, info, XML, interface addresses and guest info as raw text.
+/// Runs `virsh` and returns each domain's ID, info, XML, interface addresses and guest info as raw
+/// text.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let uri = options.needed("libvirt", &["uri"], &["LIBVIRT_DEFAULT_URI"])?;
     let said = |words: &[&str]| -> services::Result<String> {
@@ -44,7 +47,7 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     let ids: Vec<&str> = ids.lines().map(str::trim).filter(|id| !id.is_empty()).collect();
     let found = services::side_by_side(&ids, |id| {
         let (info, xml) = (said(&["dominfo", id])?, said(&["dumpxml", id])?);
-        // A machine that does not run has no addresses, and not every kind tells of its system.
+        // A stopped domain has no addresses, and not every domain type provides guest info.
         let (cards, system) = (said(&["domifaddr", "--full", id]).unwrap_or_default(), said(&["guestinfo", id]).unwrap_or_default());
         let parts = [("id", (*id).to_owned()), ("info", info), ("xml", xml), ("cards", cards), ("system", system)];
         Ok(Value::map(parts.map(|(name, text)| (name, Value::from(text)))))
@@ -81,7 +84,7 @@ fn hosts(answer: &Value, options: &Options<'_>) -> Result<Findings> {
     Ok(Findings { hosts: found, ..Findings::default() })
 }
 
-/// The value of a line `Name: value`.
+/// Returns the value of a `Name: value` line.
 fn field(lines: &str, name: &str) -> Option<String> {
     lines.lines().filter_map(|line| line.split_once(':')).find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim().to_owned())
 }
@@ -95,7 +98,7 @@ fn variables(machine: &Value) -> Map {
     };
     let state = field(&info, "State").unwrap_or_default();
     let place = STATES.iter().position(|(said, _)| *said == state).unwrap_or_default();
-    // `12.3s`, whose digits are exact.
+    // The value looks like `12.3s`.
     let time = field(&info, "CPU time").and_then(|time| time.trim_end_matches('s').parse::<f64>().ok());
     let info = Value::map([
         ("state", Value::str(STATES[place].1)),

@@ -1,7 +1,8 @@
-//! `community.proxmox.proxmox`: virtual machines and containers of a Proxmox cluster.
+//! `community.proxmox.proxmox`: the virtual machines and containers of a Proxmox cluster.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/community/proxmox/proxmox_inventory.html> for the options,
-//! <https://pve.proxmox.com/pve-docs/api-viewer/> for the service.
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/community/proxmox/proxmox_inventory.html>
+//! for the options, <https://pve.proxmox.com/pve-docs/api-viewer/> for the API.
 
 use crate::error::Result;
 use crate::inventory::options::Options;
@@ -20,14 +21,15 @@ pub(in crate::inventory::plugins) const PLUGIN: Plugin = Plugin {
     hosts,
 };
 
-/// Kinds of guests.
+/// Guest types.
 const KINDS: [&str; 2] = ["lxc", "qemu"];
 
 /// Returns a client for the Proxmox API, authenticated by API token or else by logging in with the password.
 fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let root = options.text_or(&["url"], &["PROXMOX_URL"])?.unwrap_or_else(|| "http://localhost:8006".into());
     let root = format!("{}/api2/json", root.trim_end_matches('/'));
-    // By 500 it says that a guest has no agent, and much else that stays so.
+    // Do not retry status 500: Proxmox uses it for permanent conditions, such as a guest without an
+    // agent.
     let validate_certs = options.flag("validate_certs", true)?;
     let mut api = Api { validate_certs, settled: &[500], ..Api::new("Proxmox", root, &options.around) };
     let user = options.needed("Proxmox", &["user"], &["PROXMOX_USER"])?;
@@ -50,7 +52,8 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     Ok(api)
 }
 
-/// Fetches the cluster's nodes, guests and pools, and the nodes' networks and the guests' facts if the options want them.
+/// Fetches the cluster's nodes, guests and pools and, depending on the options, the nodes' networks
+/// and the guests' facts.
 fn ask(options: &Options<'_>) -> Result<Value> {
     let api = api(options)?;
     let get = |path: &str| api.get(path).map(|answer| answer.get("data").map(Value::from_json).unwrap_or_default());
@@ -97,8 +100,8 @@ fn ask(options: &Options<'_>) -> Result<Value> {
     ]))
 }
 
-/// Returns a guest with its configuration, snapshots, status and interfaces added. A request that fails, such as for lack of an agent in
-/// the guest, gives null.
+/// Returns a guest with its configuration, snapshots, status and interfaces added. A failed
+/// request, for example because the guest has no agent, yields null.
 fn with_facts(guest: &Value, get: &dyn Fn(&str) -> services::Result<Value>) -> Value {
     let mut known = guest.as_map().cloned().unwrap_or_default();
     let word = |way: &str| at(guest, way).map(|value| value.to_string()).unwrap_or_default();
@@ -125,9 +128,9 @@ fn with_facts(guest: &Value, get: &dyn Fn(&str) -> services::Result<Value>) -> V
     known.into()
 }
 
-/// Parses a configuration value such as `virtio=BC:24…,bridge=vmbr0` into a dictionary; a disk's unnamed part becomes `disk_image`. Other
-/// values stay as they are.
-fn parsed(name: &str, value: &Value) -> Value {
+/// Parses a configuration value such as `virtio=BC:24…,bridge=vmbr0` into a dictionary. A disk's
+/// unnamed part becomes `disk_image`. Other values are returned unchanged.
+fn parse_config_value(name: &str, value: &Value) -> Value {
     let Some(text) = value.as_str().filter(|text| text.contains('=') && !matches!(name, "description" | "sshkeys")) else {
         return value.clone();
     };
@@ -144,7 +147,7 @@ fn parsed(name: &str, value: &Value) -> Value {
     parts.into()
 }
 
-/// The variables of a guest.
+/// Returns a guest's host variables.
 fn facts(guest: &Value, options: &Options<'_>) -> Result<Map> {
     let prefix = options.text(&["facts_prefix"])?.unwrap_or_else(|| "proxmox_".into());
     let mut facts = Map::default();
@@ -160,7 +163,7 @@ fn facts(guest: &Value, options: &Options<'_>) -> Result<Map> {
     }
     add("template", Some(is_template(guest).into()));
     for (name, value) in guest.get("config").and_then(Value::as_map).into_iter().flatten() {
-        add(&name.to_string(), Some(parsed(&name.to_string(), value)));
+        add(&name.to_string(), Some(parse_config_value(&name.to_string(), value)));
     }
     let tags = at(guest, "config.tags").map(|tags| tags.to_string()).filter(|tags| !tags.is_empty());
     add("tags_parsed", tags.map(|tags| Value::list(tags.split([',', ';']).map(|tag| Value::str(tag.trim())))));

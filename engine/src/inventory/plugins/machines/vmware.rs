@@ -1,7 +1,9 @@
-//! `vmware.vmware.vms`, `vmware.vmware.esxi_hosts` and `community.vmware.vmware_vm_inventory`: virtual machines and hosts of vSphere.
+//! `vmware.vmware.vms`, `vmware.vmware.esxi_hosts` and `community.vmware.vmware_vm_inventory`:
+//! vSphere virtual machines and hosts.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/vmware/vmware/vms_inventory.html> and the pages of the other two for the
-//! options; `services::vsphere` names those of the service.
+//! Sources: <https://docs.ansible.com/ansible/latest/collections/vmware/vmware/vms_inventory.html>
+//! and the pages of the other two plugins for the options. `services::vsphere` lists the sources
+//! for the API.
 
 mod objects;
 
@@ -34,7 +36,7 @@ pub(in crate::inventory::plugins) const HOSTS: Plugin = Plugin {
     hosts: |answer, options| hosts(answer, options, &Wanted::HOSTS),
 };
 
-/// The older plugin for virtual machines, which names its options otherwise.
+/// The older plugin for virtual machines, which uses different option names.
 pub(in crate::inventory::plugins) const EARLIER: Plugin = Plugin {
     name: "community.vmware.vmware_vm_inventory",
     earlier: &[],
@@ -45,21 +47,21 @@ pub(in crate::inventory::plugins) const EARLIER: Plugin = Plugin {
     hosts: |answer, options| hosts(answer, options, &Wanted::EARLIER),
 };
 
-/// What one of the plugins is about.
+/// The object type and defaults of one of the plugins.
 struct Wanted {
     kind: &'static str,
-    /// Properties that are asked for unless the file lists others.
+    /// The default properties to fetch.
     usual: &'static [&'static str],
-    /// Properties that are there whatever the file lists.
+    /// Properties that are always fetched.
     always: &'static [&'static str],
-    /// Expressions that name hosts unless the file has others.
+    /// The default host name expressions.
     names: &'static [&'static str],
-    /// Properties whose values are groups unless the file says otherwise.
+    /// The properties whose values become groups by default.
     groups: &'static [&'static str],
     is_earlier: bool,
 }
 
-const MACHINE: [&str; 16] = [
+const DEFAULT_VM_PROPERTIES: [&str; 16] = [
     "name",
     "config.cpuHotAddEnabled",
     "config.cpuHotRemoveEnabled",
@@ -78,13 +80,13 @@ const MACHINE: [&str; 16] = [
     "config.guestId",
 ];
 
-/// Where the addresses of an ESXi host stand.
-const CARDS: &str = "config.virtualNicManagerInfo.netConfig";
+/// The property that contains an ESXi host's addresses.
+const NET_CONFIG_PROPERTY: &str = "config.virtualNicManagerInfo.netConfig";
 
 impl Wanted {
     const MACHINES: Wanted = Wanted {
         kind: "VirtualMachine",
-        usual: &MACHINE,
+        usual: &DEFAULT_VM_PROPERTIES,
         always: &["name", "summary.runtime.powerState", "config.guestId", "guest.ipAddress"],
         names: &["name"],
         groups: &["config.guestId", "summary.runtime.powerState"],
@@ -100,7 +102,7 @@ impl Wanted {
     };
     const EARLIER: Wanted = Wanted {
         kind: "VirtualMachine",
-        usual: &MACHINE,
+        usual: &DEFAULT_VM_PROPERTIES,
         always: &["runtime.connectionState"],
         names: &["config.name ~ '_' ~ config.uuid"],
         groups: &["config.guestId", "summary.runtime.powerState"],
@@ -111,7 +113,7 @@ impl Wanted {
         self.kind == "HostSystem"
     }
 
-    /// Returns the vSphere property paths to request; an empty list means all.
+    /// Returns the vSphere property paths to request. An empty list means all properties.
     fn properties(&self, options: &Options<'_>) -> Result<Vec<String>> {
         let mut paths = options.texts("properties")?;
         if paths.iter().any(|path| path == "all") {
@@ -124,12 +126,12 @@ impl Wanted {
             paths.push((*path).to_owned());
         }
         if self.is_host() {
-            paths.push(CARDS.to_owned());
+            paths.push(NET_CONFIG_PROPERTY.to_owned());
         }
         if options.flag("gather_compute_objects", false)? {
             paths.push(RUNS_ON.to_owned());
         }
-        // The service refuses to tell the same twice: a part is in its whole.
+        // vSphere rejects overlapping paths, so drop those that are inside another.
         let all: HashSet<String> = paths.iter().cloned().collect();
         let is_part = |path: &str| path.match_indices('.').any(|(at, _)| all.contains(&path[..at]));
         let mut seen = HashSet::new();
@@ -137,9 +139,9 @@ impl Wanted {
     }
 }
 
-/// The host that a machine runs on.
+/// The property for the host that a virtual machine runs on.
 const RUNS_ON: &str = "summary.runtime.host";
-/// Attributes that people gave an object.
+/// The property for custom attributes.
 const CUSTOM: &str = "customValue";
 
 /// Inserts a value at a dotted path, creating nested dictionaries on the way.
@@ -155,7 +157,7 @@ fn put(into: &mut Map, path: &str, value: Value) {
 }
 
 /// Converts a name to snake case: `numCPU` becomes `num_cpu`.
-fn snake(name: &str) -> String {
+fn to_snake_case(name: &str) -> String {
     let letters: Vec<char> = name.chars().collect();
     let mut out = String::new();
     for (at, letter) in letters.iter().enumerate() {
@@ -173,40 +175,40 @@ fn snake(name: &str) -> String {
 /// Converts all dictionary keys in a value to snake case, recursively.
 fn all_snake(value: &Value) -> Value {
     match value {
-        Value::Map(pairs) => Value::map(pairs.iter().map(|(name, value)| (snake(&name.to_string()), all_snake(value)))),
+        Value::Map(pairs) => Value::map(pairs.iter().map(|(name, value)| (to_snake_case(&name.to_string()), all_snake(value)))),
         Value::List(items) => Value::list(items.iter().map(all_snake)),
         value => value.clone(),
     }
 }
 
 /// Flattens nested dictionaries into `into`, with keys that start with `before` and are joined by `between`.
-fn flat(of: &Map, before: &str, between: &str, into: &mut Map) {
+fn flatten_into(of: &Map, before: &str, between: &str, into: &mut Map) {
     for (name, value) in of {
         let name = format!("{before}{name}");
         match value {
-            Value::Map(inner) => flat(inner, &format!("{name}{between}"), between, into),
+            Value::Map(inner) => flatten_into(inner, &format!("{name}{between}"), between, into),
             value => drop(into.insert(Value::from(name), value.clone())),
         }
     }
 }
 
-/// What expressions and playbooks see of an object: its properties as dictionaries in one another.
+/// Returns an object's properties as nested dictionaries, as expressions and playbooks see them.
 fn facts(of: &Value, wanted: &Wanted) -> Map {
     let mut facts = Map::default();
     let properties = of.get("properties").and_then(Value::as_map).cloned().unwrap_or_default();
     for (path, value) in &properties {
         let path = path.to_string();
         let value = match value {
-            // The older plugin has them beside all others.
+            // The older plugin puts custom attributes at the top level.
             Value::Map(pairs) if path == CUSTOM && wanted.is_earlier => {
                 facts.extend(pairs.iter().map(|(name, value)| (name.clone(), value.clone())));
                 continue;
             }
-            _ if path == CARDS => {
+            _ if path == NET_CONFIG_PROPERTY => {
                 put(&mut facts, "management_ip", management_address(value));
                 continue;
             }
-            // The original writes an object that a property refers to with quotes.
+            // Ansible's plugin wraps managed object references in quotes.
             Value::Str(text) if text.starts_with("vim.") && text.contains(':') => Value::from(format!("'{text}'")),
             Value::List(items) => Value::list(items.iter().map(|item| match item {
                 Value::Str(text) if text.starts_with("vim.") && text.contains(':') => Value::from(format!("'{text}'")),
@@ -216,12 +218,12 @@ fn facts(of: &Value, wanted: &Wanted) -> Map {
         };
         put(&mut facts, &path, value);
     }
-    let cards = at(&Value::from(facts.clone()), CARDS).filter(|_| wanted.is_host());
+    let cards = at(&Value::from(facts.clone()), NET_CONFIG_PROPERTY).filter(|_| wanted.is_host());
     facts.extend(cards.map(|cards| (Value::str("management_ip"), management_address(&cards))));
     facts
 }
 
-/// The address of the card that is chosen for management.
+/// Returns the address of the selected management interface.
 fn management_address(cards: &Value) -> Value {
     let cards = cards.as_list().unwrap_or_default();
     let management = cards.iter().find(|one| one.get("nicType").and_then(Value::as_str) == Some("management"));
@@ -231,7 +233,7 @@ fn management_address(cards: &Value) -> Value {
     card.and_then(|card| at(card, "spec.ip.ipAddress")).unwrap_or_else(|| Value::str(""))
 }
 
-/// The variables for tags, as each of the plugins has them.
+/// Returns the tag variables in the format of the selected plugin.
 fn tags(of: &Value, wanted: &Wanted) -> Vec<(&'static str, Value)> {
     let Some(tags) = of.get("tags").and_then(Value::as_list) else { return Vec::new() };
     let part = |tag: &Value, at: usize| tag.as_list().and_then(|parts| parts.get(at)).cloned().unwrap_or_default();
@@ -249,7 +251,7 @@ fn tags(of: &Value, wanted: &Wanted) -> Vec<(&'static str, Value)> {
     }
 }
 
-/// The variables of a host, in the spelling that the file asks for.
+/// Returns a host's variables, flattened and renamed according to the options.
 fn variables(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Map> {
     let (nested, sanitized) = match wanted.is_earlier {
         true => (options.flag("with_nested_properties", true)?, options.flag("with_sanitized_property_name", false)?),
@@ -260,9 +262,9 @@ fn variables(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Map>
         _ => facts.clone(),
     };
     let mut variables = if nested { facts.clone() } else { Map::default() };
-    // The older plugin has them both ways.
+    // The older plugin provides both the nested and the flattened form.
     if !nested || wanted.is_earlier && options.flag("enable_backward_compatibility", true)? {
-        flat(&facts, "", if wanted.is_earlier && sanitized { "_" } else { "." }, &mut variables);
+        flatten_into(&facts, "", if wanted.is_earlier && sanitized { "_" } else { "." }, &mut variables);
     }
     if !wanted.is_earlier && options.flag("rename_reserved_variables", false)? {
         for name in ["name", "tags"] {
@@ -274,8 +276,8 @@ fn variables(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Map>
     Ok(variables)
 }
 
-/// Returns an object's host name: the first expression of `hostnames` with a true value. Without one, returns the last evaluation error or
-/// else `None`.
+/// Returns an object's host name: the first truthy expression in `hostnames`. If there is none,
+/// returns the last evaluation error or else `None`.
 fn host_name(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Option<String>> {
     let own = options.conditions("hostnames");
     let usual: Vec<Node> = match own {
@@ -295,8 +297,8 @@ fn host_name(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<Opti
     last.map_or(Ok(None), Err)
 }
 
-/// Turns the fetched vSphere objects that pass the filters into inventory hosts and groups. Of several with one name, only the first
-/// becomes a host.
+/// Turns the fetched vSphere objects that pass the filters into inventory hosts and groups. If
+/// several objects have the same name, only the first becomes a host.
 fn hosts(answer: &Value, options: &Options<'_>, wanted: &Wanted) -> Result<Findings> {
     let mut findings = Findings::default();
     let (strict, mut names) = (options.flag("strict", false)?, HashSet::new());
@@ -310,7 +312,7 @@ fn hosts(answer: &Value, options: &Options<'_>, wanted: &Wanted) -> Result<Findi
         for name in ["moid", "path", "cluster", "esxi_host"] {
             facts.extend(one.get(name).filter(|_| !wanted.is_earlier).map(|value| (Value::str(name), value.clone())));
         }
-        if is_left_out(&facts, options, wanted)? {
+        if is_excluded(&facts, options, wanted)? {
             continue;
         }
         let Some(name) = host_name(&facts, options, wanted)? else { continue };
@@ -357,8 +359,9 @@ fn hosts(answer: &Value, options: &Options<'_>, wanted: &Wanted) -> Result<Findi
     Ok(findings)
 }
 
-/// Whether the file's filters leave a host out. Those of the older plugin say what stays.
-fn is_left_out(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<bool> {
+/// Returns true if the file's filters exclude a host. In the older plugin, filters select the hosts
+/// to keep instead.
+fn is_excluded(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<bool> {
     if wanted.is_earlier {
         return Ok(!options.holds_all("filters", facts)?);
     }
@@ -374,7 +377,7 @@ fn is_left_out(facts: &Map, options: &Options<'_>, wanted: &Wanted) -> Result<bo
 
 #[cfg(test)]
 mod tests {
-    use super::snake;
+    use super::to_snake_case;
 
     #[test]
     fn names_in_snake_case() {
@@ -386,7 +389,7 @@ mod tests {
             ("use3dRenderer", "use3d_renderer"),
             ("management_ip", "management_ip"),
         ] {
-            assert_eq!(snake(name), expected);
+            assert_eq!(to_snake_case(name), expected);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `group_by`: groups of devices and virtual machines, and of the places that these are in.
+//! `group_by`: groups for devices and virtual machines, and for the places that contain them.
 
 use super::super::FoundGroup;
 use super::text;
@@ -7,13 +7,13 @@ use crate::error::Result;
 use crate::inventory::options::Options;
 use modules::value::{Map, Value};
 
-/// What the file groups by.
+/// The grouping options.
 pub(super) struct Grouping {
     by: Vec<String>,
     raw: bool,
 }
 
-/// Places by what they are in, outermost first: a machine is in the group of the innermost one alone.
+/// The kinds of places, outermost first. A machine is a direct member of only the innermost group.
 const PLACES: [&[&str]; 4] = [&["region"], &["site_group"], &["sites", "site"], &["location"]];
 
 impl Grouping {
@@ -39,7 +39,8 @@ impl Grouping {
         self.by.iter().map(String::as_str).find(|name| names.contains(name))
     }
 
-    /// Returns the nested groups of regions, site groups, sites and locations, as far as `group_by` names them.
+    /// Returns the nested groups for the regions, site groups, sites and locations that `group_by`
+    /// selects.
     pub(super) fn around(&self, answer: &Value) -> Vec<FoundGroup> {
         let list = |name: &str| answer.get(name).and_then(Value::as_list).unwrap_or_default();
         let mut groups: Vec<FoundGroup> = Vec::new();
@@ -82,7 +83,7 @@ impl Grouping {
         groups
     }
 
-    /// The groups of a machine, by its variables.
+    /// Returns a machine's groups, based on its variables.
     pub(super) fn of(&self, machine: &Value, known: &Map) -> Vec<String> {
         let mut groups = Vec::new();
         let site = texts(known, &["sites", "site"]);
@@ -90,7 +91,7 @@ impl Grouping {
         for by in &self.by {
             let found = match by.as_str() {
                 "location" => location.clone().into_iter().collect(),
-                // A group of a place within it holds the machine already.
+                // The machine is already a member through the group of a nested place.
                 "sites" | "site" if location.is_some() && self.place(PLACES[3]).is_some() => Vec::new(),
                 "sites" | "site" => site.clone(),
                 "region" | "site_group" if self.place(PLACES[2]).is_some() && !site.is_empty() => Vec::new(),

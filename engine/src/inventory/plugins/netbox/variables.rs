@@ -1,4 +1,4 @@
-//! What is told of a device or virtual machine.
+//! The host variables of a device or virtual machine.
 
 use super::text;
 use crate::error::Result;
@@ -7,10 +7,10 @@ use crate::inventory::plugins::at;
 use modules::pattern::{Flags, Pattern};
 use modules::value::{Map, Value};
 
-/// The options of the variables, and what is known around machines.
+/// Builds host variables from the options and the fetched related objects.
 pub(super) struct Telling<'a> {
     answer: &'a Value,
-    /// Whether most values are lists of one, and have a name in the plural.
+    /// If true, most values are one-item lists with plural names.
     plurals: bool,
     site_data: bool,
     flat_fields: bool,
@@ -19,11 +19,11 @@ pub(super) struct Telling<'a> {
     by_name: bool,
     outside: bool,
     renamed: Vec<(Pattern, String)>,
-    /// What the file groups by: some variables are there for that alone.
+    /// The `group_by` option. Some variables are only set if they are used for grouping.
     by: Vec<String>,
 }
 
-/// Where values are, with their names: in the plural and alone.
+/// Variables by plural name, singular name and the path to their value.
 const SLUGS: [(&str, &str, &str); 6] = [
     ("device_roles", "role", "role.slug"),
     ("device_types", "device_type", "device_type.slug"),
@@ -33,12 +33,13 @@ const SLUGS: [(&str, &str, &str); 6] = [
     ("racks", "rack", "rack.name"),
 ];
 
-/// Returns the slugs of the object in `all` with the id `first` and of all its ancestors, innermost first.
+/// Returns the slugs of the object in `all` with the ID `first` and of all its ancestors, innermost
+/// first.
 pub(super) fn chain(all: &[Value], first: Option<String>) -> Vec<String> {
     let mut found = Vec::new();
     let mut at = first;
     while let Some(one) = at.and_then(|id| all.iter().find(|one| text(one, "id").as_deref() == Some(&id))) {
-        // What is within itself would never end.
+        // Stop at a repeated slug, in case of a cycle.
         let Some(slug) = text(one, "slug").filter(|slug| !found.contains(slug)) else { break };
         found.push(slug);
         at = text(one, "parent.id");
@@ -69,17 +70,18 @@ impl<'a> Telling<'a> {
         })
     }
 
-    /// Returns the fetched objects of one kind, such as `racks`; `None` if they were not fetched.
+    /// Returns the fetched objects of one kind, such as `racks`, or `None` if they were not
+    /// fetched.
     fn list(&self, name: &str) -> Option<&'a [Value]> {
         self.answer.get(name).and_then(Value::as_list)
     }
 
-    /// Wraps a value in a list of one if the option `plurals` is on.
+    /// Wraps a value in a one-item list if the `plurals` option is on.
     fn one(&self, value: Value) -> Value {
         if self.plurals { Value::list([value]) } else { value }
     }
 
-    /// All variables of a machine, under the names that the original gives them.
+    /// Returns all variables of a machine, under the names that Ansible's plugin uses.
     pub(super) fn of(&self, machine: &Value, is_virtual: bool) -> Result<Map> {
         let mut known = Map::default();
         let mut add = |name: &str, value: Value| {
@@ -93,7 +95,7 @@ impl<'a> Telling<'a> {
             }
         }
         for (many, alone, way) in SLUGS {
-            // Until version 3.6, roles had another name.
+            // Before NetBox 3.6, the field was called `device_role`.
             let older = || text(machine, "device_role.slug").filter(|_| alone == "role");
             if let Some(value) = text(machine, way).or_else(older).filter(|_| alone != "rack" || self.list("racks").is_some()) {
                 add(if self.plurals { many } else { alone }, self.one(value.into()));
@@ -138,7 +140,8 @@ impl<'a> Telling<'a> {
         Ok(known)
     }
 
-    /// Passes to `add` the variables for a machine's site, regions, site groups, locations, rack role and cluster.
+    /// Passes the variables for a machine's site, regions, site groups, locations, rack role and
+    /// cluster to `add`.
     fn places(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
         let texts = |all: Vec<String>| Value::list(all.into_iter().map(Value::from));
         let find = |name: &str, id: Option<String>| self.list(name)?.iter().find(|one| id.is_some() && text(one, "id") == id);
@@ -182,7 +185,7 @@ impl<'a> Telling<'a> {
         }
     }
 
-    /// A network card with its addresses.
+    /// Returns a network interface with its IP addresses added.
     fn card(&self, card: &Value, is_virtual: bool) -> Value {
         let kind = if is_virtual { "virtualization.vminterface" } else { "dcim.interface" };
         let own = |one: &&Value| {
@@ -195,7 +198,8 @@ impl<'a> Telling<'a> {
         parts.into()
     }
 
-    /// Passes to `add` a machine's primary and out-of-band IP addresses, its DNS name and `ansible_host`.
+    /// Passes a machine's primary and out-of-band IP addresses, its DNS name and `ansible_host` to
+    /// `add`.
     fn addresses(&self, machine: &Value, add: &mut dyn FnMut(&str, Value)) {
         let bare =
             |name: &str| text(machine, &format!("{name}.address")).map(|address| address.split('/').next().unwrap_or_default().to_owned());
@@ -232,8 +236,8 @@ fn without(of: &Value, names: &[&str]) -> Value {
     parts.map(|(name, value)| (name.clone(), value.clone())).collect::<Map>().into()
 }
 
-/// Returns the items of the first of these variables that exists, as strings, whether or not `plurals` made it a list. An object gives its
-/// slug.
+/// Returns the items of the first of these variables that exists, as strings, whether or not
+/// `plurals` made it a list. An object is represented by its slug.
 pub(super) fn texts(known: &Map, names: &[&str]) -> Vec<String> {
     let Some(value) = names.iter().find_map(|name| known.get(*name)) else { return Vec::new() };
     let one = |value: &Value| at(value, "slug").unwrap_or_else(|| value.clone()).to_string();

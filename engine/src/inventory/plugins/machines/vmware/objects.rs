@@ -1,4 +1,4 @@
-//! The objects that vSphere tells of, with their properties, tags and what stands above them.
+//! Fetches vSphere objects with their properties, tags and ancestors.
 
 use super::{CUSTOM, RUNS_ON, Wanted};
 use crate::error::Result;
@@ -8,10 +8,11 @@ use services::vsphere::{self, ManagedObject, Session};
 use services::{Api, Failure};
 use std::collections::{HashMap, HashSet};
 
-/// What an object stands in.
+/// The property for an object's container.
 const PARENT: &str = "parent";
 
-/// The identifier of the object that a property refers to, which may be a part of one that was asked for as a whole.
+/// Returns the ID of the object that a property refers to. The property may be nested in one that
+/// was fetched as a whole.
 fn identifier<'a>(of: &'a vsphere::Found, path: &str) -> &'a str {
     let (mut whole, mut rest) = (path, "");
     loop {
@@ -24,7 +25,7 @@ fn identifier<'a>(of: &'a vsphere::Found, path: &str) -> &'a str {
     }
 }
 
-/// The account that asks.
+/// The vSphere login credentials.
 struct Account {
     user: String,
     password: String,
@@ -34,13 +35,14 @@ fn api<'a>(options: &'a Options<'_>) -> Result<Api<'a>> {
     let host = options.needed("vSphere", &["hostname"], &["VMWARE_HOST", "VMWARE_SERVER"])?;
     let port = options.text_or(&["port"], &["VMWARE_PORT"])?.unwrap_or_else(|| "443".into());
     let usual = !matches!(options.around.get("VMWARE_VALIDATE_CERTS"), Some("0" | "false" | "False" | "no" | "No"));
-    // A whole address is for what answers without TLS, such as a simulator.
+    // A full URL allows endpoints without TLS, such as a simulator.
     let root = if host.contains("://") { host } else { format!("https://{host}:{port}") };
     let api = Api::new("vSphere", root, &options.around);
     Ok(Api { validate_certs: options.flag("validate_certs", usual)?, ..api })
 }
 
-/// Logs in to vSphere with the settings of the file and the environment, and fetches the wanted virtual machines or ESXi hosts.
+/// Logs in to vSphere with the settings from the file and the environment, and fetches the virtual
+/// machines or ESXi hosts.
 pub(super) fn ask(options: &Options<'_>, wanted: &Wanted) -> Result<Value> {
     let account = Account {
         user: options.needed("vSphere", &["username", "user", "admin"], &["VMWARE_USER", "VMWARE_USERNAME"])?,
@@ -52,10 +54,10 @@ pub(super) fn ask(options: &Options<'_>, wanted: &Wanted) -> Result<Value> {
         compute: !wanted.is_host() && options.flag("gather_compute_objects", false)?,
         tags: options.flag(if wanted.is_earlier { "with_tags" } else { "gather_tags" }, false)?,
     };
-    gathered(api, &account, wanted, &paths, &places, &extras).map(Value::list).map_err(|failure| options.failed(*failure))
+    fetch_objects(api, &account, wanted, &paths, &places, &extras).map(Value::list).map_err(|failure| options.failed(*failure))
 }
 
-/// What is asked for besides properties.
+/// What to fetch in addition to properties.
 struct Extras {
     paths: bool,
     compute: bool,
@@ -63,7 +65,7 @@ struct Extras {
 }
 
 /// Fetches the objects below the search paths `places` with the properties `paths` and the `extras`, in the form that the cache stores.
-fn gathered(
+fn fetch_objects(
     api: Api<'_>,
     account: &Account,
     wanted: &Wanted,
@@ -130,14 +132,15 @@ fn gathered(
     Ok(known.into_iter().map(Value::from).collect())
 }
 
-/// What stands above machines and hosts, by identifiers: names, and what is above that.
+/// The ancestors of virtual machines and hosts: each object's name and parent, by ID.
 struct Tree {
     above: HashMap<String, (String, String)>,
     clusters: HashSet<String>,
 }
 
 impl Tree {
-    /// Fetches the names and parents of the folders and datacenters and, where needed, of the compute resources and hosts.
+    /// Fetches the names and parents of the folders and datacenters and, if needed, of the compute
+    /// resources and hosts.
     fn of(session: &Session<'_>, extras: &Extras, wanted: &Wanted) -> services::Result<Tree> {
         let root = session.root()?;
         let kinds: &[&str] = match (extras.compute, wanted.is_host()) {
@@ -163,10 +166,10 @@ impl Tree {
         self.above.get(id).map(|(_, parent)| parent.as_str())
     }
 
-    /// `/DC1/vm/production`: the names from the datacenter to this object.
+    /// Returns the inventory path from the datacenter to this object, such as `/DC1/vm/production`.
     fn path(&self, id: &str) -> String {
         let (mut names, mut at) = (Vec::new(), id);
-        // Nothing stands deeper than there are names.
+        // Limit the depth to the number of objects, in case of a cycle.
         while let Some((name, parent)) = self.above.get(at).filter(|_| names.len() <= self.above.len()) {
             names.push(name.as_str());
             at = parent;
@@ -174,7 +177,7 @@ impl Tree {
         names.iter().rev().map(|name| format!("/{name}")).collect()
     }
 
-    /// Returns a dictionary with the `name` and `moid` of the object with this id.
+    /// Returns a dictionary with the `name` and `moid` of the object with this ID.
     fn named(&self, id: &str) -> Value {
         let name = self.above.get(id).map(|(name, _)| name.as_str()).unwrap_or_default();
         Value::map([("name", Value::str(name)), ("moid", Value::str(id))])
