@@ -1,4 +1,4 @@
-//! Containers, clusters and virtual machines.
+//! Modules for containers, clusters and virtual machines.
 
 pub mod docker;
 pub mod helm;

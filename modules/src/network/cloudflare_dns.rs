@@ -1,6 +1,6 @@
-//! Module `cloudflare_dns`: records of a zone that Cloudflare serves.
+//! The `cloudflare_dns` module: manages DNS records in a Cloudflare zone.
 //!
-//! Source: <https://developers.cloudflare.com/api/resources/dns/subresources/records/>.
+//! See <https://developers.cloudflare.com/api/resources/dns/subresources/records/>.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -12,7 +12,7 @@ use protocol::value::Value;
 use serde_json::{Value as Json, json};
 use std::time::Duration;
 
-const SERVICE: &str = "https://api.cloudflare.com/client/v4";
+const API_URL: &str = "https://api.cloudflare.com/client/v4";
 const KIND: &str = "dns record";
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
@@ -25,64 +25,66 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The zone, which has to be there.
+        /// Name of the zone, which must already exist.
         zone ["domain"]: String,
-        /// The record's name in it; `@` is the zone itself.
+        /// Name of the record within the zone. `@` is the zone apex.
         record ["name"]: String = "@".to_string(),
-        /// Its type.
+        /// Record type.
         kind as "type": Option<Type>,
-        /// What it says.
+        /// Content of the record.
         value ["content"]: Option<String>,
-        /// Whether it is there.
+        /// Whether the record should exist.
         state: State = State::Present,
-        /// Removes others of the same name and type.
+        /// Delete all other records with the same name and type.
         solo: Option<bool>,
-        /// For how many seconds others may remember it; 1 lets Cloudflare decide.
+        /// Time to live, in seconds. 1 lets Cloudflare choose.
         ttl: u64 = 1,
-        /// Whether requests go through Cloudflare.
+        /// Proxy traffic through Cloudflare.
         proxied: bool = false,
-        /// The priority of MX and SRV.
+        /// Priority of an MX or SRV record.
         priority: u64 = 1,
-        /// The weight of SRV.
+        /// Weight of an SRV record.
         weight: u64 = 1,
-        /// The port of SRV and TLSA.
+        /// Port of an SRV or TLSA record.
         port: Option<u64>,
-        /// The service of SRV.
+        /// Service of an SRV record.
         service: Option<String>,
-        /// The protocol of SRV and TLSA: `tcp` or `udp`.
+        /// Protocol of an SRV or TLSA record: `tcp` or `udp`.
         proto: Option<String>,
-        /// The algorithm of DS and SSHFP.
+        /// Algorithm number of a DS or SSHFP record.
         algorithm: Option<u64>,
-        /// The kind of digest of DS, SSHFP and TLSA.
+        /// Hash type of a DS, SSHFP or TLSA record.
         hash_type: Option<u64>,
-        /// The tag of the key of DS.
+        /// Key tag of a DS record.
         key_tag: Option<u64>,
-        /// How TLSA uses the certificate.
+        /// Certificate usage of a TLSA record.
         cert_usage: Option<u64>,
-        /// What TLSA compares of it.
+        /// Selector of a TLSA record.
         selector: Option<u64>,
-        /// The flag of CAA.
+        /// Flag of a CAA record.
         flag: Option<u64>,
-        /// What CAA allows: `issue`, `issuewild`, `iodef`.
+        /// Tag of a CAA record: `issue`, `issuewild` or `iodef`.
         tag: Option<String>,
-        /// A note.
+        /// Comment on the record.
         comment: Option<String>,
-        /// Tags, for accounts that have them.
+        /// Tags for the record, if the account supports them.
         tags: Option<Vec<String>>,
-        /// A token that may edit the zone; else `CLOUDFLARE_TOKEN`.
+        /// API token with permission to edit the zone. Defaults to the environment variable
+        /// `CLOUDFLARE_TOKEN`.
         api_token: Option<String>,
-        /// The account's key, instead of a token.
+        /// Account API key, instead of `api_token`.
         account_api_key ["account_api_token"]: Option<String>,
-        /// The account's address, for its key.
+        /// Email address of the account, required with `account_api_key`.
         account_email: Option<String>,
-        /// How many seconds Cloudflare may take to answer.
+        /// Timeout for API requests, in seconds.
         timeout: u64 = 30,
     }
 }
 
 module! {
     name: "cloudflare_dns", collection: "community.general", aliases: [], effects: World,
-    doc: "Records of a zone that Cloudflare serves, by its interface. It was tried with answers as that documents them, not with an account.",
+    doc: "Manages DNS records through the Cloudflare API. The module is tested against the \
+          documented API responses, not against a real account.",
     examples: [
         r#"{"zone": "example.net", "record": "www", "type": "A", "value": "192.0.2.7", "api_token": "…"}"#,
         r#"{"zone": "example.net", "record": "www", "type": "A", "state": "absent", "api_token": "…"}"#,
@@ -90,10 +92,10 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    settle(args, SERVICE, host)
+    converge_record(args, API_URL, host)
 }
 
-/// A zone, and how to speak of it.
+/// A client for the Cloudflare API.
 struct Zone<'a> {
     root: &'a str,
     headers: Vec<(String, String)>,
@@ -134,7 +136,7 @@ fn result(answer: Response) -> Result<Json, ModuleError> {
 }
 
 /// Creates, updates or deletes the DNS record through the API at the base URL `root`.
-fn settle(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn converge_record(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, ModuleError> {
     let token = args.api_token.clone().or_else(|| host.variable("CLOUDFLARE_TOKEN").filter(|_| args.account_api_key.is_none()));
     let headers = match (token, &args.account_api_key, &args.account_email) {
         (Some(token), ..) => vec![("Authorization".to_string(), format!("Bearer {token}"))],
@@ -163,7 +165,7 @@ fn settle(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, ModuleErr
         host.make_so(change, Value::Null, |host| zone.tell("DELETE", &path, None, host).map(drop))
     };
     if args.state == State::Absent {
-        let says = |record: &&Json| args.value.as_ref().is_none_or(|value| same(record, &wanted(args, &name, value)));
+        let says = |record: &&Json| args.value.as_ref().is_none_or(|value| has_same_content(record, &wanted(args, &name, value)));
         all.iter().filter(says).try_for_each(|record| remove(record, host))?;
         return Ok(Outcome::new());
     }
@@ -171,15 +173,15 @@ fn settle(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, ModuleErr
         return Err(ModuleError::failed("state is present but all of the following are missing: type, value"));
     };
     let wanted = wanted(args, &name, value);
-    // A name has but one CNAME: it is changed, not joined by another.
-    let there = all.iter().find(|record| same(record, &wanted)).or_else(|| all.first().filter(|_| kind == Type::Cname));
+    // A name can have only one CNAME, so update it instead of adding another.
+    let there = all.iter().find(|record| has_same_content(record, &wanted)).or_else(|| all.first().filter(|_| kind == Type::Cname));
     if args.solo == Some(true) {
         let others = all.iter().filter(|record| there.is_none_or(|there| there["id"] != record["id"]));
         others.into_iter().try_for_each(|record| remove(record, host))?;
     }
     let fields = ["content", "ttl", "proxied", "priority", "comment", "tags"];
     let differs = |there: &Json, field: &str| match field {
-        "content" => !same(there, &wanted),
+        "content" => !has_same_content(there, &wanted),
         _ => there[field] != wanted[field],
     };
     let differing: Vec<&str> =
@@ -208,7 +210,7 @@ fn settle(args: &Args, root: &str, host: &mut Host) -> Result<Outcome, ModuleErr
     Ok(Outcome::new().with("record", Value::from_json(&record)))
 }
 
-/// The record's name with the zone, and with what SRV and TLSA put before it.
+/// Returns the record's fully qualified name, including the prefix labels of SRV and TLSA records.
 fn full_name(args: &Args) -> Result<String, ModuleError> {
     let (record, zone) = (args.record.trim_end_matches('.').to_lowercase(), args.zone.to_lowercase());
     let name = match record.as_str() {
@@ -247,7 +249,7 @@ fn wanted(args: &Args, name: &str, value: &str) -> Json {
     }
     if matches!(args.kind, Some(Type::A | Type::Aaaa | Type::Cname)) {
         record["proxied"] = json!(args.proxied);
-        // Those that go through Cloudflare have no time of their own.
+        // Proxied records always have an automatic TTL.
         if args.proxied {
             record["ttl"] = json!(1);
         }
@@ -265,7 +267,7 @@ fn wanted(args: &Args, name: &str, value: &str) -> Json {
 }
 
 /// Returns true if an existing record has the wanted `data` or, normalised, the wanted `content`; TTL and the like are ignored.
-fn same(record: &Json, wanted: &Json) -> bool {
+fn has_same_content(record: &Json, wanted: &Json) -> bool {
     if let Some(data) = wanted["data"].as_object() {
         return data.iter().filter(|(_, value)| !value.is_null()).all(|(key, value)| record["data"][key] == *value);
     }
@@ -305,7 +307,7 @@ mod tests {
         let args = Args::parse("cloudflare_dns", Value::from_json(&given).as_map().unwrap()).expect("valid");
         let mut bench = Bench::new();
         bench.host.begin(live, Vec::new());
-        (settle(&args, &server.url, &mut bench.host), bench.host.finish())
+        (converge_record(&args, &server.url, &mut bench.host), bench.host.finish())
     }
 
     fn server(records: &str) -> Server {

@@ -1,4 +1,4 @@
-//! Module `firewall`: ports opened or closed in whichever firewall runs the host.
+//! The `firewall` module: opens or closes ports in whichever firewall the host runs.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -16,26 +16,28 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// Ports: `22/tcp`, `46656-46658/tcp`, `53/udp`; without a protocol tcp is meant.
+        /// Ports or port ranges, such as `22/tcp`, `46656-46658/tcp` or `53/udp`. The protocol
+        /// defaults to `tcp`.
         ports ["port"]: Vec<String>,
-        /// Addresses or networks that may come in; by default all.
+        /// Source addresses or networks to allow. Defaults to all sources.
         sources ["source"]: Option<Vec<String>>,
-        /// Whether the ports are open.
+        /// Whether the ports should be open.
         state: State = State::Present,
-        /// Whether it holds after the next boot too.
+        /// Make the change persist across reboots.
         permanent: bool = true,
-        /// The zone, for firewalld; by default its default zone.
+        /// firewalld zone. Defaults to firewalld's default zone.
         zone: Option<String>,
-        /// Which firewall; by default the one that runs.
+        /// Firewall to configure. Defaults to the active one.
         backend: Use = Use::Auto,
     }
 }
 
 module! {
     name: "firewall", collection: "engine", aliases: [], effects: World,
-    doc: "Opens or closes ports in the firewall that runs the host: firewalld, ufw, a ruleset of nftables, or iptables, now and for \
-          the next boot. Where no firewall runs every port is open, so nothing is changed and a warning says so. About ports that \
-          containers publish no firewall of the host decides: to close one fails, and says what does.",
+    doc: "Opens or closes ports in the host's active firewall (firewalld, ufw, nftables or \
+          iptables), both immediately and for the next boot. If no firewall is active, every port \
+          is already open, so the module only warns. Ports that containers publish bypass the \
+          host's firewall: trying to close one fails, with a hint on how to restrict it.",
     examples: [
         r#"{"ports": ["9999/tcp", "46656-46658/tcp"]}"#,
         r#"{"ports": "5432/tcp", "sources": ["10.0.0.0/8"]}"#,
@@ -57,7 +59,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let told = "no firewall runs on this host; every port is open";
         return Ok(outcome.with("msg", told).warn(told));
     };
-    // Packets to these ports never come to the rules that are written here.
+    // Packets to published ports never reach the rules that this module writes.
     let outcome = match host.published(&openings)? {
         Some(port) if args.state == State::Absent && !host.refuses_for_containers()? => {
             let failure =

@@ -1,4 +1,4 @@
-//! Module `firewalld`: services, ports and rules of firewalld's zones.
+//! The `firewalld` module: manages the services, ports and rules of firewalld zones.
 
 use crate::{arguments, choices, module};
 use host::firewall::Opening;
@@ -15,50 +15,51 @@ choices! { pub enum Target { Default = "default", Accept = "ACCEPT", Drop = "DRO
 
 arguments! {
     pub struct Args {
-        /// Whether it is in the zone; `present` and `absent` are for zones themselves and their targets.
+        /// `enabled` or `disabled` adds the setting to the zone or removes it. `present` and
+        /// `absent` apply to zones themselves and their targets.
         state: State,
-        /// The zone; by default firewalld's own default.
+        /// Zone to configure. Defaults to firewalld's default zone.
         zone: Option<String>,
-        /// A service.
+        /// Name of a firewalld service.
         service: Option<String>,
-        /// A port or range: `80/tcp`, `161-162/udp`.
+        /// Port or port range with its protocol, such as `80/tcp` or `161-162/udp`.
         port: Option<String>,
-        /// A protocol.
+        /// Name of a protocol.
         protocol: Option<String>,
-        /// Ports to forward: each with `port`, `proto`, `toport` and, if need be, `toaddr`.
+        /// Port to forward, with `port`, `proto`, `toport` and optionally `toaddr`.
         port_forward: Option<Vec<Map>> {
-            /// The port they come to, or a range.
+            /// Incoming port or port range.
             port: String,
-            /// The protocol.
+            /// Protocol to forward.
             proto: String,
-            /// The port they go on to.
+            /// Port to forward to.
             toport: String,
-            /// The address they go on to; else this host.
+            /// Address to forward to. Defaults to this host.
             toaddr: Option<String>,
         },
-        /// A rich rule.
+        /// A firewalld rich rule.
         rich_rule: Option<String>,
-        /// A network whose packets belong to the zone.
+        /// Source network to assign to the zone.
         source: Option<String>,
-        /// An interface whose packets belong to the zone.
+        /// Interface to assign to the zone.
         interface: Option<String>,
-        /// A kind of ICMP to refuse.
+        /// ICMP type to block.
         icmp_block: Option<String>,
-        /// Whether the kinds named are the ones that pass; `false` turns `state` round.
+        /// Allow only the listed ICMP types instead of blocking them. `false` inverts `state`.
         icmp_block_inversion: Option<bool>,
-        /// Whether addresses are masked; `false` turns `state` round.
+        /// Enable masquerading. `false` inverts `state`.
         masquerade: Option<bool>,
-        /// Whether packets go on within the zone; `false` turns `state` round.
+        /// Enable forwarding within the zone. `false` inverts `state`.
         forward: Option<bool>,
-        /// What happens with packets that nothing in the zone decides.
+        /// What to do with packets that match none of the zone's rules.
         target: Option<Target>,
-        /// Whether it holds after the next start.
+        /// Change the permanent configuration instead of the runtime configuration.
         permanent: bool = false,
-        /// With `permanent`: whether it holds now, too.
+        /// With `permanent`, also change the runtime configuration.
         immediate: bool = false,
-        /// Whether it may be set while firewalld does not run.
+        /// Allow changing the permanent configuration while firewalld is not running.
         offline: bool = false,
-        /// Seconds for which it holds now.
+        /// Seconds after which a runtime setting expires.
         timeout: u64 = 0,
     }
 }
@@ -66,7 +67,8 @@ arguments! {
 module! {
     name: "firewalld", collection: "ansible.posix", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Services, ports, rules, sources and interfaces of firewalld's zones: now, after the next start, or both.",
+    doc: "Manages the services, ports, rules, sources and interfaces of firewalld zones, in the \
+          runtime configuration, the permanent configuration or both.",
     examples: [
         r#"{"service": "https", "permanent": true, "immediate": true, "state": "enabled"}"#,
         r#"{"port": "8081/tcp", "permanent": true, "state": "disabled"}"#,
@@ -74,11 +76,11 @@ module! {
     ],
 }
 
-/// One thing that a zone has or lacks: the words after `--add-`, `--remove-` and `--query-`.
+/// One setting of a zone, as it follows `--add-`, `--remove-` and `--query-`.
 struct Item {
     kind: &'static str,
     value: Option<String>,
-    /// Whether the zone is to lack it where the state is `enabled`, and to have it where that is `disabled`.
+    /// True if the meaning of `state` is inverted, so that `enabled` removes the setting.
     turned: bool,
 }
 
@@ -101,9 +103,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let immediate = running && (args.immediate || !args.permanent);
     let scopes = [(permanent, true), (immediate, false)];
     for kept in scopes.into_iter().filter(|(wanted, _)| *wanted).map(|(_, kept)| kept) {
-        let own = Words { program, kept: kept && running, zone: args.zone.as_deref() };
+        let own = FirewallCli { program, kept: kept && running, zone: args.zone.as_deref() };
         for item in &items {
-            set(args, &own, item, host)?;
+            converge_item(args, &own, item, host)?;
         }
         if kept {
             zone(args, &own, &items, host)?;
@@ -112,14 +114,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-/// How the program is called.
-struct Words<'a> {
+/// The firewalld program and the options that all its calls share.
+struct FirewallCli<'a> {
     program: &'a str,
     kept: bool,
     zone: Option<&'a str>,
 }
 
-impl Words<'_> {
+impl FirewallCli<'_> {
     /// Builds the firewalld command with these arguments, adding `--permanent` and `--zone` as needed.
     fn command(&self, words: &[String]) -> Command {
         let kept = self.kept.then(|| "--permanent".to_string());
@@ -133,8 +135,9 @@ impl Words<'_> {
     }
 }
 
-/// Adds the item to the zone or removes it, as `state` says, unless a query shows that it is so already.
-fn set(args: &Args, own: &Words<'_>, item: &Item, host: &mut Host) -> Result<(), ModuleError> {
+/// Adds the item to the zone or removes it, according to `state`, unless a query shows that nothing
+/// needs to change.
+fn converge_item(args: &Args, own: &FirewallCli<'_>, item: &Item, host: &mut Host) -> Result<(), ModuleError> {
     let there = Value::str("enabled");
     let on = matches!(args.state, State::Enabled | State::Present) != item.turned;
     let wanted = if on { there.clone() } else { Value::Null };
@@ -162,11 +165,11 @@ fn set(args: &Args, own: &Words<'_>, item: &Item, host: &mut Host) -> Result<(),
 }
 
 /// Creates or deletes the zone itself if the task names nothing in it, or sets its `target`.
-fn zone(args: &Args, own: &Words<'_>, items: &[Item], host: &mut Host) -> Result<(), ModuleError> {
+fn zone(args: &Args, own: &FirewallCli<'_>, items: &[Item], host: &mut Host) -> Result<(), ModuleError> {
     let Some(zone) = own.zone.filter(|_| args.target.is_some() || matches!(args.state, State::Present | State::Absent)) else {
         return Ok(());
     };
-    let bare = Words { zone: None, program: own.program, kept: own.kept };
+    let bare = FirewallCli { zone: None, program: own.program, kept: own.kept };
     if items.is_empty() && args.target.is_none() {
         let there = Value::str("present");
         let wanted = if args.state == State::Present { there.clone() } else { Value::Null };
@@ -259,7 +262,7 @@ mod tests {
             let found = items(&args(given)).unwrap();
             assert_eq!(format!("{} {}", found[0].kind, found[0].value.clone().unwrap_or_default()), expected);
         }
-        let words = Words { program: "firewall-cmd", kept: true, zone: Some("dmz") };
+        let words = FirewallCli { program: "firewall-cmd", kept: true, zone: Some("dmz") };
         assert_eq!(words.command(&["--query-port=1/tcp".into()]).line(), "firewall-cmd --permanent --zone=dmz --query-port=1/tcp");
     }
 
@@ -275,7 +278,7 @@ mod tests {
         assert!(items(&args(json!({"zone": "x", "target": "DROP", "state": "enabled", "permanent": true}))).is_ok());
     }
 
-    /// Stands in for firewalld's programs: files say whether it runs and whether a port is open.
+    /// A fake firewalld CLI. Files record whether firewalld is running and whether a port is open.
     const FIREWALL: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 case "$*" in
@@ -304,7 +307,8 @@ esac
         assert_eq!(bench.read("said").as_deref(), Some(said));
     }
 
-    /// Knows the zone `office` only once it has read its files; a port is open until then.
+    /// A fake `firewall-cmd` that has the zone `office` only after a reload, and a runtime-only
+    /// open port before it.
     const RELOADS: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 echo "$*" >>"$here/said"

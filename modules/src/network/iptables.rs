@@ -1,4 +1,4 @@
-//! Module `iptables`: rules, policies and chains of the kernel's packet filter.
+//! The `iptables` module: manages iptables rules, policies and chains.
 
 use crate::{arguments, choices, module};
 use host::system::settings::Setting;
@@ -15,102 +15,104 @@ choices! { pub enum Syn { Ignore = "ignore", Match = "match", Negate = "negate" 
 
 arguments! {
     pub struct Args {
-        /// The table.
+        /// Table to operate on.
         table: Table = Table::Filter,
-        /// The chain.
+        /// Chain to operate on.
         chain: Option<String>,
-        /// Whether the rule is there.
+        /// Whether the rule should exist.
         state: State = State::Present,
-        /// Whether a new rule comes last or first.
+        /// Whether a new rule is appended to the chain or inserted.
         action: Where = Where::Append,
-        /// The place of an inserted rule, from 1.
+        /// Position of an inserted rule, starting at 1.
         rule_num: Option<String>,
-        /// Which version of IP it is for.
+        /// IP version that the rule applies to.
         ip_version: Family = Family::V4,
-        /// What happens with packets that no rule of the chain decides.
+        /// Default policy of the chain, for packets that match no rule.
         policy: Option<Policy>,
-        /// Removes every rule of the chain, or of the table.
+        /// Delete every rule in the chain, or in the table if `chain` is omitted. This is
+        /// dangerous: it can expose the host or lock you out.
         flush: bool = false,
-        /// Makes or removes the chain itself where no rule is given.
+        /// Create the chain if it is missing. With `state: absent` and no rule, delete the chain.
         chain_management: bool = false,
-        /// Protocol.
+        /// Protocol to match.
         protocol: Option<String>,
-        /// Where packets come from.
+        /// Source address or network to match.
         source: Option<String>,
-        /// Where packets go.
+        /// Destination address or network to match.
         destination: Option<String>,
-        /// Flags of TCP: `flags` are looked at, `flags_set` are set.
+        /// TCP flags to match: `flags` lists those to examine, and `flags_set` those that must be
+        /// set.
         tcp_flags: Option<Map> {
-            /// Those that are looked at; `ALL` and `NONE` are words for them.
+            /// Flags to examine. `ALL` and `NONE` are also accepted.
             flags: Option<Vec<String>>,
-            /// Those of them that are set; the others are not.
+            /// Flags that must be set. The other examined flags must be clear.
             flags_set: Option<Vec<String>>,
         },
-        /// Extensions that match.
+        /// Match extensions to load.
         r#match as "match": Option<Vec<String>>,
-        /// What happens to packets.
+        /// Target of the rule, such as `ACCEPT` or `DROP`.
         jump: Option<String>,
-        /// The chain in which it goes on.
+        /// Chain in which processing continues.
         goto: Option<String>,
-        /// For jump TEE: where copies go.
+        /// Address to send copies of packets to, with `jump: TEE`.
         gateway: Option<String>,
-        /// For jump LOG: what the line begins with.
+        /// Prefix for log messages, with `jump: LOG`.
         log_prefix: Option<String>,
-        /// For jump LOG: how important it is.
+        /// Level of log messages, with `jump: LOG`.
         log_level: Option<String>,
-        /// The interface packets come in by.
+        /// Incoming interface to match.
         in_interface: Option<String>,
-        /// The interface packets leave by.
+        /// Outgoing interface to match.
         out_interface: Option<String>,
-        /// Whether it is for further fragments.
+        /// Match only the second and later fragments of a packet.
         fragment: Option<String>,
-        /// First values of the counters.
+        /// Initial values of the packet and byte counters.
         set_counters: Option<String>,
-        /// Port or ports packets come from.
+        /// Source port or port range to match.
         source_port: Option<String>,
-        /// Port or ports packets go to.
+        /// Destination port or port range to match.
         destination_port: Option<String>,
-        /// Several ports packets go to.
+        /// List of destination ports or port ranges to match.
         destination_ports: Option<Vec<String>>,
-        /// Ports that are put in place of those.
+        /// Port or port range to translate to.
         to_ports: Option<String>,
-        /// For jump DNAT: the address put in place.
+        /// Destination address to translate to, with `jump: DNAT`.
         to_destination: Option<String>,
-        /// For jump SNAT: the address put in place.
+        /// Source address to translate to, with `jump: SNAT`.
         to_source: Option<String>,
-        /// Whether SYN is set alone.
+        /// Whether to match packets that have only the SYN flag set.
         syn: Syn = Syn::Ignore,
-        /// The mark of DSCP to set.
+        /// DSCP value to set.
         set_dscp_mark: Option<String>,
-        /// The class of DSCP to set.
+        /// DSCP class to set.
         set_dscp_mark_class: Option<String>,
-        /// A comment.
+        /// Comment for the rule.
         comment: Option<String>,
-        /// States of connections.
+        /// Connection states to match.
         ctstate: Option<Vec<String>>,
-        /// A range of addresses packets come from.
+        /// Range of source addresses to match.
         src_range: Option<String>,
-        /// A range of addresses packets go to.
+        /// Range of destination addresses to match.
         dst_range: Option<String>,
-        /// The set of ipset that matches.
+        /// Name of the ipset to match.
         match_set: Option<String>,
-        /// What the set is compared with.
+        /// Packet fields to compare with the ipset. Defaults to `src`.
         match_set_flags: Option<String>,
-        /// How often at most.
+        /// Maximum average rate of matches.
         limit: Option<String>,
-        /// How many at first.
+        /// Maximum initial burst of matches.
         limit_burst: Option<String>,
-        /// The user whose packets match.
+        /// Match packets sent by this user.
         uid_owner: Option<String>,
-        /// The group whose packets match.
+        /// Match packets sent by this group.
         gid_owner: Option<String>,
-        /// What refused packets are answered.
+        /// Error to respond with when rejecting a packet.
         reject_with: Option<String>,
-        /// The kind of ICMP.
+        /// ICMP type to match.
         icmp_type: Option<String>,
-        /// Seconds to wait for the lock.
+        /// Seconds to wait for the xtables lock.
         wait: Option<String>,
-        /// Accepted; rules are never listed by name.
+        /// Ignored. The module never resolves names when listing rules.
         numeric: bool = false,
     }
 }
@@ -118,8 +120,8 @@ arguments! {
 module! {
     name: "iptables", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Rules, policies and chains of iptables, as the kernel has them now; what should hold after a boot is to be saved by other \
-          means.",
+    doc: "Manages iptables rules, policies and chains in the running kernel. Changes do not \
+          survive a reboot unless you save them separately.",
     examples: [
         r#"{"chain": "INPUT", "protocol": "tcp", "destination_port": "8080", "jump": "ACCEPT"}"#,
         r#"{"chain": "INPUT", "policy": "DROP"}"#,
@@ -146,7 +148,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 if args.chain_management && args.state == State::Present {
                     converge_chain(args, program, chain, host)?;
                 }
-                if let Some(name) = left_empty(args, &rule).first() {
+                if let Some(name) = empty_match_options(args, &rule).first() {
                     host.warn(format!("`{name}` of `iptables` is empty: the rule of {chain} is for every packet{}", protocol_suffix(args)));
                 }
                 converge_rule(args, program, chain, &rule, host)?;
@@ -165,7 +167,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-/// Refuses missing, incomplete or conflicting options.
+/// Rejects missing, incomplete or conflicting options.
 fn validate_args(args: &Args) -> Result<(), ModuleError> {
     if args.chain.is_none() && !args.flush {
         return Err(ModuleError::failed("Either chain or flush parameter must be specified."));
@@ -178,7 +180,7 @@ fn validate_args(args: &Args) -> Result<(), ModuleError> {
         return Err(ModuleError::failed("Logging options can only be used with the LOG jump target."));
     }
     if let Some(flags) = args.tcp_flags.as_ref().filter(|flags| !flags.is_empty()) {
-        // Without both, the rule would be for every packet of TCP.
+        // Without both, the rule would match every TCP packet.
         if listed(flags, "flags").is_empty() || !flags.contains_key("flags_set") {
             let failure = Failure::new("`tcp_flags` needs `flags`, which are looked at, and `flags_set`, which of them are set");
             return Err(failure.hint("write `NONE` where none is to be set").into());
@@ -208,14 +210,14 @@ fn converge_rule(args: &Args, program: &str, chain: &str, rule: &[String], host:
     let look = command(args, program, &["-C", chain], rule);
     let observe = |host: &mut Host| {
         let said = host.query(&look)?;
-        if is_impossible(&said) {
+        if is_invalid_rule(&said) {
             return said.require(&format!("cannot set the state of the rule {name}: `iptables`")).map(|_| Value::Null);
         }
         Ok(if said.success() { there.clone() } else { Value::Null })
     };
     let act = |_: &Value| {
         if args.state == State::Absent {
-            // It may be there more than once, and goes one by one.
+            // The rule may exist several times, and each call deletes one copy.
             let delete = command(args, program, &["-D", chain], rule);
             let all = ["sh", "-c", "\"$@\" || exit; while \"$@\" 2>/dev/null; do :; done", "sh"].map(str::to_owned);
             return vec![Command::new(all.into_iter().chain(delete.argv))];
@@ -229,15 +231,16 @@ fn converge_rule(args: &Args, program: &str, chain: &str, rule: &[String], host:
     host.converge_setting(Setting { kind: "rule", name: &name, field: "state" }, &wanted, observe, act).map(|_| ())
 }
 
-/// Returns true if iptables rejected the rule as invalid (exit code 2), and not for lack of a chain, set, kernel module or permission,
-/// which may still come.
-fn is_impossible(said: &Output) -> bool {
+/// Returns true if iptables rejected the rule as invalid (exit code 2), rather than because of a
+/// missing chain, set, kernel module or permission, which an earlier task may still provide.
+fn is_invalid_rule(said: &Output) -> bool {
     let misses = ["exist", "load", "No chain", "ermission", "root", "initialize"];
     said.code == 2 && !misses.iter().any(|words| said.errors().contains(words))
 }
 
-/// The matches that the task names and leaves empty, where nothing else narrows the rule: it is then for every packet.
-fn left_empty(args: &Args, rule: &[String]) -> Vec<&'static str> {
+/// Returns the match options that the task sets to an empty value, if nothing else narrows the
+/// rule, so that it matches every packet.
+fn empty_match_options(args: &Args, rule: &[String]) -> Vec<&'static str> {
     let narrows = |word: &&String| {
         word.starts_with('-') && !matches!(word.as_str(), "-p" | "-j" | "-g" | "-m" | "--comment" | "--reject-with" | "-c")
     };
@@ -300,7 +303,7 @@ fn listed(flags: &Map, name: &str) -> Vec<String> {
     flags.get(name).and_then(Value::as_list).unwrap_or_default().iter().map(ToString::to_string).collect()
 }
 
-/// The words of a rule, in the order in which iptables lists them.
+/// Returns the rule's command-line arguments, in the order in which iptables lists them.
 fn rule(args: &Args) -> Vec<String> {
     let mut rule = Rule::default();
     rule.option("-p", args.protocol.as_ref());
@@ -402,7 +405,7 @@ impl Rule {
     /// the rule has `-m state`.
     fn several(&mut self, flag: &str, name: &str, values: Option<&Vec<String>>) {
         if let Some(values) = values.filter(|v| !v.is_empty()) {
-            // The older `state` matches the same.
+            // The older `state` extension is equivalent to `conntrack`.
             if !(name == "conntrack" && self.words.windows(2).any(|w| w[0] == "-m" && w[1] == "state")) {
                 self.matches(name);
                 self.words.extend([flag.to_string(), values.join(",")]);
@@ -471,7 +474,7 @@ mod tests {
             (json!({"chain": "INPUT", "jump": "DROP"}), ""),
         ] {
             let args = Args::parse("iptables", Value::from_json(&given).as_map().unwrap()).unwrap();
-            assert_eq!(left_empty(&args, &rule(&args)).join(" "), told, "{given}");
+            assert_eq!(empty_match_options(&args, &rule(&args)).join(" "), told, "{given}");
         }
     }
 
@@ -484,9 +487,9 @@ mod tests {
             ("iptables v1.8.9 (nf_tables): Couldn't load match `nosuch':No such file or directory", false),
             ("iptables v1.8.7 (nf_tables): Chain 'SHOP' does not exist", false),
         ] {
-            assert_eq!(is_impossible(&Output { code: 2, stderr: words.into(), ..Output::default() }), is, "{words}");
+            assert_eq!(is_invalid_rule(&Output { code: 2, stderr: words.into(), ..Output::default() }), is, "{words}");
         }
-        assert!(!is_impossible(&Output {
+        assert!(!is_invalid_rule(&Output {
             code: 1,
             stderr: "iptables: Bad rule (does a matching rule exist in that chain?).".into(),
             ..Output::default()

@@ -1,4 +1,4 @@
-//! `known_hosts`: keys of hosts that SSH clients trust.
+//! The `known_hosts` module: manages the host keys that SSH clients trust.
 
 use crate::files::edit::lineinfile::read_text;
 use base64::Engine;
@@ -20,15 +20,16 @@ crate::choices! {
 
 crate::arguments! {
     pub struct Args {
-        /// The host, as the file names it: `[host]:port` where the port is not 22.
+        /// Hostname as it appears in the file. Use `[host]:port` for a port other than 22.
         name ["host"]: String,
-        /// The line as it stands in a `known_hosts` file, host included. Without it, `absent` removes all keys of the host.
+        /// The full `known_hosts` line, including the hostname. If omitted with `state: absent`,
+        /// all keys of the host are removed.
         key: Option<String>,
-        /// The file.
+        /// Path of the `known_hosts` file.
         path: PathBuf = protocol::arguments::FromValue::from_value(&Value::str("~/.ssh/known_hosts")).unwrap_or_default(),
-        /// Write the host's name as a hash.
+        /// Store the hostname as a hash.
         hash_host: bool = false,
-        /// Whether the key should be there.
+        /// Whether the key should be in the file.
         state: State = State::Present,
     }
 }
@@ -37,7 +38,8 @@ crate::module! {
     name: "known_hosts", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    doc: "Adds or removes the key of a host in a `known_hosts` file; a host has one key of each type there. Other hosts on its line keep theirs.",
+    doc: "Adds or removes a host's key in a `known_hosts` file. A new key replaces the host's \
+          existing key of the same type. Other hosts that share the line keep their key.",
     examples: [
         r#"{"path": "/scratch/known_hosts", "name": "node1", "key": "node1 ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJNpXQLsuSoLFThzU+fEXPhMtXUrKbV/pCnF7QE8WcdI"}"#,
         r#"{"path": "/scratch/known_hosts", "name": "node2", "hash_host": true, "key": "node2 ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJNpXQLsuSoLFThzU+fEXPhMtXUrKbV/pCnF7QE8WcdI"}"#,
@@ -45,30 +47,31 @@ crate::module! {
     ],
 }
 
-/// A line of the file, as sshd(8) describes it.
+/// A `known_hosts` entry; see sshd(8).
 #[derive(Debug, PartialEq, Eq)]
-struct Known<'a> {
+struct HostKeyEntry<'a> {
     marker: Option<&'a str>,
     hosts: &'a str,
     kind: &'a str,
     key: &'a str,
 }
 
-impl<'a> Known<'a> {
-    fn parse(line: &'a str) -> Option<Known<'a>> {
+impl<'a> HostKeyEntry<'a> {
+    fn parse(line: &'a str) -> Option<HostKeyEntry<'a>> {
         let mut words = line.split_ascii_whitespace().peekable();
         if words.peek()?.starts_with('#') {
             return None;
         }
         let marker = words.next_if(|word| word.starts_with('@'));
-        Some(Known { marker, hosts: words.next()?, kind: words.next()?, key: words.next()? })
+        Some(HostKeyEntry { marker, hosts: words.next()?, kind: words.next()?, key: words.next()? })
     }
 
     fn is_hashed(&self) -> bool {
         self.hosts.starts_with("|1|")
     }
 
-    /// Whether it is about this host, by the very name or its hash; patterns stand for themselves.
+    /// Returns true if the entry lists this exact hostname or its hash. Patterns are compared
+    /// literally.
     fn is_of(&self, name: &str) -> bool {
         let Some((salt, hash)) = self.hosts.strip_prefix("|1|").and_then(|rest| rest.split_once('|')) else {
             return self.hosts.split(',').any(|host| host.eq_ignore_ascii_case(name));
@@ -106,7 +109,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let entry = |line: &&'_ str| {
         let message = "Host parameter does not match hashed host field in supplied key";
         let failure = || Failure::new(message).with("rc", 1).hint(format!("`key` is a line that begins with `{name}`"));
-        Known::parse(line).filter(|entry| entry.is_of(&name)).map(|_| ()).ok_or_else(failure)
+        HostKeyEntry::parse(line).filter(|entry| entry.is_of(&name)).map(|_| ()).ok_or_else(failure)
     };
     given.iter().try_for_each(entry)?;
     let before = read_text(host, &args.path, &args.path, "utf-8")?;
@@ -117,10 +120,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for line in &given {
         converge_key(args, &name, line, &mut lines)?;
     }
-    for entry in given.iter().filter_map(|line| Known::parse(line)).filter(|_| args.state == State::Present) {
-        // The file may have the key with other host names, or had another key of this type.
+    for entry in given.iter().filter_map(|line| HostKeyEntry::parse(line)).filter(|_| args.state == State::Present) {
+        // The existing line may list other hostnames too, or may have held another key of this
+        // type.
         let is_slot = |line: &&str| {
-            Known::parse(line).is_some_and(|there| there.is_of(&name) && (there.marker, there.kind) == (entry.marker, entry.kind))
+            HostKeyEntry::parse(line).is_some_and(|there| there.is_of(&name) && (there.marker, there.kind) == (entry.marker, entry.kind))
         };
         let before = before.as_deref().unwrap_or_default();
         let replaced = before.lines().find(is_slot).filter(|_| entry.marker.is_none());
@@ -153,11 +157,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Adds one key line of the host, replacing an outdated key of the same type, or removes it for `state: absent`.
 fn converge_key(args: &Args, name: &str, line: &str, lines: &mut Lines) -> Result<(), ModuleError> {
-    let Some(entry) = Known::parse(line) else { return Ok(()) };
-    // A host has one key of each type, but may have several authorities and revoked keys.
+    let Some(entry) = HostKeyEntry::parse(line) else { return Ok(()) };
+    // A host has one key of each type, but may have several certificate authorities and revoked
+    // keys.
     let same_place =
-        |there: &Known<'_>| (there.marker, there.kind) == (entry.marker, entry.kind) && (there.marker.is_none() || there.key == entry.key);
-    let same = |there: &Known<'_>| same_place(there) && there.key == entry.key;
+        |there: &HostKeyEntry<'_>| (there.marker, there.kind) == (entry.marker, entry.kind) && (there.marker.is_none() || there.key == entry.key);
+    let same = |there: &HostKeyEntry<'_>| same_place(there) && there.key == entry.key;
     if args.state == State::Absent {
         return remove_host(lines, name, same);
     }
@@ -170,11 +175,12 @@ fn converge_key(args: &Args, name: &str, line: &str, lines: &mut Lines) -> Resul
     if found { Ok(()) } else { lines.push(&line_to_add(args, name, line, &entry)) }
 }
 
-/// Removes the host from each of its lines for which `goes` returns true. A line that names other hosts too stays for them.
-fn remove_host(lines: &mut Lines, name: &str, mut goes: impl FnMut(&Known<'_>) -> bool) -> Result<(), ModuleError> {
+/// Removes the host from each of its lines for which `goes` returns true. A line that also lists
+/// other hosts is kept for them.
+fn remove_host(lines: &mut Lines, name: &str, mut goes: impl FnMut(&HostKeyEntry<'_>) -> bool) -> Result<(), ModuleError> {
     let mut at = 0;
     while let Some(line) = lines.text(at) {
-        let there = Known::parse(line).filter(|there| there.is_of(name) && goes(there));
+        let there = HostKeyEntry::parse(line).filter(|there| there.is_of(name) && goes(there));
         match there.map(|there| (there.others(name), there)) {
             None => at += 1,
             Some((others, _)) if others.is_empty() => lines.remove(at),
@@ -188,12 +194,12 @@ fn remove_host(lines: &mut Lines, name: &str, mut goes: impl FnMut(&Known<'_>) -
     Ok(())
 }
 
-/// Returns the line to add, with the host name hashed if `hash_host` asks for that.
-fn line_to_add(args: &Args, name: &str, line: &str, entry: &Known<'_>) -> String {
+/// Returns the line to add, with the hostname hashed if `hash_host` is set.
+fn line_to_add(args: &Args, name: &str, line: &str, entry: &HostKeyEntry<'_>) -> String {
     if !args.hash_host || entry.is_hashed() {
         return line.to_string();
     }
-    // A salt that comes from the key, so that what was planned is what is written.
+    // Derive the salt from the key, so that apply writes exactly what was planned.
     let salt = digest::hmac_sha1(entry.key.as_bytes(), name.as_bytes());
     let hash = digest::hmac_sha1(&salt, name.as_bytes());
     entry.renamed(line, &format!("|1|{}|{}", STANDARD.encode(salt), STANDARD.encode(hash)))
@@ -212,8 +218,8 @@ mod tests {
             let text = chance.text(&["@x", " ", "a", ",", "!", "b", "|1|", "|", "ssh-rsa", "\n", "#", "*", "\u{e9}", "\t", "\r\n"], 14);
             let mut lines = Lines::read(&text);
             remove_host(&mut lines, "a", |_| true).unwrap();
-            assert!(!lines.texts().any(|line| Known::parse(line).is_some_and(|there| there.is_of("a"))), "{text:?}");
-            let others = |text: &str| text.lines().filter(|line| Known::parse(line).is_none_or(|there| !there.is_of("a"))).count();
+            assert!(!lines.texts().any(|line| HostKeyEntry::parse(line).is_some_and(|there| there.is_of("a"))), "{text:?}");
+            let others = |text: &str| text.lines().filter(|line| HostKeyEntry::parse(line).is_none_or(|there| !there.is_of("a"))).count();
             assert!(others(&lines.whole()) >= others(&text), "{text:?}");
         }
     }

@@ -1,4 +1,4 @@
-//! Firewalls, interfaces, names and known hosts.
+//! Modules for firewalls, network interfaces, DNS and SSH known hosts.
 
 pub mod cloudflare_dns;
 pub mod firewall;

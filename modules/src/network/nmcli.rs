@@ -1,4 +1,4 @@
-//! Module `nmcli`: connections of NetworkManager.
+//! The `nmcli` module: manages NetworkManager connections.
 
 mod options;
 
@@ -29,44 +29,47 @@ choices! {
 
 arguments! {
     pub struct Own {
-        /// The connection.
+        /// Name of the connection.
         conn_name: String,
-        /// Whether it is there; `up` and `down` start and stop it, and change nothing else of it.
+        /// Whether the connection should exist. `up` and `down` activate or deactivate it without
+        /// changing its settings.
         state: State,
-        /// What it is.
+        /// Connection type.
         kind as "type": Option<Kind>,
-        /// Its interface; `*` for any. It is called as the connection unless given.
+        /// Interface to bind to, or `*` for any. For a new connection, defaults to `conn_name`.
         ifname: Option<String>,
-        /// What the `master` is.
+        /// Type of the `master` connection.
         slave_type: Option<Slave>,
-        /// Its hardware address.
+        /// MAC address of the connection.
         mac: Option<String>,
-        /// IPv4 routes: `ip`, `next_hop`, `metric`, and attributes such as `table`, `mtu` and `onlink`.
+        /// IPv4 routes, each with `ip`, `next_hop`, `metric`, and attributes such as `table`, `mtu`
+        /// and `onlink`.
         routes4_extended: Vec<Map> = Vec::new(),
-        /// IPv6 routes in the same form.
+        /// IPv6 routes, in the same form as `routes4_extended`.
         routes6_extended: Vec<Map> = Vec::new(),
-        /// More properties of a wireless network, by their names.
+        /// Additional Wi-Fi properties, under their NetworkManager names.
         wifi: Map = Map::default(),
-        /// Properties of its security.
+        /// Wi-Fi security properties.
         wifi_sec: Map = Map::default(),
-        /// Properties of a connection by GSM.
+        /// Properties of a GSM connection.
         gsm: Map = Map::default(),
-        /// Properties of a connection by WireGuard.
+        /// Properties of a WireGuard connection.
         wireguard: Map = Map::default(),
-        /// Properties of a MAC VLAN.
+        /// Properties of a MACVLAN connection.
         macvlan: Map = Map::default(),
-        /// Properties for SR-IOV.
+        /// SR-IOV properties.
         sriov: Map = Map::default(),
-        /// What a connection to a VPN is told: `service-type`, `gateway`, `user`, ….
+        /// Settings of a VPN connection, such as `service-type`, `gateway` and `user`.
         vpn: Map = Map::default(),
-        /// Lets NetworkManager read its files anew after a change.
+        /// Reload NetworkManager's connection files after a change.
         conn_reload: bool = false,
-        /// Accepted: properties that this NetworkManager does not have are an error, with its words.
+        /// Ignored. A property that NetworkManager does not support always fails with its error
+        /// message.
         ignore_unsupported_suboptions: bool = false,
     }
 }
 
-/// The arguments of a task: those above, and those that are a property each.
+/// A task's arguments: the module's own, and those that each map to one property.
 #[derive(Debug, Clone)]
 pub struct Args {
     own: Own,
@@ -105,15 +108,16 @@ fn flag(on: bool) -> String {
 
 module! {
     name: "nmcli", collection: "community.general", aliases: [], effects: World,
-    doc: "Connections of NetworkManager, by its program `nmcli`: profiles that it keeps, and whether they are up. What a task does not name \
-          stays as it is. A change of a connection that is up takes effect when it comes up the next time.",
+    doc: "Manages NetworkManager connection profiles and whether they are active, with `nmcli`. \
+          Properties that the task omits are left unchanged. Changes to an active connection take \
+          effect the next time it is activated.",
     examples: [
         r#"{"conn_name": "lan", "type": "ethernet", "ifname": "eth0", "ip4": "192.0.2.24/24", "gw4": "192.0.2.1", "state": "present"}"#,
         r#"{"conn_name": "lan", "state": "absent"}"#,
     ],
 }
 
-/// Properties by their names.
+/// Connection properties, by name.
 type Properties = BTreeMap<String, String>;
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
@@ -123,7 +127,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (own, name) = (&args.own, args.own.conn_name.as_str());
     let there = match host.remembered(KIND, name) {
         Some(planned) => planned.as_map().map(|map| map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()),
-        None => look(name, host)?,
+        None => read_properties(name, host)?,
     };
     let outcome = Outcome::new().with("conn_name", name).with("state", own.state.word());
     match (own.state, there) {
@@ -146,8 +150,8 @@ fn nmcli<S: Into<String>>(words: impl IntoIterator<Item = S>) -> Command {
     }
 }
 
-/// The properties of a connection, its secrets too; `None` where there is no such connection.
-fn look(name: &str, host: &mut Host) -> Result<Option<Properties>, ModuleError> {
+/// Returns a connection's properties, including secrets, or `None` if it does not exist.
+fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, ModuleError> {
     let output = host.query(&nmcli(["--show-secrets", "--escape", "no", "-t", "con", "show", "id", name]))?;
     match output.code {
         0 => {
@@ -158,7 +162,8 @@ fn look(name: &str, host: &mut Host) -> Result<Option<Properties>, ModuleError> 
     }
 }
 
-/// Brings the connection up or down, as `state` says, unless it is so already. `there` holds its current properties.
+/// Activates or deactivates the connection according to `state`, if needed. `there` holds its
+/// current properties.
 fn set_up_or_down(own: &Own, mut there: Properties, host: &mut Host) -> Result<(), ModuleError> {
     let (name, up) = (own.conn_name.as_str(), own.state == State::Up);
     let is_up = there.get("GENERAL.STATE").is_some_and(|state| state == "activated");
@@ -168,15 +173,16 @@ fn set_up_or_down(own: &Own, mut there: Properties, host: &mut Host) -> Result<(
     let word = |up: bool| if up { "up" } else { "down" };
     there.insert("GENERAL.STATE".into(), if up { "activated".into() } else { String::new() });
     let change = Change::new(Action::Update, KIND, name).field("state", word(is_up), word(up));
-    host.make_so(change, known(&there), |host| host.carry_out_quietly(&[nmcli(["con", word(up), "id", name])]))
+    host.make_so(change, to_planned_state(&there), |host| host.carry_out_quietly(&[nmcli(["con", word(up), "id", name])]))
 }
 
-/// Converts properties to the map that a plan remembers of the connection for later tasks.
-fn known(properties: &Properties) -> Value {
+/// Converts properties to the state that a plan stores for later tasks.
+fn to_planned_state(properties: &Properties) -> Value {
     Value::map(properties.iter().map(|(key, value)| (key, Value::str(value))))
 }
 
-/// Creates the connection or modifies the properties that differ from `there`, then verifies them. Secrets go through stdin.
+/// Creates the connection or modifies the properties that differ from `there`, then verifies them.
+/// Secrets are passed on stdin.
 fn present(args: &Args, there: Option<Properties>, host: &mut Host) -> Result<(), ModuleError> {
     let (own, name) = (&args.own, args.own.conn_name.as_str());
     let wanted = wanted(args, there.as_ref());
@@ -202,7 +208,7 @@ fn present(args: &Args, there: Option<Properties>, host: &mut Host) -> Result<()
     }
     let (secrets, open): (Properties, Properties) = differing.into_iter().partition(|(key, _)| is_secret(key));
     let mut open: Vec<(String, String)> = open.into_iter().collect();
-    // What a connection belongs to decides about the settings that it has.
+    // Set `connection.*` first: a connection's master determines which other settings it has.
     open.sort_by_key(|(key, _)| !key.starts_with("connection."));
     let changes_some = !open.is_empty();
     let pairs = open.into_iter().flat_map(|(key, value)| [key, value]);
@@ -215,15 +221,15 @@ fn present(args: &Args, there: Option<Properties>, host: &mut Host) -> Result<()
     }
     secrets.values().try_for_each(|value| lines::one(value).map(drop))?;
     if !secrets.is_empty() {
-        // The editor reads them where no other user of the host can.
+        // The editor reads the secrets from stdin, which other users on the host cannot see.
         let told: String = secrets.iter().map(|(key, value)| format!("set {key} {value}\n")).collect();
         steps.push(Command { stdin: Some(format!("{told}save\nquit\n").into_bytes()), ..nmcli(["con", "edit", "id", name]) });
     }
     steps.extend(own.conn_reload.then(|| nmcli(["con", "reload"])));
     let becomes: Properties = there.into_iter().flatten().chain(wanted.clone()).collect();
-    host.make_so(change, known(&becomes), |host| {
+    host.make_so(change, to_planned_state(&becomes), |host| {
         host.carry_out_quietly(&steps)?;
-        let there = look(name, host)?.unwrap_or_default();
+        let there = read_properties(name, host)?.unwrap_or_default();
         match left(Some(&there)).into_iter().next() {
             None => Ok(()),
             Some((key, _)) if is_secret(&key) => {
@@ -239,7 +245,7 @@ fn present(args: &Args, there: Option<Properties>, host: &mut Host) -> Result<()
     })
 }
 
-/// The type that NetworkManager has for it.
+/// Returns NetworkManager's name for a connection type.
 fn nm_type(kind: Kind) -> &'static str {
     match kind {
         Kind::BondSlave | Kind::BridgeSlave | Kind::TeamSlave => "ethernet",
@@ -263,7 +269,7 @@ fn is_secret(property: &str) -> bool {
         && (["psk", "pin", "password", "leap-password", "private-key"].contains(&name) || name.starts_with("wep-key") || name == "secrets")
 }
 
-/// The properties that a task asks for.
+/// Returns the properties that the task requests.
 fn wanted(args: &Args, there: Option<&Properties>) -> Properties {
     let own = &args.own;
     let slave = own.slave_type.map(Slave::word).or(match own.kind {
@@ -281,7 +287,7 @@ fn wanted(args: &Args, there: Option<&Properties>) -> Properties {
         name => own.kind.is_some_and(|kind| setting(kind) == name),
     };
     let mut all = Properties::new();
-    // Options of a bond that the task does not name stay.
+    // Keep bond options that the task omits.
     let mut bond: Properties = there
         .and_then(|there| there.get("bond.options"))
         .into_iter()
@@ -323,7 +329,7 @@ fn wanted(args: &Args, there: Option<&Properties>) -> Properties {
         ("macvlan", &own.macvlan, Some(Kind::Macvlan)),
         ("sriov", &own.sriov, own.kind),
     ] {
-        // What another type would heed may stand in a task for several.
+        // Ignore settings for other types, since one task may serve several types.
         let heeded = map.iter().filter(|_| own.kind.is_none() || own.kind == kind);
         all.extend(heeded.map(|(key, value)| (format!("{prefix}.{key}"), text(value))));
     }
@@ -404,7 +410,7 @@ fn plain(property: &str, text: &str) -> Vec<String> {
         return vec![text.to_string()];
     }
     if property.ends_with(".routes") {
-        // NetworkManager sorts what stands behind a route.
+        // NetworkManager reorders a route's attributes.
         let sorted = |route: &str| {
             let mut words: Vec<String> = route.split_whitespace().map(word).collect();
             words.sort();
@@ -413,7 +419,7 @@ fn plain(property: &str, text: &str) -> Vec<String> {
         return text.split(',').map(sorted).filter(|route| !route.is_empty()).collect();
     }
     if property == "vpn.data" || property == "bond.options" {
-        // nmcli writes ` = ` in the one.
+        // In `vpn.data`, nmcli prints spaces around `=`.
         let mut pairs: Vec<String> = text.split(',').map(|pair| pair.split_whitespace().map(word).collect()).collect();
         pairs.sort();
         return pairs;

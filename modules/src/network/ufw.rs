@@ -1,4 +1,4 @@
-//! Module `ufw`: the uncomplicated firewall.
+//! The `ufw` module: manages the Uncomplicated Firewall.
 
 use crate::{arguments, choices, module};
 use host::firewall::Opening;
@@ -22,46 +22,47 @@ choices! { pub enum Logging { On = "on" | "yes", Off = "off" | "no", Low = "low"
 
 arguments! {
     pub struct Args {
-        /// Whether the firewall runs; `reloaded` and `reset` act every time.
+        /// Enable or disable the firewall. `reloaded` and `reset` act on every run, and `reset`
+        /// deletes all rules.
         state: Option<State>,
-        /// What happens with packets that no rule decides; `direction` says which.
+        /// Default policy for packets that match no rule, in the given `direction`.
         default ["policy"]: Option<Policy>,
-        /// In, out or routed.
+        /// Direction of the rule or default policy.
         direction: Option<Direction>,
-        /// How much is logged.
+        /// Logging level.
         logging: Option<Logging>,
-        /// What a rule does.
+        /// Action of the rule.
         rule: Option<Rule>,
-        /// Whether new connections of the rule are logged.
+        /// Log new connections that match the rule.
         log: bool = false,
-        /// Whether the rule is for packets that pass through.
+        /// Apply the rule to forwarded packets.
         route: bool = false,
-        /// Where packets come from.
+        /// Source address or network.
         from_ip ["from", "src"]: String = "any".to_string(),
-        /// The port they come from.
+        /// Source port.
         from_port: Option<String>,
-        /// Where packets go.
+        /// Destination address or network.
         to_ip ["dest", "to"]: String = "any".to_string(),
-        /// The port they go to.
+        /// Destination port.
         to_port ["port"]: Option<String>,
-        /// Protocol.
+        /// Protocol to match.
         proto ["protocol"]: Option<String>,
-        /// A profile of /etc/ufw/applications.d.
+        /// Application profile from `/etc/ufw/applications.d`.
         name ["app"]: Option<String>,
-        /// Interface, by the rule's direction.
+        /// Interface to match, in the rule's `direction`.
         interface ["if"]: Option<String>,
-        /// Interface packets come in by.
+        /// Incoming interface to match.
         interface_in ["if_in"]: Option<String>,
-        /// Interface packets leave by.
+        /// Outgoing interface to match.
         interface_out ["if_out"]: Option<String>,
-        /// Whether the rule goes.
+        /// Delete the rule instead of adding it.
         delete: bool = false,
-        /// The place of a new rule.
+        /// Position at which to insert a new rule.
         insert: Option<i64>,
-        /// From where the place counts: from the start, where 1 is the first rule, or from the first or last rule for IPv4 or IPv6, which
-        /// is 0 then.
+        /// What `insert` is relative to. With `zero`, 1 is the first rule. With the other values, 0
+        /// is the first or last IPv4 or IPv6 rule.
         insert_relative_to: Relative = Relative::Zero,
-        /// A comment.
+        /// Comment for the rule.
         comment: Option<String>,
     }
 }
@@ -69,8 +70,8 @@ arguments! {
 module! {
     name: "ufw", collection: "community.general", aliases: [], effects: World,
     foresight: Declares,
-    doc: "The uncomplicated firewall: whether it runs, its defaults, and its rules. What a rule would change is asked of ufw's own \
-          dry run.",
+    doc: "Manages the Uncomplicated Firewall (ufw): whether it is enabled, its default policies \
+          and its rules. Rule changes are detected with ufw's own dry run.",
     examples: [
         r#"{"state": "enabled", "policy": "allow"}"#,
         r#"{"rule": "allow", "port": "80", "proto": "tcp"}"#,
@@ -97,7 +98,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(port) => Outcome::new().warn(format!("ufw does not decide about {port}: a container publishes it; {WHO_DECIDES}")),
         None => Outcome::new(),
     };
-    // The order is the one in which they do not get into each other's way.
+    // This order keeps the steps from interfering with each other.
     if let Some(logging) = args.logging {
         set_logging(logging, host)?;
     }
@@ -111,15 +112,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         set_rule(args, rule, host)?;
     }
     match args.state {
-        Some(State::Enabled) => run(true, host)?,
-        Some(State::Disabled) => run(false, host)?,
+        Some(State::Enabled) => set_enabled(true, host)?,
+        Some(State::Disabled) => set_enabled(false, host)?,
         Some(State::Reloaded) => act(args.state, &["ufw", "reload"], host)?,
         _ => {}
     }
     Ok(outcome)
 }
 
-/// The ports of a rule, as far as they are numbers: `80`, `80,443`, `8000:8010`.
+/// Parses the numeric ports of a rule, such as `80`, `80,443` or `8000:8010`.
 fn openings(ports: &str, protocol: Option<&str>) -> Vec<Opening> {
     let protocols: &[&str] = match protocol {
         None | Some("any") => &["tcp", "udp"],
@@ -140,8 +141,8 @@ fn status(host: &mut Host) -> Result<String, ModuleError> {
     Ok(host.query(&command)?.require("cannot read the firewall's status")?.text())
 }
 
-/// Enables or disables the firewall unless it is so already.
-fn run(on: bool, host: &mut Host) -> Result<(), ModuleError> {
+/// Enables or disables the firewall, if needed.
+fn set_enabled(on: bool, host: &mut Host) -> Result<(), ModuleError> {
     let word = |on: bool| Value::str(if on { "enabled" } else { "disabled" });
     let observe = |host: &mut Host| Ok(word(status(host)?.contains("Status: active")));
     let act = |_: &Value| vec![Command::new(["ufw", "--force", if on { "enable" } else { "disable" }])];
@@ -149,7 +150,7 @@ fn run(on: bool, host: &mut Host) -> Result<(), ModuleError> {
 }
 
 fn set_logging(logging: Logging, host: &mut Host) -> Result<(), ModuleError> {
-    // `on` is `low` unless another level was chosen before.
+    // `on` means `low`, unless another level is already set.
     let observe = move |host: &mut Host| {
         let text = String::from_utf8_lossy(&host.files().read("/etc/ufw/ufw.conf".as_ref())?.unwrap_or_default()).into_owned();
         let level = text.lines().find_map(|l| l.trim().strip_prefix("LOGLEVEL=")).unwrap_or("off").trim_matches(['"', '\'']).to_string();
@@ -196,7 +197,8 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
     let words = rule_words(&Args { insert, ..args.clone() }, rule);
     let there = Value::str("present");
     let wanted = if args.delete { Value::Null } else { there.clone() };
-    // What adding it says tells whether it is there: ufw lists rules in other words than it takes.
+    // Detect the rule with a dry run of adding it, since ufw lists rules in a different syntax than
+    // it accepts.
     let mut dry = vec!["ufw".to_string(), "--dry-run".into()];
     dry.extend(rule_words(&Args { delete: false, insert: None, ..args.clone() }, rule));
     let look = Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(dry) };
@@ -214,7 +216,7 @@ fn set_rule(args: &Args, rule: Rule, host: &mut Host) -> Result<(), ModuleError>
 fn count_rules(host: &mut Host) -> i64 {
     let mut count = 0;
     for file in ["/etc/ufw/user.rules", "/etc/ufw/user6.rules"] {
-        // If the rules are kept elsewhere, the position is left for ufw to judge.
+        // If the rules are stored elsewhere, let ufw validate the position.
         let Ok(Some(rules)) = host.files().read(std::path::Path::new(file)) else { return i64::MAX };
         count += String::from_utf8_lossy(&rules).lines().filter(|line| line.starts_with("### tuple ###")).count() as i64;
     }
@@ -237,13 +239,14 @@ fn place(insert: i64, relative: Relative, numbered: &str) -> Option<i64> {
     Some((from + insert).max(1)).filter(|place| *place <= all)
 }
 
-/// The command for a rule. Only deleting asks a question, and only there ufw takes `--force`.
+/// Builds the command for a rule. Only deletion prompts for confirmation, and only then does ufw
+/// accept `--force`.
 fn line(args: &Args, words: &[String]) -> Vec<String> {
     let force = args.delete.then(|| "--force".to_string());
     std::iter::once("ufw".to_string()).chain(force).chain(words.iter().cloned()).collect()
 }
 
-/// The rule in ufw's words.
+/// Returns the rule as ufw arguments.
 fn rule_words(args: &Args, rule: Rule) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     words.extend(args.route.then(|| "route".to_string()));

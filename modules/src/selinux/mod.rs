@@ -1,4 +1,4 @@
-//! Module `selinux`: the mode and the policy of SELinux.
+//! The `selinux` module: manages the SELinux mode and policy.
 
 pub mod seboolean;
 pub mod sefcontext;
@@ -18,13 +18,13 @@ choices! { pub enum State { Enforcing = "enforcing", Permissive = "permissive", 
 
 arguments! {
     pub struct Args {
-        /// The mode.
+        /// SELinux mode.
         state: State,
-        /// The policy, e.g. `targeted`; needed unless disabled.
+        /// Name of the policy, such as `targeted`. Required unless `state` is `disabled`.
         policy: Option<String>,
-        /// The configuration.
+        /// Path of the SELinux configuration file.
         configfile ["conf", "file"]: PathBuf = PathBuf::from("/etc/selinux/config"),
-        /// Accepted; the kernel's own argument is left as it is.
+        /// Ignored. The kernel command line is never changed.
         update_kernel_param: bool = false,
     }
 }
@@ -32,7 +32,8 @@ arguments! {
 module! {
     name: "selinux", collection: "ansible.posix", aliases: [], effects: Local,
     values: Lines,
-    doc: "The mode and the policy of SELinux: in its configuration, and in the kernel as far as that goes without a boot.",
+    doc: "Sets the SELinux mode and policy in the configuration file, and also in the running \
+          kernel if that is possible without a reboot.",
     examples: [
         r#"{"state": "enforcing", "policy": "targeted"}"#,
         r#"{"state": "disabled"}"#,
@@ -76,7 +77,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(if reboot && host.changed() { outcome.warn("SELinux state change will take effect next reboot") } else { outcome })
 }
 
-/// The kernel's mode.
+/// Returns the running kernel's SELinux mode.
 fn mode(host: &mut Host) -> Result<Value, ModuleError> {
     if !host.has_program("getenforce") {
         return Ok(Value::str("disabled"));
@@ -84,7 +85,7 @@ fn mode(host: &mut Host) -> Result<Value, ModuleError> {
     Ok(Value::str(host.query(&Command::new(["getenforce"]))?.text().trim().to_lowercase()))
 }
 
-/// Gives a key its value; one that is missing comes last.
+/// Sets a key in the configuration, appending it if it is missing.
 fn set(lines: &mut Lines, key: &str, value: &str) -> Result<(), ModuleError> {
     let is = |line: &str| line.trim_start().split_once('=').is_some_and(|(name, _)| name.trim() == key);
     let there: Vec<usize> = lines.texts().enumerate().filter(|(_, line)| is(line)).map(|(at, _)| at).collect();

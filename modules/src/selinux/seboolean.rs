@@ -1,4 +1,4 @@
-//! Module `seboolean`: switches of SELinux.
+//! The `seboolean` module: sets SELinux booleans.
 
 use crate::{arguments, module};
 use host::system::settings::Setting;
@@ -8,13 +8,13 @@ use protocol::value::Value;
 
 arguments! {
     pub struct Args {
-        /// The switch.
+        /// Name of the boolean.
         name: String,
-        /// Whether it is on.
+        /// Value of the boolean.
         state: bool,
-        /// Whether it is so after the next boot too.
+        /// Make the value persist across reboots.
         persistent: bool = false,
-        /// Whether it is set though SELinux is off.
+        /// With `persistent`, set the boolean even if SELinux is disabled.
         ignore_selinux_state: bool = false,
     }
 }
@@ -22,7 +22,7 @@ arguments! {
 module! {
     name: "seboolean", collection: "ansible.posix", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "A switch of SELinux, now and after the next boot.",
+    doc: "Sets an SELinux boolean at runtime and, optionally, persistently.",
     examples: [r#"{"name": "httpd_can_network_connect", "state": true, "persistent": true}"#],
 }
 
@@ -35,7 +35,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let first = look(host)?;
     let said = first.errors();
     let disabled = !first.success() && said.contains("disabled");
-    // What holds after the next boot can be set though nothing of it holds now.
+    // The persistent value can be set even while SELinux is disabled.
     let later = disabled && args.ignore_selinux_state && args.persistent;
     if !first.success() && !later {
         let failure = match disabled {
@@ -58,7 +58,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         // `NAME --> on`
         let now = look(host)?.text().contains("--> on");
-        // It takes long to ask, and matters only where all is well now.
+        // `semanage` is slow, so query it only if the runtime value is already correct.
         let passes = now == args.state && args.persistent && lists && kept(host)?.is_some_and(|on| on != now);
         Ok(Value::from(if passes { format!("{} until the next boot", word(now)) } else { word(now).to_string() }))
     };
@@ -92,7 +92,7 @@ mod tests {
     use crate::tests::bench::Bench;
     use serde_json::json;
 
-    /// Stands in for the programs of SELinux: a file says what holds now, another what holds after a boot.
+    /// Fake SELinux tools. One file holds the runtime value, another the persistent value.
     const GETSEBOOL: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 [ -e "$here/now" ] || { echo "getsebool:  SELinux is disabled" >&2; exit 1; }

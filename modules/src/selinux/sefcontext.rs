@@ -1,4 +1,5 @@
-//! Module `sefcontext`: which SELinux context files get. Tested by listings written after `semanage`'s manual, as no test host has SELinux.
+//! The `sefcontext` module: manages SELinux file context rules. It is tested against listings based
+//! on the `semanage` manual, since no test host has SELinux.
 
 use crate::{arguments, choices, module};
 use host::system::settings::Setting;
@@ -15,23 +16,24 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The paths: a regular expression.
+        /// Regular expression for the paths that the rule applies to.
         target ["path"]: String,
-        /// The type, e.g. `httpd_sys_content_t`.
+        /// SELinux type, such as `httpd_sys_content_t`.
         setype: Option<String>,
-        /// A path whose contexts count for `target` too.
+        /// Path whose contexts also apply to `target`.
         substitute ["equal"]: Option<String>,
-        /// Which files: `a` all, `f` regular ones, `d` directories, ….
+        /// File type that the rule applies to, such as `a` (all), `f` (regular files) or `d`
+        /// (directories).
         ftype: Kind = Kind::All,
-        /// The user; `system_u` for what is new.
+        /// SELinux user. A new rule defaults to `system_u`.
         seuser: Option<String>,
-        /// The range; `s0` for what is new.
+        /// SELinux range. A new rule defaults to `s0`.
         selevel ["serange"]: Option<String>,
-        /// Whether the rule is there.
+        /// Whether the rule should exist.
         state: State = State::Present,
-        /// Whether the policy is loaded again at once.
+        /// Reload the policy after a change.
         reload: bool = true,
-        /// Whether it is set though SELinux is off.
+        /// Manage the rule even if SELinux is disabled.
         ignore_selinux_state: bool = false,
     }
 }
@@ -39,7 +41,8 @@ arguments! {
 module! {
     name: "sefcontext", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "Which SELinux context files get, by semanage. Files that are there keep theirs until `restorecon` or a task for them changes it.",
+    doc: "Manages SELinux file context rules with `semanage`. Existing files keep their context \
+          until `restorecon` or another task relabels them.",
     examples: [
         r#"{"target": "/srv/web(/.*)?", "setype": "httpd_sys_content_t"}"#,
         r#"{"target": "/srv/web", "substitute": "/var/www"}"#,
@@ -60,7 +63,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(Failure::new("SELinux is disabled on this host.").hint("`ignore_selinux_state: true` sets it all the same").into());
     }
     if args.substitute.is_some() || args.state == State::Absent && args.setype.is_none() {
-        equivalence(args, host)?;
+        converge_equivalence(args, host)?;
     }
     if args.substitute.is_none() {
         context(args, host)?;
@@ -106,7 +109,7 @@ fn context(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
 }
 
 /// Adds, modifies or deletes the rule that labels `target` like `substitute`.
-fn equivalence(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
+fn converge_equivalence(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     let wanted = args.substitute.as_ref().filter(|_| args.state == State::Present).map_or(Value::Null, Value::str);
     let observe = |host: &mut Host| Ok(equal_to(&list_local_rules(host)?, &args.target).map_or(Value::Null, Value::from));
     let act = |before: &Value| match (&wanted, before) {
@@ -118,7 +121,7 @@ fn equivalence(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     host.converge_setting(setting, &wanted, observe, act).map(drop)
 }
 
-/// How `semanage` calls the kinds of files.
+/// Returns `semanage`'s name for a file type.
 fn words(kind: Kind) -> &'static str {
     match kind {
         Kind::All => "all files",
@@ -164,7 +167,7 @@ mod tests {
         assert_eq!((equal_to(LIST, "/srv/home").as_deref(), equal_to(LIST, "/srv")), (Some("/home"), None));
     }
 
-    /// Stands in for semanage: its rules are lines of a file.
+    /// A fake `semanage` that stores its rules in a file.
     const SEMANAGE: &str = r#"#!/bin/sh
 cd "$(dirname "$0")"
 case "$2" in

@@ -1,4 +1,4 @@
-//! Module `selinux_permissive`: domains that SELinux only watches.
+//! The `selinux_permissive` module: manages permissive SELinux domains.
 
 use crate::{arguments, module};
 use host::system::settings::Setting;
@@ -8,21 +8,21 @@ use protocol::value::Value;
 
 arguments! {
     pub struct Args {
-        /// The domain, e.g. `httpd_t`.
+        /// Name of the domain, such as `httpd_t`.
         domain ["name"]: String,
-        /// Whether SELinux only writes down what it would deny.
+        /// Make the domain permissive: SELinux logs its violations but does not deny them.
         permissive: bool,
-        /// Leaves the policy as it is loaded.
+        /// Do not reload the policy after a change.
         no_reload: bool = false,
-        /// The policy's store.
+        /// Name of the policy store.
         store: String = String::new(),
     }
 }
 
 module! {
     name: "selinux_permissive", collection: "community.general", aliases: [], effects: Local,
-    doc: "Domains of which SELinux only writes down what it would deny, by `semanage`. It was tried with what that prints, not on a host with \
-          SELinux.",
+    doc: "Makes an SELinux domain permissive or enforcing with `semanage`. The module is tested \
+          against sample `semanage` output, not on a host with SELinux.",
     examples: [r#"{"name": "httpd_t", "permissive": true}"#],
 }
 
@@ -53,7 +53,8 @@ mod tests {
     use crate::tests::bench::Bench;
     use serde_json::json;
 
-    /// Stands in for semanage: it knows the domains of one store, and writes down whether it loaded the policy again.
+    /// A fake `semanage` that has the domains of one store and records whether it reloaded the
+    /// policy.
     const SEMANAGE: &str = r#"#!/bin/sh
 cd "$(dirname "$0")"
 case "$*" in *"-S mine") ;; *) echo "no such store" >&2; exit 1 ;; esac

@@ -1,4 +1,5 @@
-//! Module `seport`: which types SELinux gives to ports. Tested by a listing written after `semanage`'s manual, as no test host has SELinux.
+//! The `seport` module: manages SELinux port types. It is tested against a listing based on the
+//! `semanage` manual, since no test host has SELinux.
 
 use crate::{arguments, choices, module};
 use host::system::settings::Setting;
@@ -11,19 +12,19 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// Ports and ranges of ports (`10000-10100`).
+        /// Ports or port ranges, such as `10000-10100`.
         ports: Vec<String>,
-        /// The protocol.
+        /// Protocol of the ports.
         proto: Proto,
-        /// The type, e.g. `http_port_t`.
+        /// SELinux type, such as `http_port_t`.
         setype: String,
-        /// Whether the ports have the type.
+        /// Whether the ports should have the type.
         state: State = State::Present,
-        /// Whether the policy is loaded again at once.
+        /// Reload the policy after a change.
         reload: bool = true,
-        /// Looks only at what was set on this host, not at what its policy brings.
+        /// Consider only local customisations, not the policy's own definitions.
         local: bool = false,
-        /// Whether it is set though SELinux is off.
+        /// Manage the ports even if SELinux is disabled.
         ignore_selinux_state: bool = false,
     }
 }
@@ -31,7 +32,8 @@ arguments! {
 module! {
     name: "seport", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "Which type SELinux gives to ports, by semanage. What the policy itself says of a port can be changed, but not removed.",
+    doc: "Manages the SELinux types of ports with `semanage`. Ports that the policy defines can \
+          be changed but not removed.",
     examples: [
         r#"{"ports": [8888, "10000-10100"], "proto": "tcp", "setype": "http_port_t"}"#,
         r#"{"ports": 8888, "proto": "tcp", "setype": "http_port_t", "state": "absent"}"#,
@@ -39,7 +41,7 @@ module! {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    if let Some(wrong) = args.ports.iter().find(|port| range(port).is_none()) {
+    if let Some(wrong) = args.ports.iter().find(|port| parse_range(port).is_none()) {
         return Err(Failure::new(format!("{wrong:?} is no port"))
             .hint("a port is a number from 1 to 65535, a range is `10000-10100`")
             .into());
@@ -59,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let observe = |host: &mut Host| Ok(known(host, args.local)?.filter(|t| args.state == State::Present || *t == args.setype).into());
         let wanted = if args.state == State::Present { Value::str(&args.setype) } else { Value::Null };
         let setting = Setting { kind: "SELinux port", name: &format!("{}/{port}", args.proto.word()), field: "type" };
-        // What the policy itself has is there to be changed, also where only what is local was looked at.
+        // A port that the policy defines must be modified rather than added, even with `local`.
         let exists = known(host, false)?.is_some();
         host.converge_setting(setting, &wanted, observe, |_| vec![command(args, port, exists)])?;
     }
@@ -78,19 +80,20 @@ fn command(args: &Args, port: &str, exists: bool) -> Command {
     Command::new(start.into_iter().chain((!args.reload).then_some("-N")).chain([port]))
 }
 
-/// The first and last port of a range, or a port twice.
-fn range(port: &str) -> Option<(u16, u16)> {
+/// Parses a port or range into its first and last port.
+fn parse_range(port: &str) -> Option<(u16, u16)> {
     let number = |text: &str| text.trim().parse().ok().filter(|n| *n > 0);
     let (first, last) = port.split_once('-').unwrap_or((port, port));
     let (first, last) = (number(first)?, number(last)?);
     (first <= last).then_some((first, last))
 }
 
-/// The type that a list of `semanage port -l` has for exactly this port or range. Lines: `http_port_t  tcp  80, 81, 8000-8010`.
+/// Returns the type of exactly this port or range from `semanage port -l`, whose lines look like
+/// `http_port_t  tcp  80, 81, 8000-8010`.
 fn type_of(list: &str, proto: &str, port: &str) -> Option<String> {
     let line = |line: &&str| {
         let mut words = line.split_whitespace().skip(1);
-        words.next() == Some(proto) && words.any(|word| range(word.trim_end_matches(',')) == range(port))
+        words.next() == Some(proto) && words.any(|word| parse_range(word.trim_end_matches(',')) == parse_range(port))
     };
     list.lines().find(line)?.split_whitespace().next().map(str::to_string)
 }
@@ -140,7 +143,7 @@ mod tests {
         assert_eq!(line(given, true), "semanage port -d -t http_port_t -p tcp -N 8888");
     }
 
-    /// Stands in for semanage: what the policy brings, and what was set here.
+    /// A fake `semanage` with policy-defined ports and local customisations.
     const SEMANAGE: &str = r#"#!/bin/sh
 cd "$(dirname "$0")"
 case "$2 $*" in

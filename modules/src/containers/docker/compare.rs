@@ -1,28 +1,28 @@
-//! How what a container is compares with what a task wants of it.
+//! Compares a container's actual settings with those that a task requests.
 
 use serde_json::Value as Json;
 
-/// What an option is for comparisons.
+/// The data shape of an option, which determines how it is compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shape {
-    /// One value.
+    /// A scalar.
     Value,
-    /// A list whose order matters.
+    /// An ordered list.
     List,
-    /// A list whose order does not matter; of dictionaries, what is wanted may leave keys out.
+    /// An unordered list. A requested dictionary in it may omit keys.
     Set,
     /// A dictionary.
     Dict,
 }
 
-/// How strictly it compares.
+/// How strictly an option is compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Strictness {
-    /// It is exactly what is wanted.
+    /// The actual value must equal the requested one.
     Strict,
-    /// It is whatever it is.
+    /// The option is not compared.
     Ignore,
-    /// It holds what is wanted and may hold more.
+    /// The actual value must contain the requested one, and may contain more.
     AllowMorePresent,
 }
 
@@ -36,7 +36,7 @@ impl Shape {
     }
 }
 
-/// Whether what is there satisfies what is wanted.
+/// Returns true if the actual value `there` satisfies `wanted`.
 pub fn satisfies(shape: Shape, strictness: Strictness, wanted: &Json, there: &Json) -> bool {
     let strict = match strictness {
         Strictness::Ignore => return true,
@@ -55,8 +55,8 @@ pub fn satisfies(shape: Shape, strictness: Strictness, wanted: &Json, there: &Js
         }
         Shape::Set => {
             let (wanted, there) = (list(wanted), list(there));
-            let all = wanted.iter().all(|item| there.iter().any(|other| within(item, other)));
-            all && (!strict || there.iter().all(|other| wanted.iter().any(|item| within(item, other))))
+            let all = wanted.iter().all(|item| there.iter().any(|other| item_matches(item, other)));
+            all && (!strict || there.iter().all(|other| wanted.iter().any(|item| item_matches(item, other))))
         }
         Shape::Dict => {
             let empty = serde_json::Map::new();
@@ -68,17 +68,17 @@ pub fn satisfies(shape: Shape, strictness: Strictness, wanted: &Json, there: &Js
 }
 
 /// Returns true if the wanted set item matches `other`. Dictionaries are compared only in the keys that `item` has.
-fn within(item: &Json, other: &Json) -> bool {
+fn item_matches(item: &Json, other: &Json) -> bool {
     match (item, other) {
         (Json::Object(item), Json::Object(other)) => {
-            item.iter().all(|(key, value)| other.get(key).map_or(is_nothing(value), |there| within(value, there)))
+            item.iter().all(|(key, value)| other.get(key).map_or(is_zero_value(value), |there| item_matches(value, there)))
         }
         _ => same(item, other),
     }
 }
 
 /// Returns true for null, false, zero and empty strings, lists and objects.
-fn is_nothing(json: &Json) -> bool {
+fn is_zero_value(json: &Json) -> bool {
     match json {
         Json::Null => true,
         Json::Bool(truth) => !truth,
@@ -91,7 +91,7 @@ fn is_nothing(json: &Json) -> bool {
 
 /// Returns true if the values are equal, or each is null, empty, zero or false, which Docker omits.
 pub fn same(a: &Json, b: &Json) -> bool {
-    a == b || (is_nothing(a) && is_nothing(b))
+    a == b || (is_zero_value(a) && is_zero_value(b))
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Module `docker_container_exec`: a program in a container that runs.
+//! The `docker_container_exec` module: runs a command in a running container.
 
 use super::environment;
 use crate::{arguments, module};
@@ -13,34 +13,35 @@ use std::time::Duration;
 
 arguments! {
     pub struct Args {
-        /// The container, by name or identity.
+        /// Name or ID of the container.
         container: String,
-        /// Program and arguments.
+        /// Command to run, as a list of arguments.
         argv: Option<Vec<String>>,
-        /// Program and arguments as a line.
+        /// Command to run, as a string.
         command: Option<String>,
-        /// The folder it runs in.
+        /// Working directory for the command.
         chdir: Option<String>,
-        /// Whether it goes on after the task.
+        /// Run the command in the background instead of waiting for it.
         detach: bool = false,
-        /// Who runs it.
+        /// User to run the command as.
         user: Option<String>,
-        /// What it reads.
+        /// Text to pass to the command on standard input.
         stdin: Option<String>,
-        /// Ends what it reads with a line end.
+        /// Append a newline to `stdin`.
         stdin_add_newline: bool = true,
-        /// Removes empty lines at the end of what it wrote.
+        /// Strip trailing newlines from the output.
         strip_empty_ends: bool = true,
-        /// Gives it a terminal.
+        /// Allocate a pseudo-terminal.
         tty: bool = false,
-        /// Its environment besides the container's.
+        /// Environment variables to add to those of the container.
         env: Option<Map>,
     } with docker connection
 }
 
 module! {
     name: "docker_container_exec", collection: "community.docker", aliases: [], effects: World,
-    doc: "Runs a program in a container that runs. What it changes cannot be predicted, so a plan shows that it will run.",
+    doc: "Runs a command in a running container. Its effects cannot be predicted, so a plan shows \
+          only that it will run.",
     examples: [r#"{"container": "db", "argv": ["pg_isready"]}"#, r#"{"container": "web", "command": "nginx -s reload", "user": "root"}"#],
 }
 

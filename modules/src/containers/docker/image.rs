@@ -1,4 +1,4 @@
-//! Module `docker_image`: images of a Docker Engine, pulled, built, loaded or as they are.
+//! The `docker_image` module: pulls, builds, loads and removes Docker images.
 
 pub mod build;
 pub mod pull;
@@ -23,75 +23,77 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The image, by name with or without a tag; by identity where it is removed, loaded or local.
+        /// Name of the image, with or without a tag. An ID is allowed for removal and with the
+        /// sources `load` and `local`.
         name: String,
-        /// Its tag, unless the name has one.
+        /// Tag to use if `name` has none.
         tag: String = "latest".to_string(),
-        /// Whether it is there.
+        /// Whether the image should exist.
         state: State = State::Present,
-        /// Where it comes from; needed for `state: present`.
+        /// How to obtain the image. Required for `state: present`.
         source: Option<Source>,
-        /// Gets it again though it is there.
+        /// Pull, build or load the image even if it already exists.
         force_source: bool = false,
-        /// Removes it with all its names.
+        /// Force removal of the image with all its tags.
         force_absent: bool = false,
-        /// Gives it the name of `repository` though another image has it.
+        /// Apply the tag in `repository` even if it belongs to another image.
         force_tag: bool = false,
-        /// Another name for it.
+        /// Additional name to tag the image with.
         repository: Option<String>,
-        /// Sends it to its registry.
+        /// Push the image to its registry.
         push: bool = false,
-        /// A tar file to keep it in.
+        /// Path of a tar archive to save the image to.
         archive_path: Option<PathBuf>,
-        /// A tar file it comes in.
+        /// Path of the tar archive to load, with `source: load`.
         load_path: Option<PathBuf>,
-        /// How it is built: `path`, `dockerfile`, `args`, `target`, `pull`, `nocache`, `rm`, `network`, `labels`, `etc_hosts`, …
+        /// Build settings for `source: build`, such as `path`, `dockerfile`, `args` and `target`.
         build: Option<Map> {
-            /// The folder with all that it is made of.
+            /// Directory of the build context.
             path: std::path::PathBuf,
-            /// The file with the instructions, from `path`.
+            /// Path of the Dockerfile, relative to `path`.
             dockerfile: Option<String>,
-            /// Variables of the build.
+            /// Build arguments.
             args: Option<Map>,
-            /// Images whose layers serve as a cache.
+            /// Images to use as cache sources.
             cache_from: Option<Vec<String>>,
-            /// Limits for its steps.
+            /// Resource limits for the build containers.
             container_limits: Option<Map> {
-                /// Memory.
+                /// Memory limit.
                 memory: Option<Value>,
-                /// Memory and swap together; -1 for as much as there is.
+                /// Limit for memory plus swap. -1 means no limit.
                 memswap: Option<Value>,
-                /// Their share of processors.
+                /// Relative CPU weight.
                 cpushares: Option<Value>,
-                /// Which processors they may use.
+                /// CPUs that the build may run on.
                 cpusetcpus: Option<String>,
             },
-            /// Names of hosts with their addresses for its steps.
+            /// Additional `/etc/hosts` entries for the build, as a dictionary from hostname to
+            /// address.
             etc_hosts: Option<Map>,
-            /// Accepted.
+            /// Timeout for the build request, in seconds. Defaults to 1800.
             http_timeout: Option<i64>,
             /// Labels of the image.
             labels: Option<Map>,
-            /// The network for its steps.
+            /// Network for the build containers.
             network: Option<String>,
-            /// Builds without the cache.
+            /// Build without the cache.
             nocache: Option<bool>,
-            /// System and architecture.
+            /// Target operating system and architecture.
             platform: Option<String>,
-            /// Looks for newer images to build on.
+            /// Pull newer versions of the base images.
             pull: Option<bool>,
-            /// Removes the containers of its steps.
+            /// Remove intermediate containers after the build.
             rm: Option<bool>,
-            /// The size of /dev/shm for its steps.
+            /// Size of `/dev/shm` in the build containers.
             shm_size: Option<String>,
-            /// The stage to build.
+            /// Build stage to stop at.
             target: Option<String>,
-            /// Gives its steps the proxies that the client is set up for.
+            /// Ignored. The Docker client's proxy settings are not passed to the build.
             use_config_proxy: Option<bool>,
         },
-        /// How it is pulled: `platform`.
+        /// Pull settings for `source: pull`.
         pull: Option<Map> {
-            /// System and architecture, e.g. `linux/arm64`.
+            /// Operating system and architecture, such as `linux/arm64`.
             platform: Option<String>,
         },
     } with docker connection
@@ -99,8 +101,9 @@ arguments! {
 
 module! {
     name: "docker_image", collection: "community.docker", aliases: [], effects: World,
-    doc: "Images of a Docker Engine: pulled, built from a folder of the host, loaded from a file, or expected to be there; tagged, \
-          pushed, kept in a file; removed.",
+    doc: "Manages Docker images. An image can be pulled, built from a directory on the host, \
+          loaded from an archive or required to exist locally. The module can also tag, push, \
+          save and remove it.",
     examples: [
         r#"{"name": "nginx:1.27", "source": "pull"}"#,
         r#"{"name": "app", "tag": "2", "source": "build", "build": {"path": "/srv/app", "args": {"RELEASE": "2"}}}"#,
@@ -154,7 +157,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.push {
         push(&pushed, &engine, host)?;
     }
-    // It may have come, or have got another name or a digest.
+    // Inspect the image again: it may be new, or have gained a tag or digest.
     if (image.is_none() || args.repository.is_some() || args.push) && host.is_settled("image", &name) {
         image = find(&name, &engine, host)?;
     }
@@ -203,7 +206,7 @@ fn obtain(
     }
     let before = there.map(|image| image["Id"].clone()).unwrap_or_default();
     if !before.is_null() && host.is_settled("image", name) {
-        // It is made again, and may come out as it was.
+        // A rebuild or reload may produce the same image.
         if host.attempt(work)? {
             let after = find(name, engine, host)?.unwrap_or_default();
             if after["Id"] != before {
@@ -303,7 +306,8 @@ fn run_build(folder: &std::path::Path, query: &str, build: &Map, engine: &Engine
     Ok(lines.iter().filter_map(|line| line["stream"].as_str()).collect())
 }
 
-/// Saves an image as a tar file that Docker can load, unless the file already holds this image under this name.
+/// Saves an image as a tar archive that Docker can load, unless the file already holds this image
+/// under this name.
 fn archive(name: &str, path: &std::path::Path, image: Option<&Json>, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let shown = path.display().to_string();
     let id = image.and_then(|i| i["Id"].as_str()).map(str::to_string);
@@ -372,7 +376,8 @@ fn tag_as(name: &str, image: Option<&Json>, other: &str, force: bool, engine: &E
     })
 }
 
-/// Pushes an image to its registry, recording a change if a layer was uploaded. A plan always shows the push, as it cannot tell.
+/// Pushes an image to its registry, recording a change if a layer was uploaded. A plan cannot
+/// predict that, so it always shows the push.
 fn push(name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let (base, tag) = image_parts(name);
     let auth = credentials(base, host)?.unwrap_or_else(|| "e30=".into());
@@ -394,7 +399,7 @@ fn push(name: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError>
     Ok(())
 }
 
-/// What was removed.
+/// The result of removing an image.
 pub(super) struct Gone {
     pub(super) image: Value,
     pub(super) actions: Value,

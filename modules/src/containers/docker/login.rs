@@ -1,4 +1,4 @@
-//! Module `docker_login`: what a user is to registries, kept where Docker's own programs keep it.
+//! The `docker_login` module: manages registry credentials in the same place as the Docker CLI.
 
 use crate::{arguments, choices, module};
 use base64::Engine as _;
@@ -16,25 +16,26 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The registry.
+        /// URL of the registry.
         registry_url ["registry", "url"]: String = "https://index.docker.io/v1/".to_string(),
-        /// The user there.
+        /// User name for the registry.
         username: Option<String>,
-        /// The user's password or token.
+        /// Password or access token.
         password: Option<String>,
-        /// Logs in anew though the configuration has this user and password.
+        /// Log in again even if the same credentials are already stored.
         reauthorize ["reauth"]: bool = false,
-        /// The file where it is kept.
+        /// Path of the Docker client configuration file.
         config_path ["dockercfg_path"]: Option<String>,
-        /// Whether the user is logged in.
+        /// Whether the user should be logged in.
         state: State = State::Present,
     } with docker connection
 }
 
 module! {
     name: "docker_login", collection: "community.docker", aliases: [], effects: World,
-    doc: "Logs in to a registry and keeps it in Docker's configuration, readable by this user alone, or with the helper that the \
-          configuration names. A login that is kept already is not tried again unless `reauthorize` is set.",
+    doc: "Logs in to a registry. The credentials are stored in the Docker client configuration, \
+          readable only by its owner, or in the credential helper that it names. Credentials that \
+          are already stored are not verified again unless `reauthorize` is set.",
     examples: [
         r#"{"registry_url": "registry.example.org", "username": "ci", "password": "secret"}"#,
         r#"{"registry_url": "registry.example.org", "state": "absent"}"#,
@@ -149,7 +150,7 @@ pub(crate) fn stored(config: &Json, registry: &str) -> Option<(String, String)> 
     text.split_once(':').map(|(user, password)| (user.to_string(), password.to_string()))
 }
 
-/// User and password that a credential helper has.
+/// Returns the user name and password that a credential helper has for a registry.
 pub(crate) fn ask_helper(helper: &str, registry: &str, host: &mut Host) -> Result<Option<(String, String)>, ModuleError> {
     let program = format!("docker-credential-{helper}");
     if helper.contains('/') || !host.has_program(&program) {

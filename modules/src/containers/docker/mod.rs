@@ -1,4 +1,5 @@
-//! Docker: containers, images, networks, volumes and swarms, over the Docker Engine API.
+//! Modules for Docker containers, images, networks, volumes and swarms, built on the Docker Engine
+//! API.
 
 pub mod compare;
 pub mod container;
@@ -11,7 +12,7 @@ pub mod prune;
 pub mod swarm;
 pub mod volume;
 
-// The path of release 0.1.0, which programs may use.
+// Keeps the import paths of release 0.1.0 working.
 #[doc(hidden)]
 pub use image::{build, pull, remove, tag};
 
@@ -23,26 +24,26 @@ use serde_json::Value as Json;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// How a task says where the engine is.
+/// A task's arguments for connecting to the Docker daemon.
 #[derive(Debug, Clone, Default)]
 pub struct Connection {
-    /// Address.
+    /// URL of the daemon.
     pub docker_host: Option<String>,
-    /// Name in its certificate.
+    /// Hostname to expect in the daemon's certificate.
     pub tls_hostname: Option<String>,
-    /// Version of the API.
+    /// Docker API version.
     pub api_version: Option<String>,
-    /// Seconds.
+    /// API timeout, in seconds.
     pub timeout: Option<u64>,
-    /// Certificates to trust.
+    /// Path of the CA certificates to trust.
     pub ca_path: Option<PathBuf>,
-    /// Client's certificate.
+    /// Path of the client certificate.
     pub client_cert: Option<PathBuf>,
-    /// Its key.
+    /// Path of the client certificate's private key.
     pub client_key: Option<PathBuf>,
-    /// Encrypted, unchecked.
+    /// Use TLS without verifying the daemon's certificate (insecure).
     pub tls: Option<bool>,
-    /// Encrypted and checked.
+    /// Use TLS and verify the daemon's certificate.
     pub validate_certs: Option<bool>,
 }
 
@@ -73,7 +74,7 @@ impl Connection {
                 .map(|cert| (cert, self.client_key.or_else(|| beneath("key.pem")))),
             address,
         };
-        // An address counts before a context, as for Docker's own program.
+        // An explicit address takes precedence over the context, as in the Docker CLI.
         if is_named { Ok(engine) } else { host.engine_of_context(engine) }
     }
 }
@@ -87,8 +88,8 @@ pub(crate) fn api_minor(engine: &Engine, host: &mut Host) -> Result<u32, ModuleE
     Ok(version.split_once('.').and_then(|(_, minor)| minor.parse().ok()).unwrap_or(0))
 }
 
-/// Parses a size such as `512M` into bytes; the units `B`, `K`, `M`, `G`, `T` and `P` go in steps of 1024. `option` is for the error
-/// message.
+/// Parses a size such as `512M` into bytes. The units `B`, `K`, `M`, `G`, `T` and `P` are powers
+/// of 1024. `option` is for the error message.
 pub(crate) fn bytes(option: &str, text: &str) -> Result<i64, ModuleError> {
     let wrong = || ModuleError::failed(format!("Failed to convert {option} to bytes: {text:?} is not a size such as 512M"));
     let upper = text.trim().to_uppercase();
@@ -99,7 +100,8 @@ pub(crate) fn bytes(option: &str, text: &str) -> Result<i64, ModuleError> {
     Ok((number * 1024f64.powi(power)) as i64)
 }
 
-/// Formats a number of bytes for people, e.g. `1.5 MB`, in steps of 1000 as Docker's CLI does.
+/// Formats a number of bytes for display, such as `1.5 MB`, using powers of 1000 as the Docker CLI
+/// does.
 pub(crate) fn size(bytes: i64) -> String {
     let (mut number, mut unit) = (bytes as f64, 0);
     while number >= 1000.0 && unit < 5 {
@@ -116,7 +118,7 @@ pub(crate) fn short_id(id: &str) -> &str {
     id.get(..12).unwrap_or(id)
 }
 
-/// A time such as `1m30s` in nanoseconds.
+/// Parses a duration such as `1m30s` into nanoseconds.
 pub(crate) fn nanoseconds(option: &str, text: &str) -> Result<i64, ModuleError> {
     let wrong = || ModuleError::failed(format!("Invalid time format in {option}: {text:?} is not a time such as 1m30s"));
     let (mut total, mut rest) = (0i64, text.trim());
@@ -178,7 +180,7 @@ pub(crate) fn at<'a>(json: &'a Json, path: &str) -> &'a Json {
     path.split('.').try_fold(json, |json, name| json.get(name)).unwrap_or(&Json::Null)
 }
 
-/// JSON as a value.
+/// Converts JSON to a value.
 pub(crate) fn value(json: &Json) -> Value {
     Value::from_json(json)
 }
@@ -194,7 +196,7 @@ pub(crate) fn veiled(json: &Json, names: &[&str]) -> Value {
     }
 }
 
-/// The repository and the tag or digest that an image's name holds.
+/// Splits an image name into its repository and its tag or digest.
 pub(crate) fn image_parts(name: &str) -> (&str, Option<&str>) {
     if let Some((repository, digest)) = name.split_once('@') {
         return (repository, Some(digest));
@@ -205,12 +207,12 @@ pub(crate) fn image_parts(name: &str) -> (&str, Option<&str>) {
     }
 }
 
-/// An image's name with its tag; digests stand after `@`.
+/// Joins a repository with a tag (after `:`) or a digest (after `@`).
 pub(crate) fn image_name(repository: &str, tag: &str) -> String {
     format!("{repository}{}{tag}", if tag.contains(':') { '@' } else { ':' })
 }
 
-/// Whether a name can only be an image's identity.
+/// Returns true if the name is a full image ID.
 pub(crate) fn is_image_id(name: &str) -> bool {
     let hex = |text: &str| text.len() == 64 && text.chars().all(|c| c.is_ascii_hexdigit());
     name.strip_prefix("sha256:").map_or_else(|| hex(name), hex)

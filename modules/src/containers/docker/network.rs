@@ -1,4 +1,4 @@
-//! Module `docker_network`: networks of a Docker Engine and who is in them.
+//! The `docker_network` module: manages Docker networks and the containers connected to them.
 
 use super::compare::{Shape, Strictness, satisfies};
 use super::{api_minor, at, part, text, texts, value};
@@ -20,60 +20,63 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The network's name.
+        /// Name of the network.
         name ["network_name"]: String,
-        /// Whether it is there.
+        /// Whether the network should exist.
         state: State = State::Present,
-        /// Its driver.
+        /// Network driver.
         driver: String = "bridge".to_string(),
-        /// Options of its driver.
+        /// Options for the network driver.
         driver_options: Map = Map::default(),
-        /// Who gives addresses.
+        /// IP address management (IPAM) driver.
         ipam_driver: Option<String>,
-        /// Options of who gives addresses.
+        /// Options for the IPAM driver.
         ipam_driver_options: Option<Map>,
-        /// Addresses: each with `subnet`, `iprange`, `gateway`, `aux_addresses`.
+        /// Address pools, each with `subnet`, `iprange`, `gateway` and `aux_addresses`.
         ipam_config: Option<Vec<Map>> {
-            /// The network, e.g. `172.30.0.0/24`.
+            /// Subnet in CIDR notation, such as `172.30.0.0/24`.
             subnet: Option<String>,
-            /// The part of it from which containers get addresses.
+            /// Range within the subnet from which containers are assigned addresses.
             iprange: Option<String>,
-            /// The address of its gateway.
+            /// Address of the gateway.
             gateway: Option<String>,
-            /// Addresses that no container gets, by names.
+            /// Reserved addresses that are not assigned to containers, as a dictionary from name to
+            /// address.
             aux_addresses: Option<Map>,
         },
-        /// Whether it has addresses of IP version 4.
+        /// Enable IPv4.
         enable_ipv4: Option<bool>,
-        /// Whether it has addresses of IP version 6.
+        /// Enable IPv6.
         enable_ipv6: Option<bool>,
-        /// Whether it leads nowhere else.
+        /// Isolate the network from external networks.
         internal: Option<bool>,
-        /// How far it reaches.
+        /// Scope of the network.
         scope: Option<Scope>,
-        /// Whether single containers may join a swarm's network.
+        /// Allow standalone containers to connect to a swarm network.
         attachable: Option<bool>,
-        /// Whether it is the swarm's routing mesh.
+        /// Use the network for the swarm's routing mesh.
         ingress: Option<bool>,
-        /// Whether it only holds settings for others.
+        /// Create a network that only holds configuration for other networks.
         config_only: Option<bool>,
-        /// The network whose settings it takes.
+        /// Network to take the configuration from.
         config_from: Option<String>,
-        /// Labels.
+        /// Labels of the network.
         labels: Map = Map::default(),
-        /// Containers that are in it, by name or identity, if they are there; without any, it is left to others who is in it.
+        /// Names or IDs of the containers to connect. Missing containers cause a warning. If the
+        /// list is empty, existing connections are left unchanged.
         connected ["containers"]: Vec<String> = Vec::new(),
-        /// Whether other containers may stay in it.
+        /// Keep containers that are not listed in `connected`, instead of disconnecting them.
         appends ["incremental"]: bool = false,
-        /// Makes it anew in any case.
+        /// Recreate the network on every run.
         force: bool = false,
     } with docker connection
 }
 
 module! {
     name: "docker_network", collection: "community.docker", aliases: [], effects: World,
-    doc: "Networks of a Docker Engine. One whose settings differ is made anew, and its containers join it again. Where the task \
-          lists containers, others leave it, unless `appends` is set.",
+    doc: "Manages Docker networks. A network whose settings differ is recreated, and its \
+          containers are reconnected. If the task lists containers, all others are disconnected \
+          unless `appends` is set.",
     examples: [
         r#"{"name": "back", "ipam_config": [{"subnet": "172.30.0.0/24", "gateway": "172.30.0.1"}], "labels": {"tier": "back"}}"#,
         r#"{"name": "back", "connected": ["db"], "appends": true}"#,
@@ -111,7 +114,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let differing = if there.is_null() { Vec::new() } else { differing(args, &body, &there) };
     let anew = !there.is_null() && (args.force || !differing.is_empty());
     let members = if anew { members(&there, &engine, host)? } else { Vec::new() };
-    // Containers that do not run are in it as well, and could not start any more.
+    // Include stopped containers, which could no longer start after the network is recreated.
     let old: Vec<(String, String)> = if anew { members.iter().map(|m| (m.id.clone(), m.name.clone())).collect() } else { old.clone() };
     if anew {
         keep(args, &mut body, &there);
@@ -119,13 +122,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let staying: Vec<&(String, String)> = if anew || there.is_null() { Vec::new() } else { old.iter().collect() };
     let mut joining = Vec::new();
     for name in args.connected.iter().filter(|name| !staying.iter().any(|m| is(m, name))) {
-        if is_there(name, &engine, host)? {
+        if container_exists(name, &engine, host)? {
             joining.push(name);
         } else {
             host.warn(format!("there is no container {name} that could join the network {}", args.name));
         }
     }
-    // Whoever is in a network that is made anew joins it again, unless the task says who shall be in it.
+    // Reconnect the containers of a recreated network, unless the task lists its members
+    // exhaustively.
     let kept = |m: &&(String, String)| anew && (args.connected.is_empty() || args.appends) && !joining.iter().any(|name| is(m, name));
     let rejoining: Vec<&String> = old.iter().filter(kept).map(|(_, name)| name).collect();
     joining.extend(rejoining);
@@ -197,8 +201,8 @@ fn running_containers(network: &Json) -> Vec<(String, String)> {
     all.map(|(id, c)| (id.clone(), c["Name"].as_str().unwrap_or_default().to_string())).collect()
 }
 
-/// Whether there is a container of this name, or will be.
-fn is_there(name: &str, engine: &Engine, host: &mut Host) -> Result<bool, ModuleError> {
+/// Returns true if the container exists or the plan creates it.
+fn container_exists(name: &str, engine: &Engine, host: &mut Host) -> Result<bool, ModuleError> {
     match host.remembered("container", name) {
         Some(known) => Ok(known != Value::Null),
         None => Ok(host.ask_engine(engine, &format!("/containers/{}/json", escaped(name)))?.is_some()),
@@ -264,7 +268,7 @@ fn block(given: &Map) -> Result<Json, ModuleError> {
             out[key] = json!(text(given));
         }
     }
-    if let Some(subnet) = out["Subnet"].as_str().filter(|subnet| !is_range(subnet)) {
+    if let Some(subnet) = out["Subnet"].as_str().filter(|subnet| !is_cidr(subnet)) {
         return Err(ModuleError::failed(format!("\"{subnet}\" is not a valid CIDR")));
     }
     if let Some(others) = part(given, "aux_addresses").and_then(Value::as_map) {
@@ -273,8 +277,8 @@ fn block(given: &Map) -> Result<Json, ModuleError> {
     Ok(out)
 }
 
-/// Whether a text names a range of addresses, e.g. `10.0.0.0/24`.
-fn is_range(text: &str) -> bool {
+/// Returns true if the string is valid CIDR notation, such as `10.0.0.0/24`.
+fn is_cidr(text: &str) -> bool {
     let Some((address, bits)) = text.split_once('/') else { return false };
     let most = match address.parse() {
         Ok(IpAddr::V4(_)) => 32,
@@ -293,7 +297,8 @@ fn differing(args: &Args, body: &Json, there: &Json) -> Vec<(&'static str, Json,
             out.push((option, is.clone(), wanted.clone()));
         }
     };
-    // The settings of one that takes another's are that one's, and one that only holds settings has no driver.
+    // A `config_from` network takes its settings from the other network, and a `config_only`
+    // network has no driver.
     if args.config_from.is_none() && args.config_only != Some(true) {
         look("driver", "Driver", Shape::Value);
     }
@@ -317,7 +322,8 @@ fn shape_strictness(shape: Shape) -> Strictness {
     shape.usual()
 }
 
-/// Predicts the network's inspection data after this task, for later tasks of a plan. `anew` says that it is recreated.
+/// Predicts the network's inspection data after this task, for later tasks of a plan. `anew` is
+/// true if it is recreated.
 fn planned(body: &Json, there: &Json, joining: &[&String], leaving: &[&String], anew: bool) -> Json {
     let mut planned = if there.is_null() || anew { body.clone() } else { there.clone() };
     let mut members = if anew { serde_json::Map::new() } else { planned["Containers"].as_object().cloned().unwrap_or_default() };

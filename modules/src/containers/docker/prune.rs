@@ -1,4 +1,4 @@
-//! Module `docker_prune`: removes what nothing uses any more.
+//! The `docker_prune` module: removes unused Docker objects.
 
 mod filters;
 mod unused;
@@ -18,37 +18,39 @@ use unused::{Containers, Sizes, Spare};
 
 arguments! {
     pub struct Args {
-        /// Removes containers that do not run.
+        /// Remove containers that are not running.
         containers: bool = false,
-        /// Which of them.
+        /// Filters that select the containers to remove.
         containers_filters: Option<Map>,
-        /// Removes images that no container uses; `dangling: false` also those with a name.
+        /// Remove untagged images that no container uses. The filter `dangling: false` includes
+        /// tagged images.
         images: bool = false,
-        /// Which of them.
+        /// Filters that select the images to remove.
         images_filters: Option<Map>,
-        /// Removes networks that no container is in.
+        /// Remove networks that no container is connected to.
         networks: bool = false,
-        /// Which of them.
+        /// Filters that select the networks to remove.
         networks_filters: Option<Map>,
-        /// Removes volumes that no container uses.
+        /// Remove volumes that no container uses. Their data is lost.
         volumes: bool = false,
-        /// Which of them.
+        /// Filters that select the volumes to remove.
         volumes_filters: Option<Map>,
-        /// Removes what builds left behind.
+        /// Remove the build cache.
         builder_cache: bool = false,
-        /// Also what is used.
+        /// Remove all types of build cache, not only dangling entries.
         builder_cache_all: bool = false,
-        /// Which of it.
+        /// Filters that select the build cache entries to remove.
         builder_cache_filters: Option<Map>,
-        /// How much of it may stay.
+        /// Amount of build cache to keep.
         builder_cache_keep_storage: Option<String>,
     } with docker connection
 }
 
 module! {
     name: "docker_prune", collection: "community.docker", aliases: [], effects: World,
-    doc: "Removes containers, images, networks, volumes and build caches that nothing uses. A plan names each of them with its size, also \
-          what is left unused only by this task, and just those are removed.",
+    doc: "Removes unused containers, images, networks, volumes and build cache. A plan lists each \
+          object with its size, including objects that become unused only through this task, and \
+          only those are removed.",
     examples: [r#"{"containers": true, "images": true, "images_filters": {"dangling": false}}"#],
 }
 
@@ -63,7 +65,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let of_volumes = read("volumes_filters", &args.volumes_filters, &["all", "label", "label!"])?;
     let sizes = Sizes::ask(minor, &engine, host)?;
     let mut outcome = Outcome::new();
-    // One after the other: what only a container had is unused once that is gone.
+    // Order matters: removing a container can leave its image, networks and volumes unused.
     if args.containers {
         let spare = Containers::list(&engine, host)?.spare(&of_containers, &sizes);
         outcome = remove("container", spare, &engine, host)?.tell(outcome, true);
@@ -86,14 +88,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome)
 }
 
-/// What went.
-struct Gone {
+/// The removed objects of one kind.
+struct Removed {
     kind: &'static str,
     shown: Vec<Json>,
     size: i64,
 }
 
-impl Gone {
+impl Removed {
     /// Adds the removed objects to the return values and, if `sized`, the space reclaimed.
     fn tell(self, outcome: Outcome, sized: bool) -> Outcome {
         let kind = format!("{}s", self.kind);
@@ -102,10 +104,10 @@ impl Gone {
     }
 }
 
-/// Deletes these unused objects, recording a change for each, and returns what was removed. One that is in use by now is skipped with a
-/// warning.
-fn remove(kind: &'static str, spare: Vec<Spare>, engine: &Engine, host: &mut Host) -> Result<Gone, ModuleError> {
-    let mut gone = Gone { kind, shown: Vec::new(), size: 0 };
+/// Deletes these unused objects, recording a change for each, and returns what was removed. An
+/// object that has since come into use is skipped with a warning.
+fn remove(kind: &'static str, spare: Vec<Spare>, engine: &Engine, host: &mut Host) -> Result<Removed, ModuleError> {
+    let mut gone = Removed { kind, shown: Vec::new(), size: 0 };
     for one in spare {
         let room = one.size.map_or(Value::str("present"), |bytes| Value::from(size(bytes)));
         let field = if one.size.is_some() { "size" } else { "state" };
@@ -118,7 +120,7 @@ fn remove(kind: &'static str, spare: Vec<Spare>, engine: &Engine, host: &mut Hos
                     taken = Some(answer.message());
                     return Ok(());
                 }
-                // Somebody else may have removed it meanwhile.
+                // Another client may already have removed it.
                 if answer.status != 404 {
                     answer.require(&format!("cannot remove the {kind} {}", one.name))?;
                 }
@@ -126,7 +128,7 @@ fn remove(kind: &'static str, spare: Vec<Spare>, engine: &Engine, host: &mut Hos
             Ok(())
         })?;
         if let Some(why) = taken {
-            // Something uses it by now.
+            // The object has come into use since it was listed.
             host.take_back();
             host.warn(format!("the {kind} {} stays: {why}", one.name));
             continue;

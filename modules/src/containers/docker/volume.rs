@@ -1,4 +1,4 @@
-//! Module `docker_volume`: volumes of a Docker Engine.
+//! The `docker_volume` module: manages Docker volumes.
 
 use super::compare::{Shape, Strictness, satisfies};
 use super::{texts, value};
@@ -15,25 +15,25 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The volume's name.
+        /// Name of the volume.
         volume_name ["name"]: String,
-        /// Whether it is there.
+        /// Whether the volume should exist.
         state: State = State::Present,
-        /// Its driver.
+        /// Volume driver.
         driver: String = "local".to_string(),
-        /// Options of its driver.
+        /// Options for the volume driver.
         driver_options: Map = Map::default(),
-        /// Labels.
+        /// Labels of the volume.
         labels: Option<Map>,
-        /// When one that is there is made anew; what it holds is lost then.
+        /// When to recreate an existing volume. This is dangerous: the volume's data is lost.
         recreate: Recreate = Recreate::Never,
     } with docker connection
 }
 
 module! {
     name: "docker_volume", collection: "community.docker", aliases: [], effects: World,
-    doc: "Volumes of a Docker Engine. One that is there stays as it is, whatever its options, unless `recreate` says otherwise: what \
-          it holds would be lost.",
+    doc: "Manages Docker volumes. Recreating a volume destroys its data, so an existing volume is \
+          kept even if its options differ, unless `recreate` allows it.",
     examples: [r#"{"name": "data", "labels": {"backup": "yes"}}"#, r#"{"name": "data", "state": "absent"}"#],
 }
 
@@ -82,10 +82,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Value::from_json(&json!({"Driver": args.driver, "Options": body["DriverOpts"], "Labels": body["Labels"]})),
             |host| {
                 if !anew {
-                    return make(&body, &engine, host);
+                    return create_volume(&body, &engine, host);
                 }
-                // Two volumes cannot have one name, so the old one goes first: but only if there can be such a new one. Other drivers
-                // might take a trial's removal for that of the data that both lead to: they only show that they are there.
+                // Names are unique, so the old volume must be deleted first. Before that, create a
+                // trial volume to check that the new one is valid. With drivers other than `local`,
+                // deleting the trial could delete data that both volumes point to, so omit the
+                // options and check only that the driver exists.
                 let trial = format!("{name}.successor-{}", std::process::id());
                 let mut tried = with_name(&body, &trial);
                 if args.driver != "local" {
@@ -100,10 +102,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                     return answer.require(&format!("cannot make such a volume, and {name} stays as it is")).map(|_| ());
                 }
                 remove(host)?;
-                make(&body, &engine, host).map_err(|why| {
+                create_volume(&body, &engine, host).map_err(|why| {
                     let old = json!({"Name": name, "Driver": there["Driver"], "DriverOpts": there["Options"], "Labels": there["Labels"]});
-                    // Drivers that keep data elsewhere find it again.
-                    match (why, make(&old, &engine, host)) {
+                    // Restore the old definition: drivers that store data externally will find it
+                    // again.
+                    match (why, create_volume(&old, &engine, host)) {
                         (ModuleError::Failed(mut failure), Ok(())) => {
                             failure.message += &format!("; there is a volume {name} with its old settings, without what only it held");
                             ModuleError::Failed(failure)
@@ -127,7 +130,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Creates a volume from this request body.
-fn make(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
+fn create_volume(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let answer = host.tell_engine(engine, &Call::post("/volumes/create", body))?;
     answer.map(|a| a.require(&format!("cannot make the volume {}", body["Name"].as_str().unwrap_or_default()))).transpose().map(|_| ())
 }

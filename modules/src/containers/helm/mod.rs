@@ -1,4 +1,4 @@
-//! Helm, by its program: what its modules have in common.
+//! Shared code for the modules that run the `helm` CLI.
 
 pub mod release;
 pub mod repository;
@@ -11,7 +11,7 @@ use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::PathBuf;
 
-/// How the program is called: which one, for which cluster.
+/// Builds `helm` commands with the binary path and the cluster options.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Helm {
     program: String,
@@ -40,8 +40,9 @@ impl Helm {
         self
     }
 
-    /// Calls `work` with `helm` set up to connect to this cluster. If the task says more than a context, Helm gets a generated kubeconfig,
-    /// because it would send a token along with the kubeconfig's certificate, which then wins.
+    /// Calls `work` with `helm` configured for this cluster. If the task sets more than a context,
+    /// Helm gets a generated kubeconfig. Otherwise it would send a token together with the
+    /// kubeconfig's client certificate, which takes precedence.
     pub(crate) fn on<T>(
         self,
         cluster: &Given<'_>,
@@ -51,7 +52,7 @@ impl Helm {
         if cluster.is_more_than_a_context(host)? {
             let alone = alone(&cluster.cluster(host)?).to_string();
             return host.with_private_file("kubeconfig", alone.as_bytes(), |host, path| {
-                // These would count before the kubeconfig.
+                // Clear the variables that would override the kubeconfig.
                 let silent =
                     ["KUBECONTEXT", "KUBETOKEN", "KUBEAPISERVER", "KUBECAFILE", "KUBEASUSER", "KUBEASGROUPS", "KUBETLS_SERVER_NAME"];
                 let helm = silent.iter().fold(self, |helm, name| helm.with_variable(&format!("HELM_{name}"), Some(String::new())));
@@ -84,7 +85,7 @@ impl Helm {
         let helm = match paths.as_slice() {
             [] => helm,
             [path] => helm.with("--kubeconfig", Some(path.clone())),
-            // The option takes one file, the variable takes several.
+            // `--kubeconfig` accepts only one file, but `KUBECONFIG` accepts several.
             paths => helm.with_variable("KUBECONFIG", Some(paths.join(":"))),
         };
         work(host, &helm)
@@ -104,7 +105,8 @@ impl Helm {
     }
 }
 
-/// Records a change and carries it out by running `command`. Returns its output, or `None` in a plan, which remembers `after` instead.
+/// Records a change and applies it by running `command`. Returns its output, or `None` in a plan,
+/// which records the state `after` instead.
 pub(crate) fn make(host: &mut Host, change: Change, after: Value, command: &Command, doing: &str) -> Result<Option<Output>, ModuleError> {
     let mut output = None;
     host.make_so(change, after, |host| {

@@ -1,4 +1,4 @@
-//! Module `helm`: releases of charts on a Kubernetes cluster.
+//! The `helm` module: manages Helm releases on a Kubernetes cluster.
 
 use super::{Helm, make, told};
 use crate::containers::kubernetes::config::Given;
@@ -15,92 +15,97 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The release.
+        /// Name of the release.
         release_name ["name"]: String,
-        /// Its namespace.
+        /// Namespace of the release.
         release_namespace ["namespace"]: String,
-        /// Whether it is there.
+        /// Whether the release should be installed.
         release_state ["state"]: State = State::Present,
-        /// The chart: `REPOSITORY/NAME`, a path on the host, or a URL.
+        /// Chart to install: `REPOSITORY/NAME`, a path on the host, or a URL.
         chart_ref: Option<String>,
-        /// The repository's URL, for a chart that is given by its name alone.
+        /// URL of the chart repository, if `chart_ref` is only a name.
         chart_repo_url: Option<String>,
-        /// The chart's version; the newest without one.
+        /// Version of the chart. Defaults to the latest.
         chart_version: Option<String>,
         /// Values for the chart.
         release_values ["values"]: Map = Map::default(),
-        /// Files on the host with values, which come before `release_values`.
+        /// Paths of values files on the host. `release_values` takes precedence over them.
         values_files: Vec<String> = Vec::new(),
-        /// Single values: each with `value`, e.g. `phase=prod`, and `value_type`: `raw`, `string`, `json` or `file`.
+        /// Individual values, each with a `value` such as `phase=prod` and an optional
+        /// `value_type`.
         set_values: Vec<Map> {
-            /// `NAME=VALUE`, as Helm takes it.
+            /// Assignment in Helm's `NAME=VALUE` syntax.
             value: String,
-            /// What the value is: `raw`, `string`, `json` or `file`.
+            /// How to interpret the value: `raw`, `string`, `json` or `file`.
             value_type: Option<String>,
         } = Vec::new(),
-        /// Makes the namespace if it is missing.
+        /// Create the namespace if it does not exist.
         create_namespace: bool = false,
-        /// Forgets the values of the last release.
+        /// Discard the previous release's values when upgrading.
         reset_values: bool = true,
-        /// Keeps the values of the last release beneath those given; only without `reset_values`.
+        /// Merge the task's values over those of the previous release. Requires
+        /// `reset_values: false`.
         reuse_values: Option<bool>,
-        /// Begins with the chart's own values, then those of the last release, then those given.
+        /// Apply the chart's defaults, then the previous release's values, then the task's values.
+        /// Requires `reset_values: false`.
         reset_then_reuse_values: bool = false,
-        /// Waits until what the release is made of is ready, or gone.
+        /// Wait until the release's resources are ready, or deleted.
         wait: bool = false,
-        /// How long it waits, e.g. `5m0s`.
+        /// Maximum time to wait, such as `5m0s`.
         wait_timeout: Option<String>,
-        /// How long each call of the cluster may take, e.g. `5m0s`.
+        /// Timeout for each Kubernetes operation, such as `5m0s`.
         timeout: Option<String>,
-        /// Takes back what failed.
+        /// Roll back a failed installation or upgrade.
         atomic: bool = false,
-        /// Replaces objects instead of changing them.
+        /// Replace resources instead of patching them.
         force: bool = false,
-        /// Takes the name of a release that was removed and is remembered.
+        /// Reuse the name of an uninstalled release that is still in the history.
         replace: bool = false,
-        /// Forgets a release that is removed.
+        /// Delete the release's history when uninstalling it.
         purge: bool = true,
-        /// How many revisions the cluster remembers.
+        /// Maximum number of revisions to keep.
         history_max: Option<u64>,
-        /// Leaves out hooks.
+        /// Do not run hooks.
         disable_hook: bool = false,
-        /// Leaves out custom resource definitions.
+        /// Do not install custom resource definitions.
         skip_crds: bool = false,
-        /// Does not check values and charts against their schema.
+        /// Do not validate values against the chart's schema.
         skip_schema_validation: bool = false,
-        /// Takes over objects that belong to no release.
+        /// Adopt existing resources that do not belong to the release.
         take_ownership: bool = false,
-        /// A program through which all that is installed passes.
+        /// Program that post-processes the rendered manifests.
         post_renderer: Option<String>,
-        /// Fetches what a chart in a folder depends on first; what that comes to is known after apply.
+        /// Update the dependencies of a local chart first. The resulting changes are known only
+        /// after apply.
         dependency_update ["dep_up"]: bool = false,
-        /// Reads the repositories anew first.
+        /// Run `helm repo update` first.
         update_repo_cache: bool = false,
-        /// Asks registries without TLS.
+        /// Connect to registries over plain HTTP (insecure).
         plain_http: bool = false,
-        /// Does not check the certificate where charts come from.
+        /// Do not verify the TLS certificate of the chart's server (insecure).
         insecure_skip_tls_verify ["skip_tls_certs_check"]: bool = false,
-        /// The program `helm`.
+        /// Path of the `helm` binary.
         binary_path: Option<PathBuf>,
-        /// The kubeconfig: a file of the host, or its content.
+        /// Path of a kubeconfig file on the host, or its content as a dictionary.
         kubeconfig ["kubeconfig_path"]: Option<Value>,
-        /// The context of the kubeconfig.
+        /// Kubeconfig context to use.
         context ["kube_context"]: Option<String>,
-        /// The address of the API server.
+        /// URL of the API server.
         host: Option<String>,
-        /// A token to log in with; it takes the place of the kubeconfig's login.
+        /// Bearer token. It replaces the credentials in the kubeconfig.
         api_key: Option<String>,
-        /// The authority of the API server's certificate: a file.
+        /// Path of the CA certificate for the API server.
         ca_cert ["ssl_ca_cert"]: Option<PathBuf>,
-        /// Whether the API server's certificate is checked.
+        /// Verify the API server's TLS certificate. Disabling this is insecure.
         validate_certs ["verify_ssl"]: bool = true,
     }
 }
 
 module! {
     name: "helm", collection: "kubernetes.core", aliases: [], effects: World,
-    doc: "Releases of Helm's charts on a Kubernetes cluster, by `helm` on the host. A release is left alone that has the chart's version and \
-          the values already; both are asked of Helm itself, in plans too.",
+    doc: "Manages Helm releases on a Kubernetes cluster with the host's `helm`. A release that \
+          already has the requested chart version and values is left unchanged. Both are \
+          determined by running Helm, in plans too.",
     examples: [
         r#"{"name": "web", "namespace": "shop", "chart_ref": "stable/nginx", "chart_version": "1.2.3", "values": {"replicas": 2}}"#,
         r#"{"name": "web", "namespace": "shop", "state": "absent", "wait": true}"#,
@@ -240,7 +245,7 @@ fn wanted(args: &Args, host: &mut Host, helm: &Helm, before: &Value) -> Result<V
     let mut words = vec!["install".to_string(), args.release_name.clone()];
     words.extend(chart(args));
     words.extend(["--dry-run", "--output", "json"].map(str::to_string));
-    // What is fetched for the look is not kept.
+    // Use a temporary cache, so that the dry run's downloads are not kept.
     let output = host.with_private_file("chart", b"", |host, path| {
         let cache = path.parent().unwrap_or(Path::new("/tmp")).display().to_string();
         let helm = helm.clone().with_variable("HELM_CONTENT_CACHE", Some(cache));
@@ -345,7 +350,7 @@ mod tests {
     use protocol::arguments::Arguments;
     use serde_json::json;
 
-    /// Stands in for helm and a cluster: answers as Helm 3 and 4 do, and keeps its one release in a file.
+    /// A fake `helm` that prints the output of Helm 3 and 4, and stores a single release in a file.
     const HELM: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 case "$1 $2" in
@@ -417,7 +422,7 @@ esac
     #[test]
     fn helm_is_told_which_cluster() {
         let mut bench = Bench::new();
-        // Notes what would change something, with what is not for lists of processes.
+        // Log the mutating commands, with the settings passed in the environment.
         let notes = "case \"$*\" in *--dry-run*|list*|get*) ;; *) echo \"$HELM_KUBETOKEN $HELM_KUBEINSECURE_SKIP_TLS_VERIFY $*\" >>\"$0.said\" ;; esac\n";
         bench.program("helm", HELM.replacen("case", &format!("{notes}case"), 1));
         let mut said = |more: serde_json::Value| {

@@ -1,4 +1,4 @@
-//! Module `helm_repository`: where Helm finds charts.
+//! The `helm_repository` module: manages Helm chart repositories.
 
 use super::{Helm, make, told};
 use crate::{arguments, choices, module};
@@ -14,42 +14,43 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// What the repository is called.
+        /// Name of the repository.
         repo_name ["name"]: String,
-        /// Where it is.
+        /// URL of the repository.
         repo_url ["url"]: Option<String>,
-        /// Whether Helm knows it.
+        /// Whether the repository should be configured.
         repo_state ["state"]: State = State::Present,
-        /// Who logs in.
+        /// User name for the repository.
         repo_username ["username"]: Option<String>,
-        /// Their password.
+        /// Password for the repository.
         repo_password ["password"]: Option<String>,
-        /// Replaces a repository of this name with another URL.
+        /// Replace an existing repository that has the same name but another URL.
         force_update ["force"]: bool = false,
-        /// Gives the login to all servers that the repository names.
+        /// Send the credentials to every server that the repository refers to. This exposes them to
+        /// those servers.
         pass_credentials: bool = false,
-        /// Does not check the repository's certificate.
+        /// Do not verify the repository's TLS certificate (insecure).
         insecure_skip_tls_verify ["skip_tls_certs_check"]: bool = false,
-        /// The program `helm`.
+        /// Path of the `helm` binary.
         binary_path: Option<PathBuf>,
-        /// Accepted, as by the other modules for Helm: no cluster is asked.
+        /// Ignored. This module does not contact a cluster.
         kubeconfig ["kubeconfig_path"]: Option<Value>,
-        /// The same.
+        /// Ignored. This module does not contact a cluster.
         context ["kube_context"]: Option<String>,
-        /// The same.
+        /// Ignored. This module does not contact a cluster.
         host: Option<String>,
-        /// The same.
+        /// Ignored. This module does not contact a cluster.
         api_key: Option<String>,
-        /// The same.
+        /// Ignored. This module does not contact a cluster.
         ca_cert ["ssl_ca_cert"]: Option<PathBuf>,
-        /// The same.
+        /// Ignored. This module does not contact a cluster.
         validate_certs ["verify_ssl"]: bool = true,
     }
 }
 
 module! {
     name: "helm_repository", collection: "kubernetes.core", aliases: [], effects: World,
-    doc: "Where Helm finds charts: the repositories of the user who runs the task.",
+    doc: "Manages the Helm chart repositories of the user who runs the task.",
     examples: [
         r#"{"name": "ingress-nginx", "repo_url": "https://kubernetes.github.io/ingress-nginx"}"#,
         r#"{"name": "stable", "state": "absent"}"#,
@@ -110,7 +111,7 @@ mod tests {
     use crate::tests::bench::Bench;
     use serde_json::json;
 
-    /// Stands in for helm, with its one repository in a file.
+    /// A fake `helm` that stores a single repository in a file.
     const HELM: &str = r#"#!/bin/sh
 file=$(dirname "$0")/url
 case "$2" in
@@ -139,7 +140,7 @@ esac
         let args = json!({
             "name": "a", "url": "https://a", "username": "me", "password": "hidden", "pass_credentials": true, "insecure_skip_tls_verify": true,
             "binary_path": "/scratch/helm",
-            // No cluster is asked.
+            // These are ignored, since no cluster is contacted.
             "kubeconfig": "/none", "context": "far", "host": "https://api", "api_key": "token", "ca_cert": "/ca", "validate_certs": false,
         });
         bench.apply(&MODULE, args);

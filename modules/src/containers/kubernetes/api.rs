@@ -1,6 +1,7 @@
-//! The API server's requests: kinds, one object, many, server-side apply, removal.
+//! A client for the Kubernetes API: discovery, get, list, server-side apply and delete.
 //!
-//! Source: <https://kubernetes.io/docs/reference/using-api/api-concepts/> and <https://kubernetes.io/docs/reference/using-api/server-side-apply/>.
+//! See <https://kubernetes.io/docs/reference/using-api/api-concepts/> and
+//! <https://kubernetes.io/docs/reference/using-api/server-side-apply/>.
 
 use super::config::Cluster;
 use super::definition::without_content;
@@ -12,16 +13,17 @@ use serde_json::Value as Json;
 use std::cell::RefCell;
 use std::collections::HashMap;
 
-/// A kind of objects as the server has it.
+/// A resource kind, as reported by API discovery.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Kind {
     pub(crate) api_version: String,
     pub(crate) kind: String,
     plural: String,
     pub(crate) namespaced: bool,
-    /// Other names: that of one, and short ones.
+    /// The singular name and short names.
     names: Vec<String>,
-    /// Whether only the plan makes it, so that the server has none and cannot try any out.
+    /// True if the kind exists only in the plan, so the server has no such objects and cannot
+    /// dry-run them.
     pub(crate) is_planned: bool,
 }
 
@@ -52,11 +54,11 @@ impl Kind {
     }
 }
 
-/// Which object.
+/// A reference to an object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Object {
     pub(crate) kind: Kind,
-    /// Empty where its kind has none.
+    /// Empty for cluster-scoped kinds.
     pub(crate) namespace: String,
     pub(crate) name: String,
 }
@@ -67,26 +69,26 @@ impl Object {
         Object { kind: Kind::new("v1", "Namespace", "namespaces", false), namespace: String::new(), name: name.to_string() }
     }
 
-    /// `namespace/name`, or its name where it has no namespace.
+    /// Returns `namespace/name`, or just the name for a cluster-scoped object.
     pub(crate) fn title(&self) -> String {
         if self.namespace.is_empty() { self.name.clone() } else { format!("{}/{}", self.namespace, self.name) }
     }
 }
 
-/// How an object is written.
+/// The HTTP method, media type and query string of a write.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Write<'a> {
     pub(crate) method: &'static str,
     pub(crate) media: &'static str,
-    /// What follows the path, without `?`.
+    /// The query string, without the leading `?`.
     pub(crate) query: &'a str,
 }
 
-/// A connection's worth of requests.
+/// A client for one API server, with a discovery cache.
 pub(crate) struct Api {
     cluster: Cluster,
     kinds: HashMap<String, Vec<Kind>>,
-    /// Definitions of kinds that were removed: their objects go with them.
+    /// CustomResourceDefinitions that were deleted, which also deletes their objects.
     given_up: RefCell<Vec<Json>>,
 }
 
@@ -95,27 +97,27 @@ impl Api {
         Api { cluster, kinds: HashMap::new(), given_up: RefCell::default() }
     }
 
-    /// The server's address.
+    /// Returns the API server's URL.
     pub(super) fn url(&self) -> &str {
         &self.cluster.base.url
     }
 
-    /// Forgets which kinds there are, after one was defined or removed.
+    /// Clears the discovery cache after a CustomResourceDefinition was created or deleted.
     pub(super) fn forget_kinds(&mut self) {
         self.kinds.clear();
     }
 
-    /// Notes that this CustomResourceDefinition was deleted, and its kind with it.
+    /// Records that this CustomResourceDefinition, and therefore its kind, was deleted.
     pub(super) fn give_up(&self, definition: &Json) {
         self.given_up.borrow_mut().push(definition.clone());
     }
 
-    /// Returns true if `give_up` noted the deletion of this kind's CustomResourceDefinition.
+    /// Returns true if `give_up` recorded the deletion of this kind's CustomResourceDefinition.
     pub(super) fn is_given_up(&self, api_version: &str, kind: &str) -> bool {
         self.given_up.borrow().iter().any(|definition| is_defined(definition, api_version, kind))
     }
 
-    /// The namespace of objects that name none.
+    /// Returns the default namespace.
     pub(crate) fn namespace(&self) -> &str {
         &self.cluster.namespace
     }
@@ -126,7 +128,7 @@ impl Api {
         require(answer, &format!("the API server does not answer to {path}"))
     }
 
-    /// A kind by its name; `None` where the server has no such kind.
+    /// Looks up a kind by name. Returns `None` if the server does not have it.
     pub(crate) fn kind(&mut self, api_version: &str, kind: &str, host: &mut Host) -> Result<Option<Kind>, ModuleError> {
         if !self.kinds.contains_key(api_version) {
             let answer = host.question(&self.request("GET", &root(api_version)))?;
@@ -157,7 +159,7 @@ impl Api {
         Ok(answer.status == Some(200) && list["resources"].as_array().into_iter().flatten().any(|resource| resource["kind"] == *kind))
     }
 
-    /// An object; `None` where it is not there.
+    /// Fetches an object. Returns `None` if it does not exist.
     pub(crate) fn object(&self, object: &Object, host: &mut Host) -> Result<Option<Json>, ModuleError> {
         let answer = host.question(&self.request("GET", &path(object)))?;
         if answer.status == Some(404) {
@@ -166,7 +168,8 @@ impl Api {
         require(answer, &format!("cannot read {} {}", object.kind.kind, object.title())).map(Some)
     }
 
-    /// All objects of a kind that selectors name; an empty namespace means all.
+    /// Lists the objects of a kind that match the selectors. An empty `namespace` means all
+    /// namespaces.
     pub(crate) fn objects(
         &self,
         kind: &Kind,
@@ -185,7 +188,7 @@ impl Api {
         let list = require(answer, &format!("cannot list {}", kind.plural))?;
         let mut items = list["items"].as_array().cloned().unwrap_or_default();
         for item in &mut items {
-            // Items of a list do not repeat what they are.
+            // List items omit `apiVersion` and `kind`.
             item["apiVersion"] = Json::from(kind.api_version.as_str());
             item["kind"] = Json::from(kind.kind.as_str());
         }
@@ -198,8 +201,8 @@ impl Api {
         report_warnings(&answer, host);
         let status = answer.status;
         self.parse_write_response(object, body, answer).map_err(|failure| match status {
-            // No earlier task makes a wrong definition right, or the server take another way of merging. What its schema refuses, the
-            // server answers with 500.
+            // No earlier task can fix an invalid definition or an unsupported merge type. The
+            // server reports schema violations as 500.
             Some(400 | 415 | 422 | 500) => failure.into(),
             _ => host.premature(failure),
         })
@@ -212,14 +215,14 @@ impl Api {
         answer.map(|answer| self.parse_write_response(object, body, answer)).transpose().map_err(ModuleError::from)
     }
 
-    /// Returns why an object is not ready: the problem of one of its pods, else its latest Warning event; `None` if the cluster does not
-    /// say.
+    /// Returns why an object is not ready: the problem of one of its pods, or else its latest
+    /// Warning event. Returns `None` if the cluster reports neither.
     pub(super) fn trouble(&self, object: &Object, there: &Json, host: &mut Host) -> Option<String> {
-        self.trouble_of_pods(object, there, host).or_else(|| self.last_warning(&object.kind.kind, &object.name, &object.namespace, host))
+        self.pod_problem(object, there, host).or_else(|| self.last_warning(&object.kind.kind, &object.name, &object.namespace, host))
     }
 
-    /// Why the first of the pods that a workload selects is not ready.
-    fn trouble_of_pods(&self, object: &Object, there: &Json, host: &mut Host) -> Option<String> {
+    /// Returns the problem of the first pod of a workload that is not ready.
+    fn pod_problem(&self, object: &Object, there: &Json, host: &mut Host) -> Option<String> {
         let labels = there.pointer("/spec/selector/matchLabels")?.as_object()?;
         let labels: Vec<String> = labels.iter().filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?))).collect();
         let pods = self.objects(&Kind::new("v1", "Pod", "pods", true), &object.namespace, &labels, &[], host).ok()?;
@@ -227,10 +230,11 @@ impl Api {
         let is_ready = |pod: &&Json| conditions(pod).iter().any(|found| found["type"] == "Ready" && found["status"] == "True");
         let pod = pods.iter().find(|pod| !is_ready(pod))?;
         let name = pod.pointer("/metadata/name")?.as_str()?;
-        // While a pod is only being made, its events tell more than its state.
+        // While a pod is being created, its events are more informative than its status.
         let state = pod.pointer("/status/containerStatuses/0/state/waiting").and_then(|state| state["message"].as_str());
         let why = state.map(str::to_owned).or_else(|| self.last_warning("Pod", name, &object.namespace, host))?;
-        // "Forced rollback" on kubernetes.io's page about StatefulSets: such a pod stays as it is until somebody removes it.
+        // A StatefulSet's broken pod from an earlier revision remains until it is deleted by hand;
+        // see "Forced rollback" in the Kubernetes documentation on StatefulSets.
         let is_stuck = matches!((there.pointer("/status/updateRevision"), pod.pointer("/metadata/labels/controller-revision-hash")),
             (Some(wanted), Some(has)) if wanted != has);
         let said = format!("Pod {name}: {why}");
@@ -276,7 +280,7 @@ impl Api {
     /// Returns the object in the response to a write, or a failure with a Secret's content redacted.
     fn parse_write_response(&self, object: &Object, body: &Json, answer: Response) -> Result<Json, Failure> {
         let doing = format!("cannot write {} {}", object.kind.kind, object.title());
-        let said = checked(answer, &doing).map_err(|mut failure| {
+        let said = check_response(answer, &doing).map_err(|mut failure| {
             if object.kind.kind == "Secret" {
                 failure.message = without_content(&failure.message, body);
             }
@@ -296,8 +300,8 @@ impl Api {
     }
 }
 
-/// Reports the response's `Warning` headers as task warnings, e.g. on pod security or deprecated kinds. Each text stands in quotes after a
-/// code and an agent (RFC 9111, 5.5).
+/// Reports the response's `Warning` headers, such as pod security or deprecation notices, as task
+/// warnings. Each message is a quoted string after a code and an agent (RFC 9111, section 5.5).
 fn report_warnings(answer: &Response, host: &mut Host) {
     for (_, value) in answer.headers.iter().filter(|(name, _)| name == "warning") {
         let mut rest = value.as_str();
@@ -354,11 +358,11 @@ fn path(object: &Object) -> String {
 
 /// Returns the response's JSON, or fails with the server's message after `doing` if the status is 300 or above.
 fn require(answer: Response, doing: &str) -> Result<Json, ModuleError> {
-    checked(answer, doing).map_err(ModuleError::from)
+    check_response(answer, doing).map_err(ModuleError::from)
 }
 
 /// Returns the response's JSON or, for a status of 300 or above, a failure with the server's message, `status` and `reason`.
-fn checked(answer: Response, doing: &str) -> Result<Json, Failure> {
+fn check_response(answer: Response, doing: &str) -> Result<Json, Failure> {
     let json: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
     let status = answer.status.unwrap_or(200);
     if status < 300 {

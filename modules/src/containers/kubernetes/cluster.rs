@@ -1,4 +1,4 @@
-//! Module `k8s_cluster_info`: which Kubernetes a cluster runs, and which kinds of objects it has.
+//! The `k8s_cluster_info` module: returns a cluster's version and resource kinds.
 
 use super::api::Api;
 use crate::{arguments, module};
@@ -9,14 +9,15 @@ use serde_json::Value as Json;
 
 arguments! {
     pub struct Args {
-        /// Accepted: the cluster is asked each time.
+        /// Ignored. The cluster is always queried.
         invalidate_cache: bool = true,
     } with kubernetes connection
 }
 
 module! {
     name: "k8s_cluster_info", collection: "kubernetes.core", aliases: [], effects: World, foresight: Reads,
-    doc: "Which Kubernetes a cluster runs, and which kinds of objects it has. It fails where the cluster cannot be reached.",
+    doc: "Returns the Kubernetes version and the resource kinds of a cluster. Fails if the \
+          cluster is unreachable.",
     examples: [r#"{"kubeconfig": "/root/.kube/config"}"#],
 }
 
@@ -53,7 +54,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Converts an API version's resource list to a map from kind to its names and properties, without subresources.
 fn described(list: &Json, preferred: bool) -> Value {
     let resources = list["resources"].as_array().into_iter().flatten();
-    // `pods/log` and its like are parts of objects, not kinds.
+    // Skip subresources such as `pods/log`.
     let kinds = resources.filter(|resource| !resource["name"].as_str().unwrap_or("/").contains('/'));
     Value::map(kinds.filter_map(|resource| {
         let field = |name: &str| Value::from_json(&resource[name]);

@@ -1,13 +1,14 @@
-//! What differs between two states of an object, and whether it does what it is for.
+//! Diffs Kubernetes objects and checks whether they are ready.
 
 use protocol::change::{Action, Change};
 use protocol::value::Value;
 use serde_json::Value as Json;
 
-/// What the server keeps for itself: a difference there is nobody's wish.
-const SERVERS: &[&str] = &["managedFields", "resourceVersion", "generation", "creationTimestamp", "uid", "selfLink"];
+/// Metadata fields that the server maintains, which diffs ignore.
+const SERVER_MANAGED_FIELDS: &[&str] = &["managedFields", "resourceVersion", "generation", "creationTimestamp", "uid", "selfLink"];
 
-/// The change that makes one state of an object the other; null is an object that is not there. `None` where nothing differs.
+/// Returns the change from `before` to `after`, or `None` if nothing differs. Null means that the
+/// object does not exist.
 pub(crate) fn change(kind: &str, title: &str, before: &Json, after: &Json) -> Option<Change> {
     let action = match (before.is_null(), after.is_null()) {
         (true, _) => Action::Create,
@@ -24,7 +25,7 @@ pub(crate) fn change(kind: &str, title: &str, before: &Json, after: &Json) -> Op
         Action::Delete => change = change.field("state", "present", Value::Null),
         _ => {
             let mut fields = Vec::new();
-            differing("", before, after, &mut fields);
+            collect_differences("", before, after, &mut fields);
             for (name, before, after) in fields {
                 change = change.field(&name, to_marked_value(kind, &name, before), to_marked_value(kind, &name, after));
             }
@@ -47,7 +48,8 @@ pub(crate) fn returned(object: &Json, hidden: &[String]) -> Value {
     Value::map(all.map(|(name, part)| (name, to_marked_value(&kind, name, part))))
 }
 
-/// Removes the field at a dotted path. A name with dots stands in brackets: `metadata.annotations[a.b/c]`.
+/// Removes the field at a dotted path. A name that contains dots is written in brackets:
+/// `metadata.annotations[a.b/c]`.
 fn hide(object: &mut Json, path: &str) {
     let path = path.trim_start_matches('.');
     let (first, rest) = match path.strip_prefix('[').and_then(|bracketed| bracketed.split_once(']')) {
@@ -69,7 +71,7 @@ fn hide(object: &mut Json, path: &str) {
 fn to_marked_value(kind: &str, path: &str, part: &Json) -> Value {
     let value = Value::from_json(part);
     let content = ["data", "stringData"].iter().any(|n| path == *n || path.strip_prefix(n).is_some_and(|rest| rest.starts_with('.')));
-    // What kubectl writes down for itself repeats the content.
+    // kubectl's `last-applied-configuration` annotation repeats the content.
     let repeated = path == "metadata" || path.ends_with("/last-applied-configuration");
     if kind == "Secret" && !part.is_null() && (content || repeated && part.to_string().contains("last-applied")) {
         return value.into_secret();
@@ -85,7 +87,7 @@ fn parts(object: &Json) -> Vec<(String, Json)> {
     for (name, part) in all {
         if name == "metadata" {
             let told = part.as_object().into_iter().flatten();
-            let told = told.filter(|(n, _)| !["name", "namespace"].contains(&n.as_str()) && !SERVERS.contains(&n.as_str()));
+            let told = told.filter(|(n, _)| !["name", "namespace"].contains(&n.as_str()) && !SERVER_MANAGED_FIELDS.contains(&n.as_str()));
             out.extend(told.map(|(n, p)| (format!("metadata.{n}"), p.clone())));
         } else {
             out.push((name.clone(), part.clone()));
@@ -95,22 +97,22 @@ fn parts(object: &Json) -> Vec<(String, Json)> {
 }
 
 /// Collects the path, old and new value of every field that differs, ignoring `status` and the metadata that the server maintains.
-fn differing<'a>(path: &str, before: &'a Json, after: &'a Json, out: &mut Vec<(String, &'a Json, &'a Json)>) {
+fn collect_differences<'a>(path: &str, before: &'a Json, after: &'a Json, out: &mut Vec<(String, &'a Json, &'a Json)>) {
     let beneath = |name: &str| if path.is_empty() { name.to_string() } else { format!("{path}.{name}") };
     match (before, after) {
         (Json::Object(old), Json::Object(new)) => {
             let names = old.keys().chain(new.keys().filter(|name| !old.contains_key(*name)));
             for name in
-                names.filter(|name| !(path.is_empty() && *name == "status" || path == "metadata" && SERVERS.contains(&name.as_str())))
+                names.filter(|name| !(path.is_empty() && *name == "status" || path == "metadata" && SERVER_MANAGED_FIELDS.contains(&name.as_str())))
             {
                 let part = |of: &'a serde_json::Map<String, Json>| of.get(name).unwrap_or(&Json::Null);
-                differing(&beneath(name), part(old), part(new), out);
+                collect_differences(&beneath(name), part(old), part(new), out);
             }
         }
         (Json::Array(old), Json::Array(new)) if old.len() == new.len() && old.iter().chain(new).all(Json::is_object) => {
             for (index, (old, new)) in old.iter().zip(new).enumerate() {
                 let name = old["name"].as_str().filter(|name| new["name"] == **name).map_or_else(|| index.to_string(), str::to_string);
-                differing(&format!("{path}[{name}]"), old, new, out);
+                collect_differences(&format!("{path}[{name}]"), old, new, out);
             }
         }
         _ if before != after => out.push((path.to_string(), before, after)),
@@ -129,7 +131,7 @@ pub(crate) fn merged(known: &Json, declared: &Json) -> Json {
     Json::Object(out)
 }
 
-/// A condition that is waited for: its type, status and, if given, reason.
+/// A status condition to wait for: its type, status and optional reason.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Condition {
     pub(crate) kind: String,

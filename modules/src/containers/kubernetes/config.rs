@@ -1,7 +1,9 @@
-//! How a task reaches a cluster, and as whom: its arguments, the environment, a kubeconfig, or the pod that the host is.
+//! Resolves a task's cluster and credentials from its arguments, the environment, a kubeconfig or
+//! the pod's service account.
 //!
-//! The environment's variables are those of the collection kubernetes.core, one for each argument. Who logs in is taken whole from the first
-//! place that says it: a server that is sent a token and a certificate takes the certificate's word.
+//! Each argument has an environment variable, named as in the kubernetes.core collection. All
+//! credentials come from the first source that has any and are never mixed: a server that receives
+//! both a token and a client certificate authenticates by the certificate.
 
 mod kubeconfig;
 
@@ -15,10 +17,10 @@ use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use std::path::{Path, PathBuf};
 
-/// Where a pod finds its own login.
-const ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+/// The directory of a pod's service account credentials.
+const SERVICE_ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-/// What a task says of its cluster.
+/// A task's connection arguments.
 #[derive(Default)]
 pub(crate) struct Given<'a> {
     pub(crate) host: Option<&'a str>,
@@ -37,17 +39,17 @@ pub(crate) struct Given<'a> {
     pub(crate) impersonate: (Option<&'a str>, &'a [String]),
 }
 
-/// An API server and how to log in there.
+/// An API server and the credentials for it.
 pub(crate) struct Cluster {
-    /// What every request has in common; its `url` is the server's.
+    /// The template for every request. Its `url` is the server's.
     pub(crate) base: Request,
-    /// The namespace of objects that name none.
+    /// The default namespace.
     pub(crate) namespace: String,
-    /// As whom every request acts.
+    /// The identity that every request impersonates.
     pub(crate) acting: Acting,
 }
 
-/// Who logs in.
+/// The credentials for an API server.
 #[derive(Default)]
 struct Login {
     token: Option<String>,
@@ -55,7 +57,7 @@ struct Login {
     certificate: Option<(PathBuf, Option<PathBuf>)>,
 }
 
-/// As whom the one who logged in acts:
+/// The identity to impersonate; see
 /// <https://kubernetes.io/docs/reference/access-authn-authz/user-impersonation/>.
 #[derive(Debug, Default, Clone, PartialEq)]
 pub(crate) struct Acting {
@@ -90,7 +92,7 @@ impl Given<'_> {
         };
         let base = &mut cluster.base;
         if let Some(url) = address.filter(|url| *url != base.url) {
-            // The name in the kubeconfig is that of its own server.
+            // The kubeconfig's `tls-server-name` applies only to its own server.
             (base.url, base.server_name) = (url, None);
         }
         match (login, &context) {
@@ -146,8 +148,8 @@ impl Given<'_> {
         Ok(goes_elsewhere || acts || has_proxy || self.login(host)?.is_some())
     }
 
-    /// Loads the kubeconfig and returns the context to use. Returns `None` if the task's address or login makes it unnecessary, or if none
-    /// was asked for and `~/.kube/config` is missing.
+    /// Loads the kubeconfig and returns the context to use. Returns `None` if the task's URL or
+    /// credentials make it unnecessary, or if none was requested and `~/.kube/config` is missing.
     fn context(&self, has_address: bool, has_login: bool, host: &mut Host) -> Result<Option<Context>, ModuleError> {
         let name = argument_or_env(self.context, "CONTEXT", host);
         let name = name.as_deref();
@@ -209,7 +211,7 @@ impl Given<'_> {
         }
     }
 
-    /// Applies `proxy` and `no_proxy` to the base request. Fails on logins in `proxy_headers`.
+    /// Applies `proxy` and `no_proxy` to the base request. Fails on credentials in `proxy_headers`.
     fn apply_proxy_settings(&self, base: &mut Request, host: &Host) -> Result<(), ModuleError> {
         let logs_in = |name: &str| {
             let given = self.proxy_headers.and_then(|headers| headers.get(name)).is_some_and(Value::truthy);
@@ -295,9 +297,10 @@ pub(super) fn bearer(base: &mut Request, token: &str) {
     base.headers.push(("Authorization".into(), format!("Bearer {}", token.trim())));
 }
 
-/// Returns the connection of the pod that this host is, from its service account. Fails outside a pod.
+/// Returns the in-cluster connection from the pod's service account. Fails if the host is not a
+/// pod.
 fn in_cluster_config(host: &mut Host) -> Result<Cluster, ModuleError> {
-    let account = Path::new(ACCOUNT);
+    let account = Path::new(SERVICE_ACCOUNT_DIR);
     let address = host.variable("KUBERNETES_SERVICE_HOST").zip(host.variable("KUBERNETES_SERVICE_PORT"));
     let token = host.files().read(&account.join("token"))?;
     let (Some((name, port)), Some(token)) = (address, token) else {
@@ -314,7 +317,7 @@ fn in_cluster_config(host: &mut Host) -> Result<Cluster, ModuleError> {
     Ok(Cluster { base, namespace: namespace.unwrap_or_else(|| "default".into()), acting: Acting::default() })
 }
 
-/// The documents of a YAML text, without empty ones.
+/// Parses YAML into its documents, skipping empty ones.
 pub(crate) fn yaml(text: &str) -> Result<Vec<Json>, String> {
     use serde::Deserialize;
     let documents = serde_yaml::Deserializer::from_str(text).map(|document| Json::deserialize(document).map_err(|e| e.to_string()));
@@ -394,7 +397,8 @@ mod tests {
         assert!(given(&twice, None).err().unwrap().contains("more than one user \"u\""));
     }
 
-    /// The URL, the token, and as whom, of a task on a host with these variables and files.
+    /// Returns the URL, credentials and impersonated identity that a task resolves to with these
+    /// environment variables.
     fn reached(variables: &[(&str, &str)], task: Given<'static>) -> String {
         let mut bench = Bench::new();
         let home = bench.path("").display().to_string();
@@ -427,7 +431,7 @@ mod tests {
         for (variables, expected) in [
             (&[][..], "https://home:6443 /scratch/.kube/admin.crt"),
             (&[several], "https://c:6443 Bearer t0k"),
-            // The first file that has a user of this name says who that is.
+            // A user is taken from the first file that defines it.
             (&[several, ("K8S_AUTH_CONTEXT", "second")], "https://other:6443 Bearer t0k"),
             (&[("K8S_AUTH_KUBECONFIG", "/scratch/folder/two:/scratch/one"), ("K8S_AUTH_CONTEXT", "b")], "user logs in by a program"),
             (&[("KUBECONFIG", "/scratch/none:/scratch/nothing")], "there is no kubeconfig at /scratch/none, /scratch/nothing"),

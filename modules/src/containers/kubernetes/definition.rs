@@ -1,4 +1,4 @@
-//! What a task declares of objects, in the form in which the server keeps it.
+//! Loads a task's object definitions and converts them to the form that the server stores.
 
 use super::config::yaml;
 use super::object::Args;
@@ -11,7 +11,7 @@ use protocol::value::Value;
 use serde_json::{Value as Json, json};
 use std::collections::BTreeMap;
 
-/// The definitions that the task gives.
+/// Returns the task's object definitions.
 pub(super) fn declared(args: &Args, host: &mut Host) -> Result<Vec<Json>, ModuleError> {
     let mut found = Vec::new();
     let documents = |text: &str, place: &str| yaml(text).map_err(|why| ModuleError::failed(format!("{place}: {why}")));
@@ -78,7 +78,7 @@ pub(super) fn digest(kind: &str, name: &str, definition: &Json) -> String {
     if kind == "Secret" {
         content.insert("type", json!(definition["type"].as_str().unwrap_or_default()));
     }
-    // What is not there leaves the digest as it is without it.
+    // Include these fields only if present, so that they do not affect the hash of other objects.
     let more = if kind == "Secret" { "stringData" } else { "binaryData" };
     if definition[more].as_object().is_some_and(|content| !content.is_empty()) {
         content.insert(more, sorted(&definition[more]));
@@ -95,8 +95,8 @@ pub(super) fn digest(kind: &str, name: &str, definition: &Json) -> String {
     hex.chars().take(10).map(safe).collect()
 }
 
-/// Moves a Secret's `stringData` into `data`, Base64-encoded. The server does not track who owns `stringData`, so a key that is dropped
-/// from it would stay.
+/// Moves a Secret's `stringData` into `data`, Base64-encoded. The server does not track ownership
+/// of `stringData`, so a key that is dropped from it would never be deleted.
 pub(super) fn encode(kind: &str, title: &str, body: &mut Json) -> Result<(), ModuleError> {
     if kind != "Secret" || !body["stringData"].is_object() {
         return Ok(());
@@ -126,7 +126,7 @@ pub(super) fn without_content(words: &str, body: &Json) -> String {
     content.sort_by_key(|text| std::cmp::Reverse(text.len()));
     let cover = |words: String, text: &String| match text.trim() {
         "" => words,
-        // A short one would be found in other words.
+        // A short value would also match inside unrelated words.
         short if short.len() < 4 => {
             words.replace(&format!("Value:{short}}}"), "Value:(sensitive)}").replace(&format!("{short:?}"), "(sensitive)")
         }

@@ -1,4 +1,4 @@
-//! Module `k8s_info`: what objects a Kubernetes cluster has.
+//! The `k8s_info` module: queries Kubernetes objects.
 
 use super::api::{Api, Object};
 use super::compare::{Condition, ready, returned};
@@ -13,41 +13,42 @@ use std::time::Duration;
 
 arguments! {
     pub struct Args {
-        /// The kind.
+        /// Kind of the objects.
         kind: String,
-        /// Its group and version.
+        /// API group and version of the kind.
         api_version ["api", "version"]: String = "v1".to_string(),
-        /// The name of one.
+        /// Name of a single object.
         name: Option<String>,
-        /// Their namespace; all unless given.
+        /// Namespace to search. Defaults to all namespaces.
         namespace: Option<String>,
-        /// Labels that they have.
+        /// Label selectors that the objects must match.
         label_selectors: Vec<String> = Vec::new(),
-        /// Fields that they have.
+        /// Field selectors that the objects must match.
         field_selectors: Vec<String> = Vec::new(),
-        /// Waits until there are some and all do what they are for.
+        /// Wait until at least one object matches and all matching objects are ready.
         wait: bool = false,
-        /// How many seconds it waits.
+        /// Maximum time to wait, in seconds.
         wait_timeout: u64 = 120,
-        /// Seconds between two looks.
+        /// Seconds between checks.
         wait_sleep: u64 = 5,
-        /// A condition to wait for: `type`, `status`, `reason`.
+        /// Status condition to wait for, with `type`, `status` and `reason`.
         wait_condition: Option<Map> {
-            /// Its type, e.g. `Ready`.
+            /// Type of the condition, such as `Ready`.
             kind as "type": Option<String>,
-            /// What it says; `True` unless given.
+            /// Required status of the condition. Defaults to `True`.
             status: Option<String>,
-            /// The reason that it gives.
+            /// Required reason of the condition.
             reason: Option<String>,
         },
-        /// Fields that results leave out.
+        /// Fields to omit from the result.
         hidden_fields: Vec<String> = vec!["metadata.managedFields".to_string()],
     } with kubernetes connection
 }
 
 module! {
     name: "k8s_info", collection: "kubernetes.core", aliases: ["k8s_facts"], effects: World, foresight: Reads,
-    doc: "What objects a Kubernetes cluster has, by kind, name, namespace, labels and fields. The content of secrets is one in the result.",
+    doc: "Returns Kubernetes objects, selected by kind, name, namespace, labels and fields. The \
+          content of Secrets is marked secret in the result.",
     examples: [r#"{"kind": "Pod", "namespace": "shop", "label_selectors": ["app=web"]}"#, r#"{"kind": "Node", "name": "a", "wait": true}"#],
 }
 
@@ -65,7 +66,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let look = |host: &mut Host| -> Result<Vec<Json>, ModuleError> {
         match &args.name {
-            // An object of a namespace is found without one by its name alone.
+            // Without a namespace, a namespaced object is found through a field selector on its
+            // name instead.
             Some(name) if !kind.namespaced || !namespace.is_empty() => {
                 let object = Object { kind: kind.clone(), namespace: namespace.clone(), name: name.clone() };
                 Ok(api.object(&object, host)?.into_iter().collect())

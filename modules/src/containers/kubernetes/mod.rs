@@ -1,8 +1,10 @@
-//! Kubernetes: objects by server-side apply, over a small client of the API server's own.
+//! Modules that manage Kubernetes objects with server-side apply, through a small built-in API
+//! client.
 //!
-//! kube-rs does the same with an asynchronous stack of its own (tokio, hyper, tower, a second HTTP client). With kube 5 (`client`, `rustls-tls`, `ring`)
-//! and its dynamic objects the packed agent measured 5,096,388 bytes, without it 3,977,092; it may have 4,194,304. So requests go by the client that
-//! other modules use. No real API server was at hand: tests speak with a small one of their own (`server.rs`).
+//! kube-rs is not used because it needs its own async stack (tokio, hyper, tower and a second HTTP
+//! client). With kube 5 (`client`, `rustls-tls`, `ring`) and its dynamic objects, the packed agent
+//! is 5,096,388 bytes instead of 3,977,092, and the limit is 4,194,304. Requests therefore use the
+//! same HTTP client as other modules. The unit tests run against a mock API server (`server.rs`).
 
 pub(crate) mod api;
 pub mod cluster;

@@ -1,4 +1,4 @@
-//! Module `k8s`: objects of a Kubernetes cluster, by server-side apply.
+//! The `k8s` module: manages Kubernetes objects with server-side apply.
 
 mod removal;
 
@@ -27,87 +27,97 @@ choices! { pub enum Merge { Json = "json", Merge = "merge", Strategic = "strateg
 
 arguments! {
     pub struct Args {
-        /// Whether the objects are there; `patched` changes only those that are.
+        /// Whether the objects should exist. `patched` modifies only objects that already exist.
         state: State = State::Present,
-        /// The objects: a dictionary, a list of them, or YAML with one or more documents.
+        /// Object definitions: a dictionary, a list of dictionaries, or YAML with one or more
+        /// documents.
         resource_definition ["definition", "inline"]: Option<Value>,
-        /// A file with their YAML or JSON: one in a folder `files` of the role or beside the playbook, else one of the host.
+        /// YAML or JSON file with the definitions. It is looked up in the `files` directory of the
+        /// role or next to the playbook, and then on the host.
         src: Option<PathBuf>,
-        /// A template of the controller with their YAML, or several: each a name, or a dictionary with `path` and options of `template`.
+        /// One or more templates on the controller that render to YAML definitions. Each is a path,
+        /// or a dictionary with `path` and options of the `template` module.
         template: Option<Value>,
-        /// The kind of an object without a definition.
+        /// Kind of the object, if no definition specifies it.
         kind: Option<String>,
-        /// Its group and version.
+        /// API group and version of the kind.
         api_version ["api", "version"]: String = "v1".to_string(),
-        /// Its name.
+        /// Name of the object.
         name: Option<String>,
-        /// What the name begins with that the server gives to an object without one: each time it is another object.
+        /// Prefix from which the server generates a name for an unnamed object. Every run creates a
+        /// new object.
         generate_name: Option<String>,
-        /// Adds a digest of their content to the names of a ConfigMap and a Secret: other content is another object.
+        /// Append a hash of the content to the names of ConfigMaps and Secrets, so that new content
+        /// creates a new object.
         append_hash: bool = false,
-        /// Its namespace, and that of objects that name none.
+        /// Namespace for objects that do not specify one.
         namespace: Option<String>,
-        /// Replaces objects as a whole: what the definition does not say is taken away.
+        /// Replace objects entirely. Fields that the definition omits are removed, even if others
+        /// set them.
         force: bool = false,
-        /// How `patched` merges: the first that the server takes for this kind; `strategic-merge`, else `merge`.
+        /// Patch types for `state: patched`. The first one that the server supports for the kind is
+        /// used. Defaults to `strategic-merge`, then `merge`.
         merge_type: Vec<Merge> = Vec::new(),
-        /// Accepted: objects are always applied, by the server.
+        /// Ignored. Server-side apply is always used.
         apply: bool = false,
-        /// Who the fields belong to (`field_manager`), and whether they are taken from others (`force_conflicts`). Without it, they are.
+        /// Server-side apply settings: `field_manager` and `force_conflicts`. If omitted, conflicts
+        /// are forced.
         server_side_apply: Option<Map> {
-            /// Who the fields belong to.
+            /// Name of the field manager that owns the applied fields.
             field_manager: Option<String>,
-            /// Takes fields from others.
+            /// Take ownership of conflicting fields from other managers.
             force_conflicts: Option<bool>,
         },
-        /// Removes objects that an earlier apply made, that `label_selectors` name and that the task does not declare any more.
+        /// Delete previously applied objects that match `label_selectors` and that the task no
+        /// longer declares.
         prune: bool = false,
-        /// Which kinds are pruned besides those declared, e.g. `apps/v1/Deployment`.
+        /// Kinds to prune in addition to those declared, such as `apps/v1/Deployment`.
         prune_kinds: Vec<String> = Vec::new(),
-        /// With `state: absent`, removes all objects of `kind` in `namespace`, or those that `label_selectors` name.
+        /// With `state: absent`, delete every object of `kind` in `namespace`, or only those that
+        /// match `label_selectors`.
         delete_all ["all"]: bool = false,
-        /// Labels by which `prune` and `delete_all` look.
+        /// Label selectors for `prune` and `delete_all`.
         label_selectors: Vec<String> = Vec::new(),
-        /// Waits until the objects do what they are for, or are gone.
+        /// Wait until the objects are ready, or deleted.
         wait: bool = false,
-        /// How many seconds it waits.
+        /// Maximum time to wait, in seconds.
         wait_timeout: u64 = 120,
-        /// Seconds between two looks.
+        /// Seconds between checks.
         wait_sleep: u64 = 5,
-        /// A condition to wait for: `type`, `status`, `reason`.
+        /// Status condition to wait for, with `type`, `status` and `reason`.
         wait_condition: Option<Map> {
-            /// Its type, e.g. `Ready`.
+            /// Type of the condition, such as `Ready`.
             kind as "type": Option<String>,
-            /// What it says; `True` unless given.
+            /// Required status of the condition. Defaults to `True`.
             status: Option<String>,
-            /// The reason that it gives.
+            /// Required reason of the condition.
             reason: Option<String>,
         },
-        /// How objects are removed: `propagationPolicy`, `gracePeriodSeconds`, `preconditions`.
+        /// Deletion settings: `propagationPolicy`, `gracePeriodSeconds` and `preconditions`.
         delete_options: Option<Map> {
-            /// What becomes of dependent objects: `Foreground`, `Background` or `Orphan`.
+            /// How to handle dependent objects: `Foreground`, `Background` or `Orphan`.
             propagation as "propagationPolicy": Option<String>,
-            /// How many seconds they have to end.
+            /// Seconds that the objects have to terminate gracefully.
             grace as "gracePeriodSeconds": Option<i64>,
-            /// What has to hold for them to go.
+            /// Conditions that an object must meet to be deleted.
             preconditions: Option<Map> {
-                /// Their version.
+                /// Required resource version.
                 version as "resourceVersion": Option<String>,
-                /// Their identity.
+                /// Required UID.
                 uid: Option<String>,
             },
         },
-        /// Goes on with the other objects after one failed, and fails then.
+        /// Process the remaining objects after one fails, and fail the task at the end.
         continue_on_error: bool = false,
-        /// Fields that results leave out.
+        /// Fields to omit from the result.
         hidden_fields: Vec<String> = vec!["metadata.managedFields".to_string()],
-        /// Accepted: the server validates, in the plan already.
+        /// Ignored. The server always validates the objects, in plans too.
         validate: Option<Map> {
-            /// Accepted.
+            /// Ignored.
             fail_on_error: Option<bool>,
-            /// Accepted.
+            /// Ignored.
             strict: Option<bool>,
-            /// Accepted.
+            /// Ignored.
             version: Option<String>,
         },
     } with kubernetes connection
@@ -115,9 +125,10 @@ arguments! {
 
 module! {
     name: "k8s", collection: "kubernetes.core", aliases: ["kubernetes"], effects: World,
-    doc: "Objects of a Kubernetes cluster, by server-side apply. What a plan shows is the server's own dry run. A field that the task \
-          does not declare any more is taken away again, others' fields stay. Kubeconfigs with tokens and client certificates are read; \
-          programs that log in (`exec`) are not run.",
+    doc: "Manages Kubernetes objects with server-side apply. A plan shows the result of a \
+          server-side dry run. Fields that the task no longer declares are removed, and fields \
+          owned by others are kept. Kubeconfigs with tokens and client certificates are \
+          supported; `exec` credential plugins are not run.",
     examples: [
         r#"{"definition": {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "web", "namespace": "shop"}, "data": {"a": "1"}}}"#,
         r#"{"src": "/srv/shop.yaml", "namespace": "shop", "wait": true, "prune": true, "label_selectors": ["app=shop"]}"#,
@@ -142,10 +153,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (mut results, mut failures, mut kept, mut open) = (Vec::new(), Vec::new(), Vec::new(), None);
     for definition in &declared {
         let began = Instant::now();
-        let done = match to_be_named(args, definition) {
-            Some(prefix) => generated(args, definition, &prefix, &mut api, host),
+        let done = match generate_name_prefix(args, definition) {
+            Some(prefix) => create_with_generated_name(args, definition, &prefix, &mut api, host),
             None => object(args, definition, &mut api, host).and_then(|object| {
-                // What is of a kind that is not there is not there.
+                // If the kind does not exist, neither does the object.
                 let Some(object) = object else {
                     declare_absent(args, definition, &api, host);
                     return Ok(Value::map::<&str>([]));
@@ -159,7 +170,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             }),
         };
         match done {
-            // What the server names is not known in a plan.
+            // In a plan, the result for an object with a generated name is unknown.
             Ok(result) if result.first_unknown().is_some() => results.push(result),
             Ok(result) => {
                 let mut result = result.as_map().cloned().unwrap_or_default();
@@ -169,7 +180,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
                 results.push(Value::from(result));
             }
             Err(ModuleError::Failed(failure)) if args.continue_on_error => failures.push(failure.message),
-            // The others are planned all the same.
+            // Continue planning the remaining objects.
             Err(ModuleError::Unknown(why)) => drop(open.get_or_insert(why)),
             Err(halt) => return Err(halt),
         }
@@ -190,7 +201,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Resolves a definition to its kind, namespace and name. Returns `None` with `state: absent` if the kind does not exist.
 fn object(args: &Args, definition: &Json, api: &mut Api, host: &mut Host) -> Result<Option<Object>, ModuleError> {
     let Some(mut name) = text(&definition["metadata"]["name"]).or_else(|| args.name.clone()) else {
-        return Err(incomplete(definition));
+        return Err(incomplete_definition_error(definition));
     };
     let Some((kind, namespace)) = place(args, definition, api, host)? else { return Ok(None) };
     if args.append_hash && matches!(kind.kind.as_str(), "ConfigMap" | "Secret") {
@@ -199,21 +210,21 @@ fn object(args: &Args, definition: &Json, api: &mut Api, host: &mut Host) -> Res
     Ok(Some(Object { kind, namespace, name }))
 }
 
-/// Notes that an object is to be gone whose kind is not there any more.
+/// Declares an object absent whose kind no longer exists.
 fn declare_absent(args: &Args, definition: &Json, api: &Api, host: &mut Host) {
     let metadata = &definition["metadata"];
     if let (Some(kind), Some(name)) =
         (text(&definition["kind"]).or_else(|| args.kind.clone()), text(&metadata["name"]).or_else(|| args.name.clone()))
     {
         let namespace = text(&metadata["namespace"]).or_else(|| args.namespace.clone()).unwrap_or_else(|| api.namespace().to_owned());
-        // Whether such a kind has namespaces is not known any more.
+        // It is no longer known whether the kind was namespaced, so declare both names.
         host.declare(&kind, format!("{namespace}/{name}"), true);
         host.declare(&kind, name, true);
     }
 }
 
 /// Returns the error for a definition that lacks `kind` or `metadata.name`.
-fn incomplete(definition: &Json) -> ModuleError {
+fn incomplete_definition_error(definition: &Json) -> ModuleError {
     let shown: String = definition["metadata"].to_string().chars().take(80).collect();
     ModuleError::failed(format!("k8s: a definition needs `kind` and `metadata.name`: {shown}"))
 }
@@ -221,7 +232,7 @@ fn incomplete(definition: &Json) -> ModuleError {
 /// Resolves a definition's kind and namespace. Returns `None` with `state: absent` if its custom kind does not exist or is being deleted.
 fn place(args: &Args, definition: &Json, api: &mut Api, host: &mut Host) -> Result<Option<(Kind, String)>, ModuleError> {
     let version = text(&definition["apiVersion"]).unwrap_or_else(|| args.api_version.clone());
-    let kind_name = text(&definition["kind"]).or_else(|| args.kind.clone()).ok_or_else(|| incomplete(definition))?;
+    let kind_name = text(&definition["kind"]).or_else(|| args.kind.clone()).ok_or_else(|| incomplete_definition_error(definition))?;
     if args.state == State::Absent && planned::goes(&version, &kind_name, api, host) {
         return Ok(None);
     }
@@ -230,7 +241,8 @@ fn place(args: &Args, definition: &Json, api: &mut Api, host: &mut Host) -> Resu
         None => planned::kind(&version, &kind_name, api, host),
     };
     let Some(kind) = found else {
-        // Groups of Kubernetes' own are always there: a kind that they lack is a wrong name. Others go with their definitions.
+        // Built-in API groups always exist, so an unknown kind in them is a mistake. Custom groups
+        // disappear with their CustomResourceDefinitions.
         let group = version.split_once('/').map_or("", |(group, _)| group);
         if args.state == State::Absent && group.contains('.') && !group.ends_with(".k8s.io") {
             return Ok(None);
@@ -246,19 +258,19 @@ fn place(args: &Args, definition: &Json, api: &mut Api, host: &mut Host) -> Resu
 }
 
 /// Returns the `generateName` prefix if the object is to be present and has no name.
-fn to_be_named(args: &Args, definition: &Json) -> Option<String> {
+fn generate_name_prefix(args: &Args, definition: &Json) -> Option<String> {
     let metadata = &definition["metadata"];
     let is_named = args.state != State::Present || args.name.is_some() || text(&metadata["name"]).is_some();
     text(&metadata["generateName"]).or_else(|| args.generate_name.clone()).filter(|_| !is_named)
 }
 
 /// Creates an object that the server names from `prefix`, and returns it; unknown in a plan. Does nothing in a drift check.
-fn generated(args: &Args, definition: &Json, prefix: &str, api: &mut Api, host: &mut Host) -> Result<Value, ModuleError> {
+fn create_with_generated_name(args: &Args, definition: &Json, prefix: &str, api: &mut Api, host: &mut Host) -> Result<Value, ModuleError> {
     if host.is_remembering() {
-        // Each apply makes another one: that there is none of this name is as it was left.
+        // Every apply creates a new object, so a missing one is not drift.
         return Ok(Value::map::<&str>([]));
     }
-    let Some((kind, namespace)) = place(args, definition, api, host)? else { return Err(incomplete(definition)) };
+    let Some((kind, namespace)) = place(args, definition, api, host)? else { return Err(incomplete_definition_error(definition)) };
     let object = Object { kind, namespace, name: format!("{prefix}…") };
     let mut body = definition.clone();
     body["apiVersion"] = json!(object.kind.api_version);
@@ -290,7 +302,7 @@ fn converge_object(args: &Args, object: &Object, definition: &Json, api: &Api, h
         (there, now) = (known.there.clone(), known.now.clone());
     }
     if args.state == State::Absent {
-        // Also what goes with its namespace is known to be gone.
+        // Declare it absent even if it is deleted along with its namespace.
         host.declare(kind, title, true);
         if !now.is_null() && !is_leaving(&now) && !leaves_with_its_namespace(object, api, host) {
             remove(args, object, &there, api, host)?;
@@ -301,7 +313,7 @@ fn converge_object(args: &Args, object: &Object, definition: &Json, api: &Api, h
     if !now.is_null() || args.state != State::Patched {
         host.declare(kind, title.clone(), false);
     }
-    // What the server has, but what will be gone by then, cannot tell what becomes of a new one.
+    // An existing object that will be deleted first would distort the dry run of its replacement.
     let mut is_in_the_way = known.is_some() && !there.is_null() && now.is_null();
     if is_leaving(&now) {
         host.warn(format!("{kind} {title} is being removed: it is made anew once it is gone"));
@@ -329,11 +341,11 @@ fn converge_object(args: &Args, object: &Object, definition: &Json, api: &Api, h
         body["metadata"]["resourceVersion"] = there["metadata"]["resourceVersion"].clone();
     }
     let is_new = there.is_null() || is_in_the_way;
-    // What is only planned the server cannot try out.
+    // The server cannot dry-run an object that depends on planned changes.
     let is_imagined = is_new && (!is_asked_for || is_in_the_way);
     let after = match (is_imagined, is_new) {
         (true, _) => merged(&now, &body),
-        // Its defaults are not told: only what the task declares.
+        // Show only what the task declares, without the server's defaults.
         (false, true) => {
             api.try_out(object, write, &body, host)?;
             body.clone()
@@ -361,7 +373,7 @@ fn converge_object(args: &Args, object: &Object, definition: &Json, api: &Api, h
             await_kinds(definition, api, host)?;
         }
     }
-    // A plan has made nothing that could be ready.
+    // Do not wait for an object that exists only in the plan.
     if args.wait && planned::recall(object, api, host).is_none() {
         let condition = condition(args)?;
         let found = wait(args, host, &format!("whether {kind} {title} is ready"), |host| {
@@ -397,7 +409,7 @@ fn without_allocated(mut tried: Json, there: &Json, body: &Json) -> Json {
     tried
 }
 
-/// Waits until the server has the kinds that a definition makes: it does so a moment later.
+/// Waits until the server serves the kinds of a new CustomResourceDefinition, which takes a moment.
 fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), ModuleError> {
     let patience = Patience { delay: Duration::ZERO, timeout: Duration::from_secs(30), interval: Duration::from_millis(200) };
     let spec = &definition["spec"];
@@ -405,7 +417,7 @@ fn await_kinds(definition: &Json, api: &Api, host: &mut Host) -> Result<(), Modu
     for version in spec["versions"].as_array().into_iter().flatten().filter(|version| version["served"] != false) {
         let version = format!("{}/{}", spec["group"].as_str().unwrap_or_default(), version["name"].as_str().unwrap_or_default());
         let served = host.wait_until(patience, "whether the kind is there", |host| Ok(api.serves(&version, name, host)?.then_some(())));
-        // An object of it is not there in time, and tells so. A plan waits for nothing.
+        // Ignore a timeout: an object of this kind will report its own error. A plan does not wait.
         if let Err(halt @ ModuleError::Failed(_)) = served {
             return Err(halt);
         }
@@ -422,7 +434,7 @@ fn query(args: &Args, there: &Json, body: &Json, host: &Host) -> String {
     format!("fieldManager={}{}", escaped(&manager), if applies && force { "&force=true" } else { "" })
 }
 
-/// The media types of `merge_type`, in order.
+/// Returns the media types for `merge_type`, in order.
 fn media(args: &Args) -> Vec<&'static str> {
     let given = if args.merge_type.is_empty() { &[Merge::Strategic, Merge::Merge][..] } else { &args.merge_type };
     let media = |merge: &Merge| match merge {
@@ -443,7 +455,8 @@ fn write_method<'a>(args: &Args, there: &Json, query: &'a str) -> Write<'a> {
     }
 }
 
-/// Polls `check` for up to `wait_timeout`. Returns false on timeout, and true on success or if a plan cannot tell.
+/// Polls `check` for up to `wait_timeout`. Returns false on timeout, and true on success or if the
+/// result is unknown in a plan.
 fn wait(
     args: &Args,
     host: &mut Host,

@@ -1,10 +1,11 @@
-//! As which manager of fields a task writes: each as its own, so that none gives up what another declares of the same object.
+//! Chooses a task's field manager. Each task has its own, so that it does not remove fields that
+//! another task declares on the same object.
 //!
-//! Source: <https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management>.
+//! See <https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management>.
 
 use serde_json::{Map, Value as Json};
 
-/// The manager of tasks that nothing names, and of those that earlier versions wrote for.
+/// The field manager for tasks without an identity, which earlier versions used for all tasks.
 pub(super) const MANAGER: &str = "engine";
 
 /// Returns true if a field manager's name is that of one of engine's tasks: `engine` or `engine-…`.
@@ -12,8 +13,9 @@ pub(super) fn is_task(manager: &str) -> bool {
     manager == MANAGER || manager.strip_prefix(MANAGER).is_some_and(|rest| rest.starts_with('-'))
 }
 
-/// Returns the field manager under which a task applies `body` to the existing object `there`: `engine-DECLARER`. A renamed or moved task
-/// adopts the manager most of whose fields it declares; otherwise the fields that it drops would stay.
+/// Returns the field manager under which a task applies `body` to the existing object `there`:
+/// `engine-DECLARER`. A renamed or moved task adopts an existing manager if it declares most of
+/// that manager's fields; otherwise the fields that it drops would never be removed.
 pub(super) fn manager(declarer: &str, there: &Json, body: &Json) -> String {
     let own = if declarer.is_empty() { MANAGER.to_string() } else { format!("{MANAGER}-{declarer}") };
     let all = there["metadata"]["managedFields"].as_array().into_iter().flatten();
@@ -29,8 +31,9 @@ pub(super) fn manager(declarer: &str, there: &Json, body: &Json) -> String {
     most.map_or(own, |(manager, _)| manager.to_string())
 }
 
-/// Returns how many of a manager's fields `body` declares, and how many the manager owns. Metadata counts only if it owns nothing else, as
-/// labels and annotations are common to many.
+/// Returns how many of a manager's fields `body` declares, and how many the manager owns. Metadata
+/// is included only if the manager owns nothing else, since many tasks share labels and
+/// annotations.
 fn share(fields: &Json, body: &Json) -> (usize, usize) {
     let Some(fields) = fields.as_object() else { return (0, 0) };
     let content: Map<String, Json> = fields.iter().filter(|(name, _)| *name != "f:metadata").map(|(n, f)| (n.clone(), f.clone())).collect();
@@ -60,7 +63,7 @@ fn at<'a>(value: &'a Json, step: &str) -> Option<&'a Json> {
         "f" => value.get(rest),
         "k" => {
             let keys = known()?;
-            // A key that the definition leaves out has its default.
+            // A key that the definition omits has its default value, so treat it as matching.
             let is_it = |item: &&Json| {
                 keys.as_object().is_some_and(|keys| keys.iter().all(|(key, value)| item[key].is_null() || item[key] == *value))
             };

@@ -1,4 +1,4 @@
-//! What a plan remembers of a cluster's objects: how the server has them, and how they will be by then.
+//! Tracks the live and the planned state of a cluster's objects during a plan.
 
 use super::api::{Api, Kind, Object, is_defined};
 use host::Host;
@@ -7,20 +7,20 @@ use serde_json::{Value as Json, json};
 
 /// An object that the plan changes.
 pub(super) struct Foreseen {
-    /// As the server has it; null where the plan makes it.
+    /// The live state; null if the plan creates the object.
     pub(super) there: Json,
-    /// As it will be; null where the plan removes it.
+    /// The planned state; null if the plan deletes the object.
     pub(super) now: Json,
 }
 
-/// What becomes of an object's namespace.
+/// What the plan does to an object's namespace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Space {
-    /// It stays, or there is none.
+    /// The plan neither creates nor deletes the namespace, or the object is cluster-scoped.
     Stays,
-    /// The plan makes it: nothing is in it yet.
+    /// The plan creates the namespace, so it is still empty.
     Comes,
-    /// The plan removes it, with all that is in it.
+    /// The plan deletes the namespace and everything in it.
     Goes,
 }
 
@@ -59,7 +59,8 @@ pub(super) fn space(object: &Object, api: &Api, host: &mut Host) -> Space {
     }
 }
 
-/// Whether the plan changes objects of a kind, so that what the server tells of them now will not be so.
+/// Returns true if the plan changes any matching object, so that the server's current response
+/// would be outdated.
 pub(super) fn changes(kind: &Kind, namespace: &str, name: Option<&str>, api: &Api, host: &mut Host) -> bool {
     let object = Object { kind: kind.clone(), namespace: namespace.to_string(), name: name.unwrap_or_default().to_string() };
     if !namespace.is_empty() && space(&object, api, host) != Space::Stays {
@@ -68,7 +69,7 @@ pub(super) fn changes(kind: &Kind, namespace: &str, name: Option<&str>, api: &Ap
     if host.remembered(&overlay_key(kind, api), &object.title()).is_some() {
         return true;
     }
-    // Without a namespace or a name it may be any of them.
+    // Without a namespace or a name, several planned objects may match.
     let (inside, called) = (format!("{namespace}/"), format!("/{}", object.name));
     let is_meant = |title: &str| (namespace.is_empty() || title.starts_with(&inside)) && (name.is_none() || title.ends_with(&called));
     host.overlay().states_of(&overlay_key(kind, api)).any(|(title, _)| is_meant(title))

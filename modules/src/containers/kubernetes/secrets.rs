@@ -1,4 +1,5 @@
-//! What nobody is to see of a task for a cluster: the content of Secrets, and logins in a kubeconfig.
+//! Marks the sensitive arguments of Kubernetes tasks: the content of Secrets, and credentials in a
+//! kubeconfig.
 
 use super::config::yaml;
 use protocol::value::{Map, Value};
@@ -23,7 +24,7 @@ fn definition(given: &Value, kind: Option<&str>) -> Value {
         Value::Str(text) if text.contains("Secret") => match yaml(text) {
             Ok(all) => {
                 let all = Value::list(all.iter().map(|one| definition(&Value::from_json(one), kind)));
-                // A text without one stays as it is written.
+                // Keep YAML that contains no Secret unchanged.
                 if all.has_secret() { all } else { given.clone() }
             }
             Err(_) => given.clone().into_secret(),

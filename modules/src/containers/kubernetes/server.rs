@@ -1,4 +1,5 @@
-//! A small API server for tests: it discovers, reads, lists, applies (also dry) and removes, with owners of fields by whole parts.
+//! A mock API server for tests. It supports discovery, get, list, apply (including dry runs) and
+//! delete, with coarse field ownership.
 
 use serde_json::{Value as Json, json};
 use std::collections::BTreeMap;
@@ -39,7 +40,7 @@ impl Server {
         self.store.lock().expect("no test panics inside").insert(path.to_string(), object);
     }
 
-    /// The requests so far, head and body, in lower case.
+    /// Returns the head and body of each request received, in lower case.
     pub(super) fn seen(&self) -> Vec<String> {
         self.seen.lock().expect("no test panics inside").clone()
     }
@@ -101,7 +102,7 @@ fn defined(path: &str, store: &mut Store) -> Option<Json> {
 }
 
 /// Returns an error response: the status code and a Kubernetes `Status` body.
-fn refused(code: u16, message: &str) -> (u16, Json) {
+fn error_response(code: u16, message: &str) -> (u16, Json) {
     (code, json!({"kind": "Status", "message": message, "reason": if code == 409 { "Conflict" } else { "Invalid" }, "code": code}))
 }
 
@@ -147,10 +148,10 @@ fn answer(method: &str, path: &str, query: &str, media: &str, body: Json, store:
     }
     let dry = query.contains("dryRun=All");
     match method {
-        "GET" => store.get(path).map_or_else(|| refused(404, "not found"), |object| (200, object.clone())),
+        "GET" => store.get(path).map_or_else(|| error_response(404, "not found"), |object| (200, object.clone())),
         "DELETE" => match store.get_mut(path) {
-            None => refused(404, "not found"),
-            // Somebody has to see to something before it goes.
+            None => error_response(404, "not found"),
+            // Finalizers delay the deletion.
             Some(object) if !object["metadata"]["finalizers"].is_null() => {
                 object["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
                 (200, object.clone())
@@ -176,12 +177,12 @@ fn answer(method: &str, path: &str, query: &str, media: &str, body: Json, store:
         "PATCH" | "PUT" => {
             let namespace = path.split("/namespaces/").nth(1).and_then(|rest| rest.split_once('/')).map(|(name, _)| name);
             if namespace.is_some_and(|name| !store.contains_key(&format!("/api/v1/namespaces/{name}"))) {
-                return refused(404, &format!("namespaces {:?} not found", namespace.unwrap_or_default()));
+                return error_response(404, &format!("namespaces {:?} not found", namespace.unwrap_or_default()));
             }
             if media.contains("strategic") && path.starts_with("/apis/example.org/") {
-                return refused(415, "the body of the request was in an unknown format");
+                return error_response(415, "the body of the request was in an unknown format");
             }
-            // Of an object that is replaced only its metadata stays.
+            // Replacing an object keeps only its metadata.
             let there = store.get(path).map(|there| if method == "PUT" { json!({"metadata": there["metadata"]}) } else { there.clone() });
             match written(there.as_ref(), query, media, body) {
                 Ok(object) if dry => (200, object),
@@ -189,17 +190,17 @@ fn answer(method: &str, path: &str, query: &str, media: &str, body: Json, store:
                     store.insert(path.to_string(), object.clone());
                     (200, object)
                 }
-                Err((code, message)) => refused(code, &message),
+                Err((code, message)) => error_response(code, &message),
             }
         }
-        _ => refused(405, "no such method"),
+        _ => error_response(405, "no such method"),
     }
 }
 
 /// Simulates a patch or server-side apply on `there`, tracking the owner of each key of `data` and `spec`. Returns the new object, or an
 /// error's status code and message.
 fn written(there: Option<&Json>, query: &str, media: &str, body: Json) -> Result<Json, (u16, String)> {
-    // What the schema refuses has no reason, and is an error of the server's own.
+    // A real server reports schema violations as status 500 without a reason.
     let typed = |why: &str| Err((500, format!("failed to create typed patch object: {why}")));
     if body["spec"]["replicas"].is_string() {
         return typed(".spec.replicas: expected numeric, got &value.valueUnstructured{Value:\"two\"}");

@@ -1,4 +1,4 @@
-//! Module `virt`: virtual machines of libvirt.
+//! The `virt` module: manages libvirt virtual machines.
 
 use super::{Family, elements, field, is_autostart};
 use crate::{arguments, choices, module};
@@ -28,31 +28,34 @@ choices! { pub enum Mutation { Uuid = "ADD_UUID", Mac = "ADD_MAC_ADDRESSES", Fuz
 
 arguments! {
     pub struct Args {
-        /// The machine.
+        /// Name of the virtual machine.
         name ["guest"]: Option<String>,
-        /// What it does; `shutdown` asks its system to end, which may take a while.
+        /// Desired power state. `shutdown` asks the guest to shut down, which can take a while;
+        /// `destroyed` powers it off immediately.
         state: Option<State>,
-        /// Something to do or to tell, instead of a state.
+        /// Action or query to run, instead of `state`.
         command: Option<Verb>,
-        /// Whether it starts with the host.
+        /// Start the virtual machine when the host boots.
         autostart: Option<bool>,
-        /// Which libvirt.
+        /// libvirt connection URI.
         uri: String = "qemu:///system".to_string(),
-        /// Its definition, for `define`.
+        /// Domain XML, for `command: define`.
         xml: Option<String>,
-        /// What `undefine` removes along with it.
+        /// What else `command: undefine` removes. `delete_volumes` destroys the machine's disks.
         flags: Vec<Flag> = Vec::new(),
-        /// Lets `undefine` remove all that belongs to it but its volumes.
+        /// Make `command: undefine` remove everything that belongs to the machine except its
+        /// volumes.
         force: Option<bool>,
-        /// What a definition takes over from the machine that is there: its UUID.
+        /// What a new definition inherits from the existing machine. Only `ADD_UUID` is supported.
         mutate_flags: Vec<Mutation> = vec![Mutation::Uuid],
     }
 }
 
 module! {
     name: "virt", collection: "community.libvirt", aliases: [], effects: World,
-    doc: "Virtual machines of libvirt, by `virsh`. `define` gives a machine that is there another definition if this one says what that does \
-          not. libvirt writes definitions in words of its own, so a plan may show a change of one that turns out to be none.",
+    doc: "Manages libvirt virtual machines with `virsh`. `command: define` redefines an existing \
+          machine if the XML has settings that its current definition lacks. libvirt normalises \
+          definitions, so a plan may show a change that turns out to have no effect.",
     examples: [r#"{"name": "alpha", "state": "running", "autostart": true}"#, r#"{"command": "list_vms"}"#],
 }
 
@@ -210,7 +213,7 @@ fn info(family: &Family<'_>, host: &mut Host, name: &str) -> Result<Value, Modul
     ]))
 }
 
-/// Returns the hypervisor host's CPU and memory figures from `virsh nodeinfo`.
+/// Returns the hypervisor host's CPU and memory details from `virsh nodeinfo`.
 fn node_info(family: &Family<'_>, host: &mut Host) -> Result<Map, ModuleError> {
     let text = family.ask(host, "nodeinfo", &[])?.require("cannot ask for what the host has")?.text();
     let line = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':')).unwrap_or_default().trim().to_string();

@@ -1,4 +1,4 @@
-//! libvirt, by its program `virsh`: what machines, networks and pools of storage have in common.
+//! Shared code for managing libvirt virtual machines, networks and storage pools with `virsh`.
 
 pub mod domain;
 pub mod network;
@@ -11,20 +11,20 @@ use host::{Command, Host, Output};
 use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 
-/// One kind of object of a libvirt.
+/// One kind of libvirt object on one connection.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Family<'a> {
-    /// Which libvirt, e.g. `qemu:///system`.
+    /// The connection URI, such as `qemu:///system`.
     pub(crate) uri: &'a str,
-    /// What the commands of `virsh` begin with: `net`, `pool`, or nothing for machines.
+    /// The prefix of the `virsh` commands: `net`, `pool`, or empty for virtual machines.
     pub(crate) prefix: &'static str,
-    /// The kind in changes.
+    /// The resource kind that changes report.
     pub(crate) kind: &'static str,
-    /// What messages call it.
+    /// The noun used in messages.
     pub(crate) noun: &'static str,
 }
 
-/// What is to become of an object.
+/// The desired state of an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Goal {
     Active,
@@ -76,7 +76,7 @@ impl Family<'_> {
         Setting { kind: self.kind, name, field }
     }
 
-    /// Whether it is defined, also if only by this plan.
+    /// Returns true if the object is defined or the plan defines it.
     pub(crate) fn is_defined(&self, host: &mut Host, name: &str) -> Result<bool, ModuleError> {
         host.setting(self.setting(name, "definition"), |host| self.definition(host, name)).map(|value| value != Value::Null)
     }
@@ -86,7 +86,7 @@ impl Family<'_> {
         Ok(if self.names(host)?.iter().any(|known| known == name) { Value::str("defined") } else { Value::Null })
     }
 
-    /// Fails for an object that is not defined.
+    /// Fails if the object is not defined.
     pub(crate) fn require(&self, host: &mut Host, name: &str) -> Result<(), ModuleError> {
         if self.is_defined(host, name)? {
             return Ok(());
@@ -97,7 +97,8 @@ impl Family<'_> {
         })
     }
 
-    /// Returns the object's XML from `virsh dumpxml`. Gives `ModuleError::Unknown` if only this plan defines it.
+    /// Returns the object's XML from `virsh dumpxml`. Fails with `ModuleError::Unknown` if only
+    /// this plan defines it.
     pub(crate) fn xml(&self, host: &mut Host, name: &str) -> Result<String, ModuleError> {
         let output = self.ask(host, "dumpxml", &[name])?;
         if !output.success() && host.remembered(self.kind, &format!("{name} definition")).is_some() {
@@ -141,7 +142,7 @@ impl Family<'_> {
         host.converge_setting(self.setting(name, "autostart"), &Value::Bool(wanted), observe, act).map(drop)
     }
 
-    /// Stops it and takes it out of the configuration; `before` runs once it is stopped.
+    /// Stops and undefines the object. The command `before` runs between those two steps.
     pub(crate) fn undefine(&self, host: &mut Host, name: &str, before: Option<Command>) -> Result<(), ModuleError> {
         if !self.is_defined(host, name)? {
             return Ok(());
@@ -184,7 +185,7 @@ fn is_active(info: &[(String, String)]) -> bool {
     field(info, "Active").is_some_and(|text| text == "yes") || field(info, "State").is_some_and(|text| text == "running")
 }
 
-/// The elements of a document with a name, in order.
+/// Returns the document's elements with this name, in order.
 pub(crate) fn elements(tree: &Tree, name: &str) -> Vec<Id> {
     (0..tree.nodes.len()).filter(|id| tree.name(*id).is_some_and(|found| found.local == name)).collect()
 }

@@ -1,4 +1,4 @@
-//! Module `virt_net`: networks of libvirt.
+//! The `virt_net` module: manages libvirt networks.
 
 use super::{Family, Goal, all, attribute, elements, field};
 use crate::{arguments, choices, module};
@@ -20,17 +20,18 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The network.
+        /// Name of the network.
         name ["network"]: Option<String>,
-        /// Whether it runs, or is defined at all.
+        /// Whether the network should be defined (`present`, `absent`) or running (`active`,
+        /// `inactive`).
         state: Option<State>,
-        /// Something to do or to tell, instead of a state.
+        /// Action or query to run, instead of `state`.
         command: Option<Verb>,
-        /// Whether it starts with the host.
+        /// Start the network when the host boots.
         autostart: Option<bool>,
-        /// Which libvirt.
+        /// libvirt connection URI.
         uri: String = "qemu:///system".to_string(),
-        /// Its definition; for `modify` a `host` of its DHCP.
+        /// Network XML, or a DHCP `<host>` element for `command: modify`.
         xml: Option<String>,
     }
 }
@@ -38,7 +39,7 @@ arguments! {
 module! {
     name: "virt_net", collection: "community.libvirt", aliases: [], effects: World,
     tells_facts: true,
-    doc: "Networks of libvirt, by `virsh`. A network that is there keeps its definition.",
+    doc: "Manages libvirt networks with `virsh`. An existing network is not redefined.",
     examples: [
         r#"{"name": "lab", "state": "present", "xml": "<network><name>lab</name><bridge name='virbr9'/></network>"}"#,
         r#"{"name": "lab", "state": "active", "autostart": true}"#,

@@ -1,4 +1,4 @@
-//! Module `virt_pool`: pools of storage of libvirt.
+//! The `virt_pool` module: manages libvirt storage pools.
 
 use super::{Family, Goal, all, elements, field};
 use crate::{arguments, choices, module};
@@ -26,19 +26,21 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The pool.
+        /// Name of the pool.
         name ["pool"]: Option<String>,
-        /// Whether it runs, or is defined at all; `deleted` removes its content too.
+        /// Whether the pool should be defined (`present`, `absent`) or running (`active`,
+        /// `inactive`). `deleted` also destroys the underlying storage.
         state: Option<State>,
-        /// Something to do or to tell, instead of a state.
+        /// Action or query to run, instead of `state`.
         command: Option<Verb>,
-        /// Whether it starts with the host.
+        /// Start the pool when the host boots.
         autostart: Option<bool>,
-        /// Which libvirt.
+        /// libvirt connection URI.
         uri: String = "qemu:///system".to_string(),
-        /// Its definition.
+        /// Pool XML.
         xml: Option<String>,
-        /// How `build` treats what is there; what else `virsh` knows no word for is refused.
+        /// How `command: build` treats existing data: `new`, `no_overwrite`, or `overwrite`, which
+        /// destroys it. `virsh` does not support the other modes.
         mode: Option<Mode>,
     }
 }
@@ -46,7 +48,7 @@ arguments! {
 module! {
     name: "virt_pool", collection: "community.libvirt", aliases: [], effects: World,
     tells_facts: true,
-    doc: "Pools of storage of libvirt, by `virsh`. A pool that is there keeps its definition.",
+    doc: "Manages libvirt storage pools with `virsh`. An existing pool is not redefined.",
     examples: [
         r#"{"name": "vms", "state": "present", "xml": "<pool type='dir'><name>vms</name><target><path>/srv/vms</path></target></pool>"}"#,
         r#"{"name": "vms", "state": "active", "autostart": true}"#,
@@ -103,7 +105,7 @@ fn run_command(family: &Family<'_>, host: &mut Host, verb: Verb, args: &Args) ->
             Value::Int(0)
         }
         Verb::Refresh => {
-            // It only looks at the volumes again.
+            // A refresh only rescans the volumes, so it is not a change.
             host.carry_out_quietly(&[family.command("refresh", [name()?])])?;
             Value::Int(0)
         }
@@ -154,7 +156,7 @@ fn describe(family: &Family<'_>, host: &mut Host, name: &str, info: &[(String, S
     Ok(told.into_iter().filter_map(|(key, value)| Some((Value::str(key), value?))).collect())
 }
 
-/// The names of what is stored in a pool that runs.
+/// Returns the names of the volumes in an active pool.
 fn volumes(family: &Family<'_>, host: &mut Host, pool: &str) -> Result<Vec<String>, ModuleError> {
     let text = host.query(&family.virsh("vol-list", [pool]))?.require("cannot list the volumes")?.text();
     Ok(text.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_string).collect())

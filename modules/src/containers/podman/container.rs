@@ -1,4 +1,4 @@
-//! Module `podman_container`: containers of Podman.
+//! The `podman_container` module: manages Podman containers.
 
 use super::options::{self, OPTIONS, Row, text};
 use super::replace::{Replacement, name_of_old};
@@ -26,89 +26,92 @@ choices! {
 
 arguments! {
     pub struct Own {
-        /// The container.
+        /// Name of the container.
         name: String,
-        /// Its image.
+        /// Image of the container.
         image: Option<String>,
-        /// What runs in it instead of the image's own command: text or a list.
+        /// Command to run instead of the image's default, as a string or a list.
         command: Option<Value>,
-        /// Whether it runs, is there, or is gone. `quadlet` writes a file from which systemd makes and starts it.
+        /// Desired state of the container. `quadlet` only writes a Quadlet file, from which systemd
+        /// creates and starts the container.
         state: State = State::Started,
-        /// Its environment.
+        /// Environment variables.
         env: Map = Map::default(),
-        /// Makes it anew though it is as it should be.
+        /// Recreate the container even if it already matches the task.
         recreate: bool = false,
-        /// Starts it anew though it runs.
+        /// Restart the container if it is already running.
         force_restart ["restart"]: bool = false,
-        /// Whether an image of the same name in another registry is another one, though it is the same.
+        /// Treat an identical image from another registry as a different image.
         image_strict: bool = false,
-        /// Removes it though it runs.
+        /// Remove the container even if it is running.
         force_delete: bool = true,
-        /// Removes those that depend on it too.
+        /// Also remove containers that depend on this one.
         delete_depend: bool = false,
-        /// Removes its volumes without a name too.
+        /// Also remove the container's anonymous volumes. Their data is lost.
         delete_volumes: bool = false,
-        /// How many seconds it may take to end before it is removed.
+        /// Seconds to wait for the container to stop when removing it.
         delete_time: Option<String>,
-        /// How many seconds it may take to end.
+        /// Seconds to wait for the container to stop.
         stop_time: Option<String>,
-        /// How many seconds it may take to end before it starts anew.
+        /// Seconds to wait for the container to stop when restarting it.
         restart_time: Option<String>,
-        /// Units of systemd to write: `path`, `new`, `restart_policy`, … as `podman generate systemd` has them.
+        /// Generate systemd units with these options of `podman generate systemd`, such as `path`,
+        /// `new` and `restart_policy`.
         generate_systemd: Map {
-            /// The folder into which they are written; else they are only returned.
+            /// Directory to write the units to. If omitted, they are only returned.
             path: Option<String>,
-            /// When systemd starts it again: `no`, `on-failure`, `always`, …
+            /// systemd restart policy, such as `no`, `on-failure` or `always`.
             restart_policy: Option<Value>,
-            /// How many seconds systemd waits before that.
+            /// Seconds that systemd waits before a restart.
             restart_sec: Option<i64>,
-            /// How many seconds it has to start.
+            /// Start timeout, in seconds.
             start_timeout: Option<i64>,
-            /// How many seconds it has to stop.
+            /// Stop timeout, in seconds.
             stop_timeout ["time"]: Option<i64>,
-            /// Names units by names, not by numbers.
+            /// Use names instead of IDs in the units.
             names: Option<bool>,
-            /// What the names of units of containers begin with.
+            /// Prefix for the names of container units.
             container_prefix: Option<String>,
-            /// What the names of units of pods begin with.
+            /// Prefix for the names of pod units.
             pod_prefix: Option<String>,
-            /// What stands between that and the name.
+            /// Separator between the prefix and the name.
             separator: Option<String>,
-            /// Leaves out the head with version and time.
+            /// Omit the header with the Podman version and timestamp.
             no_header: Option<bool>,
-            /// Makes it anew at each start.
+            /// Create a new container every time the unit starts.
             new: Option<bool>,
-            /// Units after which it starts.
+            /// Units to list in `After=`.
             after: Option<Vec<String>>,
-            /// Units that it wants.
+            /// Units to list in `Wants=`.
             wants: Option<Vec<String>>,
-            /// Units that it requires.
+            /// Units to list in `Requires=`.
             requires: Option<Vec<String>>,
         } = Map::default(),
-        /// The folder of a quadlet, by default /etc/containers/systemd or, for other users than root, ~/.config/containers/systemd.
+        /// Directory for the Quadlet file. Defaults to `/etc/containers/systemd` for root and
+        /// `~/.config/containers/systemd` for other users.
         quadlet_dir: Option<PathBuf>,
-        /// The name of the quadlet's file, by default the container's.
+        /// Name of the Quadlet file, without `.container`. Defaults to the container's name.
         quadlet_filename: Option<String>,
-        /// Who may read and write the quadlet; a new one gets 0640.
+        /// Mode of the Quadlet file. A new file defaults to 0640.
         quadlet_file_mode: Option<Mode>,
-        /// Further lines of the quadlet.
+        /// Additional lines for the Quadlet file.
         quadlet_options: Vec<String> = Vec::new(),
-        /// Options for Podman itself, e.g. `--log-level=debug`.
+        /// Global options for `podman`, such as `--log-level=debug`.
         cmd_args: Vec<String> = Vec::new(),
-        /// How much Podman tells of its work.
+        /// Log level of `podman`.
         log_level: Option<String>,
-        /// The program `podman`.
+        /// Name or path of the `podman` binary.
         executable: String = "podman".to_string(),
-        /// Accepted: nobody stays at the container.
+        /// Ignored. The module never attaches to the container.
         detach: bool = true,
-        /// Accepted: nobody stays at the container.
+        /// Ignored. The module never attaches to the container.
         detach_keys: Option<String>,
-        /// Accepted: `engine` shows what it did.
+        /// Ignored. `engine` always reports what it did.
         debug: bool = false,
     }
 }
 
-/// The arguments of a task: those above, and those that Podman has an option for.
+/// A task's arguments: the module's own, and those that map to `podman` options.
 #[derive(Debug, Clone)]
 pub struct Args {
     pub(super) own: Own,
@@ -130,8 +133,8 @@ impl Arguments for Args {
 
 module! {
     name: "podman_container", collection: "containers.podman", aliases: [], effects: World,
-    doc: "Containers of Podman, by its program. A container that was made with other options, with another environment or of another image \
-          is made anew.",
+    doc: "Manages containers with the `podman` CLI. A container is recreated if its options, \
+          environment or image differ from the task.",
     examples: [
         r#"{"name": "web", "image": "docker.io/library/nginx:1.27", "ports": ["8080:80"], "restart_policy": "always"}"#,
         r#"{"name": "web", "state": "absent"}"#,
@@ -174,7 +177,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             steps.push(create(args, image, &[]));
         } else {
             let called = before.get("name").map_or_else(|| own.name.clone(), ToString::to_string);
-            let volumes = unnamed_volumes(args, &called, host)?;
+            let volumes = anonymous_volumes(args, &called, host)?;
             replacement = Some((called, volumes));
         }
         let word = match (&before, goal) {
@@ -193,7 +196,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         volumes: volumes.clone(),
     });
     if replacement.is_some() {
-        // It starts and stops on its way.
+        // The replacement starts and stops the containers itself.
     } else if goal && (make || !runs) {
         steps.push(podman(args, ["start", &own.name]));
         actions.extend((!make).then(|| format!("started {}", own.name)));
@@ -227,7 +230,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     finish(args, host, actions).map(|outcome| outcome.with("podman_actions", lines))
 }
 
-/// Writes a file from which systemd makes the container.
+/// Writes a Quadlet file, from which systemd creates the container.
 fn quadlet(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let own = &args.own;
     let Some(image) = &own.image else { return Err(ModuleError::failed("Cannot create a quadlet when image is not specified!")) };
@@ -268,12 +271,12 @@ fn finish(args: &Args, host: &mut Host, actions: Vec<String>) -> Result<Outcome,
     if planned {
         return Ok(outcome.with_unknown("container"));
     }
-    // One that is removed when it ends may have gone already.
+    // With `rm`, the container may already have exited and been removed.
     let container = inspect(args, &args.own.name, host)?.map_or_else(|| Map::default().into(), |json| Value::from_json(&json));
     Ok(outcome.with("container", shown(container)))
 }
 
-/// Carries out `state: absent`: removes the container, unless `before` is null.
+/// Handles `state: absent`: removes the container, unless `before` is null.
 fn absent(args: &Args, host: &mut Host, before: &Value) -> Result<Outcome, ModuleError> {
     let name = args.own.name.as_str();
     if matches!(before, Value::Null) {
@@ -308,7 +311,7 @@ pub(super) fn remove_called(args: &Args, name: &str) -> Command {
 
 /// Returns true if an environment variable of this name would affect Podman itself, so that its value cannot be passed through Podman's
 /// environment.
-fn is_podmans(name: &str) -> bool {
+fn affects_podman(name: &str) -> bool {
     let begins = ["CONTAINER", "DOCKER", "GO", "LD_", "LC_", "PODMAN", "REGISTRY", "SSL_", "XDG_", "_"];
     let lower = name.to_lowercase();
     lower.ends_with("_proxy") || matches!(name, "PATH" | "HOME" | "TMPDIR" | "LANG" | "USER") || begins.iter().any(|b| name.starts_with(b))
@@ -316,7 +319,7 @@ fn is_podmans(name: &str) -> bool {
 
 /// Returns the anonymous volumes of the container `called` that its replacement should keep, as `NAME:PATH[:ro]`. Leaves out paths that the
 /// task mounts, and all with `delete_volumes`.
-fn unnamed_volumes(args: &Args, called: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
+fn anonymous_volumes(args: &Args, called: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     if args.own.delete_volumes || !host.is_settled(KIND, &args.own.name) {
         return Ok(Vec::new());
     }
@@ -332,18 +335,19 @@ fn unnamed_volumes(args: &Args, called: &str, host: &mut Host) -> Result<Vec<Str
     Ok(kept.map(|(name, place, read_only)| format!("{name}:{place}{}", if read_only { ":ro" } else { "" })).collect())
 }
 
-/// Builds the `podman container create` command with these additional volumes. Values of `env` go through the environment where possible,
-/// to keep them off the command line.
+/// Builds the `podman container create` command with these additional volumes. Values of `env` are
+/// passed in the environment where possible, to keep them off the command line.
 pub(super) fn create(args: &Args, image: &str, volumes: &[String]) -> Command {
     let own = &args.own;
     let mut tail = vec!["create".to_string(), format!("--name={}", own.name)];
     let mut environment = Vec::new();
     for (name, value) in &own.env {
         let (name, text) = (name.to_string(), env_value(value));
-        if is_podmans(&name) {
+        if affects_podman(&name) {
             tail.push(format!("--env={name}={text}"));
         } else {
-            // Podman reads the value from its own environment: nobody sees it among the words of the command.
+            // Podman reads the value from its own environment, so it does not appear in the process
+            // list.
             tail.push(format!("--env={name}"));
             environment.push((name, text));
         }
@@ -394,7 +398,7 @@ fn inspect(args: &Args, name: &str, host: &mut Host) -> Result<Option<Json>, Mod
 /// Returns the container's current state in the form of `wanted`, or null if there is none. `env` has only the variables that a task named,
 /// not those of the image.
 fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
-    // A run that was killed while it put a new one in its place left the old one under another name.
+    // An interrupted replacement leaves the old container under another name.
     let (mut name, mut found) = (args.own.name.clone(), inspect(args, &args.own.name, host)?);
     if found.is_none() {
         name = name_of_old(&name);
@@ -417,7 +421,7 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
         let output = host.query(&Command::new(argv))?;
         let id = output.text().trim().to_string();
         if output.success() && container["Image"] != id.as_str() {
-            // The name leads to another image by now.
+            // The name now refers to a different image.
             map.insert(Value::str("image"), Value::from(format!("{} before", map["image"])));
         } else if output.success() && (!args.own.image_strict || map["image"].to_string().strip_prefix("localhost/") == Some(image)) {
             map.insert(Value::str("image"), Value::str(image));
@@ -433,12 +437,12 @@ fn difference(args: &Args, before: &Value, wanted: &Value) -> Vec<(String, Value
         let image = args.own.image.iter().map(|image| ("image".to_string(), Value::Null, Value::str(image)));
         return image.collect();
     };
-    // A task that only starts or stops names no image and no options.
+    // A task without an image only starts or stops the container.
     if args.own.image.is_none() {
         return Vec::new();
     }
     let secret = Value::from(args.own.env.clone()).has_secret();
-    // Without a command of its own a container has the image's, or what somebody else gave it.
+    // If the task sets no command, accept whichever one the container has.
     let but: &[&str] = if args.own.command.is_none() { &["running", "command"] } else { &["running"] };
     let mut all = spec::difference(is, to_be, but);
     for (_, before, after) in all.iter_mut().filter(|(name, ..)| secret && name == "env") {

@@ -1,4 +1,4 @@
-//! Module `podman_image`: images of Podman.
+//! The `podman_image` module: manages Podman images.
 
 use crate::{arguments, choices, module};
 use base64::Engine;
@@ -12,92 +12,94 @@ use serde_json::{Value as Json, json};
 use std::path::{Path, PathBuf};
 
 const KIND: &str = "podman image";
-/// The label by which an image tells what it was built of; the original writes it too.
-const LABEL: &str = "containerfile.hash";
+/// The label that holds the digest of an image's Containerfile. Ansible's module writes it too.
+const HASH_LABEL: &str = "containerfile.hash";
 
 choices! { pub enum State { Present = "present", Absent = "absent", Build = "build" } }
 
 arguments! {
     pub struct Args {
-        /// The image, with its registry and tag where that is needed.
+        /// Name of the image, optionally with its registry and tag.
         name: String,
-        /// Its tag, unless the name has one.
+        /// Tag to use if `name` has none.
         tag: String = "latest".to_string(),
-        /// Whether it is there; `build` has it built here.
+        /// Whether the image should exist. `build` builds it on the host.
         state: State = State::Present,
-        /// Whether one that is missing is fetched.
+        /// Pull the image if it is missing.
         pull: bool = true,
-        /// Fetches or builds it though it is there.
+        /// Pull or build the image even if it already exists. With `state: absent`, force its
+        /// removal.
         force: bool = false,
-        /// The folder that it is built in.
+        /// Directory of the build context.
         path: Option<PathBuf>,
-        /// How it is built: `file` or `container_file`, `target`, `format`, `cache`, `volume`, `annotation`, `extra_args`, ….
+        /// Build settings, such as `file` or `container_file`, `target`, `format` and `extra_args`.
         build ["build_args", "buildargs"]: Map {
-            /// Notes for other programs.
+            /// Annotations to add to the image.
             annotation: Option<Map>,
-            /// Whether steps that were done before are taken from the cache.
+            /// Use cached layers.
             cache: Option<bool>,
-            /// Removes the containers of steps also after a failure.
+            /// Remove intermediate containers even if the build fails.
             force_rm: Option<bool>,
-            /// Removes them after a success.
+            /// Remove intermediate containers after a successful build.
             rm: Option<bool>,
-            /// The format: `oci` or `docker`.
+            /// Image format: `oci` or `docker`.
             format: Option<String>,
-            /// Folders that steps see: `HOST:CONTAINER`.
+            /// Directories to mount during the build, as `HOST:CONTAINER`.
             volume: Option<Vec<String>>,
-            /// The stage to build.
+            /// Build stage to stop at.
             target: Option<String>,
-            /// The file with the instructions.
+            /// Path of the Containerfile.
             file: Option<std::path::PathBuf>,
-            /// The instructions themselves.
+            /// Content of the Containerfile, instead of `file`.
             container_file: Option<String>,
-            /// More options for `podman build`.
+            /// Additional options for `podman build`.
             extra_args: Option<String>,
         } = Map::default(),
-        /// Sends it to a registry, each time.
+        /// Push the image on every run.
         push: bool = false,
-        /// How it is sent: `dest`, `transport`, `format`, ….
+        /// Push settings, such as `dest`, `transport` and `format`.
         push_args: Map {
-            /// Where it goes.
+            /// Destination to push to.
             dest ["destination"]: Option<String>,
-            /// How it gets there: `dir`, `docker-archive`, `oci-archive`, …
+            /// Transport, such as `dir`, `docker-archive` or `oci-archive`.
             transport: Option<String>,
-            /// Compresses its layers, for the transport `dir`.
+            /// Compress the layers, with the `dir` transport.
             compress: Option<bool>,
-            /// The format of its manifest.
+            /// Manifest format.
             format: Option<String>,
-            /// Leaves its signatures out.
+            /// Discard the image's existing signatures.
             remove_signatures: Option<bool>,
-            /// The key that signs.
+            /// Key to sign the image with.
             sign_by: Option<String>,
-            /// Accepted: ssh is as the host has it set up.
+            /// Ignored. The host's SSH configuration is used.
             ssh: Option<String>,
-            /// More options for `podman push`.
+            /// Additional options for `podman push`.
             extra_args: Option<String>,
         } = Map::default(),
-        /// More options for `podman pull`.
+        /// Additional options for `podman pull`.
         pull_extra_args: Option<String>,
-        /// Its architecture.
+        /// CPU architecture of the image.
         arch: Option<String>,
-        /// Who logs in to the registry.
+        /// User name for the registry.
         username: Option<String>,
-        /// Their password.
+        /// Password for the registry.
         password: Option<String>,
-        /// A file with logins of registries.
+        /// Path of a registry credentials file.
         auth_file ["authfile"]: Option<PathBuf>,
-        /// A folder with certificates for the registry.
+        /// Directory with TLS certificates for the registry.
         ca_cert_dir: Option<PathBuf>,
-        /// Whether the registry's certificate is checked.
+        /// Verify the registry's TLS certificate. Disabling this is insecure.
         validate_certs ["tlsverify", "tls_verify"]: Option<bool>,
-        /// The program `podman`.
+        /// Name or path of the `podman` binary.
         executable: String = "podman".to_string(),
     }
 }
 
 module! {
     name: "podman_image", collection: "containers.podman", aliases: [], effects: World,
-    doc: "Images of Podman, by its program: fetched, built, sent to a registry, removed. One that was built of another file is built \
-          anew. With `force` and `push` it does so each time. No program shows a password among its words.",
+    doc: "Pulls, builds, pushes and removes images with the `podman` CLI. An image is rebuilt if \
+          its Containerfile has changed. `force` and `push` act on every run. The password never \
+          appears on a command line.",
     examples: [r#"{"name": "docker.io/library/nginx", "tag": "1.27"}"#, r#"{"name": "docker.io/library/nginx", "state": "absent"}"#],
 }
 
@@ -115,7 +117,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         None => exists(&name, host)?,
     };
     if args.state == State::Absent {
-        // A number names an image without a tag.
+        // `name` may be an image ID, which takes no tag.
         let known = if there { Some(name.clone()) } else { Some(args.name.clone()).filter(|_| host.is_settled(KIND, &name)) };
         let known = match known {
             Some(name) if there || exists(&name, host)? => name,
@@ -169,7 +171,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("image", Value::from_json(&json)))
 }
 
-/// The name with its tag, unless it has one or names a digest.
+/// Appends the tag to an image name, unless it already has a tag or digest.
 fn full_name(name: &str, tag: &str) -> String {
     let last = name.rsplit('/').next().unwrap_or_default();
     if last.contains([':', '@']) { name.to_string() } else { format!("{name}:{tag}") }
@@ -179,7 +181,8 @@ fn podman<S: Into<String>>(args: &Args, words: impl IntoIterator<Item = S>) -> C
     Command::new([args.executable.clone()].into_iter().chain(words.into_iter().map(Into::into)))
 }
 
-/// Hands `work` the options by which Podman reaches a registry; a password stands in a file that only this user can read.
+/// Calls `work` with the `podman` options for the registry. A password is passed in a file that
+/// only this user can read.
 fn with_login(
     args: &Args,
     image: &str,
@@ -233,7 +236,7 @@ fn recipe(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
 
 /// Returns the image's `containerfile.hash` label, the digest of the Containerfile that it was built from.
 fn label(args: &Args, name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let format = format!("--format={{{{index .Config.Labels {LABEL:?}}}}}");
+    let format = format!("--format={{{{index .Config.Labels {HASH_LABEL:?}}}}}");
     let output = host.query(&podman(args, ["image", "inspect", &format, name]))?;
     Ok(Some(output.text().trim().to_string()).filter(|text| output.success() && !text.is_empty() && text != "<no value>"))
 }
@@ -251,7 +254,7 @@ fn build(args: &Args, name: &str, recipe: Option<&str>, host: &mut Host) -> Resu
         given("annotation").and_then(Value::as_map).into_iter().flatten().map(|(key, value)| format!("--annotation={key}={value}")),
     );
     options.extend(args.arch.iter().map(|arch| format!("--arch={arch}")));
-    options.extend(recipe.map(|hash| format!("--label={LABEL}={hash}")));
+    options.extend(recipe.map(|hash| format!("--label={HASH_LABEL}={hash}")));
     options.extend(split_extra_args("extra_args", given("extra_args").map(ToString::to_string).as_deref())?);
     let text = given("container_file").map(ToString::to_string);
     let context = |file: &Path| args.path.clone().unwrap_or_else(|| file.parent().unwrap_or(file).to_path_buf()).display().to_string();
@@ -268,7 +271,7 @@ fn build(args: &Args, name: &str, recipe: Option<&str>, host: &mut Host) -> Resu
     })
 }
 
-/// Where an image is sent to: `dest` may be a registry's folder, or a whole name.
+/// Returns the push destination. `dest` may be a namespace in a registry or a full image name.
 fn destination(args: &Args, name: &str) -> String {
     let given = |key: &str| args.push_args.get(key).map(ToString::to_string).filter(|text| !text.is_empty());
     let last = name.rsplit('/').next().unwrap_or_default();
@@ -297,7 +300,7 @@ mod tests {
     use super::*;
     use crate::tests::bench::{Bench, merged};
 
-    /// Stands in for Podman: its images are files, its words are written down.
+    /// A fake `podman` that stores images as files and logs its arguments.
     const PODMAN: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 echo "$*" >>"$here/said"
@@ -317,7 +320,7 @@ esac
         let with = |more: serde_json::Value| {
             merged(json!({"name": "r.example:5000/nginx", "executable": "/scratch/podman", "username": "me", "password": "hidden"}), &more)
         };
-        // Its tree holds what was said: a law that compares trees does not fit.
+        // `law` cannot be used: it compares file trees, and the command log is in the tree.
         let mut changes = |args: serde_json::Value| [true, true].map(|live| bench.run(live, &MODULE, args.clone()).changes.len());
         assert_eq!(changes(with(json!({}))), [1, 0]);
         assert_eq!(changes(with(json!({"state": "absent"}))), [1, 0]);

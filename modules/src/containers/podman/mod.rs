@@ -1,4 +1,4 @@
-//! Podman, by its program: containers, pods and images.
+//! Modules that manage containers, pods and images with the `podman` CLI.
 
 pub mod container;
 pub mod image;

@@ -1,25 +1,25 @@
-//! What a container of Podman can be told: each argument with its option of `podman create`.
+//! Maps the arguments of `podman_container` to the options of `podman create`.
 
 use protocol::arguments;
 use protocol::arguments::{Argument, ArgumentError, Arguments, FromValue, Kind};
 use protocol::value::{Map, Value};
 
-/// How an argument is written as an option.
+/// How an argument is passed on the command line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Shape {
-    /// Once, with its text.
+    /// One option with a string value.
     Text,
-    /// True or false.
+    /// One option with the value `true` or `false`.
     Flag,
-    /// Once for each item.
+    /// One option for each list item.
     Each,
-    /// Once for each pair, as `KEY=VALUE`.
+    /// One option for each dictionary entry, as `KEY=VALUE`.
     Pairs,
-    /// Once for each pair, as `KEY:VALUE`.
+    /// One option for each dictionary entry, as `KEY:VALUE`.
     Colons,
 }
 
-/// An argument, its other names, its shape, its option, and what it means.
+/// An argument's name, aliases, shape, `podman` option and documentation.
 pub(super) struct Row(
     pub(super) &'static str,
     pub(super) &'static [&'static str],
@@ -51,7 +51,7 @@ impl Row {
             Shape::Text => read::<Value>(module, given, self)?.iter().map(text).collect(),
             Shape::Flag => read::<bool>(module, given, self)?.iter().map(ToString::to_string).collect(),
             Shape::Each => read::<Vec<String>>(module, given, self)?.unwrap_or_default(),
-            // `max_size`, as a dictionary has it, is Podman's `max-size`.
+            // Podman spells the key `max_size` as `max-size`.
             Shape::Pairs if self.3 == "log-opt" => {
                 let pairs = read::<Map>(module, given, self)?.map_or_else(Vec::new, |map| pairs('=', map));
                 pairs.into_iter().map(|pair| pair.replacen("max_size=", "max-size=", 1)).collect()

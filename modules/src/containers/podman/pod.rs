@@ -1,4 +1,4 @@
-//! Module `podman_pod`: pods of Podman.
+//! The `podman_pod` module: manages Podman pods.
 
 use super::options::{self, OPTIONS, Row, Shape};
 use super::{spec, unit};
@@ -23,56 +23,57 @@ choices! {
 
 arguments! {
     pub struct Own {
-        /// The pod.
+        /// Name of the pod.
         name: String,
-        /// Whether it is there, and what its containers do.
+        /// Desired state of the pod and its containers.
         state: State = State::Created,
-        /// Makes it anew though it is as it should be.
+        /// Recreate the pod even if it already matches the task. This removes its containers.
         recreate: bool = false,
-        /// Units of systemd to write: `path`, `new`, `restart_policy`, … as `podman generate systemd` has them.
+        /// Generate systemd units with these options of `podman generate systemd`, such as `path`,
+        /// `new` and `restart_policy`.
         generate_systemd: Map {
-            /// The folder into which they are written; else they are only returned.
+            /// Directory to write the units to. If omitted, they are only returned.
             path: Option<String>,
-            /// When systemd starts it again: `no`, `on-failure`, `always`, …
+            /// systemd restart policy, such as `no`, `on-failure` or `always`.
             restart_policy: Option<Value>,
-            /// How many seconds systemd waits before that.
+            /// Seconds that systemd waits before a restart.
             restart_sec: Option<i64>,
-            /// How many seconds it has to start.
+            /// Start timeout, in seconds.
             start_timeout: Option<i64>,
-            /// How many seconds it has to stop.
+            /// Stop timeout, in seconds.
             stop_timeout ["time"]: Option<i64>,
-            /// Names units by names, not by numbers.
+            /// Use names instead of IDs in the units.
             names: Option<bool>,
-            /// What the names of units of containers begin with.
+            /// Prefix for the names of container units.
             container_prefix: Option<String>,
-            /// What the names of units of pods begin with.
+            /// Prefix for the names of pod units.
             pod_prefix: Option<String>,
-            /// What stands between that and the name.
+            /// Separator between the prefix and the name.
             separator: Option<String>,
-            /// Leaves out the head with version and time.
+            /// Omit the header with the Podman version and timestamp.
             no_header: Option<bool>,
-            /// Makes it anew at each start.
+            /// Create a new pod every time the unit starts.
             new: Option<bool>,
-            /// Units after which it starts.
+            /// Units to list in `After=`.
             after: Option<Vec<String>>,
-            /// Units that it wants.
+            /// Units to list in `Wants=`.
             wants: Option<Vec<String>>,
-            /// Units that it requires.
+            /// Units to list in `Requires=`.
             requires: Option<Vec<String>>,
         } = Map::default(),
-        /// The program `podman`.
+        /// Name or path of the `podman` binary.
         executable: String = "podman".to_string(),
-        /// Accepted: `engine` shows what it did.
+        /// Ignored. `engine` always reports what it did.
         debug: bool = false,
     }
 }
 
-/// What pods and containers are both told, in the same words.
-const SHARED: &str = "blkio_weight cgroup_parent cpu_shares cpus cpuset_cpus cpuset_mems device device_read_bps device_write_bps dns \
+/// Arguments that pods share with containers.
+const SHARED_OPTIONS: &str = "blkio_weight cgroup_parent cpu_shares cpus cpuset_cpus cpuset_mems device device_read_bps device_write_bps dns \
     dns_search gidmap gpus hostname ip ip6 label label_file mac_address memory memory_swap no_hosts pid pod_id_file restart_policy \
     security_opt shm_size shm_size_systemd subgidname subuidname sysctl uidmap userns uts volume volumes_from";
 
-const OWN: &[Row] = &[
+const POD_OPTIONS: &[Row] = &[
     Row("add_host", &[], Shape::Each, "add-host", "Names for its /etc/hosts: `NAME:ADDRESS`."),
     Row("blkio_weight_device", &[], Shape::Each, "blkio-weight-device", "Its share of what single devices can do: `DEVICE:WEIGHT`."),
     Row("dns_opt", &["dns_option"], Shape::Each, "dns-option", "Options for its resolver."),
@@ -91,11 +92,11 @@ const OWN: &[Row] = &[
 
 /// Returns the table of pod options: their own, and those shared with containers.
 fn rows() -> impl Iterator<Item = &'static Row> {
-    let shared = |row: &&Row| SHARED.split_whitespace().any(|name| name == row.0);
-    OWN.iter().chain(OPTIONS.iter().filter(shared))
+    let shared = |row: &&Row| SHARED_OPTIONS.split_whitespace().any(|name| name == row.0);
+    POD_OPTIONS.iter().chain(OPTIONS.iter().filter(shared))
 }
 
-/// The arguments of a task: those of its own, and those that Podman has an option for.
+/// A task's arguments: the module's own, and those that map to `podman` options.
 #[derive(Debug, Clone)]
 pub struct Args {
     own: Own,
@@ -116,8 +117,9 @@ impl Arguments for Args {
 
 module! {
     name: "podman_pod", collection: "containers.podman", aliases: [], effects: World,
-    doc: "Pods of Podman, by its program. A pod that was made with other options is made anew, and its containers go with it; a task that \
-          gives none leaves them as they are.",
+    doc: "Manages pods with the `podman` CLI. A pod whose options differ from the task is \
+          recreated, which removes its containers. A task that sets no options leaves the \
+          existing ones unchanged.",
     examples: [r#"{"name": "shop", "ports": ["8080:80"], "state": "started"}"#, r#"{"name": "shop", "state": "absent"}"#],
 }
 
@@ -143,10 +145,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let create = pod(args, ["create".to_string(), format!("--name={name}")].into_iter().chain(args.options.iter().cloned()));
     let wanted = spec::parse(&create.argv);
-    // Who stops a pod does not want it made anew.
+    // A task that stops, kills or unpauses a pod must not recreate it.
     let only_ends = matches!(own.state, State::Stopped | State::Killed | State::Unpaused);
     let differing: Vec<(String, Value, Value)> = match before.as_map() {
-        // What would be a container's image is another way to give a pod its name.
+        // The positional argument, which is parsed as `image`, is only another way to name a pod.
         Some(is) if !args.options.is_empty() && !only_ends => spec::difference(is, &wanted, &["state", "image"]),
         _ => Vec::new(),
     };
@@ -184,8 +186,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("actions", Value::list(actions)).with("podman_actions", lines))
 }
 
-/// Returns the `podman pod` verb that takes a pod from the state `is` to the wanted one, and the state that Podman then reports; `None` if
-/// nothing is to do.
+/// Returns the `podman pod` verb that moves a pod from the state `is` to the wanted one, and the
+/// state that Podman then reports; `None` if there is nothing to do.
 fn step(wanted: State, is: &str) -> Option<(&'static str, &'static str)> {
     let runs = matches!(is, "Running" | "Degraded" | "Paused");
     match wanted {
@@ -211,7 +213,7 @@ fn inspect(args: &Args, host: &mut Host) -> Result<Option<Json>, ModuleError> {
         return if gone { Ok(None) } else { output.require("Podman cannot look at the pod").map(|_| None) };
     }
     let json: Json = serde_json::from_slice(&output.stdout).map_err(|e| Failure::new(format!("Podman's answer is no JSON: {e}")))?;
-    // Podman 5 answers with a list.
+    // Podman 5 returns a list.
     Ok(Some(if json.is_array() { json[0].clone() } else { json }))
 }
 
@@ -224,7 +226,8 @@ fn observe(args: &Args, host: &mut Host) -> Result<Value, ModuleError> {
     Ok(is.into())
 }
 
-/// Builds the return values, and generates the systemd units if asked. `made` says that the task changed the pod.
+/// Builds the return values, and generates the systemd units if requested. `made` is true if the
+/// task changed the pod.
 fn finish(args: &Args, made: bool, host: &mut Host) -> Result<Outcome, ModuleError> {
     let own = &args.own;
     let (planned, mut outcome) = (!host.is_settled(KIND, &own.name), Outcome::new());
@@ -247,7 +250,7 @@ mod tests {
     use crate::tests::bench::Bench;
     use serde_json::json;
 
-    /// Stands in for Podman, with its one pod in files: the words it was made with, and its state.
+    /// A fake `podman` that stores a single pod's create command and state in files.
     const PODMAN: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 verb=$2

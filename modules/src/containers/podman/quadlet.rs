@@ -1,12 +1,13 @@
-//! Quadlets: containers as files by which systemd starts them (podman-systemd.unit(5)).
+//! Generates Quadlet files, from which systemd starts containers; see podman-systemd.unit(5).
 
 use host::Host;
 use host::files::{Content, Desired, Entry, Mode};
 use protocol::outcome::ModuleError;
 use std::path::{Path, PathBuf};
 
-/// Options of `podman create` that have a line of their own. The others are passed on as they are.
-const LINES: [(&str, &str); 65] = [
+/// Options of `podman create` that have their own Quadlet key. All others are passed in
+/// `PodmanArgs=`.
+const QUADLET_KEYS: [(&str, &str); 65] = [
     ("annotation", "Annotation"),
     ("cap-add", "AddCapability"),
     ("device", "AddDevice"),
@@ -73,29 +74,29 @@ const LINES: [(&str, &str); 65] = [
     ("volume", "Volume"),
     ("workdir", "WorkingDir"),
 ];
-/// Where a quadlet stands, and who may read it.
+/// The location and permissions of a Quadlet file.
 #[derive(Debug)]
 pub(super) struct Place<'a> {
-    /// The folder; by default the one where systemd looks.
+    /// The directory. Defaults to the one that systemd searches.
     pub(super) folder: Option<&'a Path>,
-    /// The file's name, without its ending.
+    /// The file name, without its extension.
     pub(super) name: &'a str,
     pub(super) mode: Option<&'a Mode>,
-    /// Whether it holds a secret.
+    /// True if the file contains a secret.
     pub(super) secret: bool,
 }
 
 /// Renders a quadlet's `[Container]` section from pairs of Podman option and value, followed by the verbatim lines `more`.
 pub(super) fn text(options: &[(String, String)], more: &[String]) -> String {
     let mut rows: Vec<(usize, String)> = Vec::new();
-    let mut add = |name: &str, value: &str| match LINES.iter().position(|(option, _)| *option == name) {
+    let mut add = |name: &str, value: &str| match QUADLET_KEYS.iter().position(|(option, _)| *option == name) {
         Some(at) => {
-            let key = LINES[at].1;
+            let key = QUADLET_KEYS[at].1;
             let value =
                 if matches!(name, "env" | "label" | "annotation") { systemd_quoted(value) } else { value.replace(['\n', '\r'], " ") };
             rows.push((at, format!("{key}={value}")));
         }
-        None => rows.push((usize::MAX, format!("PodmanArgs=--{name}{}", passed_on(name, value)))),
+        None => rows.push((usize::MAX, format!("PodmanArgs=--{name}{}", podman_args_suffix(name, value)))),
     };
     for (name, value) in options {
         match (name.as_str(), value.split_once(':')) {
@@ -112,8 +113,8 @@ pub(super) fn text(options: &[(String, String)], more: &[String]) -> String {
     std::iter::once("[Container]").chain(lines).map(|line| format!("{line}\n")).collect()
 }
 
-/// Quotes and escapes a value, where needed, so that systemd reads it as one word (systemd.syntax(7)): it splits at blanks, and a line
-/// break would begin another line.
+/// Quotes and escapes a value if needed, so that systemd reads it as one word (systemd.syntax(7)).
+/// systemd splits at whitespace, and a line break would start a new directive.
 fn systemd_quoted(value: &str) -> String {
     if !value.contains(|c: char| c.is_whitespace() || matches!(c, '\'' | '"' | '\\')) {
         return value.to_string();
@@ -122,18 +123,18 @@ fn systemd_quoted(value: &str) -> String {
 }
 
 /// Formats what follows `--name` in a `PodmanArgs=` line, for an option that has no quadlet key of its own.
-fn passed_on(name: &str, value: &str) -> String {
+fn podman_args_suffix(name: &str, value: &str) -> String {
     match value {
         "true" => String::new(),
         "false" => "=false".into(),
         _ if name == "systemd" => format!("={value}"),
-        // What has several lines is still one word of this one.
+        // Quote a multi-line value to keep it on this line.
         _ if value.contains(['\n', '\r']) => format!(" {}", systemd_quoted(value)),
         _ => format!(" {value}"),
     }
 }
 
-/// Writes a quadlet.
+/// Writes a Quadlet file.
 pub(super) fn write(place: &Place<'_>, text: &str, host: &mut Host) -> Result<(), ModuleError> {
     let folder = match place.folder {
         Some(folder) => folder.to_path_buf(),

@@ -1,4 +1,4 @@
-//! A new container in the place of an old one, which stays under another name until the new one runs.
+//! Replaces a container. The old one is kept under another name until the new one is running.
 
 use super::container::{Args, create, podman, remove_called};
 use host::{Command, Host};
@@ -6,25 +6,27 @@ use protocol::outcome::{Failure, ModuleError};
 use serde_json::Value as Json;
 use std::time::{Duration, Instant};
 
-/// How long a container is watched that takes over from one that ran: what cannot read its configuration or its data ends at once.
-const TRIAL: Duration = Duration::from_secs(2);
+/// How long to watch the replacement of a running container. A container that cannot read its
+/// configuration or data exits immediately.
+const STARTUP_WATCH_TIME: Duration = Duration::from_secs(2);
 
 /// Returns the temporary name of the old container during a replacement: `NAME.replaced`.
 pub(super) fn name_of_old(name: &str) -> String {
     format!("{name}.replaced")
 }
 
-/// How an old container is replaced.
+/// The inputs for replacing a container.
 pub(super) struct Replacement<'a> {
     pub(super) args: &'a Args,
     pub(super) image: &'a str,
-    /// What the old one is called now: after a run that was killed it may have its other name already.
+    /// The old container's current name. After an interrupted run, it may already be the temporary
+    /// name.
     pub(super) called: &'a str,
-    /// Whether the old one runs.
+    /// True if the old container is running.
     pub(super) ran: bool,
-    /// Whether the new one is to run.
+    /// True if the new container should be started.
     pub(super) goal: bool,
-    /// Volumes without a name that the new one takes over, as `--volume` has them.
+    /// Anonymous volumes to carry over, in `--volume` syntax.
     pub(super) volumes: Vec<String>,
 }
 
@@ -35,7 +37,7 @@ impl Replacement<'_> {
 
     /// Returns the Podman commands in three phases: rename the old container aside; create the new one, stop the old and start the new;
     /// remove the old.
-    fn parts(&self) -> [Vec<Command>; 3] {
+    fn phases(&self) -> [Vec<Command>; 3] {
         let (name, aside) = (self.name(), name_of_old(self.name()));
         let keep = (self.called != aside).then(|| podman(self.args, ["rename", name, &aside]));
         let mut make = vec![create(self.args, self.image, &self.volumes)];
@@ -50,16 +52,16 @@ impl Replacement<'_> {
 
     /// Returns the command lines of all phases, for `podman_actions`.
     pub(super) fn lines(&self) -> Vec<String> {
-        self.parts().iter().flatten().map(Command::line).collect()
+        self.phases().iter().flatten().map(Command::line).collect()
     }
 
     /// Replaces the container, and rolls back to the old one if that fails.
     pub(super) fn carry_out(&self, host: &mut Host) -> Result<(), ModuleError> {
-        let [keep, make, dismiss] = self.parts();
+        let [keep, make, dismiss] = self.phases();
         host.carry_out_quietly(&keep)?;
-        let done = host.carry_out_quietly(&make).and_then(|()| self.watch(host)).and_then(|()| host.carry_out_quietly(&dismiss));
+        let done = host.carry_out_quietly(&make).and_then(|()| self.watch_startup(host)).and_then(|()| host.carry_out_quietly(&dismiss));
         let Err(ModuleError::Failed(mut failure)) = done else { return done };
-        match self.put_back(host) {
+        match self.roll_back(host) {
             Ok(()) => {
                 host.take_back();
                 failure.message += &format!("; the container {} is as it was before", self.name());
@@ -73,19 +75,19 @@ impl Replacement<'_> {
         Err(ModuleError::Failed(failure))
     }
 
-    /// Removes the new container, gives the old one its name back, and starts it if it was running.
-    fn put_back(&self, host: &mut Host) -> Result<(), ModuleError> {
+    /// Removes the new container, restores the old one's name, and starts it if it was running.
+    fn roll_back(&self, host: &mut Host) -> Result<(), ModuleError> {
         let (name, aside) = (self.name(), name_of_old(self.name()));
-        // It may not even have been made.
+        // Ignore failure: the new container may never have been created.
         let _ = host.perform(&podman(self.args, ["rm", "--force", "--volumes", name]))?;
         let mut steps = vec![podman(self.args, ["rename", &aside, name])];
         steps.extend(self.ran.then(|| podman(self.args, ["start", name])));
         host.carry_out_quietly(&steps)
     }
 
-    /// Fails if the new container ends at once with an error.
-    fn watch(&self, host: &mut Host) -> Result<(), ModuleError> {
-        let end = Instant::now() + TRIAL;
+    /// Fails if the new container exits with an error or restarts right after starting.
+    fn watch_startup(&self, host: &mut Host) -> Result<(), ModuleError> {
+        let end = Instant::now() + STARTUP_WATCH_TIME;
         while self.ran && self.goal && Instant::now() < end {
             let output = host.query(&podman(self.args, ["inspect", self.name()]))?;
             let all: Json = serde_json::from_slice(&output.stdout).unwrap_or_default();

@@ -1,15 +1,15 @@
-//! What a container was made with: the words of `podman create` or `podman run`, whoever wrote them.
+//! Parses the `podman create` or `podman run` command line of a container, whichever tool wrote it.
 
 use super::options::{OPTIONS, Row, Shape};
 use protocol::value::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Options that say how it was made, not what it is.
-const ASIDE: [&str; 12] =
+/// Options that affect only how the container is created, not the result.
+const IGNORED_OPTIONS: [&str; 12] =
     ["authfile", "cidfile", "detach", "log-level", "name", "pull", "quiet", "replace", "retry", "retry-delay", "sig-proxy", "tls-verify"];
-/// What options without a value there are besides those of `OPTIONS`.
+/// Options that take no value, in addition to the flags in `OPTIONS`.
 const FLAGS: [&str; 5] = ["detach", "infra", "quiet", "replace", "share-parent"];
-const SHORT: [(char, &str); 15] = [
+const SHORT_OPTIONS: [(char, &str); 15] = [
     ('a', "attach"),
     ('c', "cpu-shares"),
     ('d', "detach"),
@@ -64,7 +64,7 @@ pub(super) fn parse(argv: &[String]) -> Map {
             break;
         };
         for (at, letter) in letters.char_indices() {
-            let Some((_, name)) = SHORT.iter().find(|(short, _)| *short == letter) else { break };
+            let Some((_, name)) = SHORT_OPTIONS.iter().find(|(short, _)| *short == letter) else { break };
             let after = &letters[at + letter.len_utf8()..];
             if is_flag(name) {
                 add(name, None);
@@ -74,10 +74,11 @@ pub(super) fn parse(argv: &[String]) -> Map {
             break;
         }
     }
-    let told = options.into_iter().filter(|(name, _)| !ASIDE.contains(&name.as_str()));
+    let told = options.into_iter().filter(|(name, _)| !IGNORED_OPTIONS.contains(&name.as_str()));
     let mut found: Map = told
         .filter_map(|(name, mut values)| {
-            // Volumes without a name come from the container that was there before: no task says so.
+            // Ignore anonymous volumes: they were carried over from a previous container, not set
+            // by a task.
             values.retain(|value| name != "volume" || !is_unnamed(value.split(':').next().unwrap_or_default()));
             values.sort();
             (!values.is_empty()).then(|| (Value::from(name), Value::from(values.join(" "))))

@@ -1,4 +1,4 @@
-//! Units of systemd for a container or pod, as Podman writes them.
+//! Generates systemd units for a container or pod with `podman generate systemd`.
 
 use host::files::{Content, Desired, Entry};
 use host::{Command, Host};
@@ -6,7 +6,7 @@ use protocol::outcome::ModuleError;
 use protocol::value::{Map, Value};
 use std::path::PathBuf;
 
-/// Options of `podman generate systemd` by the names that a task gives them.
+/// Maps suboptions of `generate_systemd` to the options of `podman generate systemd`.
 const OPTIONS: [(&str, &str); 13] = [
     ("after", "after"),
     ("container_prefix", "container-prefix"),
@@ -23,22 +23,24 @@ const OPTIONS: [(&str, &str); 13] = [
     ("wants", "wants"),
 ];
 
-/// What units are for.
+/// The container or pod to generate units for.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Source<'a> {
     pub(super) program: &'a str,
     /// `container` or `pod`.
     pub(super) kind: &'a str,
     pub(super) name: &'a str,
-    /// Whether units hold a secret, which containers have in their environment.
+    /// True if the units contain a secret from the container's environment.
     pub(super) secret: bool,
-    /// Whether this task makes it: only then is known what its units say.
+    /// True if this task creates or changes it, so that the units' content is known only
+    /// afterwards.
     pub(super) made: bool,
 }
 
 impl Source<'_> {
-    /// Generates the systemd units, writes them into the folder `path` of `given` if set, and returns their texts by name. Returns `None`
-    /// if `planned`, that is, if a plan has yet to create or change the container or pod.
+    /// Generates the systemd units, writes them to the directory `path` of `given` if set, and
+    /// returns their contents by name. Returns `None` if `planned`, that is, if a plan has yet to
+    /// create or change the container or pod.
     pub(super) fn generate(&self, given: &Map, planned: bool, host: &mut Host) -> Result<Option<Map>, ModuleError> {
         let command = self.command(given);
         let folder: Option<PathBuf> = given.get("path").map(|folder| host.expand_home(&folder.to_string()));
@@ -60,7 +62,7 @@ impl Source<'_> {
         for (name, text) in folder.iter().flat_map(|_| &units) {
             let file = folder.iter().map(|folder| folder.join(format!("{name}.service"))).next().unwrap_or_default();
             let there = host.files().read(&file)?.map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-            // The head names the time.
+            // Ignore comments, since the header contains a timestamp.
             if there.is_none_or(|there| without_comments(&there) != without_comments(&text.to_string())) {
                 self.write(&file, text.to_string(), host)?;
             }
@@ -73,7 +75,7 @@ impl Source<'_> {
         for (key, value) in given.iter().filter(|(key, _)| key.as_str() != Some("path")) {
             let Some((_, option)) = OPTIONS.iter().find(|(name, _)| key.as_str() == Some(name)) else { continue };
             match value.reveal() {
-                // YAML reads the word `no` as a truth value.
+                // YAML parses `no` as a boolean.
                 Value::Bool(false) if *option == "restart-policy" => argv.push("--restart-policy=no".into()),
                 Value::List(items) => argv.extend(items.iter().map(|item| format!("--{option}={item}"))),
                 Value::Bool(on) => argv.push(format!("--{option}={on}")),

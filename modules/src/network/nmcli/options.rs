@@ -1,22 +1,22 @@
-//! What a connection of NetworkManager can be told: each argument with its property.
+//! Maps the arguments of `nmcli` to NetworkManager properties.
 
 use protocol::arguments::{Argument, Kind};
 
-/// How an argument is written as a property.
+/// How an argument is formatted as a property value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Shape {
-    /// As it is.
+    /// A string, unchanged.
     Text,
-    /// A whole number.
+    /// An integer.
     Number,
     /// `yes` or `no`.
     Flag,
-    /// Its items, with commas between them.
+    /// A comma-separated list.
     List,
 }
 
-/// An argument, its shape, its property, what that is unless the task says otherwise, and what it means. Options of bonds stand
-/// together in one property: their names follow it.
+/// An argument's name, shape, property, default and documentation. Bond options share one property,
+/// so the option's name follows the property's after a space.
 pub(super) struct Row(
     pub(super) &'static str,
     pub(super) Shape,

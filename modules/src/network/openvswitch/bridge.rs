@@ -1,4 +1,4 @@
-//! Module `openvswitch_bridge`: bridges of Open vSwitch.
+//! The `openvswitch_bridge` module: manages Open vSwitch bridges.
 
 use super::Switch;
 use crate::{arguments, choices, module};
@@ -13,30 +13,32 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The bridge.
+        /// Name of the bridge.
         bridge: String,
-        /// Whether it is there.
+        /// Whether the bridge should exist.
         state: State = State::Present,
-        /// The bridge that it is a part of, with a `vlan` of its own.
+        /// Parent bridge, to create a fake bridge for one VLAN. Requires `vlan`.
         parent: Option<String>,
-        /// The VLAN that it is in its parent, from 0 to 4095.
+        /// VLAN ID within the parent bridge, from 0 to 4095.
         vlan: Option<u64>,
-        /// What it does while its controller is away: `standalone` or `secure`.
+        /// Behaviour while the controller is unreachable: `standalone` or `secure`.
         fail_mode: Option<String>,
-        /// Notes of other systems, by their names; those that are not here go. Nothing leaves them as they are.
+        /// External IDs of the bridge. IDs that are not listed are removed. If omitted, the IDs are
+        /// left unchanged.
         external_ids: Option<Map>,
-        /// More to set in the same step: `TABLE RECORD COLUMN=VALUE`. This changes something every time.
+        /// Additional value to set, as `TABLE RECORD COLUMN=VALUE`. This reports a change on every
+        /// run.
         set: Option<String>,
-        /// How many seconds the switch may take to answer.
+        /// Timeout for `ovs-vsctl`, in seconds.
         timeout: u64 = 5,
-        /// Where the switch's database is: `unix:/path/to/socket`.
+        /// Socket of the Open vSwitch database, such as `unix:/path/to/socket`.
         database_socket: Option<String>,
     }
 }
 
 module! {
     name: "openvswitch_bridge", collection: "openvswitch.openvswitch", aliases: [], effects: World,
-    doc: "Bridges of Open vSwitch.",
+    doc: "Manages Open vSwitch bridges.",
     examples: [r#"{"bridge": "br-int", "fail_mode": "secure"}"#, r#"{"bridge": "br-int", "state": "absent"}"#],
 }
 
@@ -63,7 +65,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let make = || switch.command(["add-br".to_string(), name.to_string()].into_iter().chain(above));
     host.converge_setting(setting("state"), &Value::str("present"), is_there, |_| vec![make()])?;
-    // A plan cannot ask about a bridge that it is to make.
+    // A plan cannot query a bridge that it has yet to create.
     let planned = host.remembered(KIND, &format!("{name} state")).is_some();
     let ask = |host: &mut Host, verb: &str| match planned {
         true => Ok(String::new()),

@@ -1,4 +1,4 @@
-//! Module `openvswitch_db`: values in the database of Open vSwitch.
+//! The `openvswitch_db` module: manages values in the Open vSwitch database.
 
 use super::Switch;
 use crate::{arguments, choices, module};
@@ -11,26 +11,27 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The table, e.g. `Bridge`.
+        /// Name of the table, such as `Bridge`.
         table: String,
-        /// The record in it: a name, or `.` where the table has only one.
+        /// Name of the record, or `.` for a table with a single record.
         record: String,
-        /// The column of the record.
+        /// Column of the record.
         col: String,
-        /// The key in the column, where that holds several values by name.
+        /// Key within the column, if the column is a map.
         key: Option<String>,
-        /// The value it has.
+        /// Value to set.
         value: Option<String>,
-        /// Whether it is there.
+        /// Whether the value should be set or cleared.
         state: State = State::Present,
-        /// How many seconds the switch may take to answer.
+        /// Timeout for `ovs-vsctl`, in seconds.
         timeout: u64 = 5,
     }
 }
 
 module! {
     name: "openvswitch_db", collection: "openvswitch.openvswitch", aliases: [], effects: World,
-    doc: "Values in the database of Open vSwitch: in a column of a record, or under a key of that.",
+    doc: "Manages a value in the Open vSwitch database: a column of a record, or one key of a map \
+          column.",
     examples: [
         r#"{"table": "Open_vSwitch", "record": ".", "col": "other_config", "key": "max-idle", "value": "50000"}"#,
         r#"{"table": "Bridge", "record": "br-int", "col": "other_config", "key": "disable-in-band", "state": "absent"}"#,
@@ -40,7 +41,7 @@ module! {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Args { table, record, col, key, value, .. } = args;
     let switch = Switch { timeout: args.timeout, socket: None };
-    let place = key.as_ref().map_or_else(|| col.clone(), |key| format!("{col}:{}", word(key)));
+    let place = key.as_ref().map_or_else(|| col.clone(), |key| format!("{col}:{}", quote_value(key)));
     let observe = |host: &mut Host| {
         let doing = format!("cannot read {place} of {table} {record}");
         let text = switch.answer(host, &["--if-exists", "get", table, record, &place], &doing)?;
@@ -49,10 +50,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let (wanted, step) = match (args.state, value) {
         (State::Present, None) => return Err(ModuleError::failed("state is present but all of the following are missing: value")),
         (State::Present, Some(value)) => {
-            (Value::str(value), switch.command(["set", table.as_str(), record, &format!("{place}={}", word(value))]))
+            (Value::str(value), switch.command(["set", table.as_str(), record, &format!("{place}={}", quote_value(value))]))
         }
         (State::Absent, _) => match key {
-            Some(key) => (Value::Null, switch.command(["remove", table.as_str(), record, col, &word(key)])),
+            Some(key) => (Value::Null, switch.command(["remove", table.as_str(), record, col, &quote_value(key)])),
             None => (Value::Null, switch.command(["clear", table.as_str(), record, col])),
         },
     };
@@ -61,8 +62,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new())
 }
 
-/// Quotes a text for `ovs-vsctl` unless it has only safe characters.
-fn word(text: &str) -> String {
+/// Quotes a string for `ovs-vsctl` unless it has only safe characters.
+fn quote_value(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "_-./+%@".contains(c);
     if !text.is_empty() && text.chars().all(plain) { text.to_string() } else { Value::str(text).to_json().to_string() }
 }
@@ -83,7 +84,7 @@ mod tests {
     #[test]
     fn words_come_back() {
         for text in ["1e", "50000", "a b", "x=1,y=2", "", "10.0.0.1:6640", "say \"hi\""] {
-            assert_eq!(plain(&word(text)), if text.is_empty() { Value::str("") } else { Value::str(text) }, "{text}");
+            assert_eq!(plain(&quote_value(text)), if text.is_empty() { Value::str("") } else { Value::str(text) }, "{text}");
         }
         assert_eq!((plain("[]"), plain("")), (Value::Null, Value::Null));
     }

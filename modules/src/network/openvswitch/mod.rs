@@ -1,4 +1,4 @@
-//! Open vSwitch, by its program `ovs-vsctl`.
+//! Modules that manage Open vSwitch with `ovs-vsctl`.
 
 pub mod bridge;
 pub mod db;
@@ -6,12 +6,12 @@ pub mod db;
 use host::{Command, Host, Output};
 use protocol::outcome::{Failure, ModuleError};
 
-/// The database of a switch.
+/// The connection settings for an Open vSwitch database.
 #[derive(Debug, Clone, Copy)]
 struct Switch<'a> {
-    /// How many seconds it may take to answer.
+    /// Timeout in seconds.
     timeout: u64,
-    /// Where it is, unless it is where it usually is.
+    /// The database socket, if it is not the default.
     socket: Option<&'a str>,
 }
 

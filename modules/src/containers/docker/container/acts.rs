@@ -1,4 +1,4 @@
-//! What the engine is told to do with a container.
+//! The Docker API calls that create, update, start, stop and remove a container.
 
 use super::super::compare::{Shape, Strictness};
 use super::super::{api_minor, at, is_image_id, value};
@@ -16,19 +16,20 @@ use protocol::value::Value;
 use serde_json::{Value as Json, json};
 use std::time::{Duration, Instant};
 
-/// Since this version of the API the hardware address is the matter of each connection, and may be given when a container is made.
-const MAC_OF_ENDPOINTS: u32 = 44;
-/// Since this version it may also be given when a container joins a network later.
-const MAC_WHEN_JOINING: u32 = 54;
+/// From this API minor version, the MAC address belongs to each network endpoint and can be set
+/// when the container is created.
+const API_MINOR_ENDPOINT_MAC: u32 = 44;
+/// From this API minor version, the MAC address can also be set when connecting a network later.
+const API_MINOR_MAC_ON_CONNECT: u32 = 54;
 
-/// What a container is made of.
+/// The inputs for creating a container.
 pub(super) struct Making<'a> {
     pub(super) wishes: &'a [Wish],
     pub(super) kept: &'a Kept,
     /// `network_mode`, resolved.
     pub(super) mode: Option<&'a str>,
     pub(super) image: Option<&'a Json>,
-    /// The container that was there before; null where there was none.
+    /// The previous container, or null if there was none.
     pub(super) old: &'a Json,
 }
 
@@ -61,13 +62,13 @@ impl Job<'_> {
         let mode = making.mode.or(making.kept.mode.as_deref());
         let networks = &making.kept.networks;
         let minor = api_minor(&self.engine, host)?;
-        // Older engines let only one network be joined while a container is made.
+        // Older Docker versions accept only one network when creating a container.
         let mut endpoints = serde_json::Map::new();
         endpoints.extend(networks.iter().find(|n| mode == Some(n.name.as_str())).map(|n| (n.name.clone(), n.endpoint.clone())));
-        if (MAC_OF_ENDPOINTS..MAC_WHEN_JOINING).contains(&minor) && !endpoints.is_empty() {
+        if (API_MINOR_ENDPOINT_MAC..API_MINOR_MAC_ON_CONNECT).contains(&minor) && !endpoints.is_empty() {
             endpoints.extend(networks.iter().filter(|n| !n.endpoint["MacAddress"].is_null()).map(|n| (n.name.clone(), n.endpoint.clone())));
         }
-        if let Some(address) = body.get_mut("MacAddress").filter(|_| minor >= MAC_OF_ENDPOINTS).map(Json::take) {
+        if let Some(address) = body.get_mut("MacAddress").filter(|_| minor >= API_MINOR_ENDPOINT_MAC).map(Json::take) {
             let first = mode.filter(|mode| *mode != "default").unwrap_or("bridge");
             let endpoint = endpoints.entry(first).or_insert_with(|| json!({}));
             if endpoint["MacAddress"].is_null() {
@@ -90,7 +91,8 @@ impl Job<'_> {
         let joined = host.ask_engine(&self.engine, &format!("/containers/{id}/json"))?.unwrap_or_default();
         let strict = args.networks.is_some() && self.comparisons.of("networks", Shape::Set) == Strictness::Strict;
         let mut steps = Steps::to(networks, &joined, strict);
-        // What was joined just now has the settings it was given, though the engine shows them only once it runs.
+        // Networks connected at creation already have their settings, although Docker reports them
+        // only once the container runs.
         steps.leave.retain(|name| !endpoints.contains_key(name));
         steps.join.retain(|network| !endpoints.contains_key(&network.name));
         steps.take(&id, &self.engine, host)?;
@@ -107,7 +109,8 @@ impl Job<'_> {
             return Ok(());
         }
         let old = |key: &str| at(container, &format!("HostConfig.{key}")).as_i64().unwrap_or(0);
-        // Where no task says it, the engine made the limit of swap twice that of memory, and holds on to it.
+        // If no task set the swap limit, Docker set it to twice the memory limit, and does not
+        // adjust it on update.
         let its_own = self.args.memory_swap.is_none() && old("MemorySwap") == 2 * old("Memory");
         if let (Some(memory), true) = (body["Memory"].as_i64(), its_own) {
             body["MemorySwap"] = json!(2 * memory);
@@ -178,9 +181,10 @@ impl Job<'_> {
         Ok(String::from_utf8_lossy(&[out, err].concat()).into_owned())
     }
 
-    /// Returns the API timeout for stopping or restarting: the usual one plus `stop_timeout` (10 seconds by default).
+    /// Returns the API timeout for stopping or restarting: the normal timeout plus `stop_timeout`
+    /// (10 seconds by default).
     fn patience(&self) -> Option<Duration> {
-        // The engine answers when the container has stopped.
+        // Docker responds only after the container has stopped.
         let stop = u64::try_from(self.args.stop_timeout.unwrap_or(10)).unwrap_or(0);
         Some(self.engine.timeout + Duration::from_secs(stop))
     }
@@ -188,7 +192,7 @@ impl Job<'_> {
     /// Stops a container, or kills it with `force_kill`; a paused one is unpaused first.
     pub(super) fn stop(&self, id: &str, now: Status, host: &mut Host) -> Result<(), ModuleError> {
         if now == Status::Paused {
-            // What is frozen cannot be told to end.
+            // A paused container cannot handle the stop signal.
             host.tell_engine(&self.engine, &Call::new("POST", format!("/containers/{id}/unpause")))?;
         }
         let path = if self.args.force_kill {
@@ -200,7 +204,7 @@ impl Job<'_> {
         };
         let call = Call { patience: self.patience(), ..Call::new("POST", path) };
         let answer = host.tell_engine(&self.engine, &call)?.unwrap_or_default();
-        // One that ended meanwhile is stopped as well.
+        // 409 means that the container has already exited.
         if answer.status == 409 { Ok(()) } else { answer.require("Error stopping container").map(|_| ()) }
     }
 
@@ -218,7 +222,7 @@ impl Job<'_> {
         })
     }
 
-    /// Stops and removes, and waits until it is gone.
+    /// Stops and removes a container, and waits until it is gone.
     pub(super) fn remove(&self, container: &Json, host: &mut Host) -> Result<(), ModuleError> {
         let id = container["Id"].as_str().unwrap_or_default();
         let status = Status::of(container);
@@ -229,7 +233,8 @@ impl Job<'_> {
         let path = format!("/containers/{id}?v={}{force}", u8::from(!self.args.keep_volumes));
         let mut answer = host.tell_engine(&self.engine, &Call::new("DELETE", path.as_str()))?.unwrap_or_default();
         let end = self.args.removal_wait_timeout.map(|seconds| Instant::now() + Duration::from_secs_f64(seconds.max(0.0)));
-        // A removal that goes on already (`auto_remove`) answers 409; one that is over, 404.
+        // Docker returns 409 if removal is already in progress (`auto_remove`), and 404 if it has
+        // finished.
         loop {
             match answer.status {
                 404 => return Ok(()),

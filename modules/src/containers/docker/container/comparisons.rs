@@ -1,11 +1,11 @@
-//! How strictly a task compares a container's options.
+//! The `comparisons` option of `docker_container`.
 
 use super::super::compare::{Shape, Strictness};
 use super::Args;
 use protocol::arguments::{Arguments, FromValue, Kind};
 use protocol::outcome::ModuleError;
 
-/// How strictly options compare.
+/// The comparison strictness for each option.
 #[derive(Debug, Default)]
 pub(super) struct Comparisons {
     all: Option<Strictness>,
@@ -51,7 +51,7 @@ impl Comparisons {
     /// Returns how strictly an option is compared: by its own entry, else by `*`, else by its default.
     pub(super) fn of(&self, option: &str, shape: Shape) -> Strictness {
         let own = self.each.iter().find(|(name, _)| *name == option).map(|(_, strictness)| *strictness);
-        // How long a container may take to stop is no reason to make another one.
+        // A different stop timeout alone does not justify recreating the container.
         let usual = if option == "stop_timeout" { Strictness::Ignore } else { shape.usual() };
         own.or(self.all).unwrap_or(usual)
     }

@@ -1,4 +1,5 @@
-//! What a container that is made anew keeps of the old one, beyond what the task says: volumes, networks and addresses.
+//! Settings that a recreated container inherits from the old one although the task does not set
+//! them: volumes, networks and addresses.
 
 use super::super::compare::{Shape, Strictness};
 use super::super::{at, part, text};
@@ -12,16 +13,16 @@ use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
 
-/// What the new container gets of the old one.
+/// The settings carried over from the old container.
 #[derive(Debug, Default)]
 pub(super) struct Kept {
-    /// Mounts, as the engine takes them.
+    /// Mounts, in the format of the Docker API.
     pub(super) mounts: Vec<Json>,
-    /// What was mounted and will not be, as `SOURCE:PLACE`: its contents stay behind.
+    /// Mounts that are not carried over, as `SOURCE:TARGET`. Their data is not deleted.
     pub(super) left: Vec<String>,
-    /// All networks that the new container joins, with what the old one had there.
+    /// All networks of the new container, with the old container's endpoint settings.
     pub(super) networks: Vec<Wanted>,
-    /// The network that it is made in, where the task names none.
+    /// The network to create the container in, if the task names none.
     pub(super) mode: Option<String>,
 }
 
@@ -50,7 +51,7 @@ impl Kept {
                 Some(known) => !matches!(known, Value::Null),
                 None => host.ask_engine(engine, &format!("/networks/{}", escaped(name)))?.is_some(),
             };
-            // One that is gone meanwhile cannot be joined any more.
+            // Skip networks that no longer exist.
             if is_there {
                 kept.networks.push(network);
             } else {
@@ -108,7 +109,7 @@ impl Kept {
         let others: Vec<_> = there.iter().filter(|(name, _)| !self.networks.iter().any(|known| known.name == **name)).collect();
         for (name, endpoint) in others {
             match (is_first(name), mode) {
-                // The task names another one in its place, or it is the usual one.
+                // Skip the primary network if the task replaces it or it is the default bridge.
                 (true, Some(_)) => continue,
                 (true, None) if name == "bridge" => continue,
                 (true, None) => self.mode = Some(name.clone()),
@@ -124,7 +125,7 @@ impl Kept {
         let mut all = mounts.as_array().cloned().unwrap_or_default();
         for mount in &self.mounts {
             match all.iter_mut().find(|other| other["Target"] == mount["Target"]) {
-                // The task wants a volume there, and does not say which.
+                // The task asks for a volume at this path without naming one.
                 Some(other) => other["Source"] = mount["Source"].clone(),
                 None => all.push(mount.clone()),
             }
@@ -140,7 +141,8 @@ pub(super) fn is_unnamed(volume: &str) -> bool {
     volume.len() == 64 && volume.bytes().all(|b| b.is_ascii_hexdigit())
 }
 
-/// Returns the paths in the container at which the task says what to mount, by `volumes`, `tmpfs`, `mounts` or `volumes_from`.
+/// Returns the container paths at which the task mounts something through `volumes`, `tmpfs`,
+/// `mounts` or `volumes_from`.
 fn places(args: &Args, engine: &Engine, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let volumes = args.volumes.iter().flatten().filter_map(|volume| volume.split(':').nth(1));
     let tmpfs = args.tmpfs.iter().flatten().map(|tmpfs| tmpfs.split(':').next().unwrap_or_default());
@@ -172,7 +174,7 @@ pub(crate) fn settings(endpoint: &Json, id: &str) -> Json {
             out[key] = endpoint[key].clone();
         }
     }
-    // Engines add the beginning of the container's own identity.
+    // Docker adds the container's short ID as an alias.
     let is_own = |alias: &str| alias.len() == 12 && id.starts_with(alias);
     let aliases: Vec<&str> =
         endpoint["Aliases"].as_array().into_iter().flatten().filter_map(Json::as_str).filter(|alias| !is_own(alias)).collect();

@@ -1,4 +1,4 @@
-//! Module `docker_container`: containers, compared with all that a task says of them.
+//! The `docker_container` module: manages Docker containers.
 
 mod acts;
 mod comparisons;
@@ -30,314 +30,330 @@ choices! { pub enum State { Absent = "absent", Present = "present", Healthy = "h
 
 arguments! {
     pub struct Args {
-        /// The container's name, or the identity of one that is there.
+        /// Name of the container, or the ID of an existing one.
         name: String,
-        /// What it is: there (`present`), running (`started`), passing its health check (`healthy`), `stopped` or `absent`.
+        /// Desired state: `present` (exists), `started` (running), `healthy` (running and passing
+        /// its health check), `stopped` or `absent`.
         state: State = State::Started,
-        /// The image, by name with a tag or digest, or by identity. Needed for a container that is new.
+        /// Image, as a name with a tag or digest, or as an ID. Required to create a container.
         image: Option<String>,
-        /// When the image is pulled.
+        /// When to pull the image.
         pull: Pull = Pull::Missing,
-        /// What a plan says of `pull: always` where the registry cannot be asked.
+        /// Whether a plan shows a pull if `pull` is `always` and the registry cannot be queried.
         pull_check_mode_behavior: PullForesight = PullForesight::ImageNotPresent,
-        /// From which image inherited settings are taken for comparisons.
+        /// Which image supplies the inherited settings for comparisons: the requested one or the
+        /// container's current one.
         image_comparison: ImageComparison = ImageComparison::Desired,
-        /// What labels of the image mean that the task does not have, where labels compare strictly.
+        /// What to do if labels are compared strictly and the image has labels that the task does
+        /// not list.
         image_label_mismatch: LabelMismatch = LabelMismatch::Ignore,
-        /// What another name of the same image means.
+        /// What to do if the container uses the requested image under another name.
         image_name_mismatch: NameMismatch = NameMismatch::Recreate,
-        /// Older word for `comparisons: {image: ignore}`.
+        /// Legacy form of `comparisons: {image: ignore}`.
         ignore_image: bool = false,
-        /// How options compare: `strict`, `ignore` or `allow_more_present` by option; `*` for all others.
+        /// Comparison mode for each option: `strict`, `ignore` or `allow_more_present`. The key `*`
+        /// applies to all other options.
         comparisons: Option<Map>,
-        /// Whether options that are not given have the defaults of old.
+        /// `compatibility` applies the legacy defaults to options that the task omits.
         container_default_behavior: DefaultBehavior = DefaultBehavior::NoDefaults,
-        /// Makes the container anew even if it is as it should be.
+        /// Recreate the container even if it already matches the task.
         recreate: bool = false,
-        /// Restarts a container that runs and is as it should be.
+        /// Restart a running container that already matches the task.
         restart: bool = false,
-        /// Kills instead of stopping.
+        /// Kill the container instead of stopping it gracefully.
         force_kill ["forcekill"]: bool = false,
-        /// The signal that kills.
+        /// Signal to kill the container with.
         kill_signal: Option<String>,
-        /// Seconds until a container that is stopped is killed.
+        /// Seconds to wait for the container to stop before it is killed.
         stop_timeout: Option<i64>,
-        /// The signal that stops.
+        /// Signal to stop the container with.
         stop_signal: Option<String>,
-        /// Whether volumes without a name stay when the container goes.
+        /// Keep anonymous volumes when the container is removed. If false, their data is deleted.
         keep_volumes: bool = true,
-        /// Seconds to wait until a container is gone.
+        /// Seconds to wait for the container to be removed.
         removal_wait_timeout: Option<f64>,
-        /// Seconds to wait for `healthy`; 0 for ever.
+        /// Seconds to wait for the container to become healthy. 0 waits indefinitely.
         healthy_wait_timeout: f64 = 300.0,
-        /// Whether the task ends while the container runs; otherwise it waits for its end and fails if that fails.
+        /// Leave the container running in the background. If false, the task waits for it to exit
+        /// and fails on a non-zero exit code.
         detach: Option<bool>,
-        /// Removes the container after its end, with `detach: false`.
+        /// Remove the container after it exits, with `detach: false`.
         cleanup: bool = false,
-        /// Whether what the container wrote is returned as `container.Output` of a container that is waited for.
+        /// Ignored. With `detach: false`, the container's output is always returned as
+        /// `container.Output`.
         output_logs: bool = false,
-        /// Whether the processes are frozen.
+        /// Pause the container's processes.
         paused: Option<bool>,
-        /// Program and arguments, as a line or a list.
+        /// Command to run, as a string or a list.
         command: Option<Value>,
-        /// Takes the place of the image's entry point.
+        /// Overrides the image's entrypoint.
         entrypoint: Option<Vec<String>>,
-        /// Whether lists in `command` and `entrypoint` stay lists.
+        /// `correct` passes lists in `command` and `entrypoint` unchanged. `compatibility` joins
+        /// them with spaces and splits them again.
         command_handling: CommandHandling = CommandHandling::Correct,
-        /// User and group, by name or number.
+        /// User and group to run as, by name or ID.
         user: Option<String>,
-        /// Working folder.
+        /// Working directory in the container.
         working_dir: Option<String>,
-        /// Environment.
+        /// Environment variables.
         env: Option<Map>,
-        /// A file of the host with lines `NAME=value`; `env` wins.
+        /// Path of a file on the host with `NAME=value` lines. `env` takes precedence.
         env_file: Option<PathBuf>,
-        /// Labels.
+        /// Labels of the container.
         labels: Option<Map>,
-        /// Host name inside.
+        /// Hostname of the container.
         hostname: Option<String>,
-        /// Domain name inside.
+        /// Domain name of the container.
         domainname: Option<String>,
-        /// Keeps standard input open.
+        /// Keep standard input open.
         interactive: Option<bool>,
-        /// Gives it a terminal.
+        /// Allocate a pseudo-terminal.
         tty: Option<bool>,
-        /// Health check: `test`, `interval`, `timeout`, `retries`, `start_period`, `start_interval`, `test_cli_compatible`.
+        /// Health check settings: `test`, `interval`, `timeout`, `retries`, `start_period`,
+        /// `start_interval` and `test_cli_compatible`.
         healthcheck: Option<Map> {
-            /// The command: a line for the shell, or a list that begins with `CMD`, `CMD-SHELL` or `NONE`. Without one there is no check.
+            /// Check to run: a shell command, or a list that starts with `CMD`, `CMD-SHELL` or
+            /// `NONE`. If omitted, the health check is disabled.
             test: Option<Value>,
-            /// How long between two checks.
+            /// Time between checks.
             interval: Option<String>,
-            /// How long one may take.
+            /// Time limit for one check.
             timeout: Option<String>,
-            /// How many have to fail in a row.
+            /// Number of consecutive failures after which the container is unhealthy.
             retries: Option<i64>,
-            /// How long it has to start.
+            /// Grace period for the container to start.
             start_period: Option<String>,
-            /// How long between two checks while it starts.
+            /// Time between checks during the start period.
             start_interval: Option<String>,
-            /// Takes the image's own command where `test` is not given.
+            /// Use the image's check if `test` is omitted, instead of disabling the health check.
             test_cli_compatible: Option<bool>,
         },
-        /// When the engine starts it again.
+        /// When Docker restarts the container.
         restart_policy: Option<RestartPolicy>,
-        /// How often, with `on-failure`.
+        /// Maximum number of restarts, with `on-failure`.
         restart_retries: Option<i64>,
-        /// Removes the container as soon as it ends.
+        /// Remove the container as soon as it exits.
         auto_remove: Option<bool>,
-        /// Runs a small init as first process.
+        /// Run a minimal init process as PID 1.
         init: Option<bool>,
-        /// Ports to publish, as `docker run` writes them.
+        /// Ports to publish, in the syntax of `docker run --publish`.
         published_ports ["ports"]: Option<Vec<String>>,
-        /// Ports that are open without being published.
+        /// Ports to expose without publishing them.
         exposed_ports ["exposed", "expose"]: Option<Vec<String>>,
-        /// Publishes all open ports at free ones.
+        /// Publish all exposed ports on free host ports.
         publish_all_ports: Option<bool>,
-        /// The address where ports are published that name none.
+        /// Host address for published ports that do not specify one.
         default_host_ip: Option<String>,
-        /// `bridge`, `host`, `none`, `container:NAME`, a network's name or `default`.
+        /// Network mode: `bridge`, `host`, `none`, `container:NAME`, `default` or the name of a
+        /// network.
         network_mode: Option<String>,
-        /// Networks: each with `name`, and `ipv4_address`, `ipv6_address`, `aliases`, `links`, `mac_address`.
+        /// Networks to connect to. Each has a `name`, and optionally `ipv4_address`,
+        /// `ipv6_address`, `aliases`, `links` and `mac_address`.
         networks: Option<Vec<Map>> {
-            /// Its name.
+            /// Name of the network.
             name: String,
-            /// The address there.
+            /// IPv4 address of the container in this network.
             ipv4_address: Option<String>,
-            /// The address there, of IP version 6.
+            /// IPv6 address of the container in this network.
             ipv6_address: Option<String>,
-            /// Other names of the container there.
+            /// Additional names for the container in this network.
             aliases: Option<Vec<String>>,
-            /// Containers that it sees by other names.
+            /// Containers to link to in this network, with their aliases.
             links: Option<Vec<String>>,
-            /// The hardware address there.
+            /// MAC address of the container in this network.
             mac_address: Option<String>,
         },
-        /// Whether `networks` takes the place of the default network, as in `docker run`.
+        /// Connect to `networks` instead of the default network, as `docker run` does.
         networks_cli_compatible: bool = true,
-        /// Older word for `comparisons: {networks: strict}`.
+        /// Legacy form of `comparisons: {networks: strict}`.
         purge_networks: bool = false,
-        /// Other containers by name, with an alias: `db:store`.
+        /// Containers to link to, by name and optional alias, such as `db:store`.
         links: Option<Vec<String>>,
-        /// Hardware address.
+        /// MAC address of the container.
         mac_address: Option<String>,
-        /// Lines of /etc/hosts: addresses by name.
+        /// Additional `/etc/hosts` entries, as a dictionary from hostname to address.
         etc_hosts: Option<Map>,
-        /// Servers of names.
+        /// DNS servers.
         dns_servers: Option<Vec<String>>,
-        /// Options of the resolver.
+        /// DNS resolver options.
         dns_opts: Option<Vec<String>>,
-        /// Domains to search.
+        /// DNS search domains.
         dns_search_domains: Option<Vec<String>>,
-        /// Folders and volumes: `/host:/inside:mode`, `name:/inside`, or `/inside` alone.
+        /// Bind mounts and volumes: `/host:/container:mode`, `name:/container`, or just
+        /// `/container` for an anonymous volume.
         volumes: Option<Vec<String>>,
-        /// Driver of volumes that are new.
+        /// Driver for new volumes.
         volume_driver: Option<String>,
-        /// Containers whose volumes it has too.
+        /// Containers whose volumes are also mounted in this one.
         volumes_from: Option<Vec<String>>,
-        /// Mounts, in more words than `volumes` has.
+        /// Mounts, with more options than `volumes` offers.
         mounts: Option<Vec<Map>> {
-            /// The path inside.
+            /// Path in the container.
             target: String,
-            /// What is mounted: a volume or a path.
+            /// Volume name or host path to mount.
             source: Option<String>,
-            /// Its type: `bind`, `volume`, `tmpfs`, `npipe`, `cluster` or `image`.
+            /// Mount type: `bind`, `volume`, `tmpfs`, `npipe`, `cluster` or `image`.
             kind as "type": Option<String>,
-            /// Whether it is read-only.
+            /// Mount read-only.
             read_only: Option<bool>,
-            /// How much the container may see later what the host sees.
+            /// Consistency requirement between the host's and the container's view of the mount.
             consistency: Option<String>,
-            /// How mounts below it are passed on.
+            /// Propagation mode of a bind mount.
             propagation: Option<String>,
-            /// Makes a path of the host that is missing.
+            /// Create the host path if it does not exist.
             create_mountpoint: Option<bool>,
-            /// Leaves out what is mounted below it.
+            /// Do not include submounts in a bind mount.
             non_recursive: Option<bool>,
-            /// Fails where what is mounted below it cannot be read-only.
+            /// Fail if submounts cannot be made read-only.
             read_only_force_recursive: Option<bool>,
-            /// Leaves writable what is mounted below it.
+            /// Leave the submounts of a read-only mount writable.
             read_only_non_recursive: Option<bool>,
             /// Labels of the volume.
             labels: Option<Map>,
-            /// Leaves a new volume empty.
+            /// Do not populate a new volume with the image's files.
             no_copy: Option<bool>,
-            /// Who makes the volume.
+            /// Driver of the volume.
             volume_driver: Option<String>,
-            /// Options of that driver.
+            /// Options for the volume driver.
             volume_options: Option<Map>,
-            /// The folder in the volume or image.
+            /// Subdirectory of the volume or image to mount.
             subpath: Option<String>,
-            /// The size of a tmpfs.
+            /// Size of a tmpfs mount.
             tmpfs_size: Option<String>,
-            /// The mode of a tmpfs, as an octal number.
+            /// Mode of a tmpfs mount, in octal.
             tmpfs_mode: Option<String>,
-            /// Options of a tmpfs: dictionaries with a name each.
+            /// Options for a tmpfs mount, as a list of dictionaries with one option each.
             tmpfs_options: Option<Vec<Map>>,
         },
-        /// Folders in memory: `/path` or `/path:options`.
+        /// In-memory file systems to mount: `/path` or `/path:options`.
         tmpfs: Option<Vec<String>>,
-        /// Options of the storage driver.
+        /// Options for the storage driver.
         storage_opts: Option<Map>,
-        /// Whether its root is read-only.
+        /// Mount the container's root file system read-only.
         read_only: Option<bool>,
-        /// Size of /dev/shm.
+        /// Size of `/dev/shm`.
         shm_size: Option<String>,
-        /// Weight of its input and output, 10 to 1000.
+        /// Relative block I/O weight, from 10 to 1000.
         blkio_weight: Option<i64>,
-        /// Length of a period of the scheduler, in microseconds.
+        /// CPU scheduler period, in microseconds.
         cpu_period: Option<i64>,
-        /// Its part of a period, in microseconds.
+        /// CPU time allowed per period, in microseconds.
         cpu_quota: Option<i64>,
-        /// Weight of its computing.
+        /// Relative CPU weight.
         cpu_shares: Option<i64>,
-        /// How many CPUs it may use.
+        /// Number of CPUs that the container may use.
         cpus: Option<f64>,
-        /// Which CPUs.
+        /// CPUs that the container may run on.
         cpuset_cpus: Option<String>,
-        /// Which memory nodes.
+        /// Memory nodes that the container may use.
         cpuset_mems: Option<String>,
-        /// Memory it may use, e.g. `512M`.
+        /// Memory limit, such as `512M`.
         memory: Option<String>,
-        /// Memory it is left when there is little.
+        /// Soft memory limit, which applies when the host is low on memory.
         memory_reservation: Option<String>,
-        /// Memory and swap it may use; `unlimited` or -1 for any.
+        /// Limit for memory plus swap. `unlimited` or -1 means no limit.
         memory_swap: Option<String>,
-        /// How readily it swaps, 0 to 100.
+        /// Swappiness of the container's memory, from 0 to 100.
         memory_swappiness: Option<i64>,
-        /// Memory of the kernel it may use.
+        /// Kernel memory limit.
         kernel_memory: Option<String>,
-        /// Whether it is spared when memory runs out.
+        /// Disable the out-of-memory (OOM) killer for the container.
         oom_killer: Option<bool>,
-        /// Who goes first when memory runs out.
+        /// OOM score adjustment. Containers with a higher score are killed first when memory runs
+        /// out.
         oom_score_adj: Option<i64>,
-        /// How many processes it may have; -1 for any.
+        /// Maximum number of processes. -1 means no limit.
         pids_limit: Option<i64>,
-        /// Limits of the shell: `nofile:1024:2048`.
+        /// Resource limits, such as `nofile:1024:2048`.
         ulimits: Option<Vec<String>>,
-        /// Devices: `/dev/outside:/dev/inside:rwm`.
+        /// Host devices to add, as `/dev/host:/dev/container:rwm`.
         devices: Option<Vec<String>>,
-        /// Rules of the device cgroup.
+        /// Rules for the device cgroup.
         device_cgroup_rules: Option<Vec<String>>,
-        /// How fast it may read devices, by bytes: `path` and `rate`.
+        /// Read limits for devices in bytes per second, each with `path` and `rate`.
         device_read_bps: Option<Vec<Map>> {
-            /// The device.
+            /// Path of the device.
             path: String,
-            /// How many bytes a second, e.g. `10M`.
+            /// Bytes per second, such as `10M`.
             rate: Option<Value>,
         },
-        /// How fast it may read devices, by operations.
+        /// Read limits for devices in operations per second.
         device_read_iops: Option<Vec<Map>> {
-            /// The device.
+            /// Path of the device.
             path: String,
-            /// How many operations a second.
+            /// Operations per second.
             rate: Option<Value>,
         },
-        /// How fast it may write devices, by bytes.
+        /// Write limits for devices in bytes per second.
         device_write_bps: Option<Vec<Map>> {
-            /// The device.
+            /// Path of the device.
             path: String,
-            /// How many bytes a second, e.g. `10M`.
+            /// Bytes per second, such as `10M`.
             rate: Option<Value>,
         },
-        /// How fast it may write devices, by operations.
+        /// Write limits for devices in operations per second.
         device_write_iops: Option<Vec<Map>> {
-            /// The device.
+            /// Path of the device.
             path: String,
-            /// How many operations a second.
+            /// Operations per second.
             rate: Option<Value>,
         },
-        /// Devices of drivers, such as GPUs.
+        /// Devices to request from device drivers, such as GPUs.
         device_requests: Option<Vec<Map>> {
-            /// What it has to be able to do: lists of words, of which one has to fit.
+            /// Required capabilities, as a list of lists. A device must satisfy one of the inner
+            /// lists.
             capabilities: Option<Value>,
-            /// How many; -1 for all.
+            /// Number of devices. -1 requests all of them.
             count: Option<i64>,
-            /// Which ones.
+            /// IDs of the devices.
             device_ids: Option<Vec<String>>,
-            /// Its driver.
+            /// Device driver.
             driver: Option<String>,
-            /// The driver's options.
+            /// Options for the driver.
             options: Option<Map>,
         },
-        /// Capabilities it has besides the usual ones.
+        /// Linux capabilities to add to the default set.
         capabilities: Option<Vec<String>>,
-        /// Capabilities it has not.
+        /// Linux capabilities to drop.
         cap_drop: Option<Vec<String>>,
-        /// Whether it may do nearly everything.
+        /// Run the container in privileged mode. This is dangerous: it gives the container almost
+        /// full access to the host.
         privileged: Option<bool>,
-        /// Options of security modules.
+        /// Options for Linux security modules.
         security_opts: Option<Vec<String>>,
-        /// Other groups of its processes.
+        /// Supplementary groups for the container's processes.
         groups: Option<Vec<String>>,
-        /// Parameters of the kernel.
+        /// Kernel parameters to set in the container.
         sysctls: Option<Map>,
-        /// Parent of its cgroup.
+        /// Parent cgroup of the container.
         cgroup_parent: Option<String>,
-        /// Namespace of cgroups.
+        /// Cgroup namespace mode.
         cgroupns_mode: Option<CgroupnsMode>,
-        /// Namespace of communication between processes.
+        /// IPC namespace mode.
         ipc_mode: Option<String>,
-        /// Namespace of processes.
+        /// PID namespace mode.
         pid_mode: Option<String>,
-        /// Namespace of users: `host` or empty.
+        /// User namespace mode: `host` or an empty string.
         userns_mode: Option<String>,
-        /// Namespace of host names.
+        /// UTS (hostname) namespace mode.
         uts: Option<String>,
-        /// The runtime that runs it.
+        /// Container runtime to use.
         runtime: Option<String>,
-        /// System and architecture, e.g. `linux/arm64`.
+        /// Operating system and architecture, such as `linux/arm64`.
         platform: Option<String>,
-        /// Where its output goes.
+        /// Logging driver.
         log_driver: Option<String>,
-        /// Options of the log driver.
+        /// Options for the logging driver.
         log_options ["log_opt"]: Option<Map>,
     } with docker connection
 }
 
 module! {
     name: "docker_container", collection: "community.docker", aliases: [], effects: World,
-    doc: "Containers of a Docker Engine, spoken to over its API. Every option that a task gives is compared with the container; what \
-          the engine can change in place is changed there, and only otherwise is the container made anew. With `pull: always` the \
-          registry is asked first what it has, so a plan tells whether an image would be pulled.",
+    doc: "Manages Docker containers through the Docker Engine API. Every option that the task \
+          sets is compared with the container. Differences are applied in place if Docker allows \
+          it; otherwise the container is recreated. With `pull: always`, the registry is queried \
+          first, so a plan shows whether the image would be pulled.",
     examples: [
         r#"{"name": "web", "image": "nginx:1.27", "published_ports": ["8080:80"], "restart_policy": "unless-stopped", "env": {"TZ": "UTC"}, "volumes": ["/srv/web:/usr/share/nginx/html:ro"]}"#,
         r#"{"name": "db", "image": "postgres:16", "networks": [{"name": "back", "aliases": ["store"]}], "memory": "512M", "healthcheck": {"test": ["CMD", "pg_isready"], "interval": "10s"}, "state": "healthy"}"#,
@@ -347,7 +363,7 @@ module! {
 
 use run::converge;
 
-/// Puts a value at a path of names, making the dictionaries on the way.
+/// Sets the value at a dotted path, creating intermediate objects as needed.
 pub(crate) fn put(json: &mut Json, path: &str, value: Json) {
     let mut at = json;
     for name in path.split('.') {
@@ -378,7 +394,7 @@ mod tests {
         assert_eq!(of(json!({"name": "web", "purge_networks": true})).1, Strictness::Strict);
     }
 
-    /// What an engine of this version is sent to make a container of.
+    /// Returns the body of the create request sent to a mock Docker with this API version.
     fn sent(version: &str, more: Json) -> Json {
         let server = Server::start(&[
             ("/version", "200 OK", &json!({"ApiVersion": version}).to_string()),
@@ -402,7 +418,7 @@ mod tests {
         assert_eq!((&old["MacAddress"], endpoint(&old, "bridge")), (&own["mac_address"], Json::Null));
         let new = sent("1.52", own.clone());
         assert_eq!((&new["MacAddress"], endpoint(&new, "bridge")), (&Json::Null, own["mac_address"].clone()));
-        // Until 1.54 one that is given for a further network only counts when the container is made.
+        // Before API 1.54, the MAC address for an additional network takes effect only at creation.
         let networks = json!({"networks": [{"name": "front"}, {"name": "back", "mac_address": "02:42:ac:11:00:0a"}]});
         assert_eq!(endpoint(&sent("1.52", networks.clone()), "back"), "02:42:ac:11:00:0a");
         assert_eq!(endpoint(&sent("1.54", networks), "back"), Json::Null);

@@ -1,4 +1,4 @@
-//! The option `mounts` of a container.
+//! The `mounts` option of `docker_container`.
 
 use super::super::{bytes, part, text, texts};
 use protocol::arguments::FromValue;

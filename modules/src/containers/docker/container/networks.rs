@@ -1,4 +1,4 @@
-//! The networks of a container.
+//! Connects a container to the networks that its task requests.
 
 use super::super::compare::{Shape, Strictness};
 use super::super::{at, part, text};
@@ -11,12 +11,12 @@ use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
 
-/// A network that the container shall be in.
+/// A network that the container should be connected to.
 #[derive(Debug, Clone)]
 pub(super) struct Wanted {
-    /// Its name as the task gives it.
+    /// The network's name, as written in the task.
     pub(super) name: String,
-    /// The settings of the connection, as the engine takes them.
+    /// The endpoint settings, in the format of the Docker API.
     pub(super) endpoint: Json,
 }
 
@@ -44,14 +44,14 @@ pub(super) fn wanted(args: &Args) -> Result<Vec<Wanted>, ModuleError> {
     Ok(all)
 }
 
-/// What has to be done to the networks of a container.
+/// The changes needed to a container's network connections.
 #[derive(Debug, Default)]
 pub(super) struct Steps {
-    /// Networks it leaves.
+    /// Networks to disconnect from.
     pub(super) leave: Vec<String>,
-    /// Networks it joins.
+    /// Networks to connect to.
     pub(super) join: Vec<Wanted>,
-    /// Names before and after, for people.
+    /// The network names before and after, for the diff.
     pub(super) shown: (Vec<String>, Vec<String>),
 }
 
@@ -73,13 +73,14 @@ impl Steps {
     /// from all others.
     pub(super) fn to(wanted: &[Wanted], container: &Json, only: bool) -> Steps {
         let mut steps = Steps::default();
-        // A container that shares another one's network, or the host's, is in none of its own.
+        // A container that shares the network stack of another container or the host has no
+        // networks of its own.
         let there = at(container, "NetworkSettings.Networks").as_object().cloned().unwrap_or_default();
         steps.shown.0 = there.keys().cloned().collect();
         steps.shown.1 = steps.shown.0.clone();
         for network in wanted {
             match there.get(&network.name) {
-                Some(endpoint) if is_met(&network.endpoint, endpoint) => {}
+                Some(endpoint) if endpoint_matches(&network.endpoint, endpoint) => {}
                 Some(_) => {
                     steps.leave.push(network.name.clone());
                     steps.join.push(network.clone());
@@ -110,8 +111,9 @@ impl Steps {
     }
 }
 
-/// Whether the connection is as wanted; what the task does not say is free.
-fn is_met(wanted: &Json, there: &Json) -> bool {
+/// Returns true if the endpoint has the requested settings. Settings that the task omits are
+/// ignored.
+fn endpoint_matches(wanted: &Json, there: &Json) -> bool {
     let address = |path: &str, actual: &str| match at(wanted, path).as_str() {
         None => true,
         Some(text) => {
@@ -136,7 +138,7 @@ fn same_address(a: &str, b: &str) -> bool {
     }
 }
 
-/// Makes a container leave a network.
+/// Disconnects a container from a network.
 pub(super) fn leave(name: &str, id: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let call = Call::post(format!("/networks/{}/disconnect", escaped(name)), &json!({"Container": id}));
     host.tell_engine(engine, &call)?
@@ -145,7 +147,7 @@ pub(super) fn leave(name: &str, id: &str, engine: &Engine, host: &mut Host) -> R
         .map(|_| ())
 }
 
-/// Makes a container join a network.
+/// Connects a container to a network.
 fn join(network: &Wanted, id: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let body = json!({"Container": id, "EndpointConfig": network.endpoint});
     let call = Call::post(format!("/networks/{}/connect", escaped(&network.name)), &body);
@@ -164,7 +166,7 @@ pub(super) fn default_ip(args: &Args, wanted: &[Wanted], engine: &Engine, host: 
     }
     let names = wanted.iter().map(|w| w.name.as_str()).chain(["bridge"]);
     for name in names {
-        // A network that this plan makes has no such option that could be asked for.
+        // A network that this plan creates cannot be queried for the option.
         if host.remembered("network", name).is_some() {
             continue;
         }
@@ -177,7 +179,7 @@ pub(super) fn default_ip(args: &Args, wanted: &[Wanted], engine: &Engine, host: 
     Ok("0.0.0.0".into())
 }
 
-/// `network_mode`, or the first network's name where none is given.
+/// Returns `network_mode`, defaulting to the first network's name with `networks_cli_compatible`.
 pub(super) fn mode(args: &Args) -> Option<String> {
     let first = args.networks.as_ref().filter(|_| args.networks_cli_compatible).and_then(|n| n.first());
     args.network_mode.clone().or_else(|| first.and_then(|map| part(map, "name").map(text)))
@@ -209,7 +211,7 @@ mod tests {
             (json!({"Links": ["db:db"]}), false),
             (json!({"Links": []}), true),
         ] {
-            assert_eq!(is_met(&wanted, &there), met, "{wanted}");
+            assert_eq!(endpoint_matches(&wanted, &there), met, "{wanted}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The options of a container: what a task wants of each, where the engine keeps it, and what is there.
+//! Maps each container option to its field in the Docker API, with its requested and actual value.
 
 use super::super::compare::{Shape, satisfies};
 use super::super::{at, bytes, nanoseconds, part, text, texts};
@@ -13,24 +13,24 @@ use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 
-/// One option of a container.
+/// One container option that the task sets.
 #[derive(Debug, Clone)]
 pub(super) struct Wish {
-    /// Its argument.
+    /// The name of the module argument.
     pub(super) option: &'static str,
-    /// Where it stands when a container is made, e.g. `HostConfig.Memory`.
+    /// The path of the field in a create request, such as `HostConfig.Memory`.
     pub path: &'static str,
-    /// What is sent when a container is made.
+    /// The value to send in a create request.
     pub(super) sent: Json,
-    /// What a container that has it shows, that of its image included.
+    /// The value that a matching container reports, including what it inherits from the image.
     pub(super) wanted: Json,
-    /// What the container shows.
+    /// The value that the container currently reports.
     pub(super) there: Json,
-    /// What it is for comparisons.
+    /// The data shape, which determines how the option is compared.
     pub(super) shape: Shape,
-    /// Whether the engine changes it in a container that runs.
+    /// True if Docker can update the option on a running container.
     pub(super) in_place: bool,
-    /// The other container that it names, if only apply can tell who that is.
+    /// The name of a referenced container whose ID is known only after apply.
     pub(super) to_come: Option<String>,
 }
 
@@ -40,15 +40,15 @@ impl Wish {
     }
 }
 
-/// What the wishes are read against.
+/// The current state that the options are compared against.
 pub(super) struct Ground<'a> {
-    /// The container as it is; null where there is none.
+    /// The existing container, or null if there is none.
     pub(super) container: &'a Json,
-    /// The image whose settings the container inherits; null where it is not known.
+    /// The image whose settings the container inherits, or null if it is unknown.
     pub(super) image: &'a Json,
-    /// The engine that has them.
+    /// The Docker daemon.
     pub(super) engine: &'a Engine,
-    /// Where ports are published that name no address.
+    /// The host address for published ports that do not specify one.
     pub(super) default_ip: String,
     /// `network_mode`, resolved.
     pub(super) network_mode: Option<Namespace>,
@@ -134,7 +134,7 @@ pub(super) fn wishes(args: &Args, ground: &Ground<'_>, host: &mut Host) -> Resul
     devices(args, &mut wishes)?;
     add_inherited_options(args, &mut wishes, ground, host)?;
     add_storage_options(args, &mut wishes, ground, host)?;
-    // A plan's container shows what the plan made of it.
+    // If an earlier task in the plan changed the container, compare with the planned values.
     for wish in &mut wishes.all {
         if let Some(planned) = ground.container.get("Planned").and_then(|planned| planned.get(wish.path)) {
             wish.there = planned.clone();
@@ -146,7 +146,7 @@ pub(super) fn wishes(args: &Args, ground: &Ground<'_>, host: &mut Host) -> Resul
 /// Adds the options for the container's process: command, user, health check and so on.
 fn add_process_options(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
     let handled = |words: Vec<String>| match args.command_handling {
-        // To the engine, no words are those of the image.
+        // Docker treats an empty list as a request for the image's default.
         _ if words.is_empty() => Ok(None),
         CommandHandling::Correct => Ok(Some(words)),
         CommandHandling::Compatibility => host::processes::command::words(&words.join(" ")).map(Some).map_err(ModuleError::failed),
@@ -233,7 +233,7 @@ fn limits(args: &Args, wishes: &mut Wishes<'_>) -> Result<(), ModuleError> {
         wishes.add("restart_policy", "HostConfig.RestartPolicy", Shape::Value, wanted);
         wishes.last(|wish| {
             wish.in_place = true;
-            // Compared by what is given alone.
+            // Compare only the keys that the task sets.
             let keys = wish.wanted.as_object().cloned().unwrap_or_default();
             let there: serde_json::Map<String, Json> =
                 keys.keys().filter_map(|key| Some((key.clone(), wish.there.get(key)?.clone()))).collect();
@@ -265,7 +265,7 @@ fn add_isolation_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'
     wishes.value("auto_remove", "HostConfig.AutoRemove", args.auto_remove);
     wishes.list("capabilities", "HostConfig.CapAdd", Shape::Set, args.capabilities.as_ref());
     wishes.list("cap_drop", "HostConfig.CapDrop", Shape::Set, args.cap_drop.as_ref());
-    // The engine writes them with and without their prefix, by its version.
+    // Whether Docker reports the `CAP_` prefix depends on its version.
     for wish in wishes.all.iter_mut().filter(|wish| matches!(wish.option, "capabilities" | "cap_drop")) {
         wish.wanted = plain_capabilities(&wish.wanted);
         wish.there = plain_capabilities(&wish.there);
@@ -447,7 +447,7 @@ fn add_storage_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>
     }
     wishes.list("volumes_from", "HostConfig.VolumesFrom", Shape::Set, args.volumes_from.as_ref());
     for name in args.volumes_from.iter().flatten().filter(|_| !ground.container.is_null()) {
-        // Whoever was made anew since may have other volumes now.
+        // The other container may have been recreated with different volumes.
         let other = others::find(name.split(':').next().unwrap_or_default(), ground.engine, host)?;
         if let Other::There(other) | Other::ToCome(other) = other
             && !others::shares(ground.container, &other)
@@ -465,7 +465,8 @@ fn add_storage_options(args: &Args, wishes: &mut Wishes<'_>, ground: &Ground<'_>
         let wanted = mounts.iter().map(super::mounts::mount).collect::<Result<Vec<_>, _>>()?;
         wishes.add("mounts", "HostConfig.Mounts", Shape::Set, Json::Array(wanted));
         wishes.last(|wish| {
-            // A volume without a name that came from a container before is nothing that a task could name.
+            // Ignore anonymous volumes carried over from a previous container, since a task cannot
+            // name them.
             let told = |mount: &Json| wish.wanted.as_array().into_iter().flatten().any(|wanted| wanted["Target"] == mount["Target"]);
             let own = |mount: &&Json| told(mount) || !mount["Source"].as_str().is_some_and(is_unnamed);
             wish.there = wish.there.as_array().into_iter().flatten().filter(own).cloned().collect();

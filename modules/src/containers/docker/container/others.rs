@@ -1,4 +1,4 @@
-//! Other containers that a task names: the engine keeps their identities instead.
+//! Resolves other containers that a task refers to by name, since Docker stores their IDs.
 
 use super::super::at;
 use host::Host;
@@ -7,14 +7,14 @@ use protocol::outcome::ModuleError;
 use protocol::value::Value;
 use serde_json::Value as Json;
 
-/// Another container.
+/// The result of looking up another container.
 #[derive(Debug, Clone)]
 pub(super) enum Other {
-    /// It is there.
+    /// The container exists.
     There(Json),
-    /// A plan makes it, or makes it anew: who it is shows only then.
+    /// The plan creates or recreates the container, so its ID is not known yet.
     ToCome(Json),
-    /// There is none.
+    /// The container does not exist.
     Missing,
 }
 
@@ -39,14 +39,14 @@ pub(super) fn own_name(container: &Json) -> &str {
     container["Name"].as_str().unwrap_or_default().trim_start_matches('/')
 }
 
-/// A namespace, which may be another container's.
+/// A namespace mode, which may refer to another container.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Namespace {
-    /// In the engine's words: `container:` with an identity, or anything else as the task has it.
+    /// The mode for the Docker API: `container:ID`, or any other mode as written in the task.
     pub(super) mode: String,
-    /// What else the engine may show for the same.
+    /// Other spellings that Docker may report for the same mode.
     same: Vec<String>,
-    /// The container whose it is, if only apply can tell who that is.
+    /// The name of the container that owns the namespace, if its ID is known only after apply.
     pub(super) to_come: Option<String>,
 }
 
@@ -58,7 +58,8 @@ impl Namespace {
         Ok(match find(name, engine, host)? {
             Other::There(there) => {
                 let id = there["Id"].as_str().unwrap_or(name);
-                // An engine keeps the words it was given where another program gave them.
+                // If another client created the container, Docker reports the name that the client
+                // used.
                 let same = vec![mode.to_string(), format!("container:{}", own_name(&there))];
                 Namespace { mode: format!("container:{id}"), same, to_come: None }
             }
@@ -73,11 +74,11 @@ impl Namespace {
     }
 }
 
-/// Returns false if `container` has another volume than `other` at a path that it takes from it by `volumes_from`, as happens when `other`
-/// was recreated.
+/// Returns false if `container` and `other` have different volumes at a path shared through
+/// `volumes_from`, as happens after `other` is recreated.
 pub(super) fn shares(container: &Json, other: &Json) -> bool {
     let list = |path: &str| at(container, path).as_array().into_iter().flatten();
-    // At a place where it has something of its own it does not share.
+    // The container's own mounts override shared ones at the same path.
     let binds = list("HostConfig.Binds").filter_map(|bind| bind.as_str()?.split(':').nth(1));
     let own: Vec<&str> = binds.chain(list("HostConfig.Mounts").filter_map(|mount| mount["Target"].as_str())).collect();
     let mounts = at(other, "Mounts").as_array().into_iter().flatten();

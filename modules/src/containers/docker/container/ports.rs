@@ -1,4 +1,4 @@
-//! Ports that containers publish, as `docker run --publish` writes them.
+//! Parses published ports in the syntax of `docker run --publish`.
 
 use protocol::outcome::{Failure, ModuleError};
 use serde_json::{Value as Json, json};
@@ -67,7 +67,7 @@ fn expand(text: &str, default_ip: &str) -> Result<Vec<(String, String, String)>,
     };
     let (ip, host) = match front {
         None => (default_ip, ""),
-        // An address of IP version 6 stands in brackets.
+        // IPv6 addresses are enclosed in brackets.
         Some(front) => match front.rsplit_once(':') {
             Some((ip, host)) => (ip.trim_matches(['[', ']']), host),
             None if front.starts_with('[') => (front.trim_matches(['[', ']']), ""),
@@ -87,7 +87,7 @@ fn expand(text: &str, default_ip: &str) -> Result<Vec<(String, String, String)>,
     }
     let (first, last) = range_of(host, text)?;
     if from == to {
-        // One port of the container takes a free one of the range.
+        // For a single container port, Docker picks a free host port from the range.
         return Ok(vec![(format!("{from}/{protocol}"), ip.to_string(), host.to_string())]);
     }
     Ok((first..=last).zip(inside).map(|(host, p)| (format!("{p}/{protocol}"), ip.to_string(), host.to_string())).collect())

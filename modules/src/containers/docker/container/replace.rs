@@ -1,5 +1,5 @@
-//! Puts a new container in the place of one that is there. The old one stays under another name until the new one has shown that it runs,
-//! and takes its place again where the new one cannot be made or started.
+//! Replaces an existing container. The old container is kept under another name until the new one
+//! is running, and is restored if the new one cannot be created or started.
 
 use super::super::at;
 use super::acts::Making;
@@ -14,8 +14,9 @@ use protocol::outcome::{Failure, ModuleError};
 use serde_json::{Value as Json, json};
 use std::time::{Duration, Instant};
 
-/// How long a container is watched that takes over from one that ran: what cannot read its configuration or its data ends at once.
-const TRIAL: Duration = Duration::from_secs(2);
+/// How long to watch the replacement of a running container. A container that cannot read its
+/// configuration or data exits immediately.
+const STARTUP_WATCH_TIME: Duration = Duration::from_secs(2);
 
 /// Returns the temporary name of the old container during a replacement: `NAME.replaced`.
 pub(super) fn name_of_old(name: &str) -> String {
@@ -32,7 +33,7 @@ impl Job<'_> {
     pub(super) fn replace(&self, old: &Json, making: &Making<'_>, after: Status, host: &mut Host) -> Result<(String, bool), ModuleError> {
         let new = name_of_new(&self.args.name);
         self.clear(&new, host)?;
-        // What cannot be made at all costs the old one not even a stop.
+        // Create the new container first, so that the old one keeps running if creation fails.
         let done = self.create(&new, making, host).and_then(|id| {
             let started = self.take_over(old, &id, after, host)?;
             Ok((id, started))
@@ -54,7 +55,7 @@ impl Job<'_> {
             self.stop(former, status, host)?;
         }
         let aside = name_of_old(name);
-        // A run that was killed may have left either name taken.
+        // An interrupted run may have left a container under either name.
         self.clear(if own_name(old) == aside { name } else { &aside }, host)?;
         if own_name(old) != aside {
             self.rename(former, &aside, host)?;
@@ -62,7 +63,7 @@ impl Job<'_> {
         self.rename(id, name, host)?;
         let started = self.run(id, Status::Made, after, false, host)?;
         if started && status.runs() && self.args.detach != Some(false) {
-            self.watch(id, host)?;
+            self.watch_startup(id, host)?;
         }
         if self.args.state == State::Healthy {
             self.wait_until_healthy(host)?;
@@ -78,15 +79,15 @@ impl Job<'_> {
         if goes { Ok(()) } else { answer.require(&format!("Error giving a container the name {name}")).map(|_| ()) }
     }
 
-    /// Gives the old container its name back, where a run was killed before the new one ran.
+    /// Restores the old container's name after a run was interrupted before the new one started.
     pub(super) fn call_back(&self, id: &str, host: &mut Host) -> Result<(), ModuleError> {
         self.clear(&self.args.name, host)?;
         self.rename(id, &self.args.name, host)
     }
 
-    /// Fails if a container that has just been started ends with an error, or is started again and again.
-    fn watch(&self, id: &str, host: &mut Host) -> Result<(), ModuleError> {
-        let end = Instant::now() + TRIAL;
+    /// Fails if a newly started container exits with an error or enters a restart loop.
+    fn watch_startup(&self, id: &str, host: &mut Host) -> Result<(), ModuleError> {
+        let end = Instant::now() + STARTUP_WATCH_TIME;
         while Instant::now() < end {
             let Some(container) = host.ask_engine(&self.engine, &format!("/containers/{id}/json"))? else { return Ok(()) };
             let state = &container["State"];
@@ -120,7 +121,7 @@ impl Job<'_> {
         self.discard(there["Id"].as_str().unwrap_or_default(), false, host)
     }
 
-    /// Removes what a run that was killed left under any of the names used here.
+    /// Removes any containers that an interrupted replacement left behind.
     pub(super) fn clear_up(&self, host: &mut Host) -> Result<(), ModuleError> {
         let name = self.args.name.as_str();
         [name, &name_of_old(name), &name_of_new(name)].into_iter().try_for_each(|name| self.clear(name, host))
@@ -147,7 +148,7 @@ impl Job<'_> {
     fn restore(&self, old: &Json, why: ModuleError, host: &mut Host) -> ModuleError {
         let ModuleError::Failed(mut failure) = why else { return why };
         let name = &self.args.name;
-        match self.put_back(old, host) {
+        match self.roll_back(old, host) {
             Ok(()) => {
                 host.take_back();
                 failure.message += &format!("; the container {name} is as it was before");
@@ -161,7 +162,7 @@ impl Job<'_> {
     }
 
     /// Removes the new container and gives the old one its name and running state back, recreating it if it is gone.
-    fn put_back(&self, old: &Json, host: &mut Host) -> Result<(), ModuleError> {
+    fn roll_back(&self, old: &Json, host: &mut Host) -> Result<(), ModuleError> {
         let (name, status) = (self.args.name.as_str(), Status::of(old));
         self.discard(&name_of_new(name), true, host)?;
         let id = old["Id"].as_str().unwrap_or_default();
@@ -170,7 +171,7 @@ impl Job<'_> {
             self.discard(name, true, host)?;
         }
         let id = match &now {
-            None => self.make_again(old, host)?,
+            None => self.recreate_old(old, host)?,
             Some(now) => {
                 if own_name(now) != name {
                     self.rename(id, name, host)?;
@@ -186,7 +187,7 @@ impl Job<'_> {
     }
 
     /// Recreates the old container from its inspection data after `auto_remove` deleted it. Returns the new ID.
-    fn make_again(&self, old: &Json, host: &mut Host) -> Result<String, ModuleError> {
+    fn recreate_old(&self, old: &Json, host: &mut Host) -> Result<String, ModuleError> {
         let id = old["Id"].as_str().unwrap_or_default();
         let mut body = old["Config"].clone();
         body["Image"] = old["Image"].clone();

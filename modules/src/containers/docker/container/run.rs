@@ -1,4 +1,4 @@
-//! Makes a container be as a task says.
+//! Converges a container to the state that its task requests.
 
 use super::super::compare::{Shape, Strictness};
 use super::super::{at, image_name, image_parts, is_image_id, short_id, value};
@@ -20,7 +20,7 @@ use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::{Value as Json, json};
 
-/// What is to be done, and with what.
+/// A `docker_container` task with its Docker connection and comparison modes.
 pub(super) struct Job<'a> {
     pub(super) args: &'a Args,
     pub(super) engine: Engine,
@@ -52,7 +52,7 @@ pub(super) fn converge(given: &Args, host: &mut Host) -> Result<Outcome, ModuleE
     }
     let mut job = Job { args: &args, engine: args.engine(host)?, comparisons: Comparisons::read(&args)? };
     let container = job.inspect(host)?;
-    // It may have been named by its identity, or by the beginning of that.
+    // The task may identify the container by its ID or an ID prefix.
     let own = Some(own_name(&container)).filter(|own| !own.is_empty() && *own != name_of_old(&args.name));
     let named = Args { name: own.unwrap_or(&args.name).to_string(), ..args.clone() };
     job.args = &named;
@@ -74,7 +74,7 @@ impl Job<'_> {
             Other::Missing => Json::Null,
         };
         if host.remembered("container", name).is_none() && matches!(Status::of(&there), Status::Missing | Status::Made) {
-            // A run that was killed while it put a new one in its place left the old one under another name.
+            // An interrupted replacement leaves the old container under another name.
             let aside = host.ask_engine(&self.engine, &format!("/containers/{}/json", escaped(&name_of_old(name))))?;
             return Ok(aside.unwrap_or(there));
         }
@@ -123,13 +123,13 @@ impl Job<'_> {
             change = change.field("image", before, after);
         }
         for wish in &differing {
-            // What the image brings is no news of a container that is made of it.
+            // For a new container, omit values inherited from the image from the diff.
             let told = if new && matches!(wish.option, "env" | "labels") { &wish.sent } else { &wish.wanted };
             let told = wish.to_come.as_ref().map_or_else(|| value(told), |name| Value::unknown(format!("the container {name}")));
             change = change.field(wish.option, if new { Value::Null } else { value(&wish.there) }, told);
         }
         if !kept.left.is_empty() {
-            // Its contents stay where they are; the new container does not see them.
+            // The data is not deleted, but the new container cannot access it.
             change = change.field("mounts left behind", kept.left.clone(), Value::Null);
         }
         let aside = name_of_old(&args.name);
@@ -183,8 +183,9 @@ impl Job<'_> {
         self.finish(ended, host)
     }
 
-    /// Waits for health if `state: healthy`, then builds the return values. `ended` is the exit code and output of a container that was
-    /// waited for; a non-zero code fails the task.
+    /// Waits for the container to become healthy if `state: healthy`, then builds the return
+    /// values. `ended` is the exit code and output of a container that was waited for; a non-zero
+    /// code fails the task.
     fn finish(&self, ended: Option<(i64, String)>, host: &mut Host) -> Result<Outcome, ModuleError> {
         if self.args.state == State::Healthy && host.is_live() {
             self.wait_until_healthy(host)?;
@@ -205,8 +206,8 @@ impl Job<'_> {
         Ok(outcome.with("container", value(&container)))
     }
 
-    /// Returns the inspection data of the image that the container should have, pulling it as `pull` says. Returns `None` if it is not
-    /// there, as when a plan would pull it.
+    /// Returns the inspection data of the image that the container should have, pulling it
+    /// according to `pull`. Returns `None` if the image is missing, as when a plan would pull it.
     fn image(&self, container: &Json, host: &mut Host) -> Result<Option<Json>, ModuleError> {
         let Some(name) = &self.args.image else {
             if container.is_null() {
@@ -215,7 +216,8 @@ impl Job<'_> {
             return pull::find(container["Image"].as_str().unwrap_or_default(), &self.engine, host);
         };
         if !container.is_null() && self.comparisons.of("image", Shape::Value) == Strictness::Ignore && !self.args.recreate {
-            // What the container has may stay, whatever the registry has: but what is made anew needs an image that is there.
+            // The container may keep its image, so skip the registry. Recreating it still needs a
+            // local image.
             return Ok(pull::find(&full_name(name), &self.engine, host)?.filter(|image| !image.is_null()));
         }
         let policy = match self.args.pull {
@@ -236,15 +238,16 @@ impl Job<'_> {
         let full = full_name(name);
         let same_name = there == full || full_name(there) == full;
         let Some(image) = image else {
-            // It would be pulled: another one, unless this plan made the container of it already.
+            // The image would be pulled. Treat it as different, unless this plan already created
+            // the container from it.
             let to_come = if same_name { Value::unknown(format!("the image {full}")) } else { Value::from(full) };
             return Ok(container.get("Planned").is_none().then(|| (Value::str(there), to_come)));
         };
-        let is_same = is_of(container, image);
+        let is_same = uses_image(container, image);
         if is_same && (same_name || is_image_id(name) || self.args.image_name_mismatch == NameMismatch::Ignore) {
             return Ok(None);
         }
-        // People know images by their names; where both have the same, their numbers tell them apart.
+        // Show images by name, and add their IDs if the names are the same.
         let old_id = container["Image"].as_str().unwrap_or_default();
         let old = if is_image_id(there) { self.name_of(old_id, host)? } else { there.to_string() };
         let new = if is_image_id(name) { tag_of(image).unwrap_or(name).to_string() } else { full };
@@ -287,7 +290,8 @@ impl Job<'_> {
             State::Started | State::Healthy if now == Status::Paused && self.args.paused.is_none() => Status::Paused,
             State::Started | State::Healthy => Status::Running,
             State::Stopped if now.runs() => Status::Stopped,
-            // Made, and left alone: one that was made and never ran is as good as one that ended.
+            // Create without starting. A container that never ran is equivalent to one that has
+            // exited.
             _ if basis.is_null() && !status.runs() && status != Status::Missing => status,
             _ if basis.is_null() => Status::Made,
             _ => now,
@@ -295,9 +299,9 @@ impl Job<'_> {
     }
 }
 
-/// Whether a container was made of an image. Where images are kept by containerd, the engine may name the one for this machine's
-/// architecture instead of the whole.
-fn is_of(container: &Json, image: &Json) -> bool {
+/// Returns true if the container was created from the image. With the containerd image store,
+/// Docker may report the platform-specific manifest instead of the multi-platform index.
+fn uses_image(container: &Json, image: &Json) -> bool {
     let one = at(container, "ImageManifestDescriptor.digest");
     container["Image"] == image["Id"] || !one.is_null() && *one == image["Id"]
 }

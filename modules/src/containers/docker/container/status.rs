@@ -1,9 +1,9 @@
-//! How containers stand.
+//! The lifecycle status of containers.
 
 use super::super::at;
 use serde_json::Value as Json;
 
-/// How a container stands.
+/// A container's lifecycle status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Status {
     Missing,

@@ -1,4 +1,4 @@
-//! Module `docker_image_build`: an image built from a folder of the host.
+//! The `docker_image_build` module: builds an image from a directory on the host.
 
 use crate::containers::docker::{image, image_name, image_parts, is_image_id, value};
 use crate::{arguments, choices, module};
@@ -11,51 +11,52 @@ choices! { pub enum Rebuild { Never = "never", Always = "always" } }
 
 arguments! {
     pub struct Args {
-        /// The image's name, with or without a tag.
+        /// Name of the image, with or without a tag.
         name: String,
-        /// Its tag, unless the name has one.
+        /// Tag to use if `name` has none.
         tag: String = "latest".to_string(),
-        /// The folder that it is built from.
+        /// Directory of the build context.
         path: PathBuf,
-        /// The file with the instructions, from `path`.
+        /// Path of the Dockerfile, relative to `path`.
         dockerfile: Option<String>,
-        /// Images whose layers serve as a cache.
+        /// Images to use as cache sources.
         cache_from: Option<Vec<String>>,
-        /// Looks for newer images to build on.
+        /// Pull newer versions of the base images.
         pull: bool = false,
-        /// The network for its steps.
+        /// Network for the build containers.
         network: Option<String>,
-        /// Builds without the cache.
+        /// Build without the cache.
         nocache: bool = false,
-        /// Names of hosts with their addresses for its steps.
+        /// Additional `/etc/hosts` entries for the build, as a dictionary from hostname to address.
         etc_hosts: Option<Map>,
-        /// Variables of the build.
+        /// Build arguments.
         args: Option<Map>,
-        /// The stage to build.
+        /// Build stage to stop at.
         target: Option<String>,
-        /// System and architecture; one of them.
+        /// Target operating system and architecture. Only one platform is supported.
         platform: Option<Vec<String>>,
-        /// The size of /dev/shm for its steps.
+        /// Size of `/dev/shm` in the build containers.
         shm_size: Option<String>,
         /// Labels of the image.
         labels: Option<Map>,
-        /// Whether an image that is there is built again.
+        /// Whether to rebuild an image that already exists.
         rebuild: Rebuild = Rebuild::Never,
-        /// Refused: the engine takes secrets from its own client only.
+        /// Not supported: build secrets require the Docker CLI.
         secrets: Option<Vec<Value>>,
-        /// Refused: the image stays with the engine.
+        /// Not supported: the image is always stored in the Docker daemon.
         outputs: Option<Vec<Value>>,
-        /// Refused: it names an engine to the client only.
+        /// Not supported: contexts are a feature of the Docker CLI. Use `docker_host`.
         cli_context: Option<String>,
-        /// Accepted; no client is used.
+        /// Ignored. The Docker CLI is not used.
         docker_cli: Option<PathBuf>,
     } with docker connection
 }
 
 module! {
     name: "docker_image_build", collection: "community.docker", aliases: [], effects: World,
-    doc: "Builds an image from a folder of the host, over the engine's API: neither the client `docker` nor its buildx is needed, and what \
-          only these can do is refused: `secrets`, `outputs` and several platforms.",
+    doc: "Builds an image from a directory on the host through the Docker Engine API. Neither the \
+          Docker CLI nor buildx is required, so the features that need them are rejected: \
+          `secrets`, `outputs` and multi-platform builds.",
     examples: [
         r#"{"name": "app", "tag": "2", "path": "/srv/app", "args": {"RELEASE": "2"}}"#,
         r#"{"name": "app:2", "path": "/srv/app", "dockerfile": "Dockerfile.small", "rebuild": "always", "pull": true}"#,

@@ -1,4 +1,5 @@
-//! Images out of registries: whether they have newer ones, and fetching them; with the module `docker_image_pull`.
+//! The `docker_image_pull` module, and the registry access that other modules share: digest checks,
+//! pulls and credentials.
 
 use crate::containers::docker::{image_name, image_parts, is_image_id, value};
 use crate::{arguments, choices, module};
@@ -16,20 +17,21 @@ choices! { pub enum When { Always = "always", NotPresent = "not_present" } }
 
 arguments! {
     pub struct Args {
-        /// The image: a name with its registry, and with a tag or digest unless `tag` says it.
+        /// Name of the image, including its registry and optionally a tag or digest.
         name: String,
-        /// The tag.
+        /// Tag to use if `name` has no tag or digest.
         tag: String = "latest".to_string(),
-        /// System and architecture, e.g. `linux/arm64`.
+        /// Operating system and architecture, such as `linux/arm64`.
         platform: Option<String>,
-        /// Whether an image that is there is looked for anew.
+        /// Whether to check the registry for a newer version of an image that already exists.
         pull: When = When::Always,
     } with docker connection
 }
 
 module! {
     name: "docker_image_pull", collection: "community.docker", aliases: [], effects: World,
-    doc: "Pulls an image from a registry. The registry is asked first what it has, so a plan tells whether anything would be pulled.",
+    doc: "Pulls an image from a registry. The registry is queried first, so a plan shows whether \
+          anything would be pulled.",
     examples: [r#"{"name": "nginx", "tag": "1.27"}"#, r#"{"name": "registry.example.org/app:2", "pull": "not_present"}"#],
 }
 
@@ -54,14 +56,15 @@ fn actions(host: &Host, name: &str) -> Value {
     Value::list(host.changed().then(|| Value::from(format!("Pulled image {name}"))))
 }
 
-/// When an image is pulled.
+/// When to pull an image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Policy {
-    /// Never: it has to be there.
+    /// Never pull. The image must exist locally.
     Never,
-    /// Where it is not there.
+    /// Pull if the image is missing.
     Missing,
-    /// Where the registry has another one; `foresee`: a plan that cannot ask it says that it would be pulled.
+    /// Pull if the registry has a different image. With `foresee`, a plan that cannot query the
+    /// registry predicts a pull.
     Always { foresee: bool },
 }
 
@@ -77,8 +80,8 @@ pub(crate) fn find(name: &str, engine: &Engine, host: &mut Host) -> Result<Optio
     host.ask_engine(engine, &format!("/images/{}/json", name.split('/').map(escaped).collect::<Vec<_>>().join("/")))
 }
 
-/// Pulls an image as `policy` says and returns its inspection data; `None` in a plan that would pull it. Fails if it is missing and may not
-/// be pulled.
+/// Pulls an image according to `policy` and returns its inspection data; `None` in a plan that
+/// would pull it. Fails if the image is missing and may not be pulled.
 pub(crate) fn ensure(
     name: &str,
     platform: Option<&str>,
@@ -90,7 +93,7 @@ pub(crate) fn ensure(
     let never = policy == Policy::Never || is_image_id(name);
     let missing = || Failure::new(format!("Cannot find image with name {name}, and `pull` does not let it be pulled"));
     match &there {
-        Some(image) if image.is_null() || never || policy == Policy::Missing && suits(image, platform) => {
+        Some(image) if image.is_null() || never || policy == Policy::Missing && matches_platform(image, platform) => {
             return Ok(there.filter(|i| !i.is_null()));
         }
         None if never => {
@@ -104,12 +107,12 @@ pub(crate) fn ensure(
     let before = there.as_ref().map(|image| image["Id"].clone()).unwrap_or_default();
     if let (Some(image), Policy::Always { foresee }) = (&there, policy) {
         match remote_digest(name, engine, host)? {
-            // What the registry has is what is here.
-            Some(digest) if has_digest(image, &digest) && suits(image, platform) => return Ok(there),
+            // The local image is up to date.
+            Some(digest) if has_digest(image, &digest) && matches_platform(image, platform) => return Ok(there),
             Some(_) => {}
             None if !foresee && !host.is_live() => return Ok(there),
             None if host.is_live() => {
-                // Whether pulling changes anything shows only afterwards.
+                // Without a remote digest, only pulling reveals whether the image changed.
                 let pulled = fetch(name, platform, engine, host)?;
                 if pulled["Id"] != before {
                     host.record(Change::new(Action::Update, "image", name).field("id", value(&before), value(&pulled["Id"])));
@@ -129,8 +132,8 @@ pub(crate) fn ensure(
     Ok(image)
 }
 
-/// Whether an image is for the platform, as far as both say.
-fn suits(image: &Json, platform: Option<&str>) -> bool {
+/// Returns true if the image matches the platform. Fields that either side omits are ignored.
+fn matches_platform(image: &Json, platform: Option<&str>) -> bool {
     let Some(platform) = platform else { return true };
     let usual = |arch: &str| match arch {
         "x86_64" | "x86-64" => "amd64".to_string(),
@@ -169,7 +172,7 @@ fn fetch(name: &str, platform: Option<&str>, engine: &Engine, host: &mut Host) -
         path += &format!("&platform={}", escaped(platform));
     }
     let headers = credentials(repository, host)?.map(|auth| ("X-Registry-Auth", auth)).into_iter().collect();
-    // A registry may be silent for long before it sends anything.
+    // A registry can take a long time to send the first byte.
     let patience = Some(engine.timeout.max(Duration::from_secs(600)));
     let answer = host.tell_engine(engine, &Call { headers, patience, ..Call::new("POST", path) })?.unwrap_or_default();
     let doing = format!("Error pulling image {name}");
@@ -196,7 +199,8 @@ fn registry(repository: &str) -> &str {
     }
 }
 
-/// Returns the `X-Registry-Auth` header for the repository's registry, from what `docker login` stored; `None` without a login.
+/// Returns the `X-Registry-Auth` header for the repository's registry, from the credentials that
+/// `docker login` stored; `None` if there are none.
 pub(crate) fn credentials(repository: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let registry = registry(repository);
     let config = read_docker_config(host)?;
@@ -267,7 +271,7 @@ mod tests {
         for (platform, suit) in
             [("linux/arm64", true), ("linux/aarch64/v8", true), ("linux/amd64", false), ("arm64", true), ("windows", false)]
         {
-            assert_eq!(suits(&image, Some(platform)), suit, "{platform}");
+            assert_eq!(matches_platform(&image, Some(platform)), suit, "{platform}");
         }
         assert!(has_digest(&json!({"RepoDigests": ["nginx@sha256:12"]}), "sha256:12"));
     }

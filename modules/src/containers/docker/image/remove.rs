@@ -1,4 +1,4 @@
-//! Module `docker_image_remove`: images that go.
+//! The `docker_image_remove` module: removes Docker images.
 
 use crate::containers::docker::{image, image_name, image_parts, is_image_id};
 use crate::{arguments, module};
@@ -7,20 +7,20 @@ use protocol::outcome::{ModuleError, Outcome};
 
 arguments! {
     pub struct Args {
-        /// The image, by name or identity.
+        /// Name or ID of the image.
         name: String,
-        /// Its tag, unless the name has one.
+        /// Tag to use if `name` has none.
         tag: String = "latest".to_string(),
-        /// Removes it with all its names.
+        /// Force removal of the image with all its tags.
         force: bool = false,
-        /// Whether parents without a name go too.
+        /// Also remove untagged parent images.
         prune: bool = true,
     } with docker connection
 }
 
 module! {
     name: "docker_image_remove", collection: "community.docker", aliases: [], effects: World,
-    doc: "Removes an image, or one of its names.",
+    doc: "Removes an image or one of its tags.",
     examples: [r#"{"name": "app:1"}"#],
 }
 

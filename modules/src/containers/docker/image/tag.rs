@@ -1,4 +1,4 @@
-//! Module `docker_image_tag`: other names for an image.
+//! The `docker_image_tag` module: adds tags to a Docker image.
 
 use crate::containers::docker::{image, image_name, image_parts, is_image_id, value};
 use crate::{arguments, choices, module};
@@ -9,20 +9,20 @@ choices! { pub enum Existing { Overwrite = "overwrite", Keep = "keep" } }
 
 arguments! {
     pub struct Args {
-        /// The image, by name or identity.
+        /// Name or ID of the image.
         name: String,
-        /// Its tag, unless the name has one.
+        /// Tag to use if `name` has none.
         tag: String = "latest".to_string(),
-        /// The other names; without a tag they have that of `tag`.
+        /// Names to add. Those without a tag use `tag`.
         repository: Vec<String>,
-        /// What happens where another image has such a name.
+        /// What to do if one of the names already belongs to another image.
         existing_images: Existing = Existing::Overwrite,
     } with docker connection
 }
 
 module! {
     name: "docker_image_tag", collection: "community.docker", aliases: [], effects: World,
-    doc: "Gives an image that is there other names.",
+    doc: "Tags an existing image with additional names.",
     examples: [r#"{"name": "app:2", "repository": ["registry.example.org/app:2", "app:stable"]}"#],
 }
 

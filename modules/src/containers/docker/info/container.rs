@@ -1,4 +1,4 @@
-//! Module `docker_container_info`: what a container is.
+//! The `docker_container_info` module: inspects a container.
 
 use crate::{arguments, module};
 use host::Host;
@@ -6,7 +6,7 @@ use protocol::outcome::{ModuleError, Outcome};
 
 arguments! {
     pub struct Args {
-        /// The container, by name or identity.
+        /// Name or ID of the container.
         name: String,
     } with docker connection
 }
@@ -14,7 +14,7 @@ arguments! {
 module! {
     name: "docker_container_info", collection: "community.docker", aliases: [], effects: World,
     foresight: Reads,
-    doc: "Tells whether a container is there and all that the engine knows of it.",
+    doc: "Returns whether a container exists, and its Docker inspection data.",
     examples: [r#"{"name": "data"}"#],
 }
 

@@ -1,4 +1,4 @@
-//! Module `docker_host_info`: what an engine is and has.
+//! The `docker_host_info` module: returns information about a Docker daemon and its objects.
 
 use crate::containers::docker::prune::filtered;
 use crate::containers::docker::value;
@@ -11,27 +11,27 @@ use serde_json::{Value as Json, json};
 
 arguments! {
     pub struct Args {
-        /// Lists containers that run.
+        /// List running containers.
         containers: bool = false,
-        /// Lists also containers that do not run.
+        /// Include containers that are not running.
         containers_all: bool = false,
-        /// Which containers.
+        /// Filters for the container list.
         containers_filters: Option<Map>,
-        /// Lists images.
+        /// List images.
         images: bool = false,
-        /// Which images.
+        /// Filters for the image list.
         images_filters: Option<Map>,
-        /// Lists networks.
+        /// List networks.
         networks: bool = false,
-        /// Which networks.
+        /// Filters for the network list.
         networks_filters: Option<Map>,
-        /// Lists volumes.
+        /// List volumes.
         volumes: bool = false,
-        /// Which volumes.
+        /// Filters for the volume list.
         volumes_filters: Option<Map>,
-        /// Tells how much room everything takes.
+        /// Return Docker's disk usage.
         disk_usage: bool = false,
-        /// Tells all that the engine knows of each.
+        /// Return all fields of each object instead of a summary.
         verbose_output: bool = false,
     } with docker connection
 }
@@ -39,7 +39,8 @@ arguments! {
 module! {
     name: "docker_host_info", collection: "community.docker", aliases: [], effects: World,
     foresight: Reads,
-    doc: "Tells what a Docker Engine is, and lists what it has as far as the task asks.",
+    doc: "Returns information about a Docker daemon, and optionally lists its containers, images, \
+          networks and volumes.",
     examples: [r#"{"containers": true, "networks": true}"#],
 }
 

@@ -1,4 +1,4 @@
-//! Module `docker_image_info`: what images are.
+//! The `docker_image_info` module: inspects images.
 
 use crate::containers::docker::image::pull::find;
 use crate::containers::docker::{image_name, image_parts, is_image_id, value};
@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 
 arguments! {
     pub struct Args {
-        /// Images by name or identity; all of them unless given.
+        /// Names or IDs of the images. Defaults to all images.
         name: Option<Vec<String>>,
     } with docker connection
 }
@@ -18,7 +18,7 @@ arguments! {
 module! {
     name: "docker_image_info", collection: "community.docker", aliases: [], effects: World,
     foresight: Reads,
-    doc: "Tells all that the engine knows of images; those that are not there are left out.",
+    doc: "Returns the Docker inspection data of images. Images that do not exist are omitted.",
     examples: [r#"{"name": ["nginx:1.27"]}"#],
 }
 

@@ -1,4 +1,4 @@
-//! What a Docker Engine has, without changing anything.
+//! Read-only modules that inspect Docker objects.
 
 pub mod container;
 pub mod host;
@@ -15,7 +15,7 @@ use protocol::outcome::{ModuleError, Outcome};
 /// if this plan creates or changes the object.
 fn one(kind: &str, folder: &str, name: &str, tail: &str, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
     if let Some(known) = host.remembered(kind, name) {
-        // What this plan makes of it is known only afterwards.
+        // The result of this plan's change is known only after apply.
         let exists = !matches!(known, protocol::value::Value::Null);
         let outcome = Outcome::new().with("exists", exists);
         return Ok(if exists { outcome.with_unknown(kind) } else { outcome.with(kind, known) });

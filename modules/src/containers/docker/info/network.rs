@@ -1,4 +1,4 @@
-//! Module `docker_network_info`: what a network is.
+//! The `docker_network_info` module: inspects a network.
 
 use crate::{arguments, module};
 use host::Host;
@@ -6,7 +6,7 @@ use protocol::outcome::{ModuleError, Outcome};
 
 arguments! {
     pub struct Args {
-        /// The network, by name or identity.
+        /// Name or ID of the network.
         name: String,
     } with docker connection
 }
@@ -14,7 +14,7 @@ arguments! {
 module! {
     name: "docker_network_info", collection: "community.docker", aliases: [], effects: World,
     foresight: Reads,
-    doc: "Tells whether a network is there and all that the engine knows of it.",
+    doc: "Returns whether a network exists, and its Docker inspection data.",
     examples: [r#"{"name": "data"}"#],
 }
 

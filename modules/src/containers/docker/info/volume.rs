@@ -1,4 +1,4 @@
-//! Module `docker_volume_info`: what a volume is.
+//! The `docker_volume_info` module: inspects a volume.
 
 use crate::{arguments, module};
 use host::Host;
@@ -6,7 +6,7 @@ use protocol::outcome::{ModuleError, Outcome};
 
 arguments! {
     pub struct Args {
-        /// The volume's name.
+        /// Name of the volume.
         name ["volume_name"]: String,
     } with docker connection
 }
@@ -14,7 +14,7 @@ arguments! {
 module! {
     name: "docker_volume_info", collection: "community.docker", aliases: [], effects: World,
     foresight: Reads,
-    doc: "Tells whether a volume is there and all that the engine knows of it.",
+    doc: "Returns whether a volume exists, and its Docker inspection data.",
     examples: [r#"{"name": "data"}"#],
 }
 

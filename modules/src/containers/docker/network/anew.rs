@@ -1,5 +1,5 @@
-//! A network that is made anew. Its name cannot belong to two, so the old one has to go first: it is made again as it was, with everybody
-//! in it, where the new one turns out to be impossible.
+//! Recreates a network. Names are unique, so the old network must be deleted first. If the new one
+//! cannot be created, the old one is restored with all its containers.
 
 use super::super::container::kept::settings;
 use super::super::{at, texts};
@@ -10,11 +10,11 @@ use protocol::outcome::ModuleError;
 use serde_json::{Value as Json, json};
 use std::net::IpAddr;
 
-/// A container in a network, whether it runs or not.
+/// A running or stopped container that is connected to a network.
 pub(super) struct Member {
     pub(super) id: String,
     pub(super) name: String,
-    /// What somebody set for it there: names, an address.
+    /// The container's user-set endpoint settings, such as aliases and static addresses.
     endpoint: Json,
 }
 
@@ -53,10 +53,10 @@ fn is_within(address: &str, subnet: &str) -> bool {
     }
 }
 
-/// All containers in a network.
+/// Returns all containers connected to a network.
 pub(super) fn members(network: &Json, engine: &Engine, host: &mut Host) -> Result<Vec<Member>, ModuleError> {
     let Some(network_id) = network["Id"].as_str() else { return Ok(Vec::new()) };
-    // One that was joined by a container that did not run is known to it by name alone.
+    // A container that was connected while stopped records only the network's name, not its ID.
     let filter = escaped(&json!({"network": [network_id, network["Name"]]}).to_string());
     let list = host.ask_engine(engine, &format!("/containers/json?all=1&filters={filter}"))?.unwrap_or_default();
     let mut members = Vec::new();
@@ -71,8 +71,8 @@ pub(super) fn members(network: &Json, engine: &Engine, host: &mut Host) -> Resul
     Ok(members)
 }
 
-/// Copies into `body` the old network's settings that the task leaves unsaid, above all its subnets. Does nothing if the driver changes, or
-/// with `config_from` or `config_only`.
+/// Copies the old network's settings that the task omits into `body`, in particular its subnets.
+/// Does nothing if the driver changes, or with `config_from` or `config_only`.
 pub(super) fn keep(args: &Args, body: &mut Json, old: &Json) {
     if args.config_from.is_some() || args.config_only == Some(true) || old["Driver"] != body["Driver"] {
         return;
@@ -96,7 +96,7 @@ pub(super) fn keep(args: &Args, body: &mut Json, old: &Json) {
     }
 }
 
-/// Makes a network.
+/// Creates a network.
 pub(super) fn make(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let answer = host.tell_engine(engine, &Call::post("/networks/create", body))?;
     let name = body["Name"].as_str().unwrap_or_default();
@@ -107,13 +107,13 @@ pub(super) fn make(body: &Json, engine: &Engine, host: &mut Host) -> Result<(), 
     Ok(())
 }
 
-/// Makes a container join a network.
+/// Connects a container to a network.
 pub(super) fn connect(network: &str, who: &str, endpoint: &Json, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let call = Call::post(format!("/networks/{}/connect", escaped(network)), &json!({"Container": who, "EndpointConfig": endpoint}));
     host.tell_engine(engine, &call)?.map(|a| a.require(&format!("{who} cannot join the network"))).transpose().map(|_| ())
 }
 
-/// Makes a container leave a network.
+/// Disconnects a container from a network.
 pub(super) fn disconnect(network: &str, who: &str, engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let call = Call::post(format!("/networks/{}/disconnect", escaped(network)), &json!({"Container": who, "Force": true}));
     host.tell_engine(engine, &call)?.map(|a| a.require(&format!("{who} cannot leave the network"))).transpose().map(|_| ())
@@ -151,7 +151,7 @@ pub(super) fn replace(
     Err(ModuleError::Failed(failure))
 }
 
-/// Makes the old network again, if it is gone, and everybody who left join it.
+/// Recreates the old network if it was deleted, and reconnects its former members.
 fn restore(old: &Json, members: &[Member], engine: &Engine, host: &mut Host) -> Result<(), ModuleError> {
     let name = old["Name"].as_str().unwrap_or_default();
     let now = host.ask_engine(engine, &format!("/networks/{}", escaped(name)))?.unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Filters of what is pruned, as `docker system prune --filter` describes them: `until`, `label`, `label!`, `dangling` and `all`.
+//! The filters of `docker system prune --filter`: `until`, `label`, `label!`, `dangling` and `all`.
 
 use super::super::nanoseconds;
 use protocol::outcome::{Failure, ModuleError};
@@ -6,13 +6,13 @@ use protocol::value::{Map, Value};
 use serde_json::Value as Json;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// What a task's filters say.
+/// A task's parsed filters.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Filters {
-    /// Made before this moment, in seconds since 1970.
+    /// Select only objects created before this time, in seconds since 1970.
     until: Option<f64>,
     labels: Vec<String>,
-    /// Labels of what stays.
+    /// Keep objects that have any of these labels.
     without: Vec<String>,
     pub(super) dangling: Option<bool>,
     pub(super) all: bool,
@@ -91,7 +91,7 @@ fn parse_timestamp(text: &str, minutes_east: i64) -> Option<f64> {
         }
         Some(_) => return None,
     };
-    // Days since 1970 in the Gregorian calendar, of a year that begins in March.
+    // Compute days since 1970 in the Gregorian calendar, with years starting in March.
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
     let days = year * 365 + year.div_euclid(4) - year.div_euclid(100) + year.div_euclid(400) + (month * 153 + 2) / 5 + day - 1 - 719_468;
     Some((days * 86400 - east * 60) as f64 + seconds)

@@ -1,4 +1,4 @@
-//! What nothing uses any more, and how much room it takes.
+//! Finds unused Docker objects and their disk usage.
 
 use super::filters::Filters;
 use crate::containers::docker::{at, short_id};
@@ -10,20 +10,20 @@ use serde_json::{Value as Json, json};
 use std::collections::HashMap;
 use std::time::Duration;
 
-/// Something that goes.
+/// An object to prune.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Spare {
-    /// What people know it by.
+    /// The name to display.
     pub(super) name: String,
-    /// What it is removed by, one after the other: an image has as many names as it has.
+    /// The API paths to delete, in order. An image has one for each tag.
     pub(super) paths: Vec<String>,
-    /// What the task returns for it.
+    /// The object's entries in the task's return value.
     pub(super) shown: Vec<Json>,
-    /// How many bytes become free, where that is known.
+    /// The number of bytes reclaimed, if known.
     pub(super) size: Option<i64>,
 }
 
-/// The engine's containers, as earlier tasks of a plan leave them.
+/// The daemon's containers, including the changes of earlier tasks in a plan.
 pub(super) struct Containers(Vec<Json>);
 
 impl Containers {
@@ -46,7 +46,7 @@ impl Containers {
         Ok(Containers(all))
     }
 
-    /// Returns the containers to prune: those that do not run and pass the filters.
+    /// Returns the containers to prune: those that are not running and pass the filters.
     pub(super) fn spare(&self, filters: &Filters, sizes: &Sizes) -> Vec<Spare> {
         let ended =
             |c: &&Json| matches!(c["State"].as_str(), Some("created" | "exited" | "dead")) && filters.admit(&c["Created"], &c["Labels"]);
@@ -82,7 +82,7 @@ fn name_of(container: &Json) -> &str {
     container["Names"][0].as_str().unwrap_or_default().trim_start_matches('/')
 }
 
-/// A container that a plan made or changed, in the form in which the engine lists them.
+/// Converts a container that the plan created or changed to the format of Docker's container list.
 fn as_listed(name: &str, planned: &Value, listed: &Json) -> Json {
     let planned = planned.to_json();
     let mut out = listed.clone();
@@ -95,17 +95,18 @@ fn as_listed(name: &str, planned: &Value, listed: &Json) -> Json {
     out
 }
 
-/// How much room things take, by name or identity.
+/// Disk usage in bytes, by object name or ID.
 pub(super) struct Sizes(HashMap<String, i64>);
 
 impl Sizes {
     /// Queries Docker's disk usage, for which it scans all files of volumes. An error response gives no sizes.
     pub(super) fn ask(minor: u32, engine: &Engine, host: &mut Host) -> Result<Sizes, ModuleError> {
-        // Before 1.52 the lists stand at the top; since then they are told only to who asks for them.
+        // Before API 1.52, the lists are top-level fields. Later versions return them only with
+        // `verbose`.
         let path = if minor >= 52 { "/system/df?verbose=1" } else { "/system/df" };
         let call = Call { patience: Some(engine.timeout.max(Duration::from_secs(600))), ..Call::new("GET", path) };
         let mut sizes = HashMap::new();
-        // Where it cannot be told, things go all the same.
+        // Pruning continues even if the sizes are unavailable.
         collect_sizes(&host.question_engine(engine, &call)?.json(), &mut sizes);
         Ok(Sizes(sizes))
     }
@@ -188,7 +189,7 @@ pub(super) fn images(
 pub(super) fn networks(containers: &Containers, filters: &Filters, engine: &Engine, host: &mut Host) -> Result<Vec<Spare>, ModuleError> {
     let listed = host.ask_engine(engine, "/networks")?.unwrap_or_default();
     let foreseen = host.foreseen("network");
-    // Only a swarm's managers know of services.
+    // Only swarm managers can list services.
     let services = host.question_engine(engine, &Call::new("GET", "/services"))?;
     let services = if services.status < 400 { services.json() } else { Json::Null };
     let mut out = Vec::new();
@@ -207,7 +208,7 @@ pub(super) fn networks(containers: &Containers, filters: &Filters, engine: &Engi
             let joined = [at(service, "Spec.TaskTemplate.Networks"), at(service, "Spec.Networks")];
             joined.into_iter().filter_map(Json::as_array).flatten().any(|n| n["Target"] == id || n["Target"] == name)
         });
-        // The engine itself is in some.
+        // Some networks contain endpoints of Docker itself, whose keys are not container IDs.
         let details = host.ask_engine(engine, &format!("/networks/{id}"))?.unwrap_or_default();
         let strangers = details["Containers"].as_object().into_iter().flatten().any(|(id, _)| id.len() != 64);
         if !used && !strangers {

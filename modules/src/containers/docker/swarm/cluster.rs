@@ -1,4 +1,4 @@
-//! Module `docker_swarm`: whether an engine is in a swarm, and the swarm's settings.
+//! The `docker_swarm` module: manages a node's swarm membership and the swarm's settings.
 
 use crate::containers::docker::{at, texts, veiled};
 use crate::{arguments, choices, module};
@@ -14,67 +14,69 @@ choices! { pub enum State { Present = "present", Join = "join", Absent = "absent
 
 arguments! {
     pub struct Args {
-        /// In a swarm of its own (`present`), in that of others (`join`), in none (`absent`), or a node that goes (`remove`).
+        /// `present` creates or updates a swarm, `join` joins an existing one, `absent` leaves the
+        /// swarm, and `remove` removes another node.
         state: State = State::Present,
-        /// The address that others reach it at.
+        /// Address that is advertised to other nodes.
         advertise_addr: Option<String>,
-        /// The address it listens at.
+        /// Address to listen on.
         listen_addr: String = "0.0.0.0:2377".to_string(),
-        /// The address for the data of networks.
+        /// Address for overlay network traffic.
         data_path_addr: Option<String>,
-        /// The port for the data of networks.
+        /// Port for overlay network traffic.
         data_path_port: Option<i64>,
-        /// Ranges of addresses for networks.
+        /// Address pools for the swarm's networks.
         default_addr_pool: Option<Vec<String>>,
-        /// How large the networks of these are.
+        /// Prefix length of the subnets allocated from `default_addr_pool`.
         subnet_size: Option<i64>,
-        /// Makes a new swarm in any case, or leaves one as a manager.
+        /// Force creating a new swarm, leaving a swarm as a manager, or removing a node. This is
+        /// dangerous: it bypasses Docker's safety checks.
         force: bool = false,
-        /// Managers to join.
+        /// Addresses of the managers to join.
         remote_addrs: Option<Vec<String>>,
-        /// The token to join with.
+        /// Token for joining the swarm.
         join_token: Option<String>,
-        /// The node that is removed.
+        /// ID of the node to remove, with `state: remove`.
         node_id: Option<String>,
-        /// The swarm's name.
+        /// Name of the swarm.
         name: Option<String>,
         /// Labels of the swarm.
         labels: Option<Map>,
-        /// How many ended tasks are kept.
+        /// Number of finished tasks to retain.
         task_history_retention_limit: Option<i64>,
-        /// Entries of the log between two snapshots.
+        /// Number of Raft log entries between snapshots.
         snapshot_interval: Option<i64>,
-        /// Snapshots that are kept.
+        /// Number of old snapshots to retain.
         keep_old_snapshots: Option<i64>,
-        /// Entries of the log kept for slow followers.
+        /// Number of Raft log entries to retain for slow followers.
         log_entries_for_slow_followers: Option<i64>,
-        /// Ticks between heartbeats.
+        /// Ticks between Raft heartbeats.
         heartbeat_tick: Option<i64>,
-        /// Ticks without a leader until an election.
+        /// Ticks without a leader before an election starts.
         election_tick: Option<i64>,
-        /// Nanoseconds between heartbeats of nodes.
+        /// Interval between node heartbeats, in nanoseconds.
         dispatcher_heartbeat_period: Option<i64>,
-        /// Nanoseconds until nodes' certificates end.
+        /// Validity period of node certificates, in nanoseconds.
         node_cert_expiry: Option<i64>,
-        /// The certificate that signs.
+        /// CA certificate that signs node certificates.
         signing_ca_cert: Option<String>,
-        /// Its key.
+        /// Private key of `signing_ca_cert`.
         signing_ca_key: Option<String>,
-        /// Raise it to have a new one made.
+        /// Increase this number to generate a new CA.
         ca_force_rotate: Option<i64>,
-        /// Whether managers' data is locked by a key.
+        /// Lock the managers' data with an unlock key.
         autolock_managers: Option<bool>,
-        /// Makes a new token for workers.
+        /// Rotate the join token for workers.
         rotate_worker_token: bool = false,
-        /// Makes a new token for managers.
+        /// Rotate the join token for managers.
         rotate_manager_token: bool = false,
     } with docker connection
 }
 
 module! {
     name: "docker_swarm", collection: "community.docker", aliases: [], effects: World,
-    doc: "Whether a Docker Engine is in a swarm, and the settings of one that it manages. The tokens to join are returned in \
-          `swarm_facts`.",
+    doc: "Manages a Docker daemon's swarm membership and, on a manager, the swarm's settings. The \
+          join tokens are returned in `swarm_facts`.",
     examples: [
         r#"{"state": "present", "advertise_addr": "10.0.0.1"}"#,
         r#"{"state": "join", "advertise_addr": "10.0.0.2", "join_token": "SWMTKN-1-x", "remote_addrs": ["10.0.0.1:2377"]}"#,
@@ -97,10 +99,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
-/// How a plan remembers that the engine joins a swarm of others: what that has is not known.
+/// The state that a plan records after joining an existing swarm, whose contents are unknown.
 const JOINED: &str = "joined";
 
-/// What lets others in.
+/// Fields that grant access to the swarm and must be redacted.
 pub(super) const SECRETS: [&str; 2] = ["JoinTokens", "UnlockKey"];
 
 /// Returns this node's swarm state: `inactive`, `active`, `pending`, `locked` and so on.
@@ -124,25 +126,25 @@ fn wanted(args: &Args) -> Vec<(&'static str, &'static str, Json)> {
         ("dispatcher_heartbeat_period", "Dispatcher.HeartbeatPeriod", number(args.dispatcher_heartbeat_period)),
         ("node_cert_expiry", "CAConfig.NodeCertExpiry", number(args.node_cert_expiry)),
         ("ca_force_rotate", "CAConfig.ForceRotate", number(args.ca_force_rotate)),
-        // As the engine writes certificates.
-        ("signing_ca_cert", SIGNING, args.signing_ca_cert.as_ref().map(|c| json!(format!("{}\n", c.trim())))),
+        // Docker stores certificates with one trailing newline.
+        ("signing_ca_cert", SIGNING_CA_PATH, args.signing_ca_cert.as_ref().map(|c| json!(format!("{}\n", c.trim())))),
         ("autolock_managers", "EncryptionConfig.AutoLockManagers", args.autolock_managers.map(|a| json!(a))),
     ];
     all.into_iter().filter_map(|(option, path, wanted)| Some((option, path, wanted?))).collect()
 }
 
-/// Where the certificate that signs is set; the engine never says there what it is.
-const SIGNING: &str = "CAConfig.SigningCACert";
+/// The spec path that sets the signing certificate. Docker never returns the value at this path.
+const SIGNING_CA_PATH: &str = "CAConfig.SigningCACert";
 
 /// Returns the swarm's current value for a path of its spec.
-fn present_setting<'a>(swarm: &'a Json, path: &str) -> &'a Json {
-    if path == SIGNING { at(swarm, "TLSInfo.TrustRoot") } else { at(&swarm["Spec"], path) }
+fn current_setting<'a>(swarm: &'a Json, path: &str) -> &'a Json {
+    if path == SIGNING_CA_PATH { at(swarm, "TLSInfo.TrustRoot") } else { at(&swarm["Spec"], path) }
 }
 
-/// Puts a setting at its place of a specification, the key of a certificate with it.
+/// Sets a value in the swarm's spec. Setting the signing certificate also sets its key.
 fn set(args: &Args, spec: &mut Json, path: &str, value: &Json) {
     put(spec, path, value.clone());
-    if let Some(key) = args.signing_ca_key.as_ref().filter(|_| path == SIGNING) {
+    if let Some(key) = args.signing_ca_key.as_ref().filter(|_| path == SIGNING_CA_PATH) {
         put(spec, "CAConfig.SigningCAKey", json!(key));
     }
 }
@@ -159,8 +161,8 @@ fn put(json: &mut Json, path: &str, value: Json) {
     *here = value;
 }
 
-/// Carries out `state: present`: initialises a swarm if the node is in none or `force` is set; otherwise updates its settings and rotates
-/// tokens as asked.
+/// Handles `state: present`: initialises a swarm if the node is not in one or `force` is set;
+/// otherwise updates its settings and rotates tokens as requested.
 fn present(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
     let settings = wanted(args);
     let ended = |outcome: Outcome, host: &mut Host| facts(outcome, engine, host);
@@ -196,10 +198,10 @@ fn present(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result
         return ended(Outcome::new(), host);
     }
     let Some(there) = swarm(engine, host)? else {
-        // A worker knows nothing of the settings.
+        // A worker cannot read the swarm's settings.
         return ended(Outcome::new(), host);
     };
-    let differing: Vec<_> = settings.iter().filter(|(_, path, value)| present_setting(&there, path) != value).collect();
+    let differing: Vec<_> = settings.iter().filter(|(_, path, value)| current_setting(&there, path) != value).collect();
     if differing.is_empty() && !args.rotate_manager_token && !args.rotate_worker_token {
         return ended(Outcome::new().with("actions", vec!["No modification".to_string()]), host);
     }
@@ -207,7 +209,7 @@ fn present(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result
     let mut change = Change::new(Action::Update, "swarm", "swarm");
     for (option, path, value) in differing {
         change =
-            change.field(option, crate::containers::docker::value(present_setting(&there, path)), crate::containers::docker::value(value));
+            change.field(option, crate::containers::docker::value(current_setting(&there, path)), crate::containers::docker::value(value));
         set(args, &mut after, path, value);
     }
     for (option, on) in [("rotate_worker_token", args.rotate_worker_token), ("rotate_manager_token", args.rotate_manager_token)] {
@@ -279,7 +281,7 @@ fn join(args: &Args, state: &str, engine: &Engine, host: &mut Host) -> Result<Ou
     host.make_so(change, Value::str(JOINED), |host| {
         let call = Call { patience: Some(Duration::from_secs(120)), ..Call::post("/swarm/join", &body) };
         host.tell_engine(engine, &call)?.map(|a| a.require("Can not join the Swarm Cluster")).transpose()?;
-        // The engine goes on joining by itself.
+        // Joining continues in the background.
         for _ in 0..100 {
             match local_node_state(engine, host)?.as_str() {
                 "active" => return Ok(()),

@@ -1,4 +1,4 @@
-//! Module `docker_config`: configs of a swarm.
+//! The `docker_config` module: manages swarm configs.
 
 use crate::containers::docker::swarm::secrets_and_configs::{Wanted, converge as keep};
 use crate::{arguments, choices, module};
@@ -12,32 +12,33 @@ choices! { pub enum Template { Golang = "golang" } }
 
 arguments! {
     pub struct Args {
-        /// The config's name.
+        /// Name of the config.
         name: String,
-        /// Whether it is there.
+        /// Whether the config should exist.
         state: State = State::Present,
-        /// Its content.
+        /// Content of the config.
         data: Option<String>,
-        /// Whether `data` is written in Base64.
+        /// Decode `data` from Base64.
         data_is_b64: bool = false,
-        /// A file of the host with its content.
+        /// Path of a file on the host to read the content from.
         data_src: Option<PathBuf>,
-        /// Labels.
+        /// Labels of the config.
         labels: Option<Map>,
-        /// Makes it anew in any case.
+        /// Recreate the config on every run.
         force: bool = false,
-        /// Makes a new one with a number behind its name instead of replacing it.
+        /// Create a new version named `NAME_vN` instead of replacing the config.
         rolling_versions: bool = false,
-        /// How many of those stay; -1 for all.
+        /// Number of versions to keep. -1 keeps all of them.
         versions_to_keep: i64 = 5,
-        /// `golang` where the content is a template.
+        /// Set to `golang` if the content is a Go template.
         template_driver: Option<Template>,
     } with docker connection
 }
 
 module! {
     name: "docker_config", collection: "community.docker", aliases: [], effects: World,
-    doc: "A config of a swarm. A label holds a digest of its content, by which the next run knows whether it is another one.",
+    doc: "Manages swarm configs. A digest of the content is stored in a label, so that later runs \
+          can detect changes.",
     examples: [r#"{"name": "app", "data": "content"}"#, r#"{"name": "app", "data_src": "/srv/app.conf", "rolling_versions": true}"#],
 }
 

@@ -1,4 +1,4 @@
-//! What Docker's own program wants changed of a stack, against what the swarm has.
+//! Compares the changes that the Docker CLI requests for a stack with the swarm's current state.
 
 use crate::containers::docker::{at, value};
 use host::clients::docker::rehearsal::Wish;
@@ -6,8 +6,8 @@ use protocol::change::Change;
 use protocol::value::Value;
 use serde_json::{Map, Value as Json};
 
-/// What the engine adds by itself where nothing is said.
-const USUAL: [(&str, &str); 7] = [
+/// Defaults that Docker fills in for omitted fields.
+const DOCKER_DEFAULTS: [(&str, &str); 7] = [
     ("Isolation", "default"),
     ("Runtime", "container"),
     ("FailureAction", "pause"),
@@ -17,11 +17,11 @@ const USUAL: [(&str, &str); 7] = [
     ("Condition", "any"),
 ];
 
-/// What the swarm has of a stack.
+/// The swarm's current objects for a stack.
 #[derive(Debug, Default)]
 pub(super) struct Stack {
     pub(super) services: Vec<Json>,
-    /// Also those of others, which services may be in.
+    /// All networks, since services may also use networks outside the stack.
     pub(super) networks: Vec<Json>,
     pub(super) secrets: Vec<Json>,
     pub(super) configs: Vec<Json>,
@@ -34,7 +34,7 @@ impl Stack {
         self.services.is_empty() && self.secrets.is_empty() && self.configs.is_empty() && !self.networks.iter().any(own)
     }
 
-    /// The specifications of its services, by name.
+    /// Returns the name and spec of each service.
     pub(super) fn specs(&self) -> Vec<(String, Json)> {
         self.services.iter().map(|s| (at(s, "Spec.Name").as_str().unwrap_or_default().to_string(), s["Spec"].clone())).collect()
     }
@@ -67,10 +67,10 @@ impl Stack {
         }
         let (mut before, mut after) = (self.normalise("", there), self.normalise("", &wish.body));
         if kind == "secrets" {
-            // Nobody tells what is in one; it cannot be changed either.
+            // A secret's content can be neither read nor changed.
             (before, after) = (before["Labels"].take(), after["Labels"].take());
         }
-        differing(&title, &before, &after, change)
+        add_differences(&title, &before, &after, change)
     }
 
     /// Normalises a spec for comparison: drops empty values, defaults and secret and config IDs, and replaces network IDs by names. `key`
@@ -91,7 +91,7 @@ impl Stack {
             }
             Json::Array(items) if items.is_empty() => Json::Null,
             Json::Array(items) => Json::Array(items.iter().map(|item| self.normalise(key, item)).collect()),
-            Json::String(text) if text.is_empty() || USUAL.contains(&(key, text.as_str())) => Json::Null,
+            Json::String(text) if text.is_empty() || DOCKER_DEFAULTS.contains(&(key, text.as_str())) => Json::Null,
             Json::String(_) if key == "Target" => {
                 let network = self.networks.iter().find(|network| network["Id"] == *json);
                 network.map_or_else(|| json.clone(), |network| network["Name"].clone())
@@ -108,7 +108,7 @@ fn text(json: &Json) -> &str {
 }
 
 /// Compares two JSON values recursively and adds a field to `change` for each difference, named by its path.
-fn differing(name: &str, before: &Json, after: &Json, change: Change) -> Change {
+fn add_differences(name: &str, before: &Json, after: &Json, change: Change) -> Change {
     if before == after {
         return change;
     }
@@ -118,18 +118,19 @@ fn differing(name: &str, before: &Json, after: &Json, change: Change) -> Change 
             let (before, after) = (before.as_object().unwrap_or(&empty), after.as_object().unwrap_or(&empty));
             let keys = before.keys().chain(after.keys().filter(|key| !before.contains_key(*key)));
             keys.fold(change, |change, key| {
-                // These folders say nothing to people; the program's own label repeats the image.
+                // Omit these nesting levels from field names, and skip the CLI's label, which
+                // repeats the image.
                 let name = match key.as_str() {
                     "TaskTemplate" | "ContainerSpec" => name.to_string(),
                     "com.docker.stack.image" => return change,
                     key => format!("{name} {key}"),
                 };
-                differing(&name, before.get(key).unwrap_or(&Json::Null), after.get(key).unwrap_or(&Json::Null), change)
+                add_differences(&name, before.get(key).unwrap_or(&Json::Null), after.get(key).unwrap_or(&Json::Null), change)
             })
         }
         _ if name.ends_with(" Env") => env_differences(name, before, after, change),
         (Json::Array(before), Json::Array(after)) if before.len() == 1 && after.len() == 1 && after[0].is_object() => {
-            differing(name, &before[0], &after[0], change)
+            add_differences(name, &before[0], &after[0], change)
         }
         _ => change.field(name, value(before), value(after)),
     }
@@ -156,7 +157,7 @@ mod tests {
     use protocol::change::Action;
     use serde_json::json;
 
-    /// A service as an engine keeps it, and the same as the program sends it.
+    /// Returns a service as Docker stores it, and the same service as the CLI sends it.
     fn service() -> (Stack, Json) {
         let kept = json!({"Name": "app_web", "Labels": {"com.docker.stack.image": "web:1"}, "TaskTemplate": {"ContainerSpec": {
             "Image": "web:1", "Env": ["A=1", "KEY=old"], "Isolation": "default", "Secrets": [{"SecretID": "x", "SecretName": "key"}]},

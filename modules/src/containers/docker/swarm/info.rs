@@ -1,6 +1,6 @@
-//! Modules `docker_swarm_info` and `docker_node_info`: what a swarm and its nodes are.
+//! The `docker_swarm_info` and `docker_node_info` modules: inspect a swarm and its nodes.
 
-/// Module `docker_node_info`: nodes of a swarm.
+/// The `docker_node_info` module: inspects swarm nodes.
 pub mod nodes {
     use super::super::node::named;
     use crate::containers::docker::{at, value};
@@ -11,9 +11,9 @@ pub mod nodes {
 
     arguments! {
         pub struct Args {
-            /// Nodes by name or identity; all of them unless given.
+            /// Names or IDs of the nodes. Defaults to all nodes.
             name: Option<Vec<String>>,
-            /// This engine's own node.
+            /// Return only the node that the task runs on.
             own as "self": bool = false,
         } with docker connection
     }
@@ -21,7 +21,7 @@ pub mod nodes {
     module! {
         name: "docker_node_info", collection: "community.docker", aliases: [], effects: World,
         foresight: Reads,
-        doc: "Tells all that a swarm's manager knows of nodes.",
+        doc: "Returns the Docker inspection data of swarm nodes. Run it on a manager.",
         examples: [r#"{"self": true}"#],
     }
 
@@ -53,21 +53,21 @@ use serde_json::{Value as Json, json};
 
 arguments! {
     pub struct Args {
-        /// Lists nodes.
+        /// List nodes.
         nodes: bool = false,
-        /// Which nodes.
+        /// Filters for the node list.
         nodes_filters: Option<Map>,
-        /// Lists services.
+        /// List services.
         services: bool = false,
-        /// Which services.
+        /// Filters for the service list.
         services_filters: Option<Map>,
-        /// Lists tasks.
+        /// List tasks.
         tasks: bool = false,
-        /// Which tasks.
+        /// Filters for the task list.
         tasks_filters: Option<Map>,
-        /// Tells the key that opens locked managers.
+        /// Return the key that unlocks locked managers.
         unlock_key: bool = false,
-        /// Tells all that the engine knows of each.
+        /// Return all fields of each object instead of a summary.
         verbose_output: bool = false,
     } with docker connection
 }
@@ -75,7 +75,7 @@ arguments! {
 module! {
     name: "docker_swarm_info", collection: "community.docker", aliases: [], effects: World,
     foresight: Reads,
-    doc: "Tells what a swarm is; to be asked of a manager.",
+    doc: "Returns information about a swarm. Run it on a manager.",
     examples: [r#"{"nodes": true}"#],
 }
 
@@ -105,7 +105,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let list = host.ask_engine(&engine, &path)?.unwrap_or_default();
             let hosts =
                 if args.verbose_output || what == "nodes" { Json::Null } else { host.ask_engine(&engine, "/nodes")?.unwrap_or_default() };
-            let shown = |item: &Json| if args.verbose_output { value(item) } else { value(&brief(what, item, &hosts)) };
+            let shown = |item: &Json| if args.verbose_output { value(item) } else { value(&summarize(what, item, &hosts)) };
             outcome = outcome.with(what, Value::list(list.as_array().into_iter().flatten().map(shown)));
         }
     }
@@ -117,7 +117,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Summarises a node, service or task in the columns that Docker's CLI lists. `what` is `nodes`, `services` or `tasks`.
-fn brief(what: &str, item: &Json, nodes: &Json) -> Json {
+fn summarize(what: &str, item: &Json, nodes: &Json) -> Json {
     let nodes = nodes.as_array().map_or(&[][..], Vec::as_slice);
     match what {
         "nodes" => json!({

@@ -1,4 +1,4 @@
-//! Swarms: the cluster, its nodes, services, stacks, secrets and configurations.
+//! Modules for Docker Swarm: the cluster and its nodes, services, stacks, secrets and configs.
 
 pub mod cluster;
 pub mod config;
@@ -12,6 +12,6 @@ mod service_info;
 pub mod spec;
 pub mod stack;
 
-// The path of release 0.1.0, which programs may use.
+// Keeps the import path of release 0.1.0 working.
 #[doc(hidden)]
 pub use secrets_and_configs as kept;

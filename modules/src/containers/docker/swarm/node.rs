@@ -1,4 +1,4 @@
-//! Module `docker_node`: nodes of a swarm.
+//! The `docker_node` module: manages swarm nodes.
 
 use crate::containers::docker::{at, texts, value};
 use crate::{arguments, choices, module};
@@ -15,28 +15,28 @@ choices! { pub enum Labels { Merge = "merge", Replace = "replace" } }
 
 arguments! {
     pub struct Args {
-        /// The node, by its name or identity in the swarm.
+        /// Hostname or ID of the node.
         hostname: String,
-        /// Whether it runs tasks.
+        /// Availability of the node for scheduling tasks.
         availability: Option<Availability>,
-        /// What it is.
+        /// Role of the node in the swarm.
         role: Option<Role>,
-        /// Labels.
+        /// Labels of the node.
         labels: Option<Map>,
-        /// Whether other labels stay.
+        /// Whether `labels` is merged with the existing labels or replaces them.
         labels_state: Labels = Labels::Merge,
-        /// Labels that go.
+        /// Labels to remove.
         labels_to_remove: Option<Vec<String>>,
     } with docker connection
 }
 
 module! {
     name: "docker_node", collection: "community.docker", aliases: [], effects: World,
-    doc: "Availability, role and labels of a swarm's node; to be run on a manager.",
+    doc: "Manages the availability, role and labels of a swarm node. Run it on a manager.",
     examples: [r#"{"hostname": "node-1", "availability": "drain", "labels": {"disk": "ssd"}}"#],
 }
 
-/// The nodes of a swarm that have this name or identity.
+/// Returns the nodes with this hostname or ID.
 pub(super) fn named(hostname: &str, nodes: &[Json]) -> Vec<Json> {
     let is = |node: &&Json| node["ID"] == hostname || at(node, "Description.Hostname") == hostname;
     nodes.iter().filter(is).cloned().collect()

@@ -1,4 +1,4 @@
-//! Module `docker_secret`: secrets of a swarm.
+//! The `docker_secret` module: manages swarm secrets.
 
 use crate::containers::docker::swarm::secrets_and_configs::{Wanted, converge as keep};
 use crate::{arguments, choices, module};
@@ -11,30 +11,31 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The secret's name.
+        /// Name of the secret.
         name: String,
-        /// Whether it is there.
+        /// Whether the secret should exist.
         state: State = State::Present,
-        /// Its content.
+        /// Content of the secret.
         data: Option<String>,
-        /// Whether `data` is written in Base64.
+        /// Decode `data` from Base64.
         data_is_b64: bool = false,
-        /// A file of the host with its content.
+        /// Path of a file on the host to read the content from.
         data_src: Option<PathBuf>,
-        /// Labels.
+        /// Labels of the secret.
         labels: Option<Map>,
-        /// Makes it anew in any case.
+        /// Recreate the secret on every run.
         force: bool = false,
-        /// Makes a new one with a number behind its name instead of replacing it.
+        /// Create a new version named `NAME_vN` instead of replacing the secret.
         rolling_versions: bool = false,
-        /// How many of those stay; -1 for all.
+        /// Number of versions to keep. -1 keeps all of them.
         versions_to_keep: i64 = 5,
     } with docker connection
 }
 
 module! {
     name: "docker_secret", collection: "community.docker", aliases: [], effects: World,
-    doc: "A secret of a swarm. A label holds a digest of its content, by which the next run knows whether it is another one.",
+    doc: "Manages swarm secrets. A digest of the content is stored in a label, so that later runs \
+          can detect changes.",
     examples: [r#"{"name": "app", "data": "content"}"#, r#"{"name": "app", "data_src": "/srv/app.conf", "rolling_versions": true}"#],
 }
 

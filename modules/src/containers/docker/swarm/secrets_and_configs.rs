@@ -1,4 +1,4 @@
-//! What swarms keep for services: secrets and configurations, whose content cannot be changed once they are made.
+//! Shared implementation for swarm secrets and configs, whose content is immutable.
 
 use crate::containers::docker::{at, texts, value};
 use base64::Engine as _;
@@ -13,7 +13,7 @@ use serde_json::{Value as Json, json};
 use sha2::{Digest, Sha224};
 use std::path::PathBuf;
 
-/// What a task wants kept.
+/// The secret or config that a task requests.
 pub(super) struct Wanted<'a> {
     /// `secret` or `config`.
     pub(super) kind: &'static str,
@@ -29,9 +29,9 @@ pub(super) struct Wanted<'a> {
     pub(super) template: Option<&'a str>,
 }
 
-/// One that the swarm has.
+/// An existing secret or config.
 #[derive(Default)]
-struct There {
+struct Existing {
     id: String,
     name: String,
     version: i64,
@@ -39,15 +39,15 @@ struct There {
     data: Option<String>,
 }
 
-/// Labels that tell what was given, since the swarm shows no secret.
-const DIGEST: &str = "ansible_key";
-const VERSION: &str = "ansible_version";
+/// The label that holds the content's digest, since the swarm never returns a secret's content.
+const DIGEST_LABEL: &str = "ansible_key";
+const VERSION_LABEL: &str = "ansible_version";
 
 pub(super) fn converge(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) -> Result<Outcome, ModuleError> {
     let Wanted { kind, name, .. } = wanted;
     let memory = format!("swarm {kind}");
     if let Some(known) = host.remembered(&memory, name) {
-        // A plan has seen to it already, unless it shall be another one now.
+        // An earlier task in the plan handled it, so only different content is a change.
         let digest = content(wanted, host)?.map(|c| digest(&c));
         let settled = if wanted.present { known.to_string() == digest.clone().unwrap_or_default() } else { matches!(known, Value::Null) };
         if !settled {
@@ -57,7 +57,7 @@ pub(super) fn converge(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) ->
         return Ok(if wanted.present { Outcome::new().with_unknown(&format!("{kind}_id")) } else { Outcome::new() });
     }
     let mut there = list(wanted, engine, host)?;
-    let remove = |one: &There, host: &mut Host| {
+    let remove = |one: &Existing, host: &mut Host| {
         let answer = host.tell_engine(engine, &Call::new("DELETE", format!("/{kind}s/{}", escaped(&one.id))))?;
         answer.map(|a| a.require(&format!("Error removing {kind} {}", one.name))).transpose().map(|_| ())
     };
@@ -75,12 +75,12 @@ pub(super) fn converge(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) ->
     let given = wanted.labels.map(texts).and_then(|l| l.as_object().cloned()).unwrap_or_default();
     let newest = there.last();
     let same = newest.is_some_and(|one| {
-        let labelled = one.labels.get(DIGEST).and_then(Json::as_str);
+        let labelled = one.labels.get(DIGEST_LABEL).and_then(Json::as_str);
         labelled.is_none_or(|known| known == digest) && given.iter().all(|(k, v)| one.labels.get(k) == Some(v)) && !wanted.force
     });
     let outcome = |id: &str, full: &str| Outcome::new().with(&format!("{kind}_id"), id).with(&format!("{kind}_name"), full);
     if let Some(one) = newest.filter(|_| same) {
-        if !one.labels.contains_key(DIGEST) && one.data != Some(STANDARD.encode(&content)) {
+        if !one.labels.contains_key(DIGEST_LABEL) && one.data != Some(STANDARD.encode(&content)) {
             let name = &one.name;
             host.warn(format!(
                 "the {kind} {name} was not made by this module: it stays, though its content may be another one; `force` replaces it"
@@ -91,15 +91,15 @@ pub(super) fn converge(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) ->
     let version = there.iter().map(|one| one.version).max().unwrap_or(0) + 1;
     let full = if wanted.rolling { format!("{name}_v{version}") } else { name.to_string() };
     let mut labels = given;
-    labels.insert(DIGEST.into(), json!(digest));
+    labels.insert(DIGEST_LABEL.into(), json!(digest));
     if wanted.rolling {
-        labels.insert(VERSION.into(), json!(version.to_string()));
+        labels.insert(VERSION_LABEL.into(), json!(version.to_string()));
     }
     let mut body = json!({"Name": full, "Data": STANDARD.encode(&content), "Labels": labels});
     if let Some(driver) = wanted.template {
         body["Templating"] = json!({"Name": driver});
     }
-    let before = newest.and_then(|one| one.labels.get(DIGEST)).map_or(Value::Null, value);
+    let before = newest.and_then(|one| one.labels.get(DIGEST_LABEL)).map_or(Value::Null, value);
     let change = Change::new(if newest.is_some() { Action::Update } else { Action::Create }, &memory, *name).field(
         "sha224",
         before,
@@ -109,15 +109,15 @@ pub(super) fn converge(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) ->
     host.make_so(change, Value::str(&digest), |host| {
         let old = if wanted.rolling { Vec::new() } else { std::mem::take(&mut there) };
         if !old.is_empty() {
-            // The name is free only once the old one is gone, and nobody can tell what a secret held: first it shows whether there can be
-            // such a new one at all.
+            // The old object must be deleted to free its name, and a secret cannot be restored. So
+            // first check under a temporary name that the new one can be created.
             let trial =
-                There { id: make(kind, &with_name(&body, &trial_name(&full)), engine, host)?, name: trial_name(&full), ..There::default() };
+                Existing { id: create(kind, &with_name(&body, &trial_name(&full)), engine, host)?, name: trial_name(&full), ..Existing::default() };
             remove(&trial, host)?;
         }
         old.iter().try_for_each(|one| remove(one, host))?;
-        id = make(kind, &body, engine, host).map_err(|why| put_back(why, kind, &old, engine, host))?;
-        // Those that a service still uses stay.
+        id = create(kind, &body, engine, host).map_err(|why| restore_old(why, kind, &old, engine, host))?;
+        // Versions that a service still uses cannot be deleted and are kept.
         let spare = there.len().saturating_sub(usize::try_from(wanted.keep.max(1) - 1).unwrap_or(0));
         if wanted.rolling && wanted.keep >= 0 {
             for one in there.iter().take(spare) {
@@ -134,7 +134,7 @@ pub(super) fn converge(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) ->
 }
 
 /// Creates a secret or config and returns its ID.
-fn make(kind: &str, body: &Json, engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
+fn create(kind: &str, body: &Json, engine: &Engine, host: &mut Host) -> Result<String, ModuleError> {
     let answer = host.tell_engine(engine, &Call::post(format!("/{kind}s/create"), body))?.unwrap_or_default();
     let made = answer.require(&format!("Error creating {kind} {}", body["Name"].as_str().unwrap_or_default()))?.json();
     Ok(made["ID"].as_str().unwrap_or_default().to_string())
@@ -147,18 +147,19 @@ fn with_name(body: &Json, name: &str) -> Json {
     body
 }
 
-/// Returns the temporary name under which a new secret or config is tried out, within the swarm's limit of 64 characters.
+/// Returns the temporary name for a trial creation of a secret or config, within the swarm's limit
+/// of 64 characters.
 fn trial_name(name: &str) -> String {
     format!("{}.successor", name.chars().take(54).collect::<String>())
 }
 
 /// Recreates the deleted old configs after a failed replacement; secrets cannot be, as their content is unreadable. Returns `why` with a
 /// note on each.
-fn put_back(why: ModuleError, kind: &str, old: &[There], engine: &Engine, host: &mut Host) -> ModuleError {
+fn restore_old(why: ModuleError, kind: &str, old: &[Existing], engine: &Engine, host: &mut Host) -> ModuleError {
     let ModuleError::Failed(mut failure) = why else { return why };
     for one in old {
         let body = one.data.as_ref().map(|data| json!({"Name": one.name, "Data": data, "Labels": one.labels}));
-        let back = body.is_some_and(|body| make(kind, &body, engine, host).is_ok());
+        let back = body.is_some_and(|body| create(kind, &body, engine, host).is_ok());
         failure.message += &format!("; the {kind} {} {}", one.name, if back { "is as it was before" } else { "is gone" });
     }
     ModuleError::Failed(failure)
@@ -187,19 +188,19 @@ fn content(wanted: &Wanted<'_>, host: &mut Host) -> Result<Option<Vec<u8>>, Modu
 }
 
 /// Returns the swarm's secrets or configs with this name, or its `NAME_vN` versions if rolling, the newest last.
-fn list(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) -> Result<Vec<There>, ModuleError> {
+fn list(wanted: &Wanted<'_>, engine: &Engine, host: &mut Host) -> Result<Vec<Existing>, ModuleError> {
     let filter = json!({"name": [wanted.name]}).to_string();
     let answer = host.question_engine(engine, &Call::new("GET", format!("/{}s?filters={}", wanted.kind, escaped(&filter))))?;
     if answer.status == 503 {
-        // This engine is in no swarm, or is none of its managers; in a plan it may come to be.
+        // The node is not a swarm manager. In a plan, an earlier task may make it one.
         return Err(host.premature(Failure::new(format!("Error accessing {}s: {}", wanted.kind, answer.message()))));
     }
     let found = answer.require(&format!("Error accessing {}s", wanted.kind))?.json();
-    let mut all: Vec<There> = found
+    let mut all: Vec<Existing> = found
         .as_array()
         .into_iter()
         .flatten()
-        .map(|one| There {
+        .map(|one| Existing {
             id: one["ID"].as_str().unwrap_or_default().to_string(),
             name: at(one, "Spec.Name").as_str().unwrap_or_default().to_string(),
             version: at(one, "Spec.Labels.ansible_version").as_str().and_then(|v| v.parse().ok()).unwrap_or(0),

@@ -1,4 +1,4 @@
-//! Module `docker_swarm_service`: services of a swarm.
+//! The `docker_swarm_service` module: manages swarm services.
 
 use super::spec::{self, Part};
 use crate::containers::docker::compare::satisfies;
@@ -20,235 +20,240 @@ choices! { pub enum EndpointMode { Vip = "vip", Dnsrr = "dnsrr" } }
 
 arguments! {
     pub struct Args {
-        /// The service's name.
+        /// Name of the service.
         name: String,
-        /// Whether it is there.
+        /// Whether the service should exist.
         state: State = State::Present,
-        /// The image.
+        /// Image of the service's containers.
         image: Option<String>,
-        /// Asks the registry for the image's digest.
+        /// Query the registry and pin the image to its digest.
         resolve_image: bool = false,
-        /// Program, as a line or a list.
+        /// Command to run, as a string or a list.
         command: Option<Value>,
-        /// Its arguments.
+        /// Arguments for the command.
         args: Option<Vec<String>>,
-        /// Environment: a dictionary, or a list of `NAME=value`.
+        /// Environment variables, as a dictionary or a list of `NAME=value`.
         env: Option<Value>,
-        /// Files of the host with lines `NAME=value`; later ones and `env` win.
+        /// Paths of files on the host with `NAME=value` lines. Later files and `env` take
+        /// precedence.
         env_files: Option<Vec<PathBuf>>,
-        /// Working folder.
+        /// Working directory in the containers.
         working_dir: Option<String>,
-        /// Who runs it.
+        /// User to run as.
         user: Option<String>,
-        /// Other groups of its processes.
+        /// Supplementary groups for the containers' processes.
         groups: Option<Vec<String>>,
-        /// Host name inside.
+        /// Hostname of the containers.
         hostname: Option<String>,
-        /// Lines of /etc/hosts: addresses by name.
+        /// Additional `/etc/hosts` entries, as a dictionary from hostname to address.
         hosts: Option<Map>,
-        /// Servers of names.
+        /// DNS servers.
         dns: Option<Vec<String>>,
-        /// Options of the resolver.
+        /// DNS resolver options.
         dns_options: Option<Vec<String>>,
-        /// Domains to search.
+        /// DNS search domains.
         dns_search: Option<Vec<String>>,
-        /// Gives it a terminal.
+        /// Allocate a pseudo-terminal.
         tty: Option<bool>,
-        /// Whether its root is read-only.
+        /// Mount the containers' root file system read-only.
         read_only: Option<bool>,
-        /// Runs a small init as first process.
+        /// Run a minimal init process as PID 1.
         init: Option<bool>,
-        /// Capabilities it has besides the usual ones.
+        /// Linux capabilities to add to the default set.
         cap_add: Option<Vec<String>>,
-        /// Capabilities it has not.
+        /// Linux capabilities to drop.
         cap_drop: Option<Vec<String>>,
-        /// Parameters of the kernel.
+        /// Kernel parameters to set in the containers.
         sysctls: Option<Map>,
-        /// The signal that stops.
+        /// Signal to stop the containers with.
         stop_signal: Option<String>,
-        /// How long it has to stop.
+        /// Time to wait for a container to stop before it is killed.
         stop_grace_period: Option<String>,
-        /// Health check: `test`, `interval`, `timeout`, `retries`, `start_period`.
+        /// Health check settings: `test`, `interval`, `timeout`, `retries` and `start_period`.
         healthcheck: Option<Map> {
-            /// The command: a line for the shell, or a list that begins with `CMD`, `CMD-SHELL` or `NONE`. Without one there is no check.
+            /// Check to run: a shell command, or a list that starts with `CMD`, `CMD-SHELL` or
+            /// `NONE`. If omitted, the health check is disabled.
             test: Option<Value>,
-            /// How long between two checks.
+            /// Time between checks.
             interval: Option<String>,
-            /// How long one may take.
+            /// Time limit for one check.
             timeout: Option<String>,
-            /// How many have to fail in a row.
+            /// Number of consecutive failures after which a container is unhealthy.
             retries: Option<i64>,
-            /// How long it has to start.
+            /// Grace period for a container to start.
             start_period: Option<String>,
         },
         /// Labels of the service.
         labels: Option<Map>,
-        /// Labels of its containers.
+        /// Labels of the service's containers.
         container_labels: Option<Map>,
-        /// How tasks are made: so many, one a node, or until they end.
+        /// Scheduling mode: a fixed number of tasks (`replicated`), one task per node (`global`),
+        /// or tasks that run to completion (`replicated-job`).
         mode: Mode = Mode::Replicated,
-        /// How many; -1 leaves it as it is.
+        /// Number of replicas. -1 keeps the current number.
         replicas: i64 = -1,
-        /// How it is found.
+        /// Service discovery mode: a virtual IP (`vip`) or DNS round robin (`dnsrr`).
         endpoint_mode: Option<EndpointMode>,
-        /// Ports: each with `target_port`, `published_port`, `protocol`, `mode`.
+        /// Ports to publish, each with `target_port`, `published_port`, `protocol` and `mode`.
         publish: Option<Vec<Map>> {
-            /// The port inside.
+            /// Port in the container.
             target_port: u16,
-            /// The port outside; one that is free unless given.
+            /// Port on the nodes. Defaults to a free port.
             published_port: Option<u16>,
-            /// The protocol: `tcp`, `udp` or `sctp`.
+            /// Protocol: `tcp`, `udp` or `sctp`.
             protocol: Option<String>,
-            /// Whether it is open on all nodes (`ingress`) or on those that run a task (`host`).
+            /// Publish on all nodes (`ingress`) or only on nodes that run a task (`host`).
             mode: Option<String>,
         },
-        /// Networks: names, or dictionaries with `name`, `aliases`, `options`.
+        /// Networks to connect to: names, or dictionaries with `name`, `aliases` and `options`.
         networks: Option<Vec<Value>> {
-            /// Its name.
+            /// Name of the network.
             name: String,
-            /// Other names of the service there.
+            /// Additional names for the service in this network.
             aliases: Option<Vec<String>>,
-            /// Options of its driver.
+            /// Options for the network driver.
             options: Option<Map>,
         },
-        /// Mounts.
+        /// Volumes and paths to mount in the containers.
         mounts: Option<Vec<Map>> {
-            /// What is mounted: a volume or a path.
+            /// Volume name or host path to mount.
             source: Option<String>,
-            /// The path inside.
+            /// Path in the container.
             target: String,
-            /// Its type: `bind`, `volume`, `tmpfs` or `npipe`.
+            /// Mount type: `bind`, `volume`, `tmpfs` or `npipe`.
             kind as "type": Option<String>,
-            /// Whether it is read-only.
+            /// Mount read-only.
             readonly: Option<bool>,
             /// Labels of the volume.
             labels: Option<Map>,
-            /// How mounts below it are passed on.
+            /// Propagation mode of a bind mount.
             propagation: Option<String>,
-            /// Leaves a new volume empty.
+            /// Do not populate a new volume with the image's files.
             no_copy: Option<bool>,
-            /// Who makes the volume.
+            /// Volume driver settings.
             driver_config: Option<Map> {
-                /// The driver.
+                /// Name of the volume driver.
                 name: Option<String>,
-                /// Its options.
+                /// Options for the volume driver.
                 options: Option<Map>,
             },
-            /// The size of a tmpfs.
+            /// Size of a tmpfs mount.
             tmpfs_size: Option<String>,
-            /// The mode of a tmpfs.
+            /// Mode of a tmpfs mount.
             tmpfs_mode: Option<Value>,
         },
-        /// Configurations: each with `config_name`, `filename`, `uid`, `gid`, `mode`.
+        /// Configs to mount, each with `config_name`, `filename`, `uid`, `gid` and `mode`.
         configs: Option<Vec<Map>> {
-            /// Its identity.
+            /// ID of the config.
             config_id: Option<String>,
-            /// Its name.
+            /// Name of the config.
             config_name: String,
-            /// The name of its file; its own name unless given.
+            /// File name in the container. Defaults to `config_name`.
             filename: Option<String>,
-            /// The file's owner.
+            /// User ID of the file's owner.
             uid: Option<String>,
-            /// The file's group.
+            /// Group ID of the file.
             gid: Option<String>,
-            /// The file's mode.
+            /// Mode of the file.
             mode: Option<Value>,
         },
-        /// Secrets: each with `secret_name`, `filename`, `uid`, `gid`, `mode`.
+        /// Secrets to mount, each with `secret_name`, `filename`, `uid`, `gid` and `mode`.
         secrets: Option<Vec<Map>> {
-            /// Its identity.
+            /// ID of the secret.
             secret_id: Option<String>,
-            /// Its name.
+            /// Name of the secret.
             secret_name: String,
-            /// The name of its file; its own name unless given.
+            /// File name in the container. Defaults to `secret_name`.
             filename: Option<String>,
-            /// The file's owner.
+            /// User ID of the file's owner.
             uid: Option<String>,
-            /// The file's group.
+            /// Group ID of the file.
             gid: Option<String>,
-            /// The file's mode.
+            /// Mode of the file.
             mode: Option<Value>,
         },
-        /// What it may use: `cpus`, `memory`.
+        /// Resource limits: `cpus` and `memory`.
         limits: Option<Map> {
-            /// How many processors.
+            /// Maximum number of CPUs.
             cpus: Option<f64>,
-            /// How much memory, e.g. `512M`.
+            /// Memory limit, such as `512M`.
             memory: Option<String>,
         },
-        /// What is kept for it: `cpus`, `memory`.
+        /// Resource reservations: `cpus` and `memory`.
         reservations: Option<Map> {
-            /// How many processors.
+            /// Number of CPUs to reserve.
             cpus: Option<f64>,
-            /// How much memory, e.g. `512M`.
+            /// Memory to reserve, such as `512M`.
             memory: Option<String>,
         },
-        /// Where its output goes: `driver`, `options`.
+        /// Logging settings: `driver` and `options`.
         logging: Option<Map> {
-            /// The driver.
+            /// Logging driver.
             driver: Option<String>,
-            /// Its options.
+            /// Options for the logging driver.
             options: Option<Map>,
         },
-        /// Where it runs: `constraints`, `preferences`, `replicas_max_per_node`.
+        /// Placement settings: `constraints`, `preferences` and `replicas_max_per_node`.
         placement: Option<Map> {
-            /// What a node has to be, e.g. `node.role == worker`.
+            /// Conditions that a node must meet, such as `node.role == worker`.
             constraints: Option<Vec<String>>,
-            /// How tasks are spread, e.g. `spread: node.labels.zone`.
+            /// How to spread tasks across nodes, such as `spread: node.labels.zone`.
             preferences: Option<Vec<Map>>,
-            /// How many tasks a node has at most.
+            /// Maximum number of tasks per node.
             replicas_max_per_node: Option<i64>,
         },
-        /// When it is started again: `condition`, `delay`, `max_attempts`, `window`.
+        /// Restart policy: `condition`, `delay`, `max_attempts` and `window`.
         restart_config: Option<Map> {
-            /// When: `none`, `on-failure` or `any`.
+            /// When to restart a task: `none`, `on-failure` or `any`.
             condition: Option<String>,
-            /// How long it waits before.
+            /// Delay before a restart.
             delay: Option<String>,
-            /// How often at most.
+            /// Maximum number of restarts.
             max_attempts: Option<i64>,
-            /// Within which time these count.
+            /// Time window in which restarts are counted.
             window: Option<String>,
         },
-        /// How it is changed: `parallelism`, `delay`, `order`, `failure_action`, `monitor`, `max_failure_ratio`.
+        /// Rolling update settings: `parallelism`, `delay`, `order`, `failure_action`, `monitor`
+        /// and `max_failure_ratio`.
         update_config: Option<Map> {
-            /// How many tasks at a time.
+            /// Number of tasks to update at a time.
             parallelism: Option<i64>,
-            /// How long between them.
+            /// Delay between batches.
             delay: Option<String>,
-            /// What happens where one fails.
+            /// What to do if an updated task fails.
             failure_action: Option<String>,
-            /// How long a task is watched.
+            /// Time to monitor each task for failure.
             monitor: Option<String>,
-            /// Which part of them may fail.
+            /// Fraction of tasks that may fail.
             max_failure_ratio: Option<f64>,
-            /// Whether the new one starts first: `start-first` or `stop-first`.
+            /// Whether the new task starts before the old one stops: `start-first` or `stop-first`.
             order: Option<String>,
         },
-        /// How a change is taken back.
+        /// Rollback settings, with the same keys as `update_config`.
         rollback_config: Option<Map> {
-            /// How many tasks at a time.
+            /// Number of tasks to roll back at a time.
             parallelism: Option<i64>,
-            /// How long between them.
+            /// Delay between batches.
             delay: Option<String>,
-            /// What happens where one fails.
+            /// What to do if a rolled-back task fails.
             failure_action: Option<String>,
-            /// How long a task is watched.
+            /// Time to monitor each task for failure.
             monitor: Option<String>,
-            /// Which part of them may fail.
+            /// Fraction of tasks that may fail.
             max_failure_ratio: Option<f64>,
-            /// Whether the new one starts first: `start-first` or `stop-first`.
+            /// Whether the new task starts before the old one stops: `start-first` or `stop-first`.
             order: Option<String>,
         },
-        /// Makes all tasks anew in any case.
+        /// Recreate all tasks even if nothing has changed.
         force_update: bool = false,
     } with docker connection
 }
 
 module! {
     name: "docker_swarm_service", collection: "community.docker", aliases: [], effects: World,
-    doc: "Services of a swarm. Each option that the task gives is compared with the service. Where one differs the service is changed, and \
-          what the task does not say is as usual then; one whose `mode` differs is made anew.",
+    doc: "Manages swarm services. Every option that the task sets is compared with the service. \
+          If any differs, the service is updated, and options that the task omits are reset to \
+          their defaults. Changing `mode` recreates the service.",
     examples: [
         r#"{"name": "web", "image": "nginx:1.27", "replicas": 3, "publish": [{"target_port": 80, "published_port": 8080, "mode": "host"}], "networks": ["front"]}"#,
         r#"{"name": "web", "state": "absent"}"#,
@@ -309,7 +314,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if change.fields.is_empty() {
         return Ok(answer(changes, false, service));
     }
-    // What the task does not say is as usual once the service is changed.
+    // An update resets the options that the task omits to their defaults.
     for (name, is) in spare(&parts, now) {
         change = change.field(name, value(&is), Value::Null);
     }
@@ -338,14 +343,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         } else {
             format!("/services/{}/update?version={}", escaped(&id), at(&there, "Version.Index"))
         };
-        // The nodes that run it fetch the image with the login that comes along.
+        // The nodes pull the image with the credentials in this request.
         let repository = args.image.as_deref().map(|image| image_parts(image).0).unwrap_or_default();
         let headers = credentials(repository, host)?.map(|auth| ("X-Registry-Auth", auth)).into_iter().collect();
         let answer = host.tell_engine(&engine, &Call { headers, ..Call::post(path, &wanted) })?;
         let answer = answer.map(|a| a.require(&format!("cannot make the service {key} so"))).transpose();
         let answer = match answer {
             Err(ModuleError::Failed(mut failure)) if anew => {
-                // Its mode cannot be changed, and its name belongs to one alone: so the old one had to go.
+                // The old service was deleted because its mode is immutable and names are unique.
+                // Try to restore it.
                 let back = host.tell_engine(&engine, &Call::post("/services/create", now))?;
                 if back.is_some_and(|answer| answer.status < 400) {
                     failure.message += &format!("; the service {key} is as it was before");

@@ -1,4 +1,4 @@
-//! The parts of a service by the names that `docker_swarm_service` tells them by, and where they stand in its specification.
+//! Maps the option names that `docker_swarm_service` returns to their paths in a service's spec.
 
 use super::spec::Part;
 use crate::containers::docker::at;
@@ -7,7 +7,7 @@ use crate::containers::docker::compare::Shape::{Dict, List, Set, Value};
 use crate::containers::docker::compare::same;
 use serde_json::{Value as Json, json};
 
-/// Name, place, and as what it compares.
+/// Option name, path in the spec, and shape for comparison.
 const PARTS: [(&str, &str, Shape); 50] = [
     ("args", "TaskTemplate.ContainerSpec.Args", List),
     ("cap_add", "TaskTemplate.ContainerSpec.CapabilityAdd", Set),
@@ -61,7 +61,7 @@ const PARTS: [(&str, &str, Shape); 50] = [
     ("working_dir", "TaskTemplate.ContainerSpec.Dir", Value),
 ];
 
-/// The settings of `rollback_config`, and their names in the specification.
+/// The suboptions of `rollback_config` and their names in the spec.
 pub(super) const ROLLBACK: [(&str, &str); 6] = [
     ("parallelism", "Parallelism"),
     ("delay", "Delay"),

@@ -1,4 +1,4 @@
-//! A service's specification, made of a task's options.
+//! Builds a service's spec from a task's options.
 
 use super::service::{Args, Mode};
 use crate::containers::docker::compare::{Shape, Strictness};
@@ -11,15 +11,15 @@ use protocol::outcome::{Failure, ModuleError};
 use protocol::value::{Map, Value};
 use serde_json::{Value as Json, json};
 
-/// A part of a service.
+/// One service option that the task sets.
 pub(super) struct Part {
-    /// Its name in `told::PARTS`.
+    /// The option's name in `service_info::PARTS`.
     pub(super) name: &'static str,
-    /// Where it stands.
+    /// The path in the service's spec.
     pub(super) path: &'static str,
-    /// What it is to be.
+    /// The requested value.
     pub(super) wanted: Json,
-    /// As what it compares.
+    /// The data shape, which determines how the option is compared.
     pub(super) shape: Shape,
 }
 
@@ -28,7 +28,7 @@ impl Part {
     pub(super) fn read(&self, spec: &Json) -> Json {
         let there = at(spec, self.path);
         match (self.name, there.as_str()) {
-            // The digest that the registry told stands behind an image's name.
+            // Docker appends the resolved digest to the image name.
             ("image", Some(name)) if !self.wanted.as_str().unwrap_or_default().contains('@') => json!(name.split('@').next()),
             _ => there.clone(),
         }
@@ -42,7 +42,7 @@ impl Part {
     }
 }
 
-/// Puts a value at a path of names.
+/// Sets the value at a dotted path, creating intermediate objects as needed.
 pub(super) fn put(json: &mut Json, path: &str, value: Json) {
     let mut here = json;
     for name in path.split('.') {
@@ -178,7 +178,7 @@ fn image(name: &str, resolve: bool, engine: &Engine, host: &mut Host) -> Result<
     let path = format!("/distribution/{}/json", full.split('/').map(escaped).collect::<Vec<_>>().join("/"));
     let answer = host.question_engine(engine, &Call::new("GET", path))?;
     if answer.status >= 400 {
-        // An earlier task may push it.
+        // In a plan, an earlier task may push the image.
         return Err(host.premature(Failure::new(format!("Error looking for an image named {name}: {}", answer.message()))));
     }
     let digest = answer.json()["Descriptor"]["digest"].as_str().map(str::to_string);
@@ -359,7 +359,7 @@ fn placement(given: &Map, parts: &mut Parts) -> Result<(), ModuleError> {
     }
     if let Some(list) = part(given, "preferences").and_then(Value::as_list) {
         let pairs = list.iter().filter_map(Value::as_map).flatten();
-        let spread: Vec<Json> = pairs.map(|(kind, by)| json!({capital(&kind.to_string()): {"SpreadDescriptor": text(by)}})).collect();
+        let spread: Vec<Json> = pairs.map(|(kind, by)| json!({capitalize(&kind.to_string()): {"SpreadDescriptor": text(by)}})).collect();
         parts.add("placement_preferences", Some(Json::Array(spread)));
     }
     if let Some(most) = part(given, "replicas_max_per_node") {
@@ -369,7 +369,7 @@ fn placement(given: &Map, parts: &mut Parts) -> Result<(), ModuleError> {
     Ok(())
 }
 
-fn capital(word: &str) -> String {
+fn capitalize(word: &str) -> String {
     let mut chars = word.chars();
     chars.next().map_or(String::new(), |c| c.to_uppercase().chain(chars).collect())
 }

@@ -1,4 +1,4 @@
-//! Module `docker_stack`: stacks of a swarm, through Docker's own program.
+//! The `docker_stack` module: deploys swarm stacks with the Docker CLI.
 
 use super::difference::Stack;
 use crate::containers::docker::{at, veiled};
@@ -20,35 +20,35 @@ choices! { pub enum Resolve { Always = "always", Changed = "changed", Never = "n
 
 arguments! {
     pub struct Args {
-        /// The stack's name.
+        /// Name of the stack.
         name: String,
-        /// Whether it is there.
+        /// Whether the stack should exist.
         state: State = State::Present,
-        /// Compose files: paths of files on the host, or their contents as dictionaries.
+        /// Compose definitions: paths of files on the host, or inline dictionaries.
         compose: Vec<Value> = Vec::new(),
-        /// Removes services that the files do not have any more.
+        /// Remove services that the Compose files no longer define.
         prune: bool = false,
-        /// Whether the task ends before the services have.
+        /// Finish the task without waiting for the services to converge.
         detach: bool = true,
-        /// When the registry is asked for the images' digests.
+        /// When to query the registry for image digests.
         resolve_image: Option<Resolve>,
-        /// Passes the login for the registry on to the nodes.
+        /// Send the registry credentials to the nodes.
         with_registry_auth: bool = false,
-        /// How often to look whether all of it is gone.
+        /// Number of times to check that the stack has been removed.
         absent_retries: u64 = 0,
-        /// Seconds between two looks.
+        /// Seconds between those checks.
         absent_retries_interval: u64 = 1,
-        /// Docker's program, if it is not in the usual folders.
+        /// Path of the Docker CLI, if it is not on the search path.
         docker_cli: Option<PathBuf>,
-        /// The context of Docker's program that says where the engine is, instead of `docker_host`.
+        /// Docker CLI context that selects the daemon, instead of `docker_host`.
         cli_context: Option<String>,
     } with docker connection
 }
 
 module! {
     name: "docker_stack", collection: "community.docker", aliases: [], effects: World,
-    doc: "Stacks of a swarm, deployed by Docker's own program. What it would change is found by a rehearsal, in which it talks to a \
-          stand-in for the engine; where that is nothing, nothing is deployed.",
+    doc: "Deploys swarm stacks with the Docker CLI. Changes are detected in a dry run, in which \
+          the CLI talks to a stand-in for the daemon. If there are none, nothing is deployed.",
     examples: [r#"{"name": "app", "compose": ["/srv/app/stack.yaml"], "prune": true}"#, r#"{"name": "app", "state": "absent"}"#],
 }
 
@@ -61,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(_) if args.docker_host.is_some() => {
             return Err(ModuleError::failed("parameters are mutually exclusive: docker_host|cli_context"));
         }
-        Some(context) => of_context(context, &program, args.engine(host)?, host)?,
+        Some(context) => engine_for_context(context, &program, args.engine(host)?, host)?,
         None => args.engine(host)?,
     };
     engine.timeout = engine.timeout.max(Duration::from_secs(30));
@@ -82,7 +82,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut output = Output::default();
     host.make_so(change, Value::Bool(true), |host| {
-        let done = host.perform(&deployment(args, &program, &place(args, &engine), args.detach, &files))?;
+        let done = host.perform(&deploy_command(args, &program, &place(args, &engine), args.detach, &files))?;
         output = done.unwrap_or_default().require("docker stack up failed")?;
         Ok(())
     })?;
@@ -98,14 +98,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .with("rc", 0))
 }
 
-/// The compose files, in order; those that the task itself holds are written to a folder that only this user can read.
+/// Returns the paths of the Compose files, in order. Inline definitions are written to `folder`,
+/// which only this user can read.
 fn files(args: &Args, folder: &Path) -> Result<Vec<PathBuf>, ModuleError> {
     let file = |(index, given): (usize, &Value)| {
         if given.as_map().is_none() {
             return Ok(PathBuf::from(given.to_string()));
         }
         let file = folder.join(format!("{index}.yaml"));
-        // What is JSON is YAML.
+        // JSON is valid YAML.
         write(&file, given.to_json().to_string().as_bytes())?;
         Ok(file)
     };
@@ -113,7 +114,7 @@ fn files(args: &Args, folder: &Path) -> Result<Vec<PathBuf>, ModuleError> {
 }
 
 /// Returns `usual` with the daemon address and TLS settings of a Docker CLI context.
-fn of_context(context: &str, program: &str, usual: Engine, host: &mut Host) -> Result<Engine, ModuleError> {
+fn engine_for_context(context: &str, program: &str, usual: Engine, host: &mut Host) -> Result<Engine, ModuleError> {
     let output = host.query(&Command::new([program, "context", "inspect", context]))?;
     if !output.success() {
         return Err(host.premature(Failure::new(output.errors().trim())));
@@ -149,7 +150,7 @@ fn place(args: &Args, engine: &Engine) -> Vec<String> {
 }
 
 /// Builds the `docker stack deploy` command; `place` holds the flags that select the daemon.
-fn deployment(args: &Args, program: &str, place: &[String], detach: bool, files: &[PathBuf]) -> Command {
+fn deploy_command(args: &Args, program: &str, place: &[String], detach: bool, files: &[PathBuf]) -> Command {
     let mut argv = vec![program.to_string()];
     argv.extend_from_slice(place);
     argv.extend(["stack", "deploy"].map(String::from));
@@ -166,7 +167,7 @@ fn deployment(args: &Args, program: &str, place: &[String], detach: bool, files:
 fn rehearse(args: &Args, program: &str, files: &[PathBuf], engine: &Engine, host: &mut Host) -> Result<Vec<Wish>, ModuleError> {
     let stage = host.files().stage(files)?;
     let places: Vec<PathBuf> = files.iter().map(|file| stage.place(file)).collect();
-    let (output, wishes) = host.rehearse(engine, |address| deployment(args, program, &["--host".into(), address.into()], true, &places))?;
+    let (output, wishes) = host.rehearse(engine, |address| deploy_command(args, program, &["--host".into(), address.into()], true, &places))?;
     if !output.success() {
         let failure = Failure::new(format!("docker stack up failed: {}", stage.unmasked(output.errors().trim())));
         return Err(host.premature(failure.with("rc", output.code).with("stderr", output.errors())));
@@ -215,7 +216,8 @@ fn remove(args: &Args, program: &str, engine: &Engine, host: &mut Host) -> Resul
                 return Ok(());
             }
             host.pause(Duration::from_secs(args.absent_retries_interval))?;
-            // It fails where something is on its way out already, or still in use by what is.
+            // The command fails while an object is already being removed, or is still used by one
+            // that is.
             done = host.perform(&command)?.unwrap_or_default();
         }
         done.require("'docker stack down' command failed")?;
@@ -243,7 +245,7 @@ mod tests {
         let line = |json: Json| {
             let args = args(json);
             let place = place(&args, &args.engine(&bench.host).unwrap());
-            deployment(&args, "docker", &place, args.detach, &["/a".into(), "/b".into()]).argv.join(" ")
+            deploy_command(&args, "docker", &place, args.detach, &["/a".into(), "/b".into()]).argv.join(" ")
         };
         let far = "tcp://10.0.0.1:2376";
         assert_eq!(
@@ -274,7 +276,7 @@ mod tests {
             ("/networks", "200 OK", "[]"),
         ]);
         let mut bench = Bench::new();
-        // A program that has a context for the server, and removes nothing.
+        // A fake CLI that has a context for the mock server and removes nothing.
         let context = json!([{"Endpoints": {"docker": {"Host": server.url}}}]);
         bench.program("docker", format!("#!/bin/sh\ncase $1 in context) echo '{context}';; *) echo \"$@\" >>\"$0.said\";; esac"));
         let began = std::time::Instant::now();

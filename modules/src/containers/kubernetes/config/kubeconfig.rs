@@ -1,8 +1,9 @@
-//! Kubeconfigs: which cluster a context names, and as whom one acts there. What is not understood of either is refused: another
-//! cluster, or other rights, would be the price.
+//! Reads the cluster and user of a kubeconfig context. Unknown fields are rejected, because
+//! ignoring them could select the wrong cluster or the wrong permissions.
 //!
-//! Their form: <https://kubernetes.io/docs/reference/config-api/kubeconfig.v1/>; how several count as one:
-//! <https://kubernetes.io/docs/concepts/configuration/organize-cluster-access-kubeconfig/#merging-kubeconfig-files>.
+//! See <https://kubernetes.io/docs/reference/config-api/kubeconfig.v1/> for the format, and
+//! <https://kubernetes.io/docs/concepts/configuration/organize-cluster-access-kubeconfig/#merging-kubeconfig-files>
+//! for how several files are merged.
 
 use super::{Acting, Cluster, bearer, plain};
 use base64::Engine;
@@ -13,8 +14,8 @@ use protocol::outcome::{Failure, ModuleError};
 use serde_json::{Value as Json, json};
 use std::path::{Path, PathBuf};
 
-const OF_CONTEXTS: &[&str] = &["cluster", "user", "namespace", "extensions"];
-const OF_CLUSTERS: &[&str] = &[
+const CONTEXT_FIELDS: &[&str] = &["cluster", "user", "namespace", "extensions"];
+const CLUSTER_FIELDS: &[&str] = &[
     "server",
     "tls-server-name",
     "insecure-skip-tls-verify",
@@ -23,10 +24,10 @@ const OF_CLUSTERS: &[&str] = &[
     "proxy-url",
     "disable-compression",
     "extensions",
-    // Of files that are older than Kubernetes 1.5, which meant only one version.
+    // Found in files from before Kubernetes 1.5, where it had only one meaningful value.
     "api-version",
 ];
-const OF_USERS: &[&str] = &[
+const USER_FIELDS: &[&str] = &[
     "client-certificate",
     "client-certificate-data",
     "client-key",
@@ -44,20 +45,20 @@ const OF_USERS: &[&str] = &[
     "extensions",
 ];
 
-/// One file, or several that count as one.
+/// One kubeconfig file, or several merged ones.
 #[derive(Default)]
 pub(crate) struct Kubeconfig {
     files: Vec<(Json, PathBuf)>,
 }
 
-/// What a context says.
+/// A resolved context.
 pub(crate) struct Context {
     cluster: Entry,
     user: Option<Entry>,
     namespace: Option<String>,
 }
 
-/// A named entry; paths in it begin in the folder of its file.
+/// A named context, cluster or user. Its paths are relative to the directory of its file.
 struct Entry {
     title: String,
     fields: Json,
@@ -65,22 +66,23 @@ struct Entry {
 }
 
 impl Kubeconfig {
-    /// Adds a parsed kubeconfig file, with lower precedence than those added before. Its relative paths start at `folder`.
+    /// Adds a parsed kubeconfig file, with lower precedence than those added before. Its paths are
+    /// relative to `folder`.
     pub(crate) fn add(&mut self, content: Json, folder: &Path) {
         self.files.push((content, folder.to_path_buf()));
     }
 
-    /// The context of this name, else the current one.
+    /// Returns the context with this name, or the current context if `name` is `None`.
     pub(crate) fn context(&self, name: Option<&str>) -> Result<Context, ModuleError> {
         let current = || self.files.iter().find_map(|(file, _)| file["current-context"].as_str().filter(|name| !name.is_empty()));
         let Some(name) = name.or_else(current) else {
             return Err(Failure::new("the kubeconfig has no current-context").hint("give `context`").into());
         };
-        let context = self.entry("context", name, OF_CONTEXTS)?;
+        let context = self.entry("context", name, CONTEXT_FIELDS)?;
         let cluster = context.text("cluster")?.unwrap_or_default();
         Ok(Context {
-            cluster: self.entry("cluster", &cluster, OF_CLUSTERS)?,
-            user: context.text("user")?.map(|user| self.entry("user", &user, OF_USERS)).transpose()?,
+            cluster: self.entry("cluster", &cluster, CLUSTER_FIELDS)?,
+            user: context.text("user")?.map(|user| self.entry("user", &user, USER_FIELDS)).transpose()?,
             namespace: context.text("namespace")?,
         })
     }
@@ -108,7 +110,7 @@ impl Kubeconfig {
 }
 
 impl Entry {
-    /// Returns the error that a field has to be of the `wanted` form.
+    /// Returns the error for a field that is not of the `wanted` form.
     fn wrong(&self, field: &str, wanted: &str) -> ModuleError {
         ModuleError::failed(format!("the kubeconfig's {}: `{field}` has to be {wanted}", self.title))
     }
@@ -134,7 +136,7 @@ impl Entry {
         match &self.fields[field] {
             Json::Null => Ok(false),
             Json::Bool(flag) => Ok(*flag),
-            // kubectl reads YAML 1.1, where these are truth values.
+            // kubectl reads YAML 1.1, in which these strings are booleans.
             Json::String(word) if ["yes", "on"].contains(&word.to_lowercase().as_str()) => Ok(true),
             Json::String(word) if ["no", "off"].contains(&word.to_lowercase().as_str()) => Ok(false),
             _ => Err(self.wrong(field, "true or false")),
@@ -153,7 +155,7 @@ impl Entry {
 }
 
 impl Context {
-    /// The cluster, without a login.
+    /// Returns the context's cluster, without credentials.
     pub(crate) fn cluster(&self) -> Result<Cluster, ModuleError> {
         let Some(server) = self.cluster.text("server")? else {
             return Err(ModuleError::failed(format!("the kubeconfig's {} has no `server`", self.cluster.title)));
@@ -239,7 +241,7 @@ fn certificate(user: &Entry, base: &mut Request, host: &mut Host) -> Result<(), 
         (certificate, key, certificate_path, key_path) => {
             let certificate = certificate.map_or_else(|| certificate_path.map(&mut content).transpose(), |data| Ok(Some(data)))?;
             let key = key.map_or_else(|| key_path.map(&mut content).transpose(), |data| Ok(Some(data)))?;
-            // A file with both is one, too.
+            // Without a separate key, the certificate file must contain it.
             let key = key.or_else(|| certificate.clone());
             base.pem.client = certificate.zip(key);
         }

@@ -1,8 +1,8 @@
-//! Objects that go: named, selected, or declared no longer.
+//! Deletes objects by name, by selector or by pruning.
 
 use super::*;
 
-/// Whether the server is about to remove an object.
+/// Returns true if the object is being deleted.
 pub(super) fn is_leaving(object: &Json) -> bool {
     !object["metadata"]["deletionTimestamp"].is_null()
 }
@@ -12,11 +12,11 @@ pub(super) fn leaves_with_its_namespace(object: &Object, api: &Api, host: &mut H
     if !object.kind.namespaced || space(object, api, host) == Space::Goes {
         return object.kind.namespaced;
     }
-    // Who may remove objects need not be one who may look at namespaces.
+    // Ignore errors: permission to delete objects does not imply permission to read namespaces.
     api.object(&Object::namespace(&object.namespace), host).ok().flatten().is_some_and(|namespace| is_leaving(&namespace))
 }
 
-/// Removes all objects of a kind.
+/// Handles `delete_all`: deletes all matching objects of a kind.
 pub(super) fn remove_all(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut api = Api::new(args.cluster(host)?);
     if args.kind.is_none() {
@@ -79,7 +79,7 @@ pub(super) fn still_there(args: &Args, object: &Object) -> ModuleError {
     Failure::new(why).hint("a finalizer may hold it: look at metadata.finalizers").into()
 }
 
-/// Removes what an earlier apply made and the task does not declare any more.
+/// Deletes previously applied objects that the task no longer declares.
 pub(super) fn prune(args: &Args, declared: &[Object], api: &mut Api, host: &mut Host) -> Result<(), ModuleError> {
     let mut kinds: Vec<_> = declared.iter().map(|object| object.kind.clone()).collect();
     for given in &args.prune_kinds {

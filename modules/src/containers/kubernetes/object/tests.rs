@@ -1,4 +1,4 @@
-//! Tests of what stands in `object.rs`.
+//! Tests for `object.rs`.
 
 use super::super::server::Server;
 use super::*;
@@ -30,7 +30,7 @@ fn made_changed_and_removed() {
     assert_eq!((changes[0].action, changes[0].kind.as_str(), changes[0].name.as_str()), (Action::Create, "ConfigMap", "shop/web"));
     assert_eq!(names(&changes), ["metadata.labels", "data"]);
     assert!(text_of(&outcome, "result").contains("'a': '1'") && !text_of(&outcome, "result").contains("managedFields"));
-    // What is not declared any more goes; what others put there stays.
+    // Fields that are no longer declared are removed; fields set by others are kept.
     let mut there = server.get(MAP).unwrap();
     there["data"]["theirs"] = json!("x");
     server.put(MAP, there);
@@ -54,7 +54,7 @@ fn yaml_of_many_objects_in_a_namespace_that_is_new() {
     let (outcome, changes) = bench.law(&MODULE, args.clone());
     assert_eq!(changes.iter().map(|c| c.name.as_str()).collect::<Vec<_>>(), ["new", "new/a", "new/web"]);
     assert!(text_of(&outcome, "result").starts_with("{'results': ["), "{}", text_of(&outcome, "result"));
-    // A plan foresees its own objects, too.
+    // A plan takes its own earlier changes into account.
     bench.host.forget();
     let once = json!({"host": server.url, "definition": {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "b", "namespace": "new"}, "data": {"k": "v"}}});
     assert_eq!(bench.run(false, &MODULE, once.clone()).changes.len(), 1);
@@ -178,7 +178,7 @@ fn the_server_is_told_who_asks() {
     let args = map(&server, json!({"a": "1"}));
     let more = json!({
         "api_key": "token", "impersonate_user": "ann", "impersonate_groups": ["ops", "dev"],
-        // These mean nothing here.
+        // These have no effect here.
         "apply": true, "validate": {"fail_on_error": true}, "no_proxy": "localhost", "persist_config": false, "proxy_headers": {},
     });
     bench.apply(&MODULE, merged(args, &more));
@@ -232,7 +232,7 @@ fn a_condition_is_awaited_and_other_kinds_are_pruned() {
     assert_eq!(bench.apply(&MODULE, with(pruned, "prune_kinds", json!(["v1/Secret"]))).1[0].name, "shop/old");
 }
 
-/// Plans one task after another; what each changes.
+/// Plans the tasks in order, and returns each task's changes.
 fn planned(bench: &mut Bench, tasks: &[Json]) -> Vec<String> {
     bench.host.forget();
     let told = |change: &Change| {
@@ -273,7 +273,7 @@ fn a_plan_changes_an_object_twice() {
             .map(|t| t.replace("(none)", &Value::Null.to_string()))
     );
     assert!(told[4].contains("RFC 1123"), "a namespace that only changes is there: {}", told[4]);
-    // What is removed and made again is made with all that it shall have.
+    // Objects that are deleted and declared again are planned as creations.
     bench.apply(&MODULE, map(&server, json!({"a": "1"})));
     let gone = json!({"host": server.url, "kind": "Namespace", "name": "shop", "state": "absent"});
     let told = planned(&mut bench, &[gone, space("a"), map(&server, json!({"a": "1"}))]);

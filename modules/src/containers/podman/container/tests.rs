@@ -1,10 +1,10 @@
-//! Tests of what stands in `container.rs`.
+//! Tests for `container.rs`.
 
 use super::*;
 use crate::tests::bench::Bench;
 use serde_json::json;
 
-/// Stands in for Podman, with its one container in a file: the words it was made with, and whether it runs.
+/// A fake `podman` that stores a single container's create command and running state in files.
 const PODMAN: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 [ "$1" = image ] && { echo 1; exit; }

@@ -1,4 +1,4 @@
-//! Module `podman_container_info`: what Podman knows of containers.
+//! The `podman_container_info` module: inspects Podman containers.
 
 use crate::{arguments, module};
 use host::Host;
@@ -6,16 +6,17 @@ use protocol::outcome::{ModuleError, Outcome};
 
 arguments! {
     pub struct Args {
-        /// The containers; all unless given.
+        /// Names of the containers. Defaults to all containers.
         name: Option<Vec<String>>,
-        /// The program `podman`.
+        /// Name or path of the `podman` binary.
         executable: String = "podman".to_string(),
     }
 }
 
 module! {
     name: "podman_container_info", collection: "containers.podman", aliases: [], effects: World, foresight: Reads,
-    doc: "What Podman knows of containers. Those that are not there are left out.",
+    doc: "Returns the Podman inspection data of containers. Containers that do not exist are \
+          omitted.",
     examples: [r#"{}"#, r#"{"name": ["web"]}"#],
 }
 

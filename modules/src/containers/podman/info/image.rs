@@ -1,4 +1,4 @@
-//! Module `podman_image_info`: what Podman knows of images.
+//! The `podman_image_info` module: inspects Podman images.
 
 use crate::{arguments, module};
 use host::Host;
@@ -6,16 +6,16 @@ use protocol::outcome::{ModuleError, Outcome};
 
 arguments! {
     pub struct Args {
-        /// The images; all unless given.
+        /// Names of the images. Defaults to all images.
         name: Option<Vec<String>>,
-        /// The program `podman`.
+        /// Name or path of the `podman` binary.
         executable: String = "podman".to_string(),
     }
 }
 
 module! {
     name: "podman_image_info", collection: "containers.podman", aliases: [], effects: World, foresight: Reads,
-    doc: "What Podman knows of images. Those that are not there are left out.",
+    doc: "Returns the Podman inspection data of images. Images that do not exist are omitted.",
     examples: [r#"{"name": "docker.io/library/nginx"}"#],
 }
 

@@ -1,4 +1,4 @@
-//! What Podman has: containers and images, as it inspects them.
+//! Read-only modules that inspect Podman containers and images.
 
 pub mod container;
 pub mod image;
@@ -20,7 +20,7 @@ fn inspected(program: &str, kind: &str, names: Option<&[String]>, returns: &str,
             let list = Command::new([program, kind, "ls", "--all", "--quiet"]);
             let text = host.query(&list)?.require(&format!("Podman cannot list each {kind}"))?.text();
             let mut ids: Vec<String> = text.lines().map(str::to_string).collect();
-            // An image with several names is listed by each of them.
+            // An image is listed once for each of its names.
             ids.sort();
             ids.dedup();
             ids
@@ -30,7 +30,7 @@ fn inspected(program: &str, kind: &str, names: Option<&[String]>, returns: &str,
     for name in all {
         let output = host.query(&Command::new([program, kind, "inspect", &name]))?;
         let said = output.errors().to_lowercase();
-        // One that is not there, or went meanwhile, is left out.
+        // Skip objects that do not exist or were removed after the listing.
         if !output.success() && ["no such", "not known"].iter().any(|words| said.contains(words)) {
             continue;
         }

@@ -1,4 +1,4 @@
-//! Tests of what stands in `options.rs`.
+//! Tests for `options.rs`.
 
 use super::*;
 
