@@ -1,4 +1,5 @@
-//! Ansible's collections on this machine: where they lie, what they say of the names in them, and the ansible-core that brings some.
+//! Ansible collections on the controller: discovery, `meta/runtime.yml` routing, and the installed
+//! ansible-core.
 
 pub mod installed;
 pub mod redirects;

@@ -1,82 +1,86 @@
-//! Errors as people read them: what, where, why, and what to do; and the exit codes.
+//! User-facing errors, with source locations, notes and hints, and the process exit codes.
 
 mod render;
 
 use crate::source::Place;
 pub use render::render_all;
 
-/// Exit code: done, or nothing to do.
+/// Exit code: success, or nothing to do.
 pub const EXIT_DONE: u8 = 0;
-/// Exit code: wrong usage or input.
+/// Exit code: invalid usage or input.
 pub const EXIT_INPUT: u8 = 1;
 /// Exit code of `plan --detailed-exitcode`: changes are pending.
 pub const EXIT_PENDING: u8 = 2;
 /// Exit code: a task failed.
 pub const EXIT_FAILED: u8 = 3;
-/// Exit code: a host could not be reached.
+/// Exit code: a host was unreachable.
 pub const EXIT_UNREACHABLE: u8 = 4;
-/// Exit code: the saved plan no longer fits.
+/// Exit code: the saved plan is stale.
 pub const EXIT_STALE: u8 = 5;
 /// Exit code: interrupted.
 pub const EXIT_INTERRUPTED: u8 = 130;
 
-/// What an error is about; tells callers how to go on and the program how to exit.
+/// The category of an error. It determines how callers recover, and the exit code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// Files, options and what stands in them.
+    /// An invalid file or option value.
     Input,
-    /// Options that do not say enough, or contradict each other.
+    /// Missing or conflicting options.
     Usage,
-    /// A variable that is not defined.
+    /// An undefined variable.
     Undefined,
-    /// A template or expression.
+    /// An error in a template or expression.
     Template,
-    /// A plan came upon what only apply will know: no error, but the end of what it can tell.
+    /// A plan needs a value that is unknown until apply. This is not a failure, but it limits what
+    /// the plan can predict.
     Unknown,
-    /// A host that cannot be reached or refuses us.
+    /// A host is unreachable or refused the connection.
     Unreachable,
-    /// A task that failed on a host.
+    /// A task failed on a host.
     Failed,
-    /// A user to become that the host does not have.
+    /// The become user does not exist on the host.
     NoUser,
-    /// A saved plan that no longer fits.
+    /// The saved plan is stale.
     Stale,
-    /// A saved plan of which all was done before: there is nothing left to do, and nothing wrong.
+    /// The saved plan has already been applied in full. This is not a failure; there is nothing
+    /// left to do.
     Applied,
-    /// This program's own machine: a full disk, a missing program.
+    /// A problem on the controller, such as a full disk or a missing program.
     System,
 }
 
-/// One error or warning.
+/// An error or warning.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{summary}")]
 pub struct Diagnostic {
-    /// What it is about.
+    /// The category of the error.
     pub kind: Kind,
     /// What is wrong, in one short sentence without a full stop.
     pub summary: String,
-    /// How Ansible words it: playbooks look for these words in a result's `msg`. Nothing where the summary serves.
+    /// Ansible's wording of the error, which playbooks match against in a result's `msg`. `None` if
+    /// the summary is sufficient.
     pub said: Option<String>,
-    /// Where.
+    /// The source location.
     pub place: Option<Place>,
-    /// What to say under the marked text; the summary's details.
+    /// Details shown under the highlighted source text.
     pub label: Option<String>,
-    /// Further facts: the system's words, the chain of includes.
+    /// Additional context, such as the OS error or the include chain.
     pub notes: Vec<String>,
-    /// What to do.
+    /// Suggestions for fixing the problem.
     pub hints: Vec<String>,
 }
 
 impl Diagnostic {
-    /// Returns an error without a place yet.
+    /// Creates an error without a source location.
     pub fn new(kind: Kind, summary: impl Into<String>) -> Diagnostic {
         Diagnostic { kind, summary: summary.into(), said: None, place: None, label: None, notes: Vec::new(), hints: Vec::new() }
     }
-    /// Returns an error in a file or option.
+    /// Creates an error about an invalid file or option.
     pub fn input(summary: impl Into<String>) -> Diagnostic {
         Diagnostic::new(Kind::Input, summary)
     }
-    /// Returns a diagnostic of kind `Unknown`, which says that a plan cannot know `what` because it depends on `cause`.
+    /// Creates a diagnostic of kind `Unknown`: `what` is unknown until apply because it depends on
+    /// `cause`.
     pub fn unknown(what: &str, cause: &str) -> Diagnostic {
         Diagnostic::new(Kind::Unknown, format!("`{what}` depends on {cause}"))
     }
@@ -98,29 +102,29 @@ impl Diagnostic {
         self.said = Some(format!("{doing}: {}", self.words()));
         self
     }
-    /// Returns Ansible's words, or the summary where there are none.
+    /// Returns Ansible's wording of the error, falling back to the summary.
     pub fn words(&self) -> &str {
         self.said.as_ref().unwrap_or(&self.summary)
     }
-    /// Sets the text shown under the marked source text.
+    /// Sets the label shown under the highlighted source text.
     #[must_use]
     pub fn label(mut self, label: impl Into<String>) -> Diagnostic {
         self.label = Some(label.into());
         self
     }
-    /// Adds a fact.
+    /// Adds a note with additional context.
     #[must_use]
     pub fn note(mut self, note: impl Into<String>) -> Diagnostic {
         self.notes.push(note.into());
         self
     }
-    /// Adds what to do.
+    /// Adds a suggestion for fixing the problem.
     #[must_use]
     pub fn hint(mut self, hint: impl Into<String>) -> Diagnostic {
         self.hints.push(hint.into());
         self
     }
-    /// Adds "did you mean" if a known name is near to the wrong one.
+    /// Adds a "did you mean" hint if one of the `known` names is similar to `wrong`.
     #[must_use]
     pub fn nearest<'a>(self, wrong: &str, known: impl IntoIterator<Item = &'a str>) -> Diagnostic {
         match modules::args::nearest(wrong, known) {
@@ -130,14 +134,14 @@ impl Diagnostic {
     }
 }
 
-/// One error where several could be told.
+/// Lets a function that can return several errors return a single one.
 impl From<Box<Diagnostic>> for Vec<Diagnostic> {
     fn from(error: Box<Diagnostic>) -> Vec<Diagnostic> {
         vec![*error]
     }
 }
 
-/// Returns a type's name in a sentence: `an integer`, `a list`, `nothing`.
+/// Formats a type name for use in a sentence: `an integer`, `a list`, `nothing`.
 pub fn with_article(name: &str) -> String {
     match name {
         "null" => "nothing".to_string(),
@@ -147,5 +151,5 @@ pub fn with_article(name: &str) -> String {
     }
 }
 
-/// The result of reading what the user wrote.
+/// A result whose error defaults to a [`Diagnostic`].
 pub type Result<T, E = Box<Diagnostic>> = std::result::Result<T, E>;

@@ -1,4 +1,4 @@
-//! Files of this machine: what the user wrote is read here, and what the program writes for the user is written here.
+//! File access on the controller: reads the user's input files and writes output files.
 
 pub mod checkout;
 mod decode;

@@ -1,7 +1,7 @@
-//! The language that playbooks and inventories are written in: YAML with places, vaults, templates, plugins in Python, and collections on
-//! disk. Nothing here knows of plays or hosts.
+//! The language of playbooks and inventories: YAML with source locations, vaults, templates, Python
+//! plugins and collections on disk. This crate has no concept of plays or hosts.
 
-// Output goes through the reports of the program alone.
+// All output must go through the program's reporters.
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod collections;
@@ -16,5 +16,5 @@ pub mod template;
 pub mod vault;
 pub mod yaml;
 
-/// The release of ansible-core whose language this is.
+/// The ansible-core version whose language this crate implements.
 pub const ANSIBLE_CORE_VERSION: &str = "2.21.5";

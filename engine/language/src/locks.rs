@@ -1,18 +1,19 @@
-//! Locks whose data stays good when a thread panics: they are held for moments only, and never across a panic of their own.
+//! Lock helpers that ignore poisoning. These locks are held only briefly, by code that does not
+//! panic, so their data stays consistent.
 
 use std::sync::{Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-/// Waits until the data can be read.
+/// Acquires a read lock.
 pub fn read<T>(lock: &RwLock<T>) -> RwLockReadGuard<'_, T> {
     lock.read().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Waits until the data can be changed.
+/// Acquires a write lock.
 pub fn write<T>(lock: &RwLock<T>) -> RwLockWriteGuard<'_, T> {
     lock.write().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Waits until nobody else uses the data.
+/// Locks a mutex.
 pub fn lock<T>(lock: &Mutex<T>) -> MutexGuard<'_, T> {
     lock.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,4 +1,4 @@
-//! Filters, tests, lookups and actions that users wrote in Python: where they lie, and the processes that run them.
+//! Finds and runs users' Python filter, test, lookup and action plugins.
 
 pub mod callbacks;
 mod files;
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// What a plugin is for.
+/// The type of a plugin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     /// `value | name`.
@@ -22,15 +22,16 @@ pub enum Kind {
     Test,
     /// `lookup('name')` and `with_name`.
     Lookup,
-    /// What a task of this name does, on the controller.
+    /// Implements the task of the same name, on the controller.
     Action,
 }
 
 impl Kind {
-    /// All of them.
+    /// All plugin types.
     pub const ALL: [Kind; 4] = [Kind::Filter, Kind::Test, Kind::Lookup, Kind::Action];
 
-    /// Returns the kind's name (`filter`, `test`, `lookup`, `action`), as used in plugin folder names.
+    /// Returns the type's name (`filter`, `test`, `lookup`, `action`), as used in plugin directory
+    /// names.
     pub fn word(self) -> &'static str {
         match self {
             Kind::Filter => "filter",
@@ -41,74 +42,74 @@ impl Kind {
     }
 }
 
-/// What a running plugin asks for.
+/// A request from a running plugin to the engine.
 #[derive(Debug)]
 pub enum Question {
-    /// The value at a path of names, the first of which is a variable's.
+    /// Get the value at a key path whose first element is a variable name.
     Variable(Vec<Value>),
-    /// The names beneath such a path; those of all variables beneath an empty one.
+    /// List the keys at such a path, or all variable names if the path is empty.
     Names(Vec<Value>),
-    /// The folders that files of this kind are searched in.
+    /// List the search directories for this kind of file.
     Folders(String),
-    /// What a filter or test (by its kind's word) makes of a value with arguments by position and name.
+    /// Call a filter or test with positional and keyword arguments.
     Call(Kind, String, Vec<Value>, Vec<(String, Value)>),
-    /// A text rendered, with further variables and options of the syntax.
+    /// Render a template with extra variables and syntax options.
     Render(String, Vec<(String, Value)>, Vec<(String, Value)>),
-    /// What comes of a part of an action's work, with its arguments.
+    /// Run an operation for an action plugin, with these arguments.
     Work(Work, Map),
 }
 
-/// What an action has done for it.
+/// An operation that an action plugin delegates to the engine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Work {
-    /// A task's whole work under this name.
+    /// Run the named action as a task would.
     Action(String),
-    /// The module of this name, on the host.
+    /// Run the named module on the host.
     Module(String),
-    /// A line for the host's shell.
+    /// Run a command line in the host's shell.
     Line,
 }
 
-/// What answers it; nothing for what is not there.
+/// A handler for plugin requests. Returns `None` if the requested item does not exist.
 ///
 /// # Errors
-/// What to tell the plugin.
+/// The error message to send to the plugin.
 pub type Answers<'a> = dyn FnMut(Question) -> Result<Option<Value>, String> + 'a;
 
-/// A plugin of a user.
+/// A user's Python plugin.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Plugin {
-    /// What it is for.
+    /// The plugin type.
     pub kind: Kind,
-    /// The name in its file.
+    /// The plugin's name within its file.
     pub name: String,
-    /// Its file.
+    /// The file that defines the plugin.
     pub path: PathBuf,
 }
 
 impl Plugin {
-    /// Runs the plugin in Python with these arguments and returns its result; `answers` serves its callbacks. Secrets and unknown values
-    /// are the caller's to handle.
+    /// Runs the plugin in Python with these arguments and returns its result. `answers` handles the
+    /// plugin's requests. The caller must handle secrets and unknown values.
     ///
     /// # Errors
     /// The plugin raises an exception, or Python cannot be run.
     pub fn call(&self, args: &[Value], named: &[(String, Value)], answers: &mut Answers<'_>) -> Result<Value> {
         let request = messages::call(self, args, named);
-        // An action may take long: others do not wait for it.
+        // An action can be slow, so it gets its own process and does not block other plugins.
         let ask = if self.kind == Kind::Action { process::ask_apart } else { process::ask };
         ask(&request, &self.path, answers).map_err(|trouble| Box::new(trouble.of(self.kind, &self.name, &self.path)))
     }
 }
 
-/// Names by file, of the files asked so far; none for one that cannot be loaded.
-type Told = BTreeMap<(Kind, PathBuf), Arc<Result<Vec<String>, Diagnostic>>>;
+/// The plugin names defined by each file queried so far, or the error from loading the file.
+type NameCache = BTreeMap<(Kind, PathBuf), Arc<Result<Vec<String>, Diagnostic>>>;
 
-static TOLD: Mutex<Told> = Mutex::new(BTreeMap::new());
+static NAME_CACHE: Mutex<NameCache> = Mutex::new(BTreeMap::new());
 
-/// Returns the names that a file of filters or tests defines; only Python can tell.
+/// Returns the names that a filter or test file defines. This requires running Python.
 fn names(kind: Kind, path: &Path) -> Arc<Result<Vec<String>, Diagnostic>> {
     let key = (kind, path.to_path_buf());
-    if let Some(known) = TOLD.lock().unwrap_or_else(PoisonError::into_inner).get(&key) {
+    if let Some(known) = NAME_CACHE.lock().unwrap_or_else(PoisonError::into_inner).get(&key) {
         return known.clone();
     }
     let nothing = &mut |_| Ok(None);
@@ -117,15 +118,15 @@ fn names(kind: Kind, path: &Path) -> Arc<Result<Vec<String>, Diagnostic>> {
         Err(trouble) => Err(trouble.of_file(kind, path)),
     };
     let told = Arc::new(told);
-    TOLD.lock().unwrap_or_else(PoisonError::into_inner).insert(key, told.clone());
+    NAME_CACHE.lock().unwrap_or_else(PoisonError::into_inner).insert(key, told.clone());
     told
 }
 
-/// Returns the plugin of this name that a user wrote. A short name may be one of this program's own (`native`): then only a file that
-/// names it is asked, so that Python runs for nobody who does not need it.
+/// Finds a user's plugin by name. If the engine has a built-in with this name (`native`), only
+/// files that mention the name are loaded, so that Python does not start unless it is needed.
 ///
 /// # Errors
-/// Files that may have it, but cannot be loaded.
+/// A file that may define the plugin cannot be loaded.
 pub fn find(kind: Kind, name: &str, native: bool) -> Result<Option<Plugin>> {
     let Some((files, short)) = files::of(kind, name, native) else { return Ok(None) };
     let found = |path: &PathBuf| Some(Plugin { kind, name: short.to_owned(), path: path.clone() });
@@ -146,12 +147,12 @@ pub fn find(kind: Kind, name: &str, native: bool) -> Result<Option<Plugin>> {
     }
 }
 
-/// Why a plugin did not answer.
+/// Why a plugin call failed.
 #[derive(Debug)]
 enum Trouble {
-    /// It raised an error: its words, and the line of its file where that is known.
+    /// The plugin raised an exception. Holds the message and, if known, the line number.
     Raised(String, Option<i64>),
-    /// There is no Python, or it ended.
+    /// Python is missing or has exited.
     NoPython(String),
 }
 

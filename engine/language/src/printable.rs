@@ -1,7 +1,9 @@
-//! The one place that makes text fit to be shown: what steers a terminal, hides or reorders text, or speaks to a CI system becomes a sign.
+//! Escapes text for display. This is the only place that handles terminal control characters,
+//! characters that hide or reorder text, and CI runner commands.
 //!
-//! A sign is `\u{1b}`, the character's number, as Rust and JavaScript write it, and `↵` for a line's end where a text stands on one line.
-//! Whatever looks like a sign is written as one too, so that [`original`] gives back exactly what was there.
+//! An escape has the form `\u{1b}`, as in Rust and JavaScript. In single-line output, `↵`
+//! represents a line break. Text that already looks like an escape is escaped too, so that
+//! [`original`] restores the input exactly.
 
 pub mod markup;
 
@@ -9,12 +11,12 @@ use modules::value::Value;
 use std::borrow::Cow;
 use std::fmt::Write;
 
-/// Stands for a line's end in a text on one line.
-const BREAK: char = '↵';
-/// How every other sign begins.
-const SIGN: &str = "\\u{";
-/// What the runners of GitHub, Azure and TeamCity obey anywhere in a line.
-const ORDERS: [&str; 3] = ["##[", "##vso[", "##teamcity["];
+/// Represents a line break in single-line output.
+const NEWLINE_MARKER: char = '↵';
+/// The prefix of every other escape.
+const ESCAPE_PREFIX: &str = "\\u{";
+/// Command prefixes that GitHub, Azure and TeamCity runners interpret anywhere in a line.
+const CI_COMMAND_PREFIXES: [&str; 3] = ["##[", "##vso[", "##teamcity["];
 
 /// Returns a value on one line, truncated to `most` characters and escaped for the terminal.
 pub fn brief(value: &Value, most: usize) -> String {
@@ -39,18 +41,19 @@ pub fn lines(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// Escapes a text as `lines` does, and puts it on one line with `↵` for each line break.
+/// Escapes a string as `lines` does, and replaces each line break with `↵`.
 pub fn line(text: &str) -> Cow<'_, str> {
     if is_plain(text, false) {
         return Cow::Borrowed(text);
     }
     match lines(text) {
-        shown if shown.contains('\n') => Cow::Owned(shown.replace('\n', &BREAK.to_string())),
+        shown if shown.contains('\n') => Cow::Owned(shown.replace('\n', &NEWLINE_MARKER.to_string())),
         shown => shown,
     }
 }
 
-/// Returns a value escaped and on one line: a string without quotes, all else as JSON with secrets redacted.
+/// Formats a value as one escaped line: a string without quotes, anything else as JSON with secrets
+/// redacted.
 pub fn value(value: &Value) -> Cow<'_, str> {
     match value {
         Value::Str(text) => line(text),
@@ -80,12 +83,12 @@ pub fn json(text: &str) -> Cow<'_, str> {
 pub fn original(shown: &str) -> String {
     let mut out = String::with_capacity(shown.len());
     let mut rest = shown;
-    while let Some(at) = rest.find([BREAK, '\\']) {
+    while let Some(at) = rest.find([NEWLINE_MARKER, '\\']) {
         let (before, from) = rest.split_at(at);
         out.push_str(before);
-        let number = |from: &str| Some((from.strip_prefix(SIGN)?.split_once('}')?.0.to_owned(), from.find('}')? + 1));
+        let number = |from: &str| Some((from.strip_prefix(ESCAPE_PREFIX)?.split_once('}')?.0.to_owned(), from.find('}')? + 1));
         let sign = number(from).and_then(|(hex, length)| Some((char::from_u32(u32::from_str_radix(&hex, 16).ok()?)?, length)));
-        let (c, length) = sign.unwrap_or(if from.starts_with(BREAK) { ('\n', BREAK.len_utf8()) } else { ('\\', 1) });
+        let (c, length) = sign.unwrap_or(if from.starts_with(NEWLINE_MARKER) { ('\n', NEWLINE_MARKER.len_utf8()) } else { ('\\', 1) });
         out.push(c);
         rest = &from[length..];
     }
@@ -95,12 +98,13 @@ pub fn original(shown: &str) -> String {
 /// Returns true if a quick check shows that the text needs no escaping; `breaks` allows line breaks.
 fn is_plain(text: &str, breaks: bool) -> bool {
     let plain = |b: u8| matches!(b, b' '..=b'~' | b'\t') || breaks && b == b'\n';
-    // Signs, and what runners obey, have one of these pairs.
+    // Every escape and CI runner command contains one of these pairs.
     let is_suspect = |pair: &[u8]| matches!(pair, b"u{" | b"::" | b"##");
     text.bytes().all(plain) && !text.as_bytes().windows(2).any(is_suspect)
 }
 
-/// Appends a character, as a `\u{…}` escape if it is a control or invisible one; `before` is the preceding character.
+/// Appends a character, escaped as `\u{…}` if it is a control or invisible character. `before` is
+/// the preceding character.
 pub fn push(out: &mut String, before: Option<char>, c: char) {
     if is_hidden(before, c) { write_sign(out, c) } else { out.push(c) }
 }
@@ -113,17 +117,18 @@ fn push_unit(out: &mut String, unit: u16) {
 /// Appends a character as a `\u{…}` escape.
 pub fn write_sign(out: &mut String, c: char) {
     // Writing into a String cannot fail.
-    let _ = write!(out, "{SIGN}{:x}}}", u32::from(c));
+    let _ = write!(out, "{ESCAPE_PREFIX}{:x}}}", u32::from(c));
 }
 
-/// Appends one line, escaping hidden characters, CI runner commands and whatever already looks like an escape.
+/// Appends one line, escaping hidden characters, CI runner commands and anything that already looks
+/// like an escape.
 fn write_line(out: &mut String, line: &str) {
     let start = line.len() - line.trim_start().len();
     let mut before = None;
     for (at, c) in line.char_indices() {
         let rest = &line[at..];
-        let looks_like_one = c == BREAK || c == '\\' && rest.starts_with(SIGN);
-        let sign = looks_like_one || is_hidden(before, c) || at == start && is_command(rest) || starts_with_ci_command(rest);
+        let looks_like_one = c == NEWLINE_MARKER || c == '\\' && rest.starts_with(ESCAPE_PREFIX);
+        let sign = looks_like_one || is_hidden(before, c) || at == start && is_github_command(rest) || starts_with_ci_command(rest);
         if sign {
             write_sign(out, c)
         } else {
@@ -133,23 +138,24 @@ fn write_line(out: &mut String, line: &str) {
     }
 }
 
-/// Returns true if a runner of GitHub takes the line for a command: `::name key=value::text`.
+/// Returns true if a GitHub runner would interpret the line as a command: `::name key=value::text`.
 /// <https://docs.github.com/en/actions/reference/workflows-and-actions/workflow-commands>
-fn is_command(line: &str) -> bool {
+fn is_github_command(line: &str) -> bool {
     line.strip_prefix("::").is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_alphabetic()) && rest.contains("::"))
 }
 
 /// Returns true if the text starts with a `##…[` command of a GitHub, Azure or TeamCity runner.
 fn starts_with_ci_command(text: &str) -> bool {
-    text.starts_with("##") && ORDERS.iter().any(|order| text.starts_with(order))
+    text.starts_with("##") && CI_COMMAND_PREFIXES.iter().any(|order| text.starts_with(order))
 }
 
-/// Returns true if a character steers a terminal, cannot be seen, or changes the order of others: controls, blanks that look like spaces,
-/// and what Unicode calls default ignorable (`DerivedCoreProperties.txt`).
+/// Returns true if a character controls the terminal, is invisible or reorders text. This covers
+/// control characters, space lookalikes and Unicode's default ignorable code points
+/// (`DerivedCoreProperties.txt`).
 pub fn is_hidden(before: Option<char>, c: char) -> bool {
     match c {
         ' '..='~' | '\n' | '\t' | '\u{3000}' => false,
-        // Part of the picture before it, as in most emoji.
+        // After an emoji, these characters are part of the emoji sequence.
         '\u{200d}' | '\u{fe0f}' => {
             !before.is_some_and(|b| matches!(b, '\u{2139}'..='\u{2bff}' | '\u{1f000}'..='\u{1faff}') || c == '\u{200d}' && b == '\u{fe0f}')
         }

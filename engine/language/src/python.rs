@@ -1,4 +1,5 @@
-//! Pythons of this machine. They look for modules where these are installed, never in the current folder, which others may write to.
+//! Runs Python on the controller without importing from the working directory, which other users
+//! may be able to write to.
 
 pub(crate) mod datetime;
 pub(crate) mod order;
@@ -6,25 +7,28 @@ pub(crate) mod order;
 use std::ffi::{OsStr, OsString};
 use std::process::Command;
 
-/// Python puts the current folder first for `-c` and `-m` (its documentation of `sys.path`); only 3.11 and later have an option against it.
-const ELSEWHERE: &str = "import sys; sys.path[:] = filter(None, sys.path); ";
+/// Removes the working directory, which Python prepends to `sys.path` for `-c` and `-m`. Only
+/// Python 3.11 and later have an option to disable that.
+const REMOVE_CWD_FROM_PATH: &str = "import sys; sys.path[:] = filter(None, sys.path); ";
 
-/// Runs a module as `-m` does; its name is the first argument.
-const MODULE: &str = "import runpy; runpy.run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)";
+/// Runs a module as `-m` does. The module name is the first argument.
+const RUN_MODULE: &str = "import runpy; runpy.run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)";
 
-/// Builds the command `python OPTIONS -c CODE`, with the current folder removed from Python's module search path.
+/// Builds the command `python OPTIONS -c CODE`, with the working directory removed from the module
+/// search path.
 pub fn code(python: impl AsRef<OsStr>, options: &[&str], code: &str) -> Command {
     let mut command = Command::new(python);
-    command.args(options).args(["-c", &format!("{ELSEWHERE}{code}")]);
-    // An empty entry means the current folder as well.
+    command.args(options).args(["-c", &format!("{REMOVE_CWD_FROM_PATH}{code}")]);
+    // An empty `PYTHONPATH` entry also means the working directory.
     let named = std::env::var_os("PYTHONPATH").and_then(|path| without_empty(&path));
     named.into_iter().for_each(|path| _ = command.env("PYTHONPATH", path));
     command
 }
 
-/// Builds a command that runs a Python module as `-m` does, without the current folder on the module search path.
+/// Builds a command that runs a Python module as `-m` does, without the working directory on the
+/// module search path.
 pub fn module(python: impl AsRef<OsStr>, name: &str) -> Command {
-    let mut command = code(python, &[], MODULE);
+    let mut command = code(python, &[], RUN_MODULE);
     command.arg(name);
     command
 }

@@ -1,10 +1,10 @@
-//! Texts that the user wrote, and places in them.
+//! Source text and locations within it.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// A text with the name it is shown under. Cloning is cheap.
+/// Source text and its display name. Cloning is cheap.
 #[derive(Clone)]
 pub struct Source(Arc<Text>);
 
@@ -15,11 +15,12 @@ struct Text {
 }
 
 impl Source {
-    /// Returns a text and the path or name it is shown under, e.g. `site.yaml` or `--extra-vars`.
+    /// Creates a source with the path or name to display for it, such as `site.yaml` or
+    /// `--extra-vars`.
     pub fn new(path: impl Into<PathBuf>, text: impl Into<String>) -> Source {
         Source::with(path.into(), text.into(), false)
     }
-    /// Returns a text that was encrypted: messages do not quote it, and the values in it are secret.
+    /// Creates a source from decrypted text. Messages never quote it, and its values are secret.
     pub fn secret(path: impl Into<PathBuf>, text: impl Into<String>) -> Source {
         Source::with(path.into(), text.into(), true)
     }
@@ -35,7 +36,7 @@ impl Source {
     pub fn is_secret(&self) -> bool {
         self.0.secret
     }
-    /// Returns path or name.
+    /// Returns the path or display name.
     pub fn path(&self) -> &Path {
         &self.0.path
     }
@@ -43,7 +44,7 @@ impl Source {
     pub fn text(&self) -> &str {
         &self.0.text
     }
-    /// Returns one line, counted from 1, without its end.
+    /// Returns a line by its 1-based number, without the line ending.
     pub fn line(&self, number: u32) -> Option<&str> {
         self.0.text.lines().nth((number as usize).checked_sub(1)?)
     }
@@ -55,27 +56,27 @@ impl fmt::Debug for Source {
     }
 }
 
-/// A place in a source: where a value starts.
+/// The location in a source where a value starts.
 #[derive(Debug, Clone)]
 pub struct Place {
-    /// The text.
+    /// The source text.
     pub source: Source,
-    /// Line, counted from 1.
+    /// The 1-based line number.
     pub line: u32,
-    /// Column in characters, counted from 1.
+    /// The 1-based column, in characters.
     pub column: u32,
-    /// How many characters of the line it covers; 0 when not known.
+    /// The length of the span in characters, or 0 if unknown.
     pub length: u32,
 }
 
 impl Place {
-    /// Returns a place in no file, for values made by the program itself.
+    /// Returns a location outside any file, for values that the engine generates.
     pub fn nowhere(name: &str) -> Place {
         Place { source: Source::new(name, ""), line: 0, column: 0, length: 0 }
     }
 }
 
-/// `path:line:column`, the form that editors and terminals link.
+/// Formats as `path:line:column`, which editors and terminals turn into a link.
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.line {

@@ -1,7 +1,9 @@
-//! Renders Ansible's templates and expressions to values that are known, secret, or unknown until apply.
+//! Renders Ansible templates and expressions to values that are known, secret, or unknown until
+//! apply.
 //!
-//! `syntax` reads templates, `values` holds what they compute with, `rendering` runs them, `filters`, `jinja_tests`, `lookups` and
-//! `functions` are what they can use, and `environment` puts these together. Each of these imports only what stands before it.
+//! `syntax` parses templates, `values` defines their runtime values, and `rendering` evaluates
+//! them. `filters`, `jinja_tests`, `lookups` and `functions` provide the built-ins, and
+//! `environment` assembles everything. Each module imports only those listed before it.
 
 mod datetime;
 mod environment;
@@ -41,7 +43,7 @@ pub use syntax::truth_values::{Kind, NoTruthValue};
 use values::frame::{Engine, Frame};
 use values::{convert, errors, node_values};
 
-/// Renders templates. One for the whole run; it caches what it has parsed.
+/// The template renderer. One instance serves the whole run and caches parsed templates.
 #[derive(Default)]
 pub struct Templates {
     environments: Arc<Environments>,
@@ -51,12 +53,12 @@ pub struct Templates {
 }
 
 impl Templates {
-    /// Returns a renderer that has Ansible's filters, tests, lookups and global functions.
+    /// Creates a renderer with Ansible's filters, tests, lookups and global functions.
     pub fn new() -> Templates {
         Templates::default()
     }
 
-    /// Returns a renderer that also decrypts values with these passwords.
+    /// Creates a renderer that also decrypts values with this vault's passwords.
     pub fn decrypting(vault: Arc<Vault>) -> Templates {
         Templates { environments: Arc::new(Environments::new(vault)), ..Templates::default() }
     }
@@ -86,13 +88,15 @@ impl Templates {
         Ok(value)
     }
 
-    /// Renders every template in `node`, recursively; dictionary entries and list items that are `omit` are left out.
-    /// A lone `{{ expression }}` keeps its type. What depends on an unknown value is unknown, as deep down as possible.
+    /// Renders every template in `node`, recursively. Dictionary entries and list items that
+    /// evaluate to `omit` are dropped. A lone `{{ expression }}` keeps its type. Only the innermost
+    /// values that depend on an unknown value become unknown.
     ///
     /// # Errors
-    /// Undefined names (kind `Undefined`, with the nearest defined name) and template errors, at their place in `node`.
+    /// An undefined name (kind `Undefined`, with the most similar defined name) or a template
+    /// error, located in `node`.
     pub fn value(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Value> {
-        // Most that tasks say is no template.
+        // Most task values contain no template.
         match node_values::constant(node) {
             Some(value) => self.report_secrets(Ok(value), scope),
             None => {
@@ -102,10 +106,11 @@ impl Templates {
         }
     }
 
-    /// Evaluates a bare expression (`when`, `that`, `until`, `changed_when`): booleans, or text with an expression.
+    /// Evaluates a condition (`when`, `that`, `until`, `changed_when`): a boolean, or a string with
+    /// a bare expression.
     ///
     /// # Errors
-    /// As for [`Templates::value`], and results that are neither true nor false.
+    /// The same as [`Templates::value`]. Also fails if the result is not a boolean.
     pub fn condition(&self, node: &Node, scope: &Arc<dyn Scope>) -> Result<Condition> {
         let judge = || condition::condition(node, &self.frame(scope));
         if node.as_str().is_some() { self.conditions.of(NodeKey(node.clone()), scope, judge) } else { judge() }
@@ -127,16 +132,18 @@ impl Templates {
         self.environments.check_condition(node)
     }
 
-    /// Returns why a condition cannot evaluate to a boolean, by static analysis; `None` if it may, or if broken conditionals are allowed.
-    /// `variable` gives the types of variables, as far as they are known.
+    /// Uses static analysis to find why a condition cannot evaluate to a boolean. Returns `None` if
+    /// it can, or if broken conditionals are allowed. `variable` returns a variable's type, if
+    /// known.
     pub fn no_truth_value(&self, condition: &str, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<NoTruthValue> {
         syntax::truth_values::missing(condition, variable).filter(|_| !scope::configured::allows_broken_conditions())
     }
 
-    /// Returns the variables that a template reads (`condition`: a bare expression).
+    /// Returns the variables that a template reads. If `condition` is true, the text is a bare
+    /// expression.
     ///
     /// # Errors
-    /// Why it cannot be read.
+    /// The text has a syntax error.
     pub fn names(&self, text: &str, place: &Place, condition: bool) -> Result<Names> {
         match condition {
             true => condition::names(text, place),
@@ -144,27 +151,29 @@ impl Templates {
         }
     }
 
-    /// Renders a template file's text; the result is text, unknown, or secret text.
+    /// Renders the content of a template file. The result is a string, a secret string or unknown.
     ///
     /// # Errors
-    /// As for [`Templates::value`], at the place in the file; `place` is the file's start.
+    /// The same as [`Templates::value`], located in the file. `place` is the start of the file.
     pub fn text(&self, text: &str, place: &Place, scope: &Arc<dyn Scope>) -> Result<Value> {
         self.report_secrets(files::render_file(text, &[], place, &self.frame(scope)), scope)
     }
 
-    /// Renders a template file, with Jinja's options (`trim_blocks`, `block_start_string`, …) where its header has none. The result is
-    /// cached for scopes that agree on every variable that it reads.
+    /// Renders a template file. The Jinja `options` (`trim_blocks`, `block_start_string`, …) apply
+    /// unless the file's header overrides them. The result is cached for scopes that agree on every
+    /// variable that the template reads.
     ///
     /// # Errors
-    /// As for [`Templates::text`].
+    /// The same as [`Templates::text`].
     pub fn file(&self, file: &Source, options: &[(&'static str, String)], scope: &Arc<dyn Scope>) -> Result<Value> {
         let place = Place { source: file.clone(), line: 1, column: 1, length: 0 };
         let render = || files::render_file(file.text(), options, &place, &self.frame(scope));
         self.report_secrets(self.files.of(FileKey(file.clone(), options.to_vec()), scope, render), scope)
     }
 
-    /// Renders an argument partially, for a plan: [`modules::value::GAP`] stands for each value known only after apply and for parts that
-    /// depend on one, [`crate::vault::REDACTED`] for secrets. Returns `None` if the rest cannot be rendered either.
+    /// Renders an argument partially, for a plan. [`modules::value::GAP`] replaces unknown values
+    /// and the parts that depend on them, and [`crate::vault::REDACTED`] replaces secrets. Returns
+    /// `None` if the rest cannot be rendered either.
     pub fn sketch(&self, node: &Node, scope: &Arc<dyn Scope>) -> Option<String> {
         gaps::text_with_gaps(node, &self.frame(scope))
     }
@@ -175,11 +184,11 @@ impl Templates {
         gaps::file_with_gaps(file.text(), options, &place, &self.frame(scope))
     }
 
-    /// Answers a question of a Python plugin that runs outside a template, such as a variable's value; `None` if what it asks for does not
-    /// exist.
+    /// Handles a request from a Python plugin that runs outside a template, such as a variable
+    /// lookup. Returns `None` if the requested item does not exist.
     ///
     /// # Errors
-    /// As for [`Templates::value`].
+    /// The same as [`Templates::value`].
     pub fn answer(&self, question: Question, scope: &Arc<dyn Scope>) -> Result<Option<Value>> {
         let (frame, place) = (self.frame(scope), Place::nowhere("a plugin"));
         let mut missing = false;
@@ -192,30 +201,30 @@ impl Templates {
         Ok(Some(value).filter(|_| !missing))
     }
 
-    /// Runs a lookup as `with_NAME:` does on a task of this module; the answer is a list.
+    /// Runs a lookup as `with_NAME:` does on a task that uses `module`. The result is a list.
     ///
     /// # Errors
-    /// Those of rendering `terms`, and what the lookup cannot find.
+    /// Rendering `terms` fails, or the lookup does not find what it needs.
     pub fn lookup(&self, name: &str, terms: &Node, module: &str, scope: &Arc<dyn Scope>) -> Result<Value> {
         self.report_secrets(lookups::with(name, terms, module, &self.frame(scope)), scope)
     }
 }
 
-/// Returns the files that a pattern with `*`, `?` and `[…]` stands for.
+/// Returns the files that match a glob pattern with `*`, `?` and `[…]`.
 pub fn glob(pattern: &std::path::Path) -> Vec<PathBuf> {
     filters::text::paths::glob(pattern)
 }
 
-/// Returns the bytes of a text in an encoding; without a name in UTF-8.
+/// Encodes a string in the named encoding, or in UTF-8 if the name is empty.
 ///
 /// # Errors
-/// Unknown encodings, and characters that one does not have.
+/// The encoding is unknown or cannot represent a character.
 pub fn encoded(text: &str, encoding: &str) -> Result<Vec<u8>> {
     let wrong = |e: minijinja::Error| Box::new(crate::diagnostic::Diagnostic::input(e.detail().unwrap_or("unknown encoding")));
     filters::text::charset::encoded(text, encoding).map_err(wrong)
 }
 
-/// Returns the time by the clock of this machine, in the form that `strftime` takes.
+/// Formats the controller's current local time with a `strftime` pattern.
 pub fn local_time(pattern: &str) -> String {
     filters::dates::clock(pattern)
 }

@@ -1,4 +1,4 @@
-//! Where collections say that their modules and plugins went: `plugin_routing` in `meta/runtime.yml`.
+//! Module and plugin redirects: `plugin_routing` in a collection's `meta/runtime.yml`.
 
 use super::runtime::{runtime, split};
 use crate::source::Source;
@@ -7,20 +7,21 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
-/// The keys under which modules stand, as tasks call them.
+/// The `plugin_routing` keys that apply to the module name in a task.
 pub const MODULES: [&str; 2] = ["action", "modules"];
 
-/// What a name leads to.
+/// The result of resolving a name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Route {
-    /// The name that holds now; the same where no collection says otherwise.
+    /// The final name, unchanged if there is no redirect.
     pub name: String,
-    /// What collections warn of on the way.
+    /// Deprecation warnings collected while following redirects.
     pub warnings: Vec<String>,
 }
 
-/// Follows the `plugin_routing` redirects of a fully qualified name, under the first of `keys` that has it, and collects deprecation
-/// warnings. `near` are files from which collections are looked for.
+/// Follows the `plugin_routing` redirects of a fully qualified name, under the first of `keys` that
+/// has it, and collects deprecation warnings. Collections are searched for relative to the files in
+/// `near`.
 ///
 /// # Errors
 /// The name was removed (a tombstone), or a redirect is circular or not fully qualified.
@@ -55,7 +56,8 @@ pub fn is_routed(keys: &[&str], name: &str, near: &[PathBuf]) -> bool {
     entry(keys, name, near).is_some()
 }
 
-/// Returns the full name of the action that does the work of a module, where its collection names one.
+/// Returns the fully qualified name of the action plugin that implements a module, if its
+/// collection declares one.
 pub fn action_plugin(module: &str, near: &[PathBuf]) -> Option<String> {
     Some(entry(&["modules"], module, near)?.get("action_plugin")?.as_str()?.to_owned())
 }
@@ -68,8 +70,8 @@ fn entry(keys: &[&str], name: &str, near: &[PathBuf]) -> Option<Node> {
     keys.iter().find_map(|key| routing.get(key)?.get(short)).filter(|entry| entry.as_map().is_some()).cloned()
 }
 
-/// Returns the full name that a short one of a module stands for since Ansible's modules moved into collections, as an installed
-/// ansible-core has it.
+/// Returns the fully qualified name of a module that moved from Ansible into a collection,
+/// according to the installed ansible-core.
 pub fn moved(short: &str) -> Option<&'static str> {
     static MOVED: OnceLock<BTreeMap<String, String>> = OnceLock::new();
     let read = || {
@@ -82,8 +84,8 @@ pub fn moved(short: &str) -> Option<&'static str> {
     MOVED.get_or_init(|| read().unwrap_or_default()).get(short).map(String::as_str)
 }
 
-/// Formats the end of a deprecation or tombstone message: the removal version or date, after the words `version` or `date`, then the
-/// `warning_text`.
+/// Formats the end of a deprecation or tombstone message: the removal version or date, prefixed
+/// with `version` or `date`, then the `warning_text`.
 fn removal_notice(notice: &Node, version: &str, date: &str) -> String {
     let text = |key: &str| notice.get(key).filter(|node| !node.is_null()).map(|node| node.raw().to_string());
     let when =

@@ -1,5 +1,5 @@
-//! Playbooks that go by the names of collections, and the groups of modules that a collection has in `meta/runtime.yml` for
-//! `module_defaults`.
+//! Resolves playbooks in collections, and the action groups in `meta/runtime.yml` that
+//! `module_defaults` uses.
 
 use super::installed;
 use crate::source::Source;
@@ -8,10 +8,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// How often a name may lead to another one.
-const STEPS: usize = 5;
-/// Groups that go by short names, as they did before there were collections: `action_groups` of ansible-core's own runtime file.
-const SHORT: [(&str, &str); 12] = [
+/// Maximum nesting depth of `extend_group`.
+const MAX_GROUP_DEPTH: usize = 5;
+/// Short group names that predate collections: the `action_groups` in ansible-core's own runtime
+/// file.
+const LEGACY_GROUPS: [(&str, &str); 12] = [
     ("acme", "community.crypto.acme"),
     ("aws", "amazon.aws.aws"),
     ("aws", "community.aws.aws"),
@@ -26,10 +27,11 @@ const SHORT: [(&str, &str); 12] = [
     ("vmware", "community.vmware.vmware"),
 ];
 
-/// The files that were read; none where there is none, or one that cannot be read.
-static READ: Mutex<BTreeMap<PathBuf, Option<Arc<Node>>>> = Mutex::new(BTreeMap::new());
+/// Parsed runtime files by path; `None` if the file is missing or unreadable.
+static RUNTIME_CACHE: Mutex<BTreeMap<PathBuf, Option<Arc<Node>>>> = Mutex::new(BTreeMap::new());
 
-/// Returns the file of the playbook that a name means from a folder: a path, else one of a collection (`namespace.collection.name`).
+/// Resolves a playbook name, first as a path relative to `folder`, then as
+/// `namespace.collection.name`.
 pub fn playbook_file(name: &str, folder: &Path) -> PathBuf {
     let file = folder.join(name);
     if file.is_file() { file } else { collection_playbook(name, folder).unwrap_or(file) }
@@ -49,7 +51,7 @@ fn collection_playbook(name: &str, folder: &Path) -> Option<PathBuf> {
 pub(super) fn runtime(collection: &str, near: &[PathBuf]) -> Option<Arc<Node>> {
     let folder = installed::folder_in_collection(collection, near, Path::new(""))?;
     let path = folder.join("meta/runtime.yml");
-    let mut read = READ.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut read = RUNTIME_CACHE.lock().unwrap_or_else(PoisonError::into_inner);
     let parsed = |path: &PathBuf| Some(Arc::new(yaml::parse(&Source::read(path).ok()?).ok()?.nodes.into_iter().next()?));
     read.entry(path).or_insert_with_key(parsed).clone()
 }
@@ -60,22 +62,22 @@ pub(super) fn split(name: &str) -> Option<(&str, &str)> {
     Some((&name[..dot], &name[dot + 1..]))
 }
 
-/// Returns true if `group/NAME` of `module_defaults` holds for a module. A group without its collection's name is one of these collections,
-/// and so is a module.
+/// Returns true if `group/NAME` in `module_defaults` applies to a module. Unqualified group and
+/// module names are looked up in `collections`.
 pub fn in_group(module: &str, group: &str, near: &Path, collections: &[String]) -> bool {
     let bare = group.strip_prefix("ansible.builtin.").unwrap_or(group);
-    let mut groups: Vec<String> = SHORT.iter().filter(|(short, _)| *short == bare).map(|(_, full)| (*full).to_owned()).collect();
+    let mut groups: Vec<String> = LEGACY_GROUPS.iter().filter(|(short, _)| *short == bare).map(|(_, full)| (*full).to_owned()).collect();
     if groups.is_empty() {
         groups = match split(group) {
             Some(_) => vec![group.to_owned()],
             None => collections.iter().map(|collection| format!("{collection}.{group}")).collect(),
         };
     }
-    groups.iter().any(|group| is_native_member(module, group) || group_contains(group, module, near, collections, STEPS))
+    groups.iter().any(|group| is_native_member(module, group) || group_contains(group, module, near, collections, MAX_GROUP_DEPTH))
 }
 
-/// Returns true if a built-in module belongs to an action group, judged by name: it is of the group's collection and named `GROUP` or
-/// `GROUP_…`.
+/// Returns true if a built-in module belongs to an action group, judging by its name: it is in the
+/// group's collection and named `GROUP` or `GROUP_…`.
 fn is_native_member(module: &str, group: &str) -> bool {
     let Some(((collection, start), module)) = split(group).zip(modules::registry::find(module)) else { return false };
     module.collection == collection && module.name.strip_prefix(start).is_some_and(|rest| rest.is_empty() || rest.starts_with('_'))

@@ -1,4 +1,4 @@
-//! Draws errors and warnings with the line they are about.
+//! Renders errors and warnings with a source snippet.
 
 use super::Diagnostic;
 use crate::printable;
@@ -6,11 +6,11 @@ use crate::source::Place;
 use anstyle::{AnsiColor, Style};
 use std::fmt::Write;
 
-/// Columns of a source line that are shown; longer lines are cut around the marked text.
-const WIDTH: usize = 160;
-/// Columns before the marked text that stay when a long line is cut.
-const LEAD: usize = 60;
-/// Columns that a tab takes.
+/// Maximum columns shown of a source line. Longer lines are truncated around the highlighted text.
+const MAX_LINE_COLUMNS: usize = 160;
+/// Columns kept before the highlighted text when a line is truncated.
+const CONTEXT_COLUMNS: usize = 60;
+/// The spaces that a tab expands to.
 const TAB: &str = "    ";
 
 const BOLD: Style = Style::new().bold();
@@ -20,18 +20,18 @@ const WARNING: Style = AnsiColor::Yellow.on_default().bold();
 const HINT: Style = AnsiColor::Cyan.on_default().bold();
 
 impl Diagnostic {
-    /// Returns the error as a text of several lines, the last one ended.
+    /// Renders the diagnostic as a multi-line error, with a trailing newline.
     pub fn render(&self, colour: bool) -> String {
-        Page { out: String::new(), colour, mark: ERROR }.draw("error", self)
+        Renderer { out: String::new(), colour, mark: ERROR }.draw("error", self)
     }
 
-    /// Returns the diagnostic as `render` does, but headed and coloured as a warning.
+    /// Like `render`, but with the heading and colour of a warning.
     pub fn render_warning(&self, colour: bool) -> String {
-        Page { out: String::new(), colour, mark: WARNING }.draw("warning", self)
+        Renderer { out: String::new(), colour, mark: WARNING }.draw("warning", self)
     }
 }
 
-/// Returns errors one after the other, with an empty line between them; the same error is shown once.
+/// Renders errors separated by blank lines, omitting duplicates.
 pub fn render_all(diagnostics: &[Diagnostic], colour: bool) -> String {
     let mut shown: Vec<String> = Vec::with_capacity(diagnostics.len());
     for text in diagnostics.iter().map(|d| d.render(colour)) {
@@ -42,35 +42,35 @@ pub fn render_all(diagnostics: &[Diagnostic], colour: bool) -> String {
     shown.join("\n")
 }
 
-struct Page {
+struct Renderer {
     out: String,
     colour: bool,
     mark: Style,
 }
 
-impl Page {
+impl Renderer {
     fn draw(mut self, level: &str, diagnostic: &Diagnostic) -> String {
-        self.styled(self.mark, level);
-        self.styled(BOLD, &format!(": {}", visible(&diagnostic.summary).trim_end()));
+        self.write_styled(self.mark, level);
+        self.write_styled(BOLD, &format!(": {}", visible(&diagnostic.summary).trim_end()));
         self.out.push('\n');
         match &diagnostic.place {
-            Some(place) => self.snippet(place, diagnostic.label.as_deref()),
-            None => diagnostic.label.iter().for_each(|label| self.remark(BOLD, "note", label)),
+            Some(place) => self.write_snippet(place, diagnostic.label.as_deref()),
+            None => diagnostic.label.iter().for_each(|label| self.write_remark(BOLD, "note", label)),
         }
-        diagnostic.notes.iter().for_each(|note| self.remark(BOLD, "note", note));
-        diagnostic.hints.iter().for_each(|hint| self.remark(HINT, "hint", hint));
+        diagnostic.notes.iter().for_each(|note| self.write_remark(BOLD, "note", note));
+        diagnostic.hints.iter().for_each(|hint| self.write_remark(HINT, "hint", hint));
         self.out
     }
 
-    fn styled(&mut self, style: Style, text: &str) {
+    fn write_styled(&mut self, style: Style, text: &str) {
         let reset = style.render_reset();
         // Writing into a String cannot fail.
         let _ = if self.colour { write!(self.out, "{}{text}{reset}", style.render()) } else { write!(self.out, "{text}") };
     }
 
-    /// Writes a `name: text` line such as `note: …`, with further lines of the text indented below the first.
-    fn remark(&mut self, style: Style, name: &str, text: &str) {
-        self.styled(style, name);
+    /// Writes a `name: text` line such as `note: …`, indenting continuation lines.
+    fn write_remark(&mut self, style: Style, name: &str, text: &str) {
+        self.write_styled(style, name);
         let text = visible(text);
         for (index, line) in text.trim_end().lines().enumerate() {
             self.out.push_str(if index == 0 { ": " } else { "      " });
@@ -82,37 +82,39 @@ impl Page {
         }
     }
 
-    /// Writes the location and its source line, with carets and the label below. The line of a secret source is left out.
-    fn snippet(&mut self, place: &Place, label: Option<&str>) {
-        self.styled(FRAME, "  -->");
+    /// Writes the location and its source line, with carets and the label below. The line is
+    /// omitted if the source is secret.
+    fn write_snippet(&mut self, place: &Place, label: Option<&str>) {
+        self.write_styled(FRAME, "  -->");
         let _ = writeln!(self.out, " {}", visible(&place.to_string()));
         let Some(line) = place.source.line(place.line).filter(|_| !place.source.is_secret()) else {
-            return label.iter().for_each(|label| self.remark(BOLD, "note", label));
+            return label.iter().for_each(|label| self.write_remark(BOLD, "note", label));
         };
-        let shown = Shown::new(line, place.column as usize, place.length as usize);
+        let shown = SnippetLine::new(line, place.column as usize, place.length as usize);
         let number = place.line.to_string();
-        self.styled(FRAME, &format!("   {number} |"));
+        self.write_styled(FRAME, &format!("   {number} |"));
         let _ = writeln!(self.out, " {}", shown.text.trim_end());
-        self.styled(FRAME, &format!("   {:width$} |", "", width = number.len()));
+        self.write_styled(FRAME, &format!("   {:width$} |", "", width = number.len()));
         let _ = write!(self.out, " {}", " ".repeat(shown.start));
         let carets = "^".repeat(shown.width);
         let label = label.map(visible).unwrap_or_default();
         let label = label.trim_end();
-        self.styled(self.mark, if label.is_empty() { carets } else { format!("{carets} {}", label.replace('\n', " ")) }.as_str());
+        self.write_styled(self.mark, if label.is_empty() { carets } else { format!("{carets} {}", label.replace('\n', " ")) }.as_str());
         self.out.push('\n');
     }
 }
 
-/// A source line as a terminal shows it, and where its marked text stands in it.
-struct Shown {
+/// A source line formatted for the terminal, and the position of its highlighted text.
+struct SnippetLine {
     text: String,
     start: usize,
     width: usize,
 }
 
-impl Shown {
-    /// Prepares a line. `column` counts characters from 1; what lies beyond the line is drawn at its end.
-    fn new(line: &str, column: usize, length: usize) -> Shown {
+impl SnippetLine {
+    /// Formats a line. `column` is 1-based and counts characters; positions past the end of the
+    /// line are clamped to it.
+    fn new(line: &str, column: usize, length: usize) -> SnippetLine {
         let line = line.trim_end_matches(['\r', '\n']);
         let first = column.saturating_sub(1);
         let (mut text, mut start, mut end) = (String::new(), None, None);
@@ -134,25 +136,26 @@ impl Shown {
         }
         let start = start.unwrap_or(columns);
         let width = end.unwrap_or(columns).saturating_sub(start).max(1);
-        Shown { text, start, width }.cut()
+        SnippetLine { text, start, width }.cut()
     }
 
-    /// Shortens a line of more than `WIDTH` columns around the marked text, with `…` where it is cut.
-    fn cut(self) -> Shown {
+    /// Truncates a line longer than `MAX_LINE_COLUMNS` columns around the highlighted text, marking each cut
+    /// with `…`.
+    fn cut(self) -> SnippetLine {
         let columns = self.text.chars().count();
-        if columns <= WIDTH {
+        if columns <= MAX_LINE_COLUMNS {
             return self;
         }
-        let skipped = if self.start + self.width <= WIDTH { 0 } else { self.start.saturating_sub(LEAD) };
+        let skipped = if self.start + self.width <= MAX_LINE_COLUMNS { 0 } else { self.start.saturating_sub(CONTEXT_COLUMNS) };
         let lead = if skipped > 0 { "… " } else { "" };
-        let kept: String = self.text.chars().skip(skipped).take(WIDTH).collect();
-        let tail = if skipped + WIDTH < columns { " …" } else { "" };
+        let kept: String = self.text.chars().skip(skipped).take(MAX_LINE_COLUMNS).collect();
+        let tail = if skipped + MAX_LINE_COLUMNS < columns { " …" } else { "" };
         let start = self.start - skipped + lead.chars().count();
-        Shown { text: format!("{lead}{kept}{tail}"), start, width: self.width.min(WIDTH.saturating_sub(self.start - skipped)).max(1) }
+        SnippetLine { text: format!("{lead}{kept}{tail}"), start, width: self.width.min(MAX_LINE_COLUMNS.saturating_sub(self.start - skipped)).max(1) }
     }
 }
 
-/// Returns text from files and hosts without characters that would steer the terminal.
+/// Escapes terminal control characters in text that comes from files or hosts.
 fn visible(text: &str) -> String {
     printable::lines(text).into_owned()
 }

@@ -1,48 +1,50 @@
-//! Where this clone of a project lies. What a saved plan says of files of the project holds in every clone.
+//! Locates the project's checkout, so that a saved plan's references to project files are valid in
+//! any clone.
 
 use std::borrow::Cow;
 use std::path::{Component, Path, PathBuf};
 use std::sync::OnceLock;
 
-/// What stands in place of the clone's folder where only sameness counts.
+/// Placeholder for the checkout directory in values that are only compared.
 pub const HERE: &str = "<project>";
 
-/// Where the program was started, if it has gone elsewhere since.
-static STARTED: OnceLock<PathBuf> = OnceLock::new();
+/// The initial working directory, set only if the program has since changed directory.
+static INITIAL_DIR: OnceLock<PathBuf> = OnceLock::new();
 
 /// Changes the working directory and remembers the original one, against which `typed` resolves the user's paths. A failure is ignored.
 pub fn go_to(folder: &Path) {
     let started = std::env::current_dir().unwrap_or_default();
-    // Where that fails, a message names the files that are missing.
+    // If this fails, a later error reports the missing files.
     if std::env::set_current_dir(folder).is_ok() {
-        let _ = STARTED.set(started);
+        let _ = INITIAL_DIR.set(started);
     }
 }
 
 /// Resolves a path from the command line against the directory in which the program was started.
 pub fn typed(path: &Path) -> PathBuf {
-    STARTED.get().map_or_else(|| path.to_path_buf(), |started| started.join(path))
+    INITIAL_DIR.get().map_or_else(|| path.to_path_buf(), |started| started.join(path))
 }
 
-/// Returns the folder of a path's repository.
+/// Returns the root of the repository that contains a path.
 pub fn repository(of: &Path) -> Option<&Path> {
     of.ancestors().find(|folder| folder.join(".git").exists() || folder.join(super::project::NAME_FILE).is_file())
 }
 
-/// Returns the folder of this clone: that of the current folder's repository, or the current one.
+/// Returns the root of the repository that contains the working directory, or else the working
+/// directory itself.
 pub fn root() -> PathBuf {
     let here = std::env::current_dir().unwrap_or_default();
     repository(&here).map_or_else(|| here.clone(), Path::to_path_buf)
 }
 
-/// Returns a path as seen from the current folder, if it lies in this clone; any other one as it is.
+/// Makes a path inside this checkout relative to the working directory. Other paths stay absolute.
 pub fn short(path: &Path) -> PathBuf {
     if path.is_relative() {
         return path.strip_prefix(".").unwrap_or(path).to_path_buf();
     }
     let here = std::env::current_dir().unwrap_or_default();
     let (root, plain) = (root(), !path.components().any(|part| part == Component::ParentDir));
-    // The same folder may have been named by a link to it.
+    // The path may reach the checkout through a symlink.
     let real = || path.canonicalize().unwrap_or_else(|_| path.to_path_buf());
     let path = if plain && path.starts_with(&root) { path.to_path_buf() } else { real() };
     if let Ok(below) = path.strip_prefix(&here) {
@@ -54,7 +56,8 @@ pub fn short(path: &Path) -> PathBuf {
     }
 }
 
-/// Replaces the folder path `from` by `to` throughout a text, whole paths only: `/src` matches neither `/usr/src` nor `/src2`.
+/// Replaces the directory path `from` with `to` throughout a string. Only whole paths match: `/src`
+/// matches neither `/usr/src` nor `/src2`.
 pub fn moved<'t>(text: &'t str, from: &str, to: &str) -> Cow<'t, str> {
     if from.len() < 2 || from == to || !text.contains(from) {
         return Cow::Borrowed(text);

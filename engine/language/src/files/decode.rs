@@ -1,21 +1,24 @@
-//! From the bytes of a file to its text, in the encodings in which editors and shells save YAML and settings.
+//! Decodes file contents in the encodings that editors and shells use for YAML and configuration
+//! files.
 
-/// Why bytes are not text.
+/// Why bytes could not be decoded.
 #[derive(Debug, PartialEq)]
 pub(super) enum Unreadable {
-    /// The bytes are UTF-8 only up to this offset.
+    /// The bytes are valid UTF-8 only up to this offset.
     Utf8(Vec<u8>, usize),
-    /// The mark says UTF-16 or UTF-32, but what follows is not.
+    /// The byte-order mark indicates UTF-32, which is unsupported, or UTF-16 followed by invalid
+    /// data.
     Marked(&'static str),
 }
 
-/// Returns the text of a file: UTF-8, or UTF-16 where a byte-order mark says so (PowerShell's `>` writes it). A file whose only line ends
-/// are lone carriage returns, as old Mac programs wrote them, gets the usual ones, since nothing below reads the others.
+/// Decodes UTF-8, or UTF-16 with a byte-order mark (which PowerShell's `>` writes). If all line
+/// endings are bare carriage returns, as on classic Mac OS, they are converted to newlines because
+/// the parsers do not support them.
 ///
 /// # Errors
-/// Bytes that are no text.
+/// The bytes are not valid in either encoding.
 pub(super) fn text(bytes: Vec<u8>) -> Result<String, Unreadable> {
-    // The mark of UTF-32 begins like that of UTF-16.
+    // The UTF-32LE byte-order mark starts with the UTF-16LE one, so check it first.
     if bytes.starts_with(&[0xff, 0xfe, 0, 0]) || bytes.starts_with(&[0, 0, 0xfe, 0xff]) {
         return Err(Unreadable::Marked("UTF-32"));
     }

@@ -1,4 +1,5 @@
-//! What was made of files that many hosts get: it is made once, as long as they stay as they are.
+//! Caches values derived from files that many hosts use. A value is recomputed only if its file
+//! changes.
 
 use crate::diagnostic::Result;
 use modules::host::files::Stamp;
@@ -6,7 +7,7 @@ use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// Something that was made of files, by their paths.
+/// Values derived from files, keyed by path.
 pub struct FileCache<T>(Mutex<HashMap<PathBuf, (Stamp, T)>>);
 
 impl<T> Default for FileCache<T> {
@@ -16,13 +17,14 @@ impl<T> Default for FileCache<T> {
 }
 
 impl<T: Clone> FileCache<T> {
-    /// Returns the cached value for a file, calling `make` if there is none or the file has changed. A file that only the plan writes is
-    /// not cached.
+    /// Returns the cached value for a file, calling `make` if there is none or the file has
+    /// changed. Files with planned content are not cached.
     ///
     /// # Errors
-    /// Those of `make`.
+    /// Propagates errors from `make`.
     pub fn of(&self, path: &Path, make: impl FnOnce() -> Result<T>) -> Result<T> {
-        // Looked at before it is read: a change in between shows the next time.
+        // Stat the file before reading it, so that a change in between is detected on the next
+        // call.
         let is_planned = matches!(super::planned::content(path), Ok(Some(_)));
         let Some(stamp) = Stamp::of_path(path).filter(|_| !is_planned) else { return make() };
         if let Some((known, made)) = self.lock().get(path)

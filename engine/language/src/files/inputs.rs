@@ -1,6 +1,8 @@
-//! Which of the user's files a run has read, and what was in them: a saved plan holds to it.
+//! Tracks the files that a run has read and their digests. A saved plan is valid only while they
+//! are unchanged.
 //!
-//! Kept for the whole program, since a file is read wherever its name is met: by the inventory, a template, a lookup.
+//! The state is process-wide because files are read from many places, such as the inventory,
+//! templates and lookups.
 
 use modules::host::digest;
 use std::collections::BTreeMap;
@@ -9,23 +11,24 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::{fs, io};
 
-/// What content is called by path.
+/// Content digests, keyed by path.
 pub type Inputs = BTreeMap<PathBuf, String>;
 
-static READ: Mutex<Inputs> = Mutex::new(BTreeMap::new());
+static INPUTS: Mutex<Inputs> = Mutex::new(BTreeMap::new());
 
-/// Bytes of a file that is read as a whole: a playbook, variables, a template, what a lookup reads. Files that are only copied to hosts
-/// may be larger.
+/// Maximum size in bytes of a file that is read into memory: a playbook, variables file, template
+/// or lookup source. Files that are only copied to hosts may be larger.
 pub const LIMIT: u64 = 256 << 20;
 
-/// Reads a user's file and records its digest as an input of the plan. For a file that the plan writes, returns the planned content
-/// instead.
+/// Reads a user's file and records its digest as an input of the plan. For a file that the plan
+/// writes, returns the planned content instead.
 ///
 /// # Errors
-/// As of [`fs::read`], and for a file of more than [`LIMIT`] bytes, such as a device that never ends.
+/// The same as [`fs::read`]. Also fails if the file exceeds [`LIMIT`] bytes, as an endless device
+/// does.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     if let Some((content, _)) = super::planned::content(path)? {
-        // No input yet: the plan makes it.
+        // The plan creates this file, so it is not an input.
         return Ok(content);
     }
     let file = fs::File::open(path)?;
@@ -42,13 +45,14 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
 
 /// Records the digest of a file as an input of the plan.
 pub fn note(path: &Path, digest: String) {
-    READ.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_path_buf(), digest);
+    INPUTS.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_path_buf(), digest);
 }
 
-/// Returns the digests of the files read so far, by path. A pipe cannot be read again and is left out.
+/// Returns the digests of the files read so far, by path. Pipes are omitted because they cannot be
+/// reread.
 pub fn so_far() -> Inputs {
-    let read = READ.lock().unwrap_or_else(PoisonError::into_inner);
+    let read = INPUTS.lock().unwrap_or_else(PoisonError::into_inner);
     let lasting = read.iter().filter(|(path, _)| path.is_file());
-    // Relative where that is possible: the plan may be applied in another checkout.
+    // Prefer relative paths, because the plan may be applied in another checkout.
     lasting.map(|(path, digest)| (super::checkout::short(path), digest.clone())).collect()
 }

@@ -1,32 +1,33 @@
-//! What programs on this machine print, as far as it can be meant: a program that never stops printing must not take all memory.
+//! Captures the output of local programs, with size limits so that a runaway program cannot exhaust
+//! memory.
 
 use std::io::{self, Read, Write};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
-/// Bytes that a program may print to be read from.
+/// Maximum bytes that a program may write to stdout.
 pub const LIMIT: usize = 128 << 20;
 
-/// Bytes that are kept of its messages.
-const MESSAGES: usize = 1 << 20;
+/// Maximum bytes of stderr that are kept.
+const MAX_STDERR_BYTES: usize = 1 << 20;
 
-/// After this time somebody who waits is told what for.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// How long a program may run before a "still waiting" notice is printed.
+const WAIT_NOTICE_DELAY: Duration = Duration::from_secs(10);
 
-/// Runs a program and reads what it prints; `name` is what a user would call it.
+/// Runs a program and captures its output. `name` identifies the program in messages.
 ///
 /// # Errors
-/// When it cannot be started, or prints more than [`LIMIT`] bytes.
+/// The program cannot be started, or prints more than [`LIMIT`] bytes.
 pub fn of(command: &mut Command, name: &str) -> io::Result<Output> {
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     finished(command.spawn()?, name)
 }
 
-/// Waits for a child process and returns its status, stdout and stderr. Prints a "still waiting" notice after `PATIENCE`, unless its stderr
-/// goes to the user, whom it may be prompting.
+/// Waits for a child process and returns its status, stdout and stderr. Prints a "still waiting"
+/// notice after `WAIT_NOTICE_DELAY`, unless the child inherited stderr and may be prompting the user.
 ///
 /// # Errors
-/// When it prints more than [`LIMIT`] bytes; it is ended then.
+/// The child prints more than [`LIMIT`] bytes, in which case it is killed.
 pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
     let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
     let is_silent = stderr.is_some();
@@ -34,15 +35,15 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
     std::thread::scope(|scope| {
         let messages = scope.spawn(|| kept(stderr));
         scope.spawn(move || {
-            if waiting.recv_timeout(PATIENCE) == Err(std::sync::mpsc::RecvTimeoutError::Timeout) && is_silent {
-                let _ = writeln!(io::stderr(), "still waiting for `{name}`, started {} s ago; Ctrl-C ends it", PATIENCE.as_secs());
+            if waiting.recv_timeout(WAIT_NOTICE_DELAY) == Err(std::sync::mpsc::RecvTimeoutError::Timeout) && is_silent {
+                let _ = writeln!(io::stderr(), "still waiting for `{name}`, started {} s ago; Ctrl-C ends it", WAIT_NOTICE_DELAY.as_secs());
             }
         });
         let mut printed = Vec::new();
         let read = stdout.map_or(Ok(0), |stdout| stdout.take(LIMIT as u64 + 1).read_to_end(&mut printed));
         let is_too_much = printed.len() > LIMIT;
         if is_too_much || read.is_err() {
-            // It may have ended by itself, since nobody reads it any more.
+            // The child may already have exited because its stdout was closed.
             let _ = child.kill();
         }
         let status = child.wait();
@@ -56,11 +57,11 @@ pub fn finished(mut child: Child, name: &str) -> io::Result<Output> {
     })
 }
 
-/// Returns the first `MESSAGES` bytes of a stream, and drains the rest so that the writer does not block.
+/// Returns the first `MAX_STDERR_BYTES` bytes of a stream, and drains the rest so that the writer does not block.
 fn kept(stream: Option<impl Read>) -> Vec<u8> {
     let mut kept = Vec::new();
     if let Some(mut stream) = stream {
-        let _ = stream.by_ref().take(MESSAGES as u64).read_to_end(&mut kept);
+        let _ = stream.by_ref().take(MAX_STDERR_BYTES as u64).read_to_end(&mut kept);
         let _ = io::copy(&mut stream, &mut io::sink());
     }
     kept
@@ -79,7 +80,7 @@ mod tests {
         let output = shell("echo out; echo err >&2; exit 3").unwrap();
         assert_eq!((output.stdout.as_slice(), output.stderr.as_slice(), output.status.code()), (&b"out\n"[..], &b"err\n"[..], Some(3)));
         let much = shell("head -c 3000000 /dev/zero >&2; echo done").unwrap();
-        assert_eq!((much.stdout.as_slice(), much.stderr.len()), (&b"done\n"[..], MESSAGES));
+        assert_eq!((much.stdout.as_slice(), much.stderr.len()), (&b"done\n"[..], MAX_STDERR_BYTES));
     }
 
     #[test]

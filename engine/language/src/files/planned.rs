@@ -1,57 +1,58 @@
-//! Files of this machine as the tasks of a plan would leave them: whatever reads a file here sees them so.
+//! An overlay of the changes that a plan's tasks would make to controller files. All local file
+//! reads see the overlay.
 //!
-//! Kept for the whole program, as is what was read ([`super::inputs`]). Where hosts are changed there is nothing in it.
+//! The state is process-wide, like [`super::inputs`]. It is empty during apply.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-/// What a plan has done to files of this machine.
+/// The planned changes to controller files.
 #[derive(Default)]
 struct Planned {
     paths: BTreeMap<PathBuf, State>,
-    /// What ran, or would, that may have made files.
-    makers: Vec<Maker>,
+    /// Tasks that ran, or would run, and may create files.
+    makers: Vec<PossibleCreator>,
 }
 
-/// Gives the content of a planned file when somebody reads it.
-type Content = Box<dyn Fn() -> io::Result<Vec<u8>> + Send + Sync>;
+/// Produces the content of a planned file on demand.
+type ContentLoader = Box<dyn Fn() -> io::Result<Vec<u8>> + Send + Sync>;
 
 enum State {
     File {
-        content: Content,
+        content: ContentLoader,
         secret: bool,
     },
     Folder,
-    /// Removed when there were so many makers.
+    /// Removed. Holds the length of `makers` at the time of removal.
     Gone(usize),
-    /// Only apply will know what is there: what decides about it, as a noun.
+    /// Unknown until apply. Holds a noun phrase for what the path depends on.
     Open(String),
 }
 
-/// Something that may make any file.
-struct Maker {
-    /// A noun for messages.
+/// A task that may create arbitrary files.
+struct PossibleCreator {
+    /// A noun phrase that describes the task in messages.
     name: String,
-    /// The words that it was given: the files that it makes are often among them.
+    /// The task's arguments, which often mention the files that it creates.
     words: String,
 }
 
-/// What is at a path, or at the first of several.
+/// The result of looking up a path, or the first of several paths.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Found {
-    /// Something is there.
+    /// The path exists.
     There(PathBuf),
-    /// Nothing, and nothing can have made it.
+    /// The path does not exist, and no task can have created it.
     Missing,
-    /// Only apply will tell: the file, and what may make it.
+    /// Unknown until apply. Describes the file and what may create it.
     Open(String),
 }
 
 static PLANNED: RwLock<Planned> = RwLock::new(Planned { paths: BTreeMap::new(), makers: Vec::new() });
 
-// What a panicking thread left is whole: every change is one insertion.
+// A poisoned lock is safe to use, because every change is a single insertion.
 fn read() -> RwLockReadGuard<'static, Planned> {
     PLANNED.read().unwrap_or_else(PoisonError::into_inner)
 }
@@ -70,22 +71,23 @@ pub fn forget() {
     *write() = Planned::default();
 }
 
-/// Records that a task makes a file with this content.
+/// Records that a task creates a file with this content.
 pub fn file(path: &Path, content: Vec<u8>, secret: bool) {
     file_from(path, move || Ok(content.clone()), secret);
 }
 
-/// Records that a task makes a file whose content is kept elsewhere. Most are never read, so `content` is called only then.
+/// Records that a task creates a file whose content is stored elsewhere. Most such files are never
+/// read, so `content` is called lazily.
 pub fn file_from(path: &Path, content: impl Fn() -> io::Result<Vec<u8>> + Send + Sync + 'static, secret: bool) {
     write().paths.insert(absolute_path(path), State::File { content: Box::new(content), secret });
 }
 
-/// Records that a task makes a folder.
+/// Records that a task creates a directory.
 pub fn folder(path: &Path) {
     write().paths.insert(absolute_path(path), State::Folder);
 }
 
-/// Records that a task removes what is at a path, and below it.
+/// Records that a task removes a path recursively.
 pub fn gone(path: &Path) {
     let (path, mut planned) = (absolute_path(path), write());
     planned.paths.retain(|other, _| !other.starts_with(&path));
@@ -93,14 +95,15 @@ pub fn gone(path: &Path) {
     planned.paths.insert(path, State::Gone(makers));
 }
 
-/// Records that the content of a path is unknown until apply, because it depends on `what`, a noun.
+/// Records that the content of a path is unknown until apply because it depends on `what`, a noun
+/// phrase.
 pub fn leave_open(path: &Path, what: &str) {
     write().paths.insert(absolute_path(path), State::Open(what.to_owned()));
 }
 
 /// Records that a task called `name`, with the arguments `words`, would run and may create any local file.
 pub fn may_make(name: &str, words: &str) {
-    write().makers.push(Maker { name: name.to_owned(), words: words.to_owned() });
+    write().makers.push(PossibleCreator { name: name.to_owned(), words: words.to_owned() });
 }
 
 /// Returns the first of the paths that exists once the planned changes are made, or `Open` if only apply can tell. With `file`, only
@@ -114,7 +117,8 @@ pub fn first(paths: impl IntoIterator<Item = PathBuf>, file: bool) -> Found {
             found => return found,
         }
     }
-    // None of them is there; but for one that was removed after the last of them, anything that ran may have made it.
+    // None of the paths exists. Any earlier task may have created one, unless one was removed after
+    // the last such task.
     let last = planned.makers.last().filter(|_| !missing.is_empty() && !missing.iter().any(|path| planned.is_gone(path)));
     last.map_or(Found::Missing, |maker| Found::Open(format!("{}, which {} may make", missing[missing.len() - 1].display(), maker.name)))
 }
@@ -125,7 +129,7 @@ pub fn at(path: &Path, file: bool) -> Found {
     read().at(path, file)
 }
 
-/// Returns true if the plan changes something in a folder, or makes it.
+/// Returns true if the plan creates a directory or changes anything in it.
 pub fn is_changed_below(folder: &Path) -> bool {
     let planned = read();
     if planned.paths.is_empty() {
@@ -135,18 +139,19 @@ pub fn is_changed_below(folder: &Path) -> bool {
     planned.paths.range(folder.clone()..).next().is_some_and(|(path, _)| path.starts_with(&folder))
 }
 
-/// Returns true if the plan changes or may create what is at a path, or anything below it.
+/// Returns true if the plan changes or may create a path or anything below it.
 pub(crate) fn is_affected(path: &Path) -> bool {
-    // A task's words contain many short strings by chance.
+    // Require an extension, because a short name often matches a task's arguments by chance.
     let may_be_created = || path.extension().is_some() && matches!(at(path, false), Found::Open(_));
     let is_below_a_change = read().nearest(&absolute_path(path)).is_some();
     is_below_a_change || is_changed_below(path) || may_be_created()
 }
 
-/// Returns the files that match a pattern: those found on this machine, but for what the plan removes, and those that it makes.
+/// Returns the files that match a pattern: those in `found`, minus those that the plan removes,
+/// plus those that it creates.
 ///
 /// # Errors
-/// Why only apply will tell.
+/// The result is unknown until apply. The error gives the reason.
 pub fn matching(pattern: &Path, found: Vec<PathBuf>, fits: &dyn Fn(&str) -> bool) -> Result<Vec<PathBuf>, String> {
     let planned = read();
     if planned.paths.is_empty() && planned.makers.is_empty() {
@@ -168,10 +173,11 @@ pub fn matching(pattern: &Path, found: Vec<PathBuf>, fits: &dyn Fn(&str) -> bool
     }
 }
 
-/// Returns the content that the plan writes to a file, and whether it is secret; `None` if the plan has no content for it.
+/// Returns the content that the plan writes to a file, and whether it is secret; `None` if the plan
+/// has no content for it.
 ///
 /// # Errors
-/// A file that the plan removes, or whose content cannot be read any more.
+/// The plan removes the file, or its content can no longer be read.
 pub fn content(path: &Path) -> io::Result<Option<(Vec<u8>, bool)>> {
     let planned = read();
     if planned.paths.is_empty() {

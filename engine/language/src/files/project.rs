@@ -1,31 +1,34 @@
-//! What hosts call a project: the same wherever it is cloned, and never the same for two repositories.
+//! The name that identifies a project on hosts. It is the same in every clone and differs between
+//! repositories.
 
 use std::path::{Path, PathBuf};
 
-/// A file of a repository that holds its name, for those that have no remote or several.
+/// The file that sets the project name, for repositories with no remote or with several.
 pub const NAME_FILE: &str = ".engine-project";
 
-/// What a project is called on hosts.
+/// A project's identity on hosts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Project {
-    /// Its name.
+    /// The project name.
     pub name: String,
-    /// What 0.1.0 may have called it.
+    /// Names that version 0.1.0 may have used for the project.
     pub formerly: Vec<String>,
-    /// Which clone it is, where only its folder names it: another repository may be cloned to a folder of the same name.
+    /// Identifies the clone if the name is derived only from its directory, since another
+    /// repository may be cloned to a directory with the same name.
     pub clone: Option<String>,
 }
 
 impl Project {
-    /// Returns a project with a name that the user gave.
+    /// Creates a project with a user-supplied name.
     pub fn named(name: &str) -> Project {
         Project { name: name.to_owned(), ..Project::default() }
     }
 
-    /// Returns the project of these playbooks. Its name is that of their repository, followed by their paths in it.
+    /// Returns the project for these playbooks. Its name is the repository name followed by each
+    /// playbook's path in the repository.
     pub fn of(playbooks: &[PathBuf]) -> Project {
-        let standing: Vec<Standing> = playbooks.iter().map(|playbook| Standing::of(playbook)).collect();
-        let named = |name: &dyn Fn(&Standing) -> String| standing.iter().map(name).collect::<Vec<_>>().join(" ");
+        let standing: Vec<PlaybookLocation> = playbooks.iter().map(|playbook| PlaybookLocation::of(playbook)).collect();
+        let named = |name: &dyn Fn(&PlaybookLocation) -> String| standing.iter().map(name).collect::<Vec<_>>().join(" ");
         let by_folder = named(&|one| format!("{}{}", one.folder, one.path));
         if standing.iter().any(|one| one.name.is_none()) {
             let roots = standing.iter().map(|one| one.root.display().to_string()).collect::<Vec<_>>().join("\n");
@@ -34,45 +37,46 @@ impl Project {
             return Project { name: by_folder, formerly: Vec::new(), clone: Some(clone) };
         }
         let name = named(&|one| format!("{}/{}", one.name.as_deref().unwrap_or_default(), one.path));
-        let last = |one: &Standing| one.name.as_deref().and_then(|name| name.rsplit('/').next()).unwrap_or_default().to_owned();
+        let last = |one: &PlaybookLocation| one.name.as_deref().and_then(|name| name.rsplit('/').next()).unwrap_or_default().to_owned();
         let mut formerly = vec![by_folder, named(&|one| format!("{}/{}", last(one), one.path))];
         formerly.dedup();
         formerly.retain(|other| *other != name);
         Project { name, formerly, clone: None }
     }
 
-    /// Returns the name that 0.1.0 gave these playbooks, and wrote into none of its plans.
+    /// Returns the name that version 0.1.0 used for these playbooks but did not record in its
+    /// plans.
     pub fn by_folder(playbooks: &[PathBuf]) -> String {
         playbooks
             .iter()
-            .map(|playbook| Standing::of(playbook))
+            .map(|playbook| PlaybookLocation::of(playbook))
             .map(|one| format!("{}{}", one.folder, one.path))
             .collect::<Vec<_>>()
             .join(" ")
     }
 }
 
-/// Where a playbook stands.
-struct Standing {
-    /// The folder of its repository; without one, its own.
+/// The location of a playbook.
+struct PlaybookLocation {
+    /// The repository root, or the playbook's directory if there is no repository.
     root: PathBuf,
-    /// That folder's name, with a slash.
+    /// The name of the root directory, with a trailing slash.
     folder: String,
-    /// The playbook below it.
+    /// The playbook's path relative to the root.
     path: String,
-    /// The repository's own name.
+    /// The repository name, from the name file or the remote.
     name: Option<String>,
 }
 
-impl Standing {
+impl PlaybookLocation {
     /// Locates a playbook: finds its repository's root and name, and its path below that root.
-    fn of(playbook: &Path) -> Standing {
+    fn of(playbook: &Path) -> PlaybookLocation {
         let path = playbook.canonicalize().unwrap_or_else(|_| playbook.to_owned());
         let repository = path.parent().and_then(super::checkout::repository);
         let root = repository.or_else(|| path.parent()).unwrap_or(Path::new("")).to_owned();
         let folder = root.file_name().map(|name| format!("{}/", name.to_string_lossy())).unwrap_or_default();
         let name = repository.and_then(|root| name_from_file(root).or_else(|| remote(root)));
-        Standing { folder, path: path.strip_prefix(&root).unwrap_or(&path).display().to_string(), name, root }
+        PlaybookLocation { folder, path: path.strip_prefix(&root).unwrap_or(&path).display().to_string(), name, root }
     }
 }
 
@@ -82,20 +86,20 @@ fn name_from_file(root: &Path) -> Option<String> {
     text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_owned)
 }
 
-/// Returns the address of the repository that this one was cloned from: of its remote `origin`, else of the only one that there is.
+/// Returns the normalised URL of the `origin` remote, or else of the only remote.
 fn remote(root: &Path) -> Option<String> {
     let config = std::fs::read_to_string(git_folders(root)?.common.join("config")).ok()?;
     let remotes = remotes(&config);
     let url = remotes.iter().find(|(name, _)| name == "origin").or_else(|| remotes.first().filter(|_| remotes.len() == 1));
-    url.and_then(|(_, url)| address(url))
+    url.and_then(|(_, url)| normalise_git_url(url))
 }
 
-/// Returns the commit that is checked out in the repository of a folder.
+/// Returns the commit checked out in the repository that contains `folder`.
 pub fn commit(folder: &Path) -> Option<String> {
     let GitFolders { own, common } = git_folders(super::checkout::repository(folder)?)?;
     let head = std::fs::read_to_string(own.join("HEAD")).ok()?;
     let Some(branch) = head.trim().strip_prefix("ref: ") else { return Some(head.trim().to_owned()) };
-    // git moves branches that rest into one file.
+    // Git moves inactive branches into `packed-refs`.
     let packed = || {
         let all = std::fs::read_to_string(common.join("packed-refs")).ok()?;
         all.lines().find_map(|line| line.split_once(' ').filter(|(_, name)| *name == branch).map(|(commit, _)| commit.to_owned()))
@@ -103,13 +107,14 @@ pub fn commit(folder: &Path) -> Option<String> {
     std::fs::read_to_string(common.join(branch)).ok().map(|commit| commit.trim().to_owned()).or_else(packed)
 }
 
-/// Where git keeps what it knows of a checkout, and what it shares with other checkouts of the same clone.
+/// A checkout's own git directory, and the common directory that it shares with other worktrees.
 struct GitFolders {
     own: PathBuf,
     common: PathBuf,
 }
 
-/// Returns a checkout's git directory and common directory: `.git`, or where the file of that name leads (worktrees, submodules).
+/// Returns a checkout's git directory and common directory. For worktrees and submodules, `.git` is
+/// a file that points to the former.
 fn git_folders(root: &Path) -> Option<GitFolders> {
     let git = root.join(".git");
     if git.is_dir() {
@@ -122,7 +127,7 @@ fn git_folders(root: &Path) -> Option<GitFolders> {
     Some(GitFolders { own, common })
 }
 
-/// Returns the remotes of git's configuration: names and addresses.
+/// Returns the name and URL of each remote in a git configuration file.
 fn remotes(config: &str) -> Vec<(String, String)> {
     let (mut all, mut section) = (Vec::<(String, String)>::new(), None::<String>);
     for line in config.lines().map(str::trim) {
@@ -140,18 +145,18 @@ fn remotes(config: &str) -> Vec<(String, String)> {
 }
 
 /// Normalises a git URL to `host/path`, dropping the scheme, credentials, port and `.git`; `None` if it has no path.
-fn address(url: &str) -> Option<String> {
+fn normalise_git_url(url: &str) -> Option<String> {
     let url = url.split(['?', '#']).next().unwrap_or_default();
     let (host, path) = match url.split_once("://") {
         Some(("file", path)) => ("", path),
         Some((_, rest)) => {
             let (host, path) = rest.split_once('/').unwrap_or((rest, ""));
             let host = host.rsplit('@').next().unwrap_or_default();
-            // An address of version 6 has colons of its own.
+            // An IPv6 address also contains colons.
             let port = host.rsplit_once(':').filter(|(_, port)| port.chars().all(|c| c.is_ascii_digit()));
             (port.map_or(host, |(host, _)| host), path)
         }
-        // `user@host:path`, as scp writes it; a path has a slash before any colon.
+        // The scp-like syntax `user@host:path`. A local path has a slash before any colon.
         None => match url.split_once(':').filter(|(host, _)| !host.contains('/')) {
             Some((host, path)) => (host.rsplit('@').next().unwrap_or_default(), path),
             None => ("", url),
@@ -181,13 +186,13 @@ mod tests {
             "github.com:/org/shop",
             "git://github.com/org/shop",
         ] {
-            assert_eq!(address(url).as_deref(), Some("github.com/org/shop"), "{url}");
+            assert_eq!(normalise_git_url(url).as_deref(), Some("github.com/org/shop"), "{url}");
         }
         for url in ["/srv/git/shop.git", "file:///srv/git/shop"] {
-            assert_eq!(address(url).as_deref(), Some("/srv/git/shop"), "{url}");
+            assert_eq!(normalise_git_url(url).as_deref(), Some("/srv/git/shop"), "{url}");
         }
-        assert_eq!(address("ssh://git@[2001:db8::1]:2222/org/shop").as_deref(), Some("[2001:db8::1]/org/shop"));
-        assert_eq!(address("ssh://host"), None);
+        assert_eq!(normalise_git_url("ssh://git@[2001:db8::1]:2222/org/shop").as_deref(), Some("[2001:db8::1]/org/shop"));
+        assert_eq!(normalise_git_url("ssh://host"), None);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Reads the texts that the user wrote, and says what is wrong where a file cannot be read.
+//! Reads source files and builds diagnostics for files that cannot be read.
 
 use super::{decode, inputs};
 use crate::diagnostic::{Diagnostic, Result};
@@ -10,15 +10,16 @@ impl Source {
     /// Reads a file.
     ///
     /// # Errors
-    /// A file that is missing, a folder, not readable, or no text; the message names it.
+    /// The file is missing, a directory, unreadable or not valid text. The message includes the
+    /// path.
     pub fn read(path: impl AsRef<Path>) -> Result<Source> {
         let path = path.as_ref();
         Source::decoded(path, inputs::read(path).map_err(|e| unreadable(path, &e))?)
     }
-    /// Returns the text of a file's bytes: UTF-8, or UTF-16 with its mark.
+    /// Decodes a file's bytes as UTF-8, or as UTF-16 if they start with a byte-order mark.
     ///
     /// # Errors
-    /// Bytes that are no text; the message names the first.
+    /// The bytes are not valid text. The message points at the first invalid byte.
     pub fn decoded(path: &Path, bytes: Vec<u8>) -> Result<Source> {
         match decode::text(bytes) {
             Ok(text) => Ok(Source::new(path, text)),
@@ -27,7 +28,8 @@ impl Source {
     }
 }
 
-/// Returns paths as a list for messages, each once; the current folder is `.`.
+/// Formats paths as a comma-separated list without duplicates. The working directory is shown as
+/// `.`.
 pub fn listed(paths: &[PathBuf]) -> String {
     let mut shown: Vec<String> = Vec::new();
     for path in paths {
@@ -39,14 +41,14 @@ pub fn listed(paths: &[PathBuf]) -> String {
     shown.join(", ")
 }
 
-/// Returns the most similar file name in the folder of a missing file, for a "did you mean" hint.
+/// Returns the most similar file name in a missing file's directory, for a "did you mean" hint.
 pub fn near(path: &Path) -> Option<String> {
     let folder = path.parent().filter(|f| !f.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let names: Vec<String> = fs::read_dir(folder).ok()?.flatten().map(|e| e.file_name().to_string_lossy().into_owned()).collect();
     let stem = |name: &str| name.rsplit_once('.').map_or(name, |(stem, _)| stem).to_owned();
     let wrong = stem(&path.file_name()?.to_string_lossy());
     let stems: Vec<String> = names.iter().map(|name| stem(name)).collect();
-    // Endings are alike anyway: they say nothing about what was meant.
+    // Compare stems only: most files share an extension, which would make them all look similar.
     let nearest = stems.iter().find(|known| **known == wrong).map(String::as_str);
     let nearest = nearest.or_else(|| modules::args::nearest(&wrong, stems.iter().map(String::as_str)))?;
     names.iter().zip(&stems).find(|(_, known)| *known == nearest).map(|(name, _)| name.clone())
@@ -65,7 +67,7 @@ pub fn unreadable(path: &Path, error: &io::Error) -> Box<Diagnostic> {
     Box::new(diagnostic)
 }
 
-/// Returns the error for a file that does not exist, with a similar name from its folder as a hint.
+/// Returns the error for a missing file, with a similar name from its directory as a hint.
 fn not_found_error(path: &Path) -> Diagnostic {
     let diagnostic = Diagnostic::input(format!("`{}` does not exist", path.display()));
     let folder = path.parent().filter(|f| !f.as_os_str().is_empty()).unwrap_or(Path::new("."));
@@ -77,7 +79,8 @@ fn not_found_error(path: &Path) -> Diagnostic {
     diagnostic.nearest(&wrong, names.iter().map(String::as_str))
 }
 
-/// Returns the error for a file that cannot be decoded as text, pointing at the first bad byte where it can.
+/// Returns the error for a file that cannot be decoded as text, pointing at the first invalid byte
+/// if possible.
 fn encoding_error(path: &Path, error: &decode::Unreadable) -> Diagnostic {
     let diagnostic = Diagnostic::input(format!("`{}` is not UTF-8 text", path.display()));
     let (bytes, good) = match error {

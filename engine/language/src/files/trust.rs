@@ -1,37 +1,39 @@
-//! Whether files of this machine that decide what is done are the user's own word.
+//! Checks that another user cannot have tampered with the local files that control a run.
 
 use crate::diagnostic::Diagnostic;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-/// Returns why a file is not to be trusted: another user owns it or may write it. Returns `None` if it is safe, missing or no regular file.
+/// Returns why a file is untrusted: another user owns it or can write to it. Returns `None` if it
+/// is safe, missing or not a regular file.
 pub fn doubt(path: &Path) -> Option<String> {
     let shown = path.display();
     let link = std::fs::symlink_metadata(path).ok()?;
     let file = std::fs::metadata(path).ok()?;
     if !file.is_file() {
-        // A pipe or a descriptor that this program was handed.
+        // A pipe or an inherited file descriptor.
         return None;
     }
     if let Some(other) = [link.uid(), file.uid()].into_iter().find(|owner| !is_trusted(*owner)) {
-        return Some(format!("`{shown}` belongs to another user ({})", name(other)));
+        return Some(format!("`{shown}` belongs to another user ({})", user_name(other)));
     }
-    // A group of the user's own, as many systems make one for everybody, has no other members.
+    // Many systems give each user a private primary group, which has no other members.
     let by_group = file.mode() & 0o020 != 0 && file.gid() != rustix::process::getegid().as_raw();
     (by_group || file.mode() & 0o002 != 0).then(|| format!("other users may write `{shown}`"))
 }
 
-/// Returns true if anybody may put files into a folder.
+/// Returns true if a directory is world-writable.
 pub fn is_open_to_all(folder: &Path) -> bool {
     let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
     std::fs::metadata(folder).is_ok_and(|folder| folder.mode() & 0o002 != 0)
 }
 
-/// Refuses an auto-discovered file that another user may have planted: any file in a shared folder such as `/tmp`, and another user's file
-/// in any world-writable folder. Checkouts of CI systems are often world-writable, but hold the user's own files.
+/// Rejects an auto-discovered file that another user may have planted: any file in a shared
+/// directory such as `/tmp`, and another user's file in any world-writable directory. CI checkouts
+/// are often world-writable, but contain the user's own files.
 ///
 /// # Errors
-/// The file is refused.
+/// The file is rejected.
 pub fn found(path: &Path) -> Result<(), Vec<Diagnostic>> {
     let folder = path.parent().unwrap_or(Path::new("."));
     let owners = [std::fs::symlink_metadata(path), std::fs::metadata(path)];
@@ -48,18 +50,19 @@ pub fn found(path: &Path) -> Result<(), Vec<Diagnostic>> {
     ])
 }
 
-/// Returns true if users keep files of their own in a folder beside those of others, which the sticky bit says.
+/// Returns true if a directory has the sticky bit, which means that several users share it.
 fn is_shared(folder: &Path) -> bool {
     let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
     std::fs::metadata(folder).is_ok_and(|folder| folder.mode() & 0o1000 != 0)
 }
 
-/// Returns true if the path is a symlink owned by an untrusted user, which may lead to any file of this user's.
+/// Returns true if the path is a symlink owned by an untrusted user. Such a link could point to any
+/// of the current user's files.
 pub(super) fn is_others_link(path: &Path) -> bool {
     std::fs::symlink_metadata(path).is_ok_and(|link| link.is_symlink() && !is_trusted(link.uid()))
 }
 
-/// Returns true if the uid is the current user, root, or the user who became root by sudo.
+/// Returns true if the uid is the current user, root, or the user who became root through sudo.
 fn is_trusted(owner: u32) -> bool {
     let own = rustix::process::geteuid().as_raw();
     let before = || std::env::var("SUDO_UID").ok().and_then(|id| id.parse().ok());
@@ -67,7 +70,7 @@ fn is_trusted(owner: u32) -> bool {
 }
 
 /// Returns the login name of a uid from `/etc/passwd`, or `user UID` if it has none.
-fn name(user: u32) -> String {
+fn user_name(user: u32) -> String {
     let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
     let is_it = |line: &&str| line.split(':').nth(2).is_some_and(|id| id.parse() == Ok(user));
     users.lines().find(is_it).and_then(|line| line.split(':').next()).map_or_else(|| format!("user {user}"), str::to_owned)

@@ -1,4 +1,4 @@
-//! Files that are written on this machine: whole or not at all, and never through a link.
+//! Writes local files atomically, replacing symlinks instead of following them.
 
 use super::trust::is_others_link;
 use std::fs::{File, OpenOptions, Permissions};
@@ -11,13 +11,13 @@ pub fn private(path: &Path, bytes: &[u8]) -> Result<()> {
     write(path, bytes, 0o600)
 }
 
-/// Writes a file that others may read, as far as the user's mask allows.
+/// Writes a file that others may read, subject to the umask.
 pub fn shared(path: &Path, bytes: &[u8]) -> Result<()> {
     write(path, bytes, 0o666)
 }
 
-/// Opens a log file for appending, creating it if need be. The user's own symlink is followed, as logs often are one; another user's is
-/// refused.
+/// Opens a log file for appending, creating it if necessary. The user's own symlink is followed,
+/// since log files are often symlinks; another user's is rejected.
 pub fn log(path: &Path) -> Result<File> {
     if is_others_link(path) {
         return Err(std::io::Error::new(ErrorKind::PermissionDenied, "it is a link of another user's"));
@@ -25,8 +25,8 @@ pub fn log(path: &Path) -> Result<File> {
     OpenOptions::new().create(true).append(true).open(path)
 }
 
-/// Replaces a file atomically through a temporary file with this mode. Writes in place to a pipe or device, or if the folder is not
-/// writable.
+/// Replaces a file atomically through a temporary file with this mode. Writes in place to a pipe or
+/// device, or if the directory is not writable.
 fn write(path: &Path, bytes: &[u8], mode: u32) -> Result<()> {
     // A pipe or a device cannot be replaced.
     if path.exists() && !path.is_file() {
@@ -35,7 +35,7 @@ fn write(path: &Path, bytes: &[u8], mode: u32) -> Result<()> {
     let folder = path.parent().filter(|p| !p.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let mut file = match tempfile::Builder::new().permissions(Permissions::from_mode(mode)).tempfile_in(folder) {
         Ok(file) => file,
-        // Who may write the file but nothing beside it gets it written in its place.
+        // The directory is not writable but the file may be, so write in place.
         Err(error) if error.kind() == ErrorKind::PermissionDenied && path.is_file() => {
             let flags = rustix::fs::OFlags::NOFOLLOW.bits().cast_signed();
             return OpenOptions::new().write(true).truncate(true).custom_flags(flags).open(path)?.write_all(bytes);

@@ -1,4 +1,4 @@
-//! Callback plugins that users wrote in Python: a process of their own, told of one event after the other.
+//! Runs users' Python callback plugins in a dedicated process, sending them one event at a time.
 
 use super::process::Helper;
 use super::{Trouble, without_python};
@@ -6,29 +6,29 @@ use crate::diagnostic::{Diagnostic, Kind, Result};
 use serde_json::{Map, Value as Json, json};
 use std::path::{Path, PathBuf};
 
-/// What a plugin prints.
+/// Output from a callback plugin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Said<'a> {
     /// Text for standard output.
     Text(&'a str),
     /// Text for standard error.
     Complaint(&'a str),
-    /// What this program prints of the event itself.
+    /// A request to print the engine's default output for the event.
     Usual,
 }
 
-/// The process of the plugins.
+/// The process that runs the callback plugins.
 pub struct Callbacks {
     helper: Helper,
     near: PathBuf,
 }
 
 impl Callbacks {
-    /// Starts a Python process and loads the callback plugins that `given` lists under `plugins`, each with `name`, `path` and `options`.
-    /// Their output goes to `hear`.
+    /// Starts a Python process and loads the callback plugins that `given` lists under `plugins`,
+    /// each with `name`, `path` and `options`. Their output is passed to `hear`.
     ///
     /// # Errors
-    /// Python cannot be run. A plugin that cannot be loaded is only reported and left out.
+    /// Python cannot be run. A plugin that fails to load is only reported and skipped.
     pub fn start(near: &Path, given: &Json, hear: &mut dyn FnMut(Said<'_>)) -> Result<Callbacks> {
         let helper = Helper::start(near).map_err(|trouble| Box::new(callback_error(trouble, near)))?;
         let mut callbacks = Callbacks { helper, near: near.to_path_buf() };
@@ -36,12 +36,13 @@ impl Callbacks {
         Ok(callbacks)
     }
 
-    /// Sends an event to the callback plugins and passes their output to `hear` until all have handled it.
+    /// Sends an event to the callback plugins and passes their output to `hear` until all have
+    /// handled it.
     ///
     /// # Errors
-    /// Python ended.
+    /// Python has exited.
     pub fn tell(&mut self, event: &str, data: &Map<String, Json>, hear: &mut dyn FnMut(Said<'_>)) -> Result<()> {
-        // As a text, since dictionaries have another form in messages.
+        // Sent as a JSON string, because messages use a different encoding for dictionaries.
         let data = serde_json::to_string(data).unwrap_or_default();
         self.send(&json!(["event", event, data]), hear)
     }

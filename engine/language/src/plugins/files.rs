@@ -1,4 +1,5 @@
-//! Where plugins lie: beside playbooks and in roles that were read so far, in configured folders, and in collections.
+//! The plugin search path: directories of the playbooks and roles loaded so far, configured
+//! directories, and collections.
 
 use super::Kind;
 use crate::collections::installed;
@@ -6,29 +7,31 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// The folders known so far, for the whole program: a role lends its plugins to the plays that use it.
-struct Known {
-    /// Folders of playbooks and roles, the first read first.
+/// The plugin directories registered so far. They are process-wide because a role's plugins are
+/// available to the plays that use it.
+struct Registry {
+    /// Playbook and role directories, in load order.
     bases: Vec<PathBuf>,
-    /// Folders that the configuration names.
+    /// Directories from the configuration.
     also: Vec<(Kind, PathBuf)>,
-    /// How often plugins were added.
+    /// Incremented whenever plugin directories are added.
     generation: usize,
-    /// The files of a kind, by the generation they were listed in.
+    /// The cached file list for each plugin type, with the generation that it is valid for.
     listed: BTreeMap<Kind, (usize, Arc<Vec<PathBuf>>)>,
-    /// The text of files.
+    /// Cached file contents.
     texts: BTreeMap<PathBuf, Arc<str>>,
 }
 
-static KNOWN: Mutex<Known> =
-    Mutex::new(Known { bases: Vec::new(), also: Vec::new(), generation: 0, listed: BTreeMap::new(), texts: BTreeMap::new() });
+static REGISTRY: Mutex<Registry> =
+    Mutex::new(Registry { bases: Vec::new(), also: Vec::new(), generation: 0, listed: BTreeMap::new(), texts: BTreeMap::new() });
 
-/// Calls `f` with the locked, process-wide registry of plugin folders.
-fn known<T>(f: impl FnOnce(&mut Known) -> T) -> T {
-    f(&mut KNOWN.lock().unwrap_or_else(PoisonError::into_inner))
+/// Calls `f` with the locked, process-wide registry of plugin directories.
+fn known<T>(f: impl FnOnce(&mut Registry) -> T) -> T {
+    f(&mut REGISTRY.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
-/// Adds a playbook's or role's folder to the plugin search path, for its `filter_plugins` and the like.
+/// Adds a playbook or role directory to the search path, so that its `filter_plugins` and similar
+/// subdirectories are found.
 pub fn near(base: &Path) {
     let base = std::path::absolute(base).unwrap_or_else(|_| base.to_path_buf());
     known(|known| {
@@ -39,12 +42,12 @@ pub fn near(base: &Path) {
     });
 }
 
-/// Returns the folders of the playbooks and roles that were read, the first read first.
+/// Returns the directories of the loaded playbooks and roles, in load order.
 pub fn bases() -> Vec<PathBuf> {
     known(|known| known.bases.clone())
 }
 
-/// Adds configured folders to the search path for plugins of this kind.
+/// Adds configured directories to the search path for this plugin type.
 pub fn also(kind: Kind, folders: impl IntoIterator<Item = PathBuf>) {
     known(|known| {
         known.also.extend(folders.into_iter().map(|folder| (kind, folder)));
@@ -52,18 +55,20 @@ pub fn also(kind: Kind, folders: impl IntoIterator<Item = PathBuf>) {
     });
 }
 
-/// Returns a counter that grows whenever plugin folders are added to the search path, for invalidating caches.
+/// Returns a counter that increases whenever plugin directories are added to the search path. Use
+/// it to invalidate caches.
 pub fn generation() -> usize {
     known(|known| known.generation)
 }
 
-/// Returns the name of the folder for plugins of this kind, such as `filter_plugins`.
+/// Returns the directory name for this plugin type, such as `filter_plugins`.
 fn folder(kind: Kind) -> String {
     format!("{}_plugins", kind.word())
 }
 
-/// Returns the Python files that may define a plugin, and its short name; `None` for `ansible.builtin` or a collection that is not found.
-/// With `native` (this program has the plugin itself), the collections of an installed Ansible are not searched.
+/// Returns the Python files that may define a plugin, and its short name; `None` for
+/// `ansible.builtin` or a missing collection. If the engine has a built-in with this name
+/// (`native`), the collections bundled with an installed Ansible are not searched.
 pub(super) fn of(kind: Kind, name: &str, native: bool) -> Option<(Arc<Vec<PathBuf>>, &str)> {
     let short = name.strip_prefix("ansible.legacy.").unwrap_or(name);
     if !short.contains('.') {
@@ -84,10 +89,11 @@ pub(super) fn of(kind: Kind, name: &str, native: bool) -> Option<(Arc<Vec<PathBu
         folder.is_dir().then_some(folder)
     };
     let folder = near.or_else(|| if native { None } else { installed() })?;
-    Some((Arc::new(scripts(&folder)), last))
+    Some((Arc::new(python_files(&folder)), last))
 }
 
-/// Returns the plugin files of this kind outside collections, in search order, cached until folders are added.
+/// Returns the plugin files of this type outside collections, in search order. The list is cached
+/// until directories are added.
 fn files_on_search_path(kind: Kind) -> Arc<Vec<PathBuf>> {
     known(|known| {
         if let Some((generation, files)) = known.listed.get(&kind)
@@ -99,14 +105,14 @@ fn files_on_search_path(kind: Kind) -> Arc<Vec<PathBuf>> {
         let usual = home.into_iter().chain([Path::new("/usr/share/ansible/plugins").join(kind.word())]);
         let near = known.bases.iter().map(|base| base.join(folder(kind)));
         let also = known.also.iter().filter(|(of, _)| *of == kind).map(|(_, folder)| folder.clone());
-        let files = Arc::new(near.chain(also).chain(usual).flat_map(|folder| scripts(&folder)).collect::<Vec<_>>());
+        let files = Arc::new(near.chain(also).chain(usual).flat_map(|folder| python_files(&folder)).collect::<Vec<_>>());
         known.listed.insert(kind, (known.generation, files.clone()));
         files
     })
 }
 
-/// Returns the Python files of a folder and of those one level below, sorted.
-fn scripts(folder: &Path) -> Vec<PathBuf> {
+/// Returns the Python files in a directory and its immediate subdirectories, sorted.
+fn python_files(folder: &Path) -> Vec<PathBuf> {
     let entries = |folder: &Path| -> Vec<PathBuf> {
         let mut paths: Vec<PathBuf> = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
         paths.sort();

@@ -1,4 +1,5 @@
-//! What travels between this program and Python: one JSON list a line; dictionaries as lists of pairs, so that keys keep their types.
+//! The protocol between the engine and Python: one JSON array per line. Dictionaries are encoded as
+//! lists of pairs so that keys keep their types.
 
 use super::{Kind, Plugin, Question, Work};
 use modules::value::{Map, Value};
@@ -17,7 +18,7 @@ pub(super) fn call(plugin: &Plugin, args: &[Value], named: &[(String, Value)]) -
     json!(["call", plugin.kind.word(), plugin.path.to_string_lossy(), plugin.name, args, named])
 }
 
-/// Encodes the reply to a plugin's question: a value, "missing" or an error.
+/// Encodes the reply to a plugin's request: a value, "missing" or an error.
 pub(super) fn answer(answer: &Result<Option<Value>, String>) -> Json {
     match answer {
         Ok(Some(value)) => json!(["answer", encoded(value)]),
@@ -26,14 +27,14 @@ pub(super) fn answer(answer: &Result<Option<Value>, String>) -> Json {
     }
 }
 
-/// A message of Python's.
+/// A message from the Python process.
 pub(super) enum Answer {
     Value(Value),
     Error { words: String, line: Option<i64> },
     Asks(Question),
 }
 
-/// Parses a line from the Python process; `None` if it is no valid message.
+/// Parses a line from the Python process; `None` if it is not a valid message.
 pub(super) fn said(line: &str) -> Option<Answer> {
     let message: Json = modules::value::json(line).ok()?;
     let parts: Vec<Value> = message.as_array()?.iter().map(decoded).collect();

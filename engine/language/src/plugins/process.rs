@@ -1,4 +1,5 @@
-//! The Python processes: one for the whole run, started at the first use, and one for each action that runs at the same time.
+//! The Python helper processes: a shared one, started on first use, and one for each concurrently
+//! running action.
 
 use super::messages::{self, Answer};
 use super::stand_ins::{self, is_package};
@@ -12,10 +13,10 @@ use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::sync::{Mutex, PoisonError};
 
-/// What the process runs: its part of the conversation, which comes as the first line of its input.
+/// The Python side of the protocol. It is sent as the first line of the process's input.
 const SCRIPT: &str = include_str!("helper.py");
-/// Reads that line, and not a byte more.
-const START: &str = "import json; script, sources = json.loads(open(0, 'rb', 0, closefd=False).readline()); exec(script)";
+/// Bootstrap code that reads that line unbuffered, so that it consumes no further input.
+const BOOTSTRAP: &str = "import json; script, sources = json.loads(open(0, 'rb', 0, closefd=False).readline()); exec(script)";
 
 pub(super) struct Helper {
     process: Child,
@@ -23,18 +24,20 @@ pub(super) struct Helper {
     from: BufReader<ChildStdout>,
 }
 
-/// The process while nobody talks to it.
+/// The shared process, while it is idle.
 static IDLE: Mutex<Option<Helper>> = Mutex::new(None);
 
 thread_local! {
-    /// The process while this thread answers a question of a plugin, for which it may need another plugin.
+    /// Holds the process while this thread handles a plugin's request, which may itself call
+    /// another plugin.
     static WAITING: RefCell<Option<Helper>> = const { RefCell::new(None) };
 }
 
-/// Sends a request to the shared Python process, starting it if need be, and returns the reply. `answers` serves the plugin's questions
-/// meanwhile; `path`, its file, is recorded as an input of the plan.
+/// Sends a request to the shared Python process, starting it if necessary, and returns the reply.
+/// `answers` handles the plugin's own requests in the meantime. The plugin file, `path`, is
+/// recorded as an input of the plan.
 pub(super) fn ask(request: &Json, path: &Path, answers: &mut Answers<'_>) -> Result<Value, Trouble> {
-    // A saved plan holds to the plugins that it was made with.
+    // A saved plan is valid only with the plugins that it was made with.
     let _ = crate::files::inputs::read(path);
     if let Some(helper) = WAITING.take() {
         let (helper, answer) = helper.talk(request, answers);
@@ -44,18 +47,19 @@ pub(super) fn ask(request: &Json, path: &Path, answers: &mut Answers<'_>) -> Res
     let mut idle = IDLE.lock().unwrap_or_else(PoisonError::into_inner);
     let helper = idle.take().map_or_else(|| Helper::start(path), Ok)?;
     let (helper, answer) = helper.talk(request, answers);
-    // One that ended is not asked again: the next plugin gets a new one.
+    // Discard a process that has exited, so that the next call starts a new one.
     *idle = Some(helper).filter(|_| !matches!(answer, Err(Trouble::NoPython(_))));
     answer
 }
 
-/// Processes whose action is over.
-static APART: Mutex<Vec<Helper>> = Mutex::new(Vec::new());
+/// The pool of idle action processes.
+static ACTION_POOL: Mutex<Vec<Helper>> = Mutex::new(Vec::new());
 
-/// Sends a request as `ask` does, but to a pooled process of its own, so that a slow action blocks no other plugin.
+/// Like `ask`, but uses a dedicated process from the pool, so that a slow action does not block
+/// other plugins.
 pub(super) fn ask_apart(request: &Json, path: &Path, answers: &mut Answers<'_>) -> Result<Value, Trouble> {
     let _ = crate::files::inputs::read(path);
-    let free = || APART.lock().unwrap_or_else(PoisonError::into_inner);
+    let free = || ACTION_POOL.lock().unwrap_or_else(PoisonError::into_inner);
     let idle = free().pop();
     let (helper, answer) = idle.map_or_else(|| Helper::start(path), Ok)?.talk(request, answers);
     if !matches!(answer, Err(Trouble::NoPython(_))) {
@@ -68,10 +72,11 @@ impl Helper {
     /// Starts a Python helper process that can import the collections found from `near`.
     pub(super) fn start(near: &Path) -> Result<Helper, Trouble> {
         let python = installed::installed().map_or_else(|| "python3".into(), |ansible| ansible.python.clone());
-        // Nothing is written beside the user's files.
-        let mut command = crate::python::code(&python, &["-B", "-W", "ignore"], START);
+        // `-B` avoids writing bytecode next to the user's files.
+        let mut command = crate::python::code(&python, &["-B", "-W", "ignore"], BOOTSTRAP);
         command.args(installed::collections(near));
-        // Ctrl-C is this program's to answer; the process ends with it, and what the process runs.
+        // Use a separate process group so that the engine handles Ctrl-C. The helper and its
+        // children exit with the engine.
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
         let failed = |e: std::io::Error| Trouble::NoPython(format!("cannot start `{}`: {e}", python.display()));
         let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().map_err(failed)?;
@@ -85,13 +90,13 @@ impl Helper {
         }
     }
 
-    /// Sends a request, and answers questions until the reply to it comes.
+    /// Sends a request and handles the plugin's own requests until the reply arrives.
     fn talk(mut self, request: &Json, answers: &mut Answers<'_>) -> (Helper, Result<Value, Trouble>) {
         let mut heard = self.exchange(request);
         while let Ok(Answer::Asks(question)) = heard {
             WAITING.set(Some(self));
             let answer = answers(question);
-            // Whoever took it meanwhile has put it back.
+            // Any nested call that took the process has put it back.
             let Some(back) = WAITING.take() else { unreachable!("a thread that answers holds the process") };
             self = back;
             heard = self.exchange(&messages::answer(&answer));
@@ -105,7 +110,7 @@ impl Helper {
         (self, answer)
     }
 
-    /// Sends a line and reads one.
+    /// Sends a message and reads the response.
     fn exchange(&mut self, message: &Json) -> Result<Answer, Trouble> {
         self.send(message)?;
         let line = self.line()?;

@@ -1,7 +1,8 @@
-//! What modules and plugins import most of Ansible's Python library, for machines that have none of it: written for this program, by
-//! the words of Ansible's developer guide. A library that is installed comes first.
+//! Replacements for the parts of Ansible's Python library that modules and plugins import most
+//! often, for machines without Ansible. They were written for this project from Ansible's developer
+//! guide. An installed library takes precedence.
 
-/// Python modules by name.
+/// Python module sources by name.
 pub const SOURCES: [(&str, &str); 42] = [
     ("ansible", "__version__ = '2.21.5'\n"),
     ("ansible.context", "CLIARGS = {}\n"),
@@ -47,7 +48,8 @@ pub const SOURCES: [(&str, &str); 42] = [
     ("jinja2", include_str!("stand_ins/jinja2.py")),
 ];
 
-/// Python modules of ansible-core 2.22. They are not in [`SOURCES`], whose length is part of its public type.
+/// Python modules added in ansible-core 2.22. They are not in [`SOURCES`], whose length is part of
+/// its public type.
 const SOURCES_OF_2_22: &[(&str, &str)] = &[("ansible.module_utils.secrets", include_str!("stand_ins/module_utils/secrets.py"))];
 
 /// Returns the names and sources of all stand-ins.
@@ -55,8 +57,8 @@ pub fn all() -> impl Iterator<Item = &'static (&'static str, &'static str)> {
     SOURCES.iter().chain(SOURCES_OF_2_22)
 }
 
-/// Returns true if a stand-in Python module is a package, with submodules. `ansible.plugins.action` is one: it has a submodule for each
-/// built-in action.
+/// Returns true if a stand-in Python module is a package. `ansible.plugins.action` is a package
+/// because it has a submodule for each built-in action.
 pub fn is_package(name: &str) -> bool {
     name == "ansible.plugins.action" || all().any(|(other, _)| other.strip_prefix(name).is_some_and(|rest| rest.starts_with('.')))
 }

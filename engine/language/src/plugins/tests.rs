@@ -1,9 +1,9 @@
-//! Plugins as users write them, run by the Python of this machine.
+//! Tests that run realistic plugins with the local Python interpreter.
 
 use super::*;
 use std::path::PathBuf;
 
-fn put(dir: &Path, name: &str, text: &str) -> PathBuf {
+fn write_file(dir: &Path, name: &str, text: &str) -> PathBuf {
     let path = dir.join(name);
     std::fs::create_dir_all(path.parent().expect("beneath")).expect("made");
     std::fs::write(&path, text).expect("written");
@@ -20,13 +20,13 @@ fn finds_and_runs_them() {
     let filters = "import os\nprint('noise')\nos.system('echo noise')\n\
         class FilterModule:\n  def filters(self):\n    return {'twice': lambda x: x * 2, 'win_splitdrive': lambda x: {1: (x, {2}), 'n': None}, 'boom': self.boom}\n\
         \n  def boom(self, x):\n    return 1 / x\n";
-    let path = put(dir.path(), "filter_plugins/some.py", filters);
-    put(
+    let path = write_file(dir.path(), "filter_plugins/some.py", filters);
+    write_file(
         dir.path(),
         "lookup_plugins/known.py",
         "from ansible.plugins.lookup import LookupBase\nclass LookupModule(LookupBase):\n  def run(self, terms, variables=None, **kwargs):\n    return [variables[t] for t in terms] + [variables.get('none')]\n",
     );
-    put(
+    write_file(
         dir.path(),
         "collections/ansible_collections/my/own/plugins/test/t.py",
         "class TestModule:\n  def tests(self):\n    return {'odd_one': lambda x: x % 2}\n",

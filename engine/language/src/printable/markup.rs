@@ -1,88 +1,91 @@
-//! Shown text within markup: Markdown, HTML and XML.
+//! Escapes text for Markdown, HTML and XML.
 
 use super::{line, lines};
 use std::fmt::Write;
 
-/// Escapes a text for HTML content and attributes.
+/// Escapes a string for HTML content and attributes.
 pub fn html(text: &str) -> String {
     escape_entities(&lines(text))
 }
 
-/// Escapes a text for XML 1.0. Line breaks and tabs become character references, which attributes keep too.
+/// Escapes a string for XML 1.0. Line breaks and tabs become character references, so that they
+/// survive in attributes.
 pub fn xml(text: &str) -> String {
     escape_entities(&lines(text)).replace('\n', "&#10;").replace('\t', "&#9;")
 }
 
-/// Replaces `&`, `<`, `>` and `"` by their entities.
+/// Replaces `&`, `<`, `>` and `"` with their entities.
 fn escape_entities(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
-/// Text for Markdown as forges read it (<https://github.github.com/gfm/>).
+/// Escaping for the Markdown that code forges render (<https://github.github.com/gfm/>).
 pub mod markdown {
     use super::*;
 
-    /// Escapes a text for one line of Markdown. If a forge would link part of it (mentions, issues, URLs, commits), all of it becomes
-    /// inline code.
+    /// Escapes a string for one line of Markdown. If a forge would autolink part of it (mentions,
+    /// issues, URLs, commits), the whole string becomes inline code.
     pub fn words(text: &str) -> String {
         let text = line(text);
-        if acts(&text) { code_of(&text) } else { referenced(&text) }
+        if may_autolink(&text) { inline_code(&text) } else { escape_markup(&text) }
     }
 
-    /// Escapes a text as `words` does, for use inside HTML, where inline code needs `<code>`.
+    /// Escapes a string as `words` does, for use inside HTML, where inline code needs `<code>`.
     pub fn within_html(text: &str) -> String {
         let text = line(text);
-        if acts(&text) { format!("<code>{}</code>", referenced(&text)) } else { referenced(&text) }
+        if may_autolink(&text) { format!("<code>{}</code>", escape_markup(&text)) } else { escape_markup(&text) }
     }
 
-    /// Returns the text escaped, as Markdown inline code on one line.
+    /// Formats a string as escaped, single-line Markdown inline code.
     pub fn code(text: &str) -> String {
-        code_of(&line(text))
+        inline_code(&line(text))
     }
 
-    /// Returns a fenced code block, indented for a list item. Empty lines are indented too, since code that splits a report at empty lines
-    /// would take one for the end of a resource.
+    /// Returns a fenced code block, indented for a list item. Blank lines are indented too, because
+    /// the code that splits a report would otherwise treat one as the end of a resource.
     pub fn fenced(language: &str, text: &str) -> String {
         let text = lines(text);
-        let around = "`".repeat(ticks(&text).max(2) + 1);
+        let around = "`".repeat(longest_backtick_run(&text).max(2) + 1);
         let lines: String = text.split_terminator('\n').map(|line| format!("  {line}\n")).collect();
         format!("  {around}{language}\n{lines}  {around}\n")
     }
 
     /// Returns true if a forge might turn part of the text into a mention, reference, link or emoji.
-    fn acts(text: &str) -> bool {
+    fn may_autolink(text: &str) -> bool {
         let is_commit =
             |word: &str| word.len() >= 7 && word.bytes().all(|b| b.is_ascii_hexdigit()) && !word.bytes().all(|b| b.is_ascii_digit());
         text.contains(['@', '#', '!', '$', '%', '^']) || text.contains("www.") || text.contains("://") || {
-            // `:tada:` is a picture.
+            // An emoji shortcode, such as `:tada:`.
             text.matches(':').count() > 1 || text.split(|c: char| !c.is_ascii_alphanumeric()).any(is_commit)
         }
     }
 
-    /// Wraps a text in enough backticks to make it inline code; an empty text gives `(empty)`.
-    fn code_of(text: &str) -> String {
+    /// Wraps a string in enough backticks to make it inline code. An empty string becomes
+    /// `(empty)`.
+    fn inline_code(text: &str) -> String {
         if text.is_empty() {
-            // Two ticks would begin a code that ends somewhere further on.
+            // Two backticks would open a code span that ends somewhere later.
             return "(empty)".into();
         }
-        let around = "`".repeat(ticks(text) + 1);
-        // One space at each end is taken away; it also keeps the text's own ticks apart from those around it.
+        let around = "`".repeat(longest_backtick_run(text) + 1);
+        // Markdown strips one space from each end. The padding also separates the text's own
+        // backticks from the delimiters.
         let outer = text.starts_with('`') || text.ends_with('`') || text.starts_with(' ') && text.ends_with(' ') && !text.trim().is_empty();
         let space = if outer { " " } else { "" };
         format!("{around}{space}{text}{space}{around}")
     }
 
-    /// The longest run of backticks: what stands around a text must be longer.
-    fn ticks(text: &str) -> usize {
-        // Most texts have none, and some are long.
+    /// Returns the length of the longest run of backticks. The delimiters must be longer.
+    fn longest_backtick_run(text: &str) -> usize {
+        // Fast path: most strings have no backticks, and some are long.
         if !text.contains('`') {
             return 0;
         }
         text.split(|c| c != '`').map(str::len).max().unwrap_or(0)
     }
 
-    /// Replaces whatever Markdown or HTML would read as markup by character references.
-    fn referenced(text: &str) -> String {
+    /// Replaces characters that Markdown or HTML would treat as markup with character references.
+    fn escape_markup(text: &str) -> String {
         let mut out = String::with_capacity(text.len());
         for (at, c) in text.char_indices() {
             match c {
@@ -90,9 +93,10 @@ pub mod markdown {
                 '<' => out.push_str("&lt;"),
                 '>' => out.push_str("&gt;"),
                 '*' | '_' | '`' | '[' | ']' | '|' | '~' | '#' | '@' | '\\' => drop(write!(out, "&#{};", u32::from(c))),
-                // At its start a text could begin a list, a heading's line or code.
+                // At the start of a line, these could begin a list, a heading underline or a code
+                // block.
                 '-' | '+' | '=' | '\t' | ' ' if at == 0 => drop(write!(out, "&#{};", u32::from(c))),
-                // `1.` begins a list as well.
+                // `1.` also begins a list.
                 '.' | ')' if text[..at].bytes().all(|b| b.is_ascii_digit()) => drop(write!(out, "&#{};", u32::from(c))),
                 c => out.push(c),
             }

@@ -1,4 +1,4 @@
-//! The order of values, as Python has it.
+//! Python's ordering of values.
 
 use super::datetime::Temporal;
 use modules::value::Value;
@@ -6,7 +6,8 @@ use num_bigint::BigInt;
 use num_traits::FromPrimitive;
 use std::cmp::Ordering;
 
-/// Compares values as Python does. Those that Python would not compare are ordered by their text.
+/// Compares values as Python does. Values that Python cannot compare are ordered by their string
+/// form.
 pub(crate) fn order(a: &Value, b: &Value) -> Ordering {
     match (a, b) {
         (Value::Int(a), Value::Int(b)) => a.cmp(b),

@@ -1,4 +1,5 @@
-//! The template engine with all that Ansible's templates can use: one environment per syntax, in which templates are compiled once.
+//! The Jinja environments with all of Ansible's built-ins. There is one environment per syntax, and
+//! each compiles a template only once.
 
 use super::functions::{globals, loops, macros, methods, operators};
 use super::rendering::{self, condition, evaluate, files, gaps, printed};
@@ -22,8 +23,8 @@ use std::borrow::Cow;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, RwLock};
 
-/// How many templates an environment keeps compiled. Then it is replaced by a new one.
-const KEPT: usize = 20_000;
+/// Maximum number of compiled templates in an environment before it is replaced with a new one.
+const MAX_CACHED_TEMPLATES: usize = 20_000;
 
 /// Further warnings are dropped.
 const MAX_WARNINGS: usize = 20;
@@ -31,24 +32,25 @@ const MAX_WARNINGS: usize = 20;
 /// The environments of a run, one per syntax.
 #[derive(Default)]
 pub(super) struct Environments {
-    /// These are few: nearly all templates are written in the usual syntax.
+    /// This list is short, because nearly all templates use the default syntax.
     by_syntax: RwLock<Vec<(Syntax, Arc<Loaded>)>>,
     vault: Arc<Vault>,
-    /// Each warning, and whether it has been taken.
+    /// Each warning, and whether `take_warnings` has already returned it.
     warnings: Mutex<IndexMap<String, bool>>,
 }
 
-/// An environment with its templates.
+/// An environment and its compiled templates.
 struct Loaded {
     environment: Environment<'static>,
-    /// How many templates it has compiled.
+    /// The number of compiled templates.
     templates: Arc<AtomicUsize>,
-    /// The generation of the users' plugins, which may stand in for filters of the environment.
+    /// The plugin generation when the environment was created. Users' plugins can override its
+    /// filters.
     plugins: usize,
 }
 
 impl Environments {
-    /// Returns environments whose encrypted values this vault opens.
+    /// Creates environments that decrypt values with this vault.
     pub(super) fn new(vault: Arc<Vault>) -> Environments {
         Environments { vault, ..Environments::default() }
     }
@@ -91,16 +93,17 @@ impl Environments {
         read.map_err(|error| Box::new(unreadable(&error, place, None)))
     }
 
-    /// Returns the cached environment for a syntax, making a new one if there is none, it holds `KEPT` templates, or plugins were added.
+    /// Returns the cached environment for a syntax. Creates a new one if there is none, if it has
+    /// `MAX_CACHED_TEMPLATES` templates, or if plugins were added.
     fn for_syntax(&self, syntax: &Syntax) -> Result<Arc<Loaded>, Error> {
         let fits = |(of, loaded): &&(Syntax, Arc<Loaded>)| {
-            loaded.templates.load(Ordering::Relaxed) < KEPT && loaded.plugins == crate::plugins::generation() && of == syntax
+            loaded.templates.load(Ordering::Relaxed) < MAX_CACHED_TEMPLATES && loaded.plugins == crate::plugins::generation() && of == syntax
         };
         if let Some((_, loaded)) = locks::read(&self.by_syntax).iter().find(fits) {
             return Ok(loaded.clone());
         }
         let mut all = locks::write(&self.by_syntax);
-        // Another thread may have been faster.
+        // Another thread may have created it in the meantime.
         if let Some((_, loaded)) = all.iter().find(fits) {
             return Ok(loaded.clone());
         }
@@ -115,7 +118,7 @@ impl Engine for Environments {
     fn render(&self, syntax: &Syntax, name: &str, names: JinjaValue) -> Result<String, Error> {
         let loaded = self.for_syntax(syntax)?;
         let template = loaded.environment.get_template(name)?;
-        // Only a loop or a macro can print so much text of the template's own that it has to be counted.
+        // Only a loop or macro can repeat literal text enough to need an output limit.
         if name.contains("{%") { limits::rendered(&template, names) } else { template.render(names) }
     }
 

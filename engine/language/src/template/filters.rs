@@ -1,4 +1,4 @@
-//! Jinja's and Ansible's filters, by what they work on.
+//! Jinja's and Ansible's filters, grouped by input type.
 
 mod arguments;
 pub(crate) mod containers;
@@ -74,7 +74,8 @@ const STRING_FILTERS: &[&str] = &[
 /// Filters that convert any input except bytes to a string.
 const BYTES_FILTERS: &[&str] = &["b64encode", "checksum", "comment", "hash", "md5", "sha1", "to_uuid"];
 
-/// Returns true if the filter needs Python's `str` of this input. Data cannot give it, because data has no tuples and no bytes.
+/// Returns true if the filter needs Python's `str` of this input. That cannot be derived from a
+/// `Value`, which has no tuples or bytes.
 fn takes_as_string(filter: &str, input: &JinjaValue) -> bool {
     match input.kind() {
         ValueKind::Seq | ValueKind::Iterable | ValueKind::Map => STRING_FILTERS.contains(&filter) || BYTES_FILTERS.contains(&filter),
@@ -83,7 +84,7 @@ fn takes_as_string(filter: &str, input: &JinjaValue) -> bool {
     }
 }
 
-/// Returns every filter's name.
+/// Returns the names of all filters.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     let on_data = DATA_FILTERS.iter().flat_map(|t| t.iter().map(|(n, _)| *n));
     on_data.chain(VALUE_FILTERS.iter().flat_map(|t| t.iter().map(|(n, _)| *n)))
@@ -110,7 +111,8 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
             let value = argument(&call.value)?;
             let value = if takes_as_string(name, &call.value) { Value::from(text_of(&call.value)?) } else { value };
             let made = filter(&value, &call).map_err(|e| failed(name, e))?;
-            // What became a text is made without what is omitted; what hands it on still can.
+            // If the result is a string, recompute it without the omitted values. Filters that pass
+            // `omit` through still do so.
             let is_text = made.as_str().is_some_and(|text| text != OMIT);
             let made = match &value {
                 Value::Str(text) if is_text && **text == *OMIT => filter(&Value::str(""), &call).map_err(|e| failed(name, e))?,

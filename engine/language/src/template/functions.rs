@@ -1,4 +1,5 @@
-//! What templates can use without a filter or test: operators, methods of values, macros and global functions.
+//! Template features other than filters and tests: operators, methods, loops, macros and global
+//! functions.
 
 pub(crate) mod globals;
 pub(crate) mod loops;

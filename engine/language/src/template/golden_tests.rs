@@ -1,4 +1,5 @@
-//! Checks of templates: against what Ansible was seen to print, and of what is unknown, secret, lazy or wrong.
+//! Template tests: output recorded from Ansible, unknown values, secrets, lazy evaluation and
+//! errors.
 
 mod ansible_output;
 mod cache;
@@ -56,12 +57,12 @@ impl Scopes for Hosts {
     }
 }
 
-/// Returns the first document of a YAML text.
+/// Parses the first document of a YAML string.
 fn yaml(text: &str) -> Node {
     parse(&Source::new("site.yaml", text)).expect("is YAML").nodes.remove(0)
 }
 
-/// Returns a template as it would stand in a playbook.
+/// Wraps a template in a node, as if it were written in a playbook.
 fn written(text: &str) -> Node {
     let place = Place { source: Source::new("site.yaml", text), line: 1, column: 1, length: 0 };
     Node::new(place, Data::Str(text.into()))
@@ -81,7 +82,7 @@ fn data(pairs: impl IntoIterator<Item = (&'static str, Value)>) -> Arc<dyn Scope
     Arc::new(Names(pairs.into_iter().map(|(k, v)| (k.to_owned(), Binding::Value(v))).collect()))
 }
 
-/// Renders a template text in a scope.
+/// Renders a template string in a scope.
 fn value(text: &str, scope: &Arc<dyn Scope>) -> Result<Value, Box<Diagnostic>> {
     Templates::new().value(&written(text), scope)
 }
@@ -314,7 +315,8 @@ fn blocks_that_print_one_value_keep_its_type() {
     assert_eq!(value("{% if true %}{{ a }}{% else %}x{% endif %}", &scope).unwrap(), Value::list([Value::Int(1), Value::Int(2)]));
     assert_eq!(value("{{ a }} ", &scope).unwrap(), Value::str("[1, 2] "));
     assert_eq!(value("{{ '5' }}", &scope).unwrap(), Value::str("5"));
-    // As ansible-core 2.19: what is nothing does not count, an empty text does.
+    // As in ansible-core 2.19, `None` is ignored when counting output values, but an empty string
+    // is not.
     let collected = "{% set xs = [] %}{% for x in a %}{{ xs.append(x) }}{% endfor %}{{ xs }}";
     assert_eq!(value(collected, &scope).unwrap(), Value::list([Value::Int(1), Value::Int(2)]));
     assert_eq!(value("{{ true }}{{ none }}", &scope).unwrap(), Value::Bool(true));

@@ -1,4 +1,4 @@
-//! Jinja's and Ansible's tests: what stands behind `is`.
+//! Jinja's and Ansible's tests, as used after `is`.
 
 mod networks;
 
@@ -75,25 +75,25 @@ const TESTS: &[(&str, Test)] = &[
     ("search", |c| regex_test(c, "search")),
     ("match", |c| regex_test(c, "match")),
     ("regex", |c| regex_test(c, "search")),
-    ("failed", |c| outcome(c, "failed")),
-    ("failure", |c| outcome(c, "failed")),
-    ("succeeded", |c| outcome(c, "failed").map(|f| !f)),
-    ("success", |c| outcome(c, "failed").map(|f| !f)),
-    ("successful", |c| outcome(c, "failed").map(|f| !f)),
-    ("changed", |c| outcome(c, "changed")),
-    ("change", |c| outcome(c, "changed")),
-    ("skipped", |c| outcome(c, "skipped")),
-    ("skip", |c| outcome(c, "skipped")),
-    ("unreachable", |c| outcome(c, "unreachable")),
-    ("reachable", |c| outcome(c, "unreachable").map(|u| !u)),
-    ("timedout", |c| outcome(c, "timedout")),
-    ("started", |c| of_job(c, "started")),
-    ("finished", |c| of_job(c, "finished")),
-    ("file", |c| is_there(c, true)),
-    ("is_file", |c| is_there(c, true)),
+    ("failed", |c| result_flag(c, "failed")),
+    ("failure", |c| result_flag(c, "failed")),
+    ("succeeded", |c| result_flag(c, "failed").map(|f| !f)),
+    ("success", |c| result_flag(c, "failed").map(|f| !f)),
+    ("successful", |c| result_flag(c, "failed").map(|f| !f)),
+    ("changed", |c| result_flag(c, "changed")),
+    ("change", |c| result_flag(c, "changed")),
+    ("skipped", |c| result_flag(c, "skipped")),
+    ("skip", |c| result_flag(c, "skipped")),
+    ("unreachable", |c| result_flag(c, "unreachable")),
+    ("reachable", |c| result_flag(c, "unreachable").map(|u| !u)),
+    ("timedout", |c| result_flag(c, "timedout")),
+    ("started", |c| async_flag(c, "started")),
+    ("finished", |c| async_flag(c, "finished")),
+    ("file", |c| path_exists(c, true)),
+    ("is_file", |c| path_exists(c, true)),
     ("directory", |c| path(c).map(|p| p.is_dir())),
     ("is_dir", |c| path(c).map(|p| p.is_dir())),
-    ("exists", |c| is_there(c, false)),
+    ("exists", |c| path_exists(c, false)),
     ("link", |c| path(c).map(|p| p.is_symlink())),
     ("is_link", |c| path(c).map(|p| p.is_symlink())),
     ("link_exists", |c| path(c).map(|p| p.symlink_metadata().is_ok())),
@@ -128,7 +128,7 @@ fn all() -> impl Iterator<Item = &'static (&'static str, Test)> {
     TESTS.iter().chain(networks::TESTS)
 }
 
-/// Returns every test's name.
+/// Returns the names of all tests.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     all().map(|(n, _)| *n).chain(["defined", "undefined", "filter", "test"])
 }
@@ -145,7 +145,8 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
                 return Err(call.value.get_attr("_").err().unwrap_or_else(|| Error::from(ErrorKind::UndefinedError)));
             }
             if gap(&call).is_some() {
-                // Whatever it says, what depends on it is left out.
+                // The result does not matter, because anything that depends on it becomes a
+                // placeholder.
                 return Ok(false);
             }
             test(&call).map_err(|e| of_plugin("test", &format!("ansible.builtin.{name}"), e))
@@ -225,9 +226,10 @@ fn subset(small: &Value, large: &Value) -> Result<bool, Error> {
     Ok(list_of(small)?.iter().all(|x| large.contains(x)))
 }
 
-/// Returns a flag such as `failed` or `changed` of a task result, false if it is absent; `changed` then falls back on the loop's `results`.
-/// Also takes the flags of older engines: text, `finished: 1`.
-fn outcome(call: &Call, flag: &str) -> Result<bool, Error> {
+/// Returns a flag such as `failed` or `changed` from a task result, or false if it is absent. An
+/// absent `changed` falls back to the loop's `results`. Also accepts the non-boolean flags of older
+/// engines, such as strings and `finished: 1`.
+fn result_flag(call: &Call, flag: &str) -> Result<bool, Error> {
     let value = &call.value;
     if value.kind() != ValueKind::Map {
         let kind = argument(value)?.python_type();
@@ -248,12 +250,13 @@ fn outcome(call: &Call, flag: &str) -> Result<bool, Error> {
 }
 
 /// Returns the `started` or `finished` flag of an async task's result; true if the result has no such flag.
-fn of_job(call: &Call, flag: &str) -> Result<bool, Error> {
+fn async_flag(call: &Call, flag: &str) -> Result<bool, Error> {
     let known = call.value.kind() != ValueKind::Map || !call.value.get_item(&JinjaValue::from(flag))?.is_undefined();
-    if known { outcome(call, flag) } else { Ok(true) }
+    if known { result_flag(call, flag) } else { Ok(true) }
 }
 
-/// `ansible._protomatter.tagged_with`, by which the test suites of Ansible ask whether a text may be evaluated as a template.
+/// Implements `ansible._protomatter.tagged_with`, which Ansible's test suites use to check whether
+/// a string is trusted as a template.
 fn tagged_with(call: &Call) -> Result<bool, Error> {
     match call.needs(0, "tag_name")?.as_str() {
         Some("TrustedAsTemplate") => {
@@ -270,8 +273,8 @@ fn path(call: &Call) -> Result<PathBuf, Error> {
     text(call).map(PathBuf::from)
 }
 
-/// Returns true if something is at a path of this machine, as a plan leaves it.
-fn is_there(call: &Call, file: bool) -> Result<bool, Error> {
+/// Returns true if a controller path exists once the planned changes are made.
+fn path_exists(call: &Call, file: bool) -> Result<bool, Error> {
     use crate::files::planned::{Found, at};
     match at(&path(call)?, file) {
         Found::There(_) => Ok(true),
@@ -286,7 +289,8 @@ fn same_file(call: &Call) -> Result<bool, Error> {
     Ok(matches!((a, b), (Ok(a), Ok(b)) if a == b))
 }
 
-/// Implements the `uri` test: true unless a list of `schemes` is given that lacks the value's scheme.
+/// Implements the `uri` test: true unless `schemes` is given and does not include the value's
+/// scheme.
 fn uri(call: &Call) -> Result<bool, Error> {
     let scheme = Url::split(&text(call)?).scheme;
     if call.value.as_str().is_none() && call.value.is_true() {
@@ -303,7 +307,7 @@ fn url(call: &Call) -> Result<bool, Error> {
     Ok(uri(call)? && (!url.netloc.is_empty() || url.scheme == "file"))
 }
 
-/// Returns true if another file system starts at a path.
+/// Returns true if a path is a mount point.
 fn is_mount(path: &std::path::Path) -> bool {
     use std::os::unix::fs::MetadataExt;
     let Ok(own) = path.symlink_metadata() else { return false };

@@ -25,20 +25,20 @@ use minijinja::{Error, Value as JinjaValue};
 use modules::value::Value;
 use std::sync::Arc;
 
-/// What a lookup works on.
+/// The input of a lookup.
 struct Request<'a> {
-    /// Where it was asked.
+    /// The frame of the calling template.
     frame: &'a Arc<Frame>,
-    /// What it was asked for.
+    /// The positional arguments.
     terms: Vec<Value>,
-    /// Its options, by name.
+    /// The keyword arguments.
     options: &'a Call,
-    /// The folder beside others that the task's own files stand in: `vars`, `templates` or `files`.
+    /// The role subdirectory to search for the task's files: `vars`, `templates` or `files`.
     folder: &'static str,
 }
 
-/// Lookups that ask or change the world outside of the playbook's own files.
-const OUTSIDE: [&str; 4] = ["pipe", "lines", "password", "url"];
+/// Lookups that read or change state outside the playbook's own files.
+const EXTERNAL_LOOKUPS: [&str; 4] = ["pipe", "lines", "password", "url"];
 
 type Lookup = fn(&Request<'_>) -> std::result::Result<Vec<Value>, Error>;
 
@@ -65,24 +65,24 @@ impl Request<'_> {
     fn text(&self, name: &str) -> std::result::Result<Option<String>, Error> {
         self.options.text(usize::MAX, name)
     }
-    /// Returns a boolean keyword option of the lookup, or `other` if it is not given.
+    /// Returns a boolean keyword option of the lookup, or `other` if it is absent.
     fn flag(&self, name: &str, other: bool) -> std::result::Result<bool, Error> {
         Ok(self.options.flag_or_none(usize::MAX, name)?.unwrap_or(other))
     }
 }
 
-/// What answers under a lookup's name.
-enum Answering {
+/// The implementation of a lookup: built in, or a user's plugin.
+enum Implementation {
     Own(Lookup),
     User(Plugin),
 }
 
-impl Answering {
-    /// Runs the lookup, built in or a user's plugin, and returns its results.
+impl Implementation {
+    /// Runs the lookup and returns its results.
     fn ask(&self, name: &str, request: &Request<'_>) -> std::result::Result<Vec<Value>, Error> {
         match self {
-            Answering::Own(lookup) => lookup(request).map_err(|e| of_plugin("lookup", name, e)),
-            Answering::User(plugin) => {
+            Implementation::Own(lookup) => lookup(request).map_err(|e| of_plugin("lookup", name, e)),
+            Implementation::User(plugin) => {
                 let found = plugins::run(plugin, name, &request.terms, request.options)?;
                 if name.rsplit('.').next().is_some_and(|short| short.starts_with("random")) && request.options.by_name("seed").is_none() {
                     frame::use_volatile("a random value");
@@ -92,15 +92,16 @@ impl Answering {
         }
     }
 
-    /// Fails if the lookup reaches outside the playbook (a user's plugin, or one of `OUTSIDE`) while earlier tasks have not finished.
-    /// A guess may only use the lookups that work on their terms and on variables.
+    /// Fails if the lookup accesses external state (a user's plugin, or one of `EXTERNAL_LOOKUPS`) while
+    /// earlier tasks have not finished. Speculative rendering may only use lookups that depend
+    /// solely on their terms and on variables.
     fn in_time(&self, name: &str, frame: &Frame) -> std::result::Result<(), Error> {
         let short = name.rsplit('.').next().unwrap_or(name);
         match self {
-            Answering::Own(_) if short == "vars" || lists::LOOKUPS.iter().any(|(own, _)| *own == short) => Ok(()),
+            Implementation::Own(_) if short == "vars" || lists::LOOKUPS.iter().any(|(own, _)| *own == short) => Ok(()),
             _ if guess::is_guess() => Err(refuse("its task has not begun")),
-            Answering::Own(_) if !OUTSIDE.contains(&short) => Ok(()),
-            // `password` only reads in a plan.
+            Implementation::Own(_) if !EXTERNAL_LOOKUPS.contains(&short) => Ok(()),
+            // In a plan, `password` only reads files.
             _ if short != "password" && !frame.may_execute() => Err(taint::unknown(&format!("the lookup `{name}`"))),
             _ => frame::in_time(Some(frame)),
         }
@@ -112,29 +113,29 @@ fn all() -> impl Iterator<Item = &'static (&'static str, Lookup)> {
     LOOKUPS.iter().flat_map(|t| t.iter())
 }
 
-/// Returns every lookup's name.
+/// Returns the names of all lookups.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     all().map(|(name, _)| *name)
 }
 
-/// Finds a lookup by name, a user's plugin before a built-in one; fails if there is none.
-fn find(name: &str) -> std::result::Result<Answering, Error> {
+/// Finds a lookup by name, preferring a user's plugin to a built-in. Fails if there is none.
+fn find(name: &str) -> std::result::Result<Implementation, Error> {
     let native: Vec<&str> = names().collect();
     let now = plugins::current_name(PluginKind::Lookup, name, &native);
     let short = now.rsplit('.').next().unwrap_or(name);
     let own = all().find(|(n, _)| *n == short).map(|(_, lookup)| *lookup);
     if let Some(plugin) = plugins::find(PluginKind::Lookup, name, &native)? {
-        return Ok(Answering::User(plugin));
+        return Ok(Implementation::User(plugin));
     }
     let wrong = || {
         Diagnostic::new(Kind::Template, format!("there is no lookup `{name}`"))
             .said(format!("The lookup plugin '{name}' was not found."))
             .nearest(short, names())
     };
-    own.map(Answering::Own).ok_or_else(|| from_diagnostic(wrong()))
+    own.map(Implementation::Own).ok_or_else(|| from_diagnostic(wrong()))
 }
 
-/// Does `lookup('name', …)`, or `query('name', …)`, whose answer is always a list.
+/// Implements `lookup('name', …)`, and `query('name', …)`, which always returns a list.
 pub(crate) fn function(mut call: Call, wants_list: bool) -> std::result::Result<JinjaValue, Error> {
     cache::do_not_store();
     if call.positions.is_empty() {
@@ -144,7 +145,7 @@ pub(crate) fn function(mut call: Call, wants_list: bool) -> std::result::Result<
     let frame = Frame::running().ok_or_else(|| refuse("a lookup needs variables around it"))?;
     let wants_list = call.flag_or_none(usize::MAX, "wantlist")?.unwrap_or(wants_list);
     let errors = call.text(usize::MAX, "errors")?;
-    // What stands for a missing value may be that there is none.
+    // The `default` argument may itself be undefined.
     let may_miss = call.by_name("default").is_some_and(call_arguments::is_undefined);
     call.named.retain(|(option, _)| !matches!(option.as_str(), "wantlist" | "errors"));
     let found = find(&name).and_then(|lookup| {
@@ -185,8 +186,8 @@ pub(crate) fn function(mut call: Call, wants_list: bool) -> std::result::Result<
     }))
 }
 
-/// Returns the role subfolder in which a module's files are searched, judged by its name, also for third-party modules: `templates`, `vars`
-/// or `files`.
+/// Guesses from a module's name which role subdirectory holds its files: `templates`, `vars` or
+/// `files`. This also applies to third-party modules.
 fn folder_of(module: &str) -> &'static str {
     match module.rsplit('.').next().unwrap_or(module) {
         name if name.contains("template") => "templates",
@@ -195,7 +196,7 @@ fn folder_of(module: &str) -> &'static str {
     }
 }
 
-/// Does `with_NAME: terms` on a task of this module.
+/// Implements `with_NAME: terms` for a task that uses `module`.
 pub(crate) fn with(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -> Result<Value> {
     let lookup = find(name).map_err(|e| Box::new(diagnose(&e, terms.place(), None, frame)))?;
     let short = name.rsplit('.').next().unwrap_or(name);
@@ -227,7 +228,8 @@ pub(crate) fn with(name: &str, terms: &Node, module: &str, frame: &Arc<Frame>) -
     Ok(if secret { found.into_secret() } else { found })
 }
 
-/// Renders the terms of `with_first_found`, leaving out what is undefined: a file that cannot be named counts as missing.
+/// Renders the terms of `with_first_found`, dropping undefined ones. A file with an undefined name
+/// is treated as missing.
 fn defined(items: &[Node], frame: &Arc<Frame>) -> Result<Vec<Value>> {
     use super::values::containers::List;
     use super::values::lazy_value::LazyValue;

@@ -1,4 +1,4 @@
-//! Which filters, tests and lookups are this program's own, and which are a user's.
+//! Resolves filter, test and lookup names to built-ins or users' plugins.
 
 use super::rendering::plugins as user_plugins;
 use super::syntax::rewrite::{BY_NAME, PluginResolver, short};
@@ -11,7 +11,7 @@ use minijinja::{Environment, Error, Value as JinjaValue};
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
-/// Returns the names of this program's own filters, tests or lookups.
+/// Returns the names of the built-in filters, tests or lookups.
 pub(super) fn native_names(kind: Kind) -> &'static [&'static str] {
     static FILTERS: LazyLock<Vec<&str>> = LazyLock::new(|| filters::names().collect());
     static TESTS: LazyLock<Vec<&str>> = LazyLock::new(|| jinja_tests::names().collect());
@@ -44,7 +44,7 @@ pub fn missing(kind: Kind, name: &str) -> Option<Diagnostic> {
     }
 }
 
-/// Tells the rewriter of templates what the names of filters and tests mean.
+/// Resolves filter and test names for the template rewriter.
 pub(super) struct Resolver;
 
 impl PluginResolver for Resolver {

@@ -1,4 +1,4 @@
-//! Runs templates in the scope of a host.
+//! Evaluates templates in a host's scope.
 
 pub(crate) mod condition;
 mod defined;

@@ -1,4 +1,4 @@
-//! What a template can see: the names of its scope, and what they mean.
+//! Scopes: the variables that a template can access.
 
 pub(crate) mod cache;
 pub(crate) mod configured;
@@ -10,29 +10,30 @@ use modules::value::Value;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// What a name means where a template is rendered.
+/// The binding of a name in a scope.
 #[derive(Clone)]
 pub enum Binding {
-    /// Data: never rendered again.
+    /// Plain data, which is never rendered again.
     Value(Value),
-    /// As the user wrote it: its templates are rendered when it is used, in the scope that is asked.
+    /// A value as the user wrote it. Its templates are rendered on use, in the scope that it was
+    /// looked up in.
     Source(Node),
-    /// A dictionary of scopes, e.g. `hostvars`.
+    /// A dictionary of scopes, such as `hostvars`.
     Scopes(Arc<dyn Scopes>),
-    /// A dictionary of everything a scope binds, e.g. `vars` or `hostvars[h]`.
+    /// A dictionary of all variables in a scope, such as `vars` or `hostvars[h]`.
     Scope(Arc<dyn Scope>),
 }
 
-/// The names that a template can use.
+/// The variables available to a template.
 pub trait Scope: Send + Sync {
-    /// Returns what `name` means here.
+    /// Returns the binding of `name`.
     fn lookup(&self, name: &str) -> Option<Binding>;
-    /// Returns every name, for messages and iteration.
+    /// Returns all variable names, for messages and iteration.
     fn names(&self) -> Vec<String>;
-    /// Returns folders that files named in `lookup('file', …)`, `include` and the like are searched in, in order; `kind` is
-    /// `files`, `templates`, `vars` or `tasks`.
+    /// Returns the ordered search directories for files in `lookup('file', …)`, `include` and
+    /// similar. `kind` is `files`, `templates`, `vars` or `tasks`.
     fn search_path(&self, kind: &str) -> Vec<PathBuf>;
-    /// Returns the module of the task that asks, if there is one.
+    /// Returns the module of the current task, if any.
     fn module(&self) -> Option<&str> {
         None
     }
@@ -40,17 +41,18 @@ pub trait Scope: Send + Sync {
     fn error(&self) -> Option<Box<crate::diagnostic::Diagnostic>> {
         None
     }
-    /// Returns true if what `name` means here is a secret.
+    /// Returns true if the variable `name` is a secret.
     fn is_secret(&self, _name: &str) -> bool {
         false
     }
-    /// Returns true if the user wrote this text, so that it may be taken as an expression.
+    /// Returns true if the user wrote this string, so that it is trusted as an expression.
     fn is_written(&self, _text: &str) -> bool {
         false
     }
-    /// Is told of each rendered value that contains a secret, so that no message quotes it.
+    /// Receives each rendered value that contains a secret, so that it can be redacted in messages.
     fn hear(&self, _secret: &Value) {}
-    /// Returns why only apply can tell whether this undefined name gets defined; `None` if it surely is undefined.
+    /// Returns why this undefined variable might be defined during apply, or `None` if it is
+    /// definitely undefined.
     fn open(&self, _name: &str) -> Option<String> {
         None
     }
@@ -71,16 +73,17 @@ pub trait Scope: Send + Sync {
     fn is_prediction(&self) -> bool {
         false
     }
-    /// Returns false if lookups must not run programs or send requests, because Ansible's check mode might not reach this template.
+    /// Returns false if lookups must not run programs or send requests, because Ansible's check
+    /// mode might not reach this template.
     fn may_execute(&self) -> bool {
         true
     }
 }
 
-/// Scopes by name, e.g. by host.
+/// A set of named scopes, such as one per host.
 pub trait Scopes: Send + Sync {
-    /// Returns the scope under a name.
+    /// Returns the scope with this name.
     fn scope(&self, name: &str) -> Option<Arc<dyn Scope>>;
-    /// Returns every name.
+    /// Returns the names of all scopes.
     fn names(&self) -> Vec<String>;
 }

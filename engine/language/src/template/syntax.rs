@@ -1,4 +1,5 @@
-//! How templates are written: Jinja's delimiters, and the rewriting that gives a template in the engine the meaning that it has in Jinja.
+//! Template syntax: Jinja's delimiters, and the source rewriting that gives MiniJinja the semantics
+//! of Jinja.
 
 mod apart;
 pub(crate) mod delimiters;
@@ -11,11 +12,11 @@ pub(crate) mod template_name;
 pub(crate) mod truth_values;
 mod walk;
 
-/// Functions that templates can call without anybody having defined them.
+/// The built-in global functions.
 pub(crate) const FUNCTIONS: [&str; 11] =
     ["range", "dict", "cycler", "joiner", "now", "undef", "lookup", "query", "q", "namespace", "debug"];
 
-/// Returns true if a text holds a template and has to be rendered.
+/// Returns true if a string contains a template and needs rendering.
 pub(crate) fn is_template(text: &str) -> bool {
     text.contains('{') && text.as_bytes().windows(2).any(|w| matches!(w, b"{{" | b"{%" | b"{#")) || delimiters::has_header(text)
 }

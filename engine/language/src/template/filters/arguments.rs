@@ -1,12 +1,13 @@
-//! The names of filters' arguments: one that a filter does not have is a mistake, and never left out in silence.
+//! Validates filters' keyword arguments. An unknown argument is an error and is never silently
+//! ignored.
 
 use crate::template::values::call_arguments::Call;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
 
-/// By filter, as the references of Jinja and of ansible-core's plugins have them. Those that are not here take any, or see to it
-/// themselves.
-const KNOWN: &[(&str, &[&str])] = &[
+/// The keyword arguments of each filter, according to the Jinja and ansible-core plugin references.
+/// Unlisted filters accept any argument or do their own validation.
+const KEYWORD_ARGUMENTS: &[(&str, &[&str])] = &[
     ("abs", &[]),
     ("b64decode", &["encoding", "urlsafe"]),
     ("b64encode", &["encoding", "urlsafe"]),
@@ -100,15 +101,15 @@ const KNOWN: &[(&str, &[&str])] = &[
     ("wordwrap", &["width", "break_long_words", "wrapstring", "break_on_hyphens"]),
 ];
 
-/// Refuses an argument that the filter does not have.
+/// Rejects a keyword argument that the filter does not support.
 ///
 /// # Errors
-/// Names the argument, and those that there are.
+/// The message names the unknown argument and lists the valid ones.
 pub(crate) fn refuse_unknown(filter: &str, call: &Call) -> Result<(), Error> {
     if call.named.is_empty() {
         return Ok(());
     }
-    let Some((_, known)) = KNOWN.iter().find(|(name, _)| *name == filter) else { return Ok(()) };
+    let Some((_, known)) = KEYWORD_ARGUMENTS.iter().find(|(name, _)| *name == filter) else { return Ok(()) };
     let Some((wrong, _)) = call.named.iter().find(|(name, _)| !known.contains(&name.as_str())) else { return Ok(()) };
     let has = if known.is_empty() { "takes none by name".to_owned() } else { format!("has {}", known.join(", ")) };
     Err(refuse(format!("{filter}() got an unexpected keyword argument '{wrong}': it {has}")))

@@ -1,4 +1,4 @@
-//! Durations written in units, as the collection `community.general` reads them: `1h 30m 20s`.
+//! Filters for durations such as `1h 30m 20s`, compatible with `community.general`.
 
 use crate::template::values::call_arguments::{self, Call, DataFilter};
 use crate::template::values::errors::refuse;
@@ -6,22 +6,22 @@ use minijinja::Error;
 use modules::value::Value;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
-    ("to_milliseconds", |v, c| converted(v, c, "milliseconds")),
-    ("to_seconds", |v, c| converted(v, c, "seconds")),
-    ("to_minutes", |v, c| converted(v, c, "minutes")),
-    ("to_hours", |v, c| converted(v, c, "hours")),
-    ("to_days", |v, c| converted(v, c, "days")),
-    ("to_weeks", |v, c| converted(v, c, "weeks")),
-    ("to_months", |v, c| converted(v, c, "months")),
-    ("to_years", |v, c| converted(v, c, "years")),
+    ("to_milliseconds", |v, c| convert_duration(v, c, "milliseconds")),
+    ("to_seconds", |v, c| convert_duration(v, c, "seconds")),
+    ("to_minutes", |v, c| convert_duration(v, c, "minutes")),
+    ("to_hours", |v, c| convert_duration(v, c, "hours")),
+    ("to_days", |v, c| convert_duration(v, c, "days")),
+    ("to_weeks", |v, c| convert_duration(v, c, "weeks")),
+    ("to_months", |v, c| convert_duration(v, c, "months")),
+    ("to_years", |v, c| convert_duration(v, c, "years")),
     ("to_time_unit", |v, c| {
         let unit = c.text(0, "unit")?.unwrap_or_else(|| "ms".into());
-        converted(v, c, &unit)
+        convert_duration(v, c, &unit)
     }),
 ];
 
-/// Returns the milliseconds in a unit, or `None` for an unknown unit. The call's `month` and `year` give those in days, by default 30 and
-/// 365.
+/// Returns the milliseconds in a unit, or `None` for an unknown unit. The `month` and `year`
+/// arguments set those lengths in days, and default to 30 and 365.
 fn unit_millis(unit: &str, call: &Call) -> Result<Option<f64>, Error> {
     const DAY: f64 = 86_400_000.0;
     let given =
@@ -42,7 +42,7 @@ fn unit_millis(unit: &str, call: &Call) -> Result<Option<f64>, Error> {
 }
 
 /// Parses a duration such as `1h 30m` and returns it as a float in `unit`.
-fn converted(value: &Value, call: &Call, unit: &str) -> Result<Value, Error> {
+fn convert_duration(value: &Value, call: &Call, unit: &str) -> Result<Value, Error> {
     let unknown = |unit: &str| refuse(format!("`{unit}` is no unit of time (ms, s, m, h, d, w, mo, y)"));
     let into = unit_millis(&unit.to_lowercase(), call)?.ok_or_else(|| unknown(unit))?;
     let text = value.to_string();

@@ -1,4 +1,4 @@
-//! Filters that read and write formats of data.
+//! Filters that parse and serialise data formats.
 
 pub(crate) mod certificates;
 pub(crate) mod json;

@@ -1,4 +1,4 @@
-//! Filters on network addresses, as the collection `ansible.utils` has them.
+//! Network address filters, compatible with the `ansible.utils` collection.
 
 pub(crate) mod address;
 mod forms;
@@ -12,9 +12,9 @@ use minijinja::Error;
 use modules::value::Value;
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
-    ("ipaddr", |v, c| asked(v, c, c.int(1, "version")?.filter(|version| *version != 0).map(|version| version == 6))),
-    ("ipv4", |v, c| asked(v, c, Some(false))),
-    ("ipv6", |v, c| asked(v, c, Some(true))),
+    ("ipaddr", |v, c| query_addresses(v, c, c.int(1, "version")?.filter(|version| *version != 0).map(|version| version == 6))),
+    ("ipv4", |v, c| query_addresses(v, c, Some(false))),
+    ("ipv6", |v, c| query_addresses(v, c, Some(true))),
     ("ipwrap", |v, _| Ok(wrapped(v))),
     ("nthhost", nthhost),
     ("ipsubnet", ipsubnet),
@@ -61,11 +61,11 @@ fn needed(value: &Value) -> Result<Address, Error> {
     parsed(value).ok_or_else(|| refuse(format!("{value} is neither an address nor a network")))
 }
 
-/// Implements `ipaddr`, `ipv4` and `ipv6` for one address, or for each in a list, dropping those that do not match. `v6` restricts it to
-/// IPv6 (true) or IPv4 (false).
-fn asked(value: &Value, call: &Call, v6: Option<bool>) -> Result<Value, Error> {
+/// Implements `ipaddr`, `ipv4` and `ipv6` for one address, or for each in a list, dropping those
+/// that do not match. `v6` restricts the input to IPv6 (true) or IPv4 (false).
+fn query_addresses(value: &Value, call: &Call, v6: Option<bool>) -> Result<Value, Error> {
     if let Some(items) = value.as_list() {
-        let answers = items.iter().map(|item| asked(item, call, v6)).collect::<Result<Vec<_>, _>>()?;
+        let answers = items.iter().map(|item| query_addresses(item, call, v6)).collect::<Result<Vec<_>, _>>()?;
         return Ok(Value::list(answers.into_iter().filter(Value::truthy)));
     }
     let address = match v6 {
@@ -79,7 +79,7 @@ fn asked(value: &Value, call: &Call, v6: Option<bool>) -> Result<Value, Error> {
     queries::answer(&address, &original, &query)
 }
 
-/// Puts brackets around IPv6 addresses and leaves everything else as it is.
+/// Wraps IPv6 addresses in brackets and leaves other values unchanged.
 fn wrapped(value: &Value) -> Value {
     match value {
         Value::List(items) => Value::list(items.iter().map(wrapped)),
@@ -92,20 +92,21 @@ fn nthhost(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(parsed(value).and_then(|a| a.nth(index)).map_or(Value::Bool(false), |a| Value::from(a.host())))
 }
 
-/// Implements `next_nth_usable` (`sign` 1) and `previous_nth_usable` (`sign` -1); `None` if that is no usable address of the network.
+/// Implements `next_nth_usable` (`sign` 1) and `previous_nth_usable` (`sign` -1). Returns `None` if
+/// the result is not a usable address in the network.
 fn nth_usable(value: &Value, call: &Call, sign: i128) -> Result<Option<String>, Error> {
     let steps = i128::from(call.int(0, "offset")?.unwrap_or(1));
     Ok(queries::beside(&needed(value)?, sign * steps))
 }
 
-/// Returns true if all of `tested` lies within the usable host addresses of `network`.
+/// Returns true if `tested` is entirely within the usable host addresses of `network`.
 fn usable_in(network: &Address, tested: &Address) -> bool {
     let (from, to) = network.usable().unwrap_or((network.first(), network.last()));
     network.is_v6 == tested.is_v6 && from <= tested.first() && tested.last() <= to
 }
 
-/// Does `ipsubnet(prefix)`, which counts subnets, `ipsubnet(prefix, index)`, which names one, and `ipsubnet(network)`, which gives the
-/// position in it.
+/// Implements `ipsubnet`. `ipsubnet(prefix)` counts subnets, `ipsubnet(prefix, index)` returns one
+/// subnet, and `ipsubnet(network)` returns the input's position in that network.
 fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
     let Some(a) = parsed(value) else { return Ok(Value::Bool(false)) };
     let query = call.text(0, "query")?.unwrap_or_default();
@@ -141,7 +142,8 @@ fn ipsubnet(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::from(Address { value: first, prefix, ..a }.subnet()))
 }
 
-/// Returns the fewest networks that hold exactly what is listed, or with `span` the one that holds it all.
+/// Merges networks into the shortest equivalent list. With `span`, returns the single network that
+/// contains them all.
 fn cidr_merge(value: &Value, call: &Call) -> Result<Value, Error> {
     let mut all = value.as_list().unwrap_or_default().iter().map(needed).collect::<Result<Vec<_>, _>>()?;
     all.sort_by_key(|a| (a.is_v6, a.first(), a.prefix));

@@ -1,4 +1,4 @@
-//! Filters on numbers and truth values.
+//! Filters on numbers and booleans.
 
 use super::containers::select::attribute;
 use crate::template::scope::guess::is_guess;
@@ -53,12 +53,12 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
 
 const DOMAIN_ERROR: &str = "math domain error";
 
-/// Fails, as Python's `math` does, if finite operands have given an infinite result or NaN.
+/// Fails, as Python's `math` does, if finite operands produced an infinite result or NaN.
 fn real_result(result: f64, operands: [f64; 2]) -> Result<Value, Error> {
     if result.is_finite() || !operands.iter().all(|x| x.is_finite()) { Ok(Value::Float(result)) } else { Err(refuse(DOMAIN_ERROR)) }
 }
 
-/// Converts a value to `f64`; fails for strings, even numeric ones, and for what is no number.
+/// Converts a value to `f64`. Fails for anything but a number, including numeric strings.
 fn number(value: &Value) -> Result<f64, Error> {
     match value {
         Value::Str(_) if value.as_big_integer().is_none() => Err(refuse(format!("a number is needed here, not the text {value}"))),
@@ -106,7 +106,7 @@ fn to_bool(value: &Value, _: &Call) -> Result<Value, Error> {
     })
 }
 
-/// Warns that a word such as `y` counts as false, which its author may not expect.
+/// Warns that a word such as `y` is treated as false, which the author may not expect.
 fn warn_of_invalid_boolean(word: &str) {
     let Some(frame) = Frame::running().filter(|_| !is_guess()) else { return };
     // A longer word may be a password that is not marked as secret.
@@ -124,7 +124,7 @@ fn round(value: &Value, call: &Call) -> Result<Value, Error> {
         _ => {}
     }
     if let Some(whole) = integers::from_data(value) {
-        return integers::to_data(if digits >= 0 { whole } else { tens(&whole, places) });
+        return integers::to_data(if digits >= 0 { whole } else { round_to_power_of_ten(&whole, places) });
     }
     let x = number(value)?;
     let places = places.min(MAX_FLOAT_DECIMALS);
@@ -133,10 +133,10 @@ fn round(value: &Value, call: &Call) -> Result<Value, Error> {
         Some(_) if matches!(call.data(0, "precision")?, Some(Value::Null)) => {
             integers::to_data(integers::from_float(x.round_ties_even()).unwrap_or_default())
         }
-        Some(_) if digits >= 0 => Ok(Value::Float(even(x, places as usize))),
+        Some(_) if digits >= 0 => Ok(Value::Float(round_half_even(x, places as usize))),
         Some(whole) => {
             // One more digit records whether there is a fraction, which breaks a tie.
-            let magnitude = tens(&(whole.abs() * 10 + u8::from(x.fract() != 0.0)), places + 1) / 10;
+            let magnitude = round_to_power_of_ten(&(whole.abs() * 10 + u8::from(x.fract() != 0.0)), places + 1) / 10;
             Ok(Value::Float(integers::to_float(&magnitude)?.copysign(x)))
         }
     }
@@ -159,7 +159,7 @@ fn round_towards(value: &Value, digits: i64, direction: fn(f64) -> f64) -> Resul
 }
 
 /// Rounds to a power of ten, ties to even.
-fn tens(whole: &BigInt, digits: u32) -> BigInt {
+fn round_to_power_of_ten(whole: &BigInt, digits: u32) -> BigInt {
     if u64::from(digits) > whole.bits() {
         return BigInt::ZERO;
     }
@@ -171,7 +171,7 @@ fn tens(whole: &BigInt, digits: u32) -> BigInt {
 }
 
 /// Rounds the exact decimal value, ties to even, as Python's `round()`.
-fn even(x: f64, digits: usize) -> f64 {
+fn round_half_even(x: f64, digits: usize) -> f64 {
     format!("{x:.digits$}").parse().unwrap_or(x)
 }
 

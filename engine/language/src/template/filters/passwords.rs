@@ -1,4 +1,5 @@
-//! Password hashes as `/etc/shadow` holds them: `password_hash`, and `encrypt` of the password lookup.
+//! Password hashes in `/etc/shadow` format, for `password_hash` and the password lookup's `encrypt`
+//! option.
 
 mod crypt;
 
@@ -26,7 +27,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("password_hash", |v, c| {
     hashed(scheme, &v.to_string(), &salt, rounds, ident.as_deref()).map(Value::from)
 })];
 
-/// How a password is hashed.
+/// A password hashing scheme.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Scheme {
     Md5,
@@ -35,7 +36,7 @@ pub(crate) enum Scheme {
     Bcrypt,
 }
 
-/// bcrypt's own base64: 22 characters are 16 bytes and four bits that do not count.
+/// bcrypt's base64 variant. 22 characters encode 16 bytes, plus four bits that are ignored.
 const BCRYPT: GeneralPurpose = GeneralPurpose::new(
     &base64::alphabet::BCRYPT,
     GeneralPurposeConfig::new()
@@ -45,7 +46,7 @@ const BCRYPT: GeneralPurpose = GeneralPurpose::new(
 );
 
 impl Scheme {
-    /// Finds a scheme by the name that the filter or the lookup has for it.
+    /// Looks up a scheme by its name in either the filter or the lookup.
     pub(crate) fn named(name: &str) -> Result<Scheme, Error> {
         Ok(match name {
             "md5" | "md5_crypt" => Scheme::Md5,
@@ -66,7 +67,7 @@ impl Scheme {
         }
     }
 
-    /// Returns a new salt.
+    /// Generates a random salt.
     pub(crate) fn salt(self) -> Result<String, Error> {
         use_volatile("a random salt");
         let mut bytes = [0u8; 16];
@@ -77,7 +78,8 @@ impl Scheme {
     }
 }
 
-/// Returns a password's crypt(3) hash, the same for the same salt, rounds and bcrypt `ident`. Fails if one of these is invalid.
+/// Returns a password's crypt(3) hash, which is deterministic for a given salt, rounds and bcrypt
+/// `ident`. Fails if any of these is invalid.
 pub(crate) fn hashed(scheme: Scheme, password: &str, salt: &str, rounds: Option<i64>, ident: Option<&str>) -> Result<String, Error> {
     let most = scheme.salt_length();
     if !salt.bytes().all(|b| b.is_ascii_alphanumeric() || b"./".contains(&b)) {
@@ -114,7 +116,8 @@ fn bcrypt(password: &str, salt: &str, rounds: u32, ident: &str) -> Result<String
     Ok(format!("${ident}${rounds:02}${}{}", BCRYPT.encode(salt), BCRYPT.encode(&hash[..23])))
 }
 
-/// Generates a random password of `length` characters from an alphabet; the same one every time for a given seed.
+/// Generates a random password of `length` characters from an alphabet. The result is deterministic
+/// if a seed is given.
 pub(crate) fn generated(alphabet: &[char], length: usize, seed: Option<&Value>) -> Result<String, Error> {
     if alphabet.is_empty() {
         return Err(refuse("there are no characters to make a password of"));

@@ -1,4 +1,4 @@
-//! The functions and names that every template has.
+//! The global functions and names available in every template.
 
 use crate::template::filters::dates;
 use crate::template::lookups;
@@ -11,8 +11,8 @@ use minijinja::{Environment, Error, ErrorKind, State, Value as JinjaValue};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-/// More items than this a range does not make.
-const RANGE: i64 = 100_000;
+/// Maximum number of items that `range` produces.
+const MAX_RANGE_ITEMS: i64 = 100_000;
 
 /// Registers the global names and functions, such as `omit`, `range` and `lookup`, in a Jinja environment.
 pub(crate) fn add(environment: &mut Environment<'static>) {
@@ -56,8 +56,8 @@ fn range(args: Rest<i64>) -> Result<JinjaValue, Error> {
     let mut items = Vec::new();
     let mut at = start;
     while (step > 0 && at < stop) || (step < 0 && at > stop) {
-        if items.len() as i64 >= RANGE {
-            return Err(refuse(format!("range() makes at most {RANGE} numbers")));
+        if items.len() as i64 >= MAX_RANGE_ITEMS {
+            return Err(refuse(format!("range() makes at most {MAX_RANGE_ITEMS} numbers")));
         }
         items.push(JinjaValue::from(at));
         at = at.saturating_add(step);
@@ -65,7 +65,7 @@ fn range(args: Rest<i64>) -> Result<JinjaValue, Error> {
     Ok(list(items))
 }
 
-/// Gives its items in turn.
+/// Jinja's `cycler`: returns its items in rotation.
 #[derive(Debug)]
 struct Cycler {
     items: Vec<JinjaValue>,
@@ -94,7 +94,7 @@ impl Object for Cycler {
     }
 }
 
-/// Nothing the first time, then its separator.
+/// Jinja's `joiner`: returns an empty string on the first call, and the separator after that.
 #[derive(Debug)]
 struct Joiner {
     separator: String,

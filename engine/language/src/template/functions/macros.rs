@@ -1,4 +1,4 @@
-//! Calls of macros: the result keeps its type, and `varargs` and `kwargs` take the arguments that the macro does not name.
+//! Macro calls. The result keeps its type, and `varargs` and `kwargs` collect undeclared arguments.
 
 use crate::template::rendering::printed;
 use crate::template::values::call_arguments::Call;
@@ -21,7 +21,7 @@ pub(crate) fn wrap(inner: JinjaValue, is_variadic: bool) -> JinjaValue {
 }
 
 impl Macro {
-    /// Moves the arguments that the macro does not name into `varargs` and `kwargs`.
+    /// Moves undeclared arguments into `varargs` and `kwargs`.
     fn gather_extra_arguments(&self, call: &mut Call) -> Result<(), Error> {
         let mut names: Vec<String> = self.inner.get_attr("arguments")?.try_iter()?.map(|name| name.to_string()).collect();
         names.truncate(names.len().saturating_sub(2));

@@ -1,4 +1,5 @@
-//! Python's operators: `+`, `-`, `*`, `/`, `//`, `%`, `**`, `~` and chains of comparisons, with Python's types, results and refusals.
+//! Python's operators (`+`, `-`, `*`, `/`, `//`, `%`, `**`, `~` and chained comparisons), with
+//! Python's types, results and errors.
 
 use crate::template::datetime;
 use crate::template::filters::text::printf::percent;
@@ -26,7 +27,8 @@ fn float_of(value: &JinjaValue) -> Result<f64, Error> {
     integers::from_jinja(value).map_or_else(|| f64::try_from(value.clone()), |integer| integers::to_float(&integer))
 }
 
-/// Returns both operands as integers, or as floats if either is one; `None` unless both are numbers or booleans.
+/// Returns both operands as integers, or as floats if either is a float. Returns `None` unless both
+/// are numbers or booleans.
 fn numbers(left: &JinjaValue, right: &JinjaValue) -> Result<Option<Numbers>, Error> {
     if !is_number(left) || !is_number(right) {
         return Ok(None);
@@ -37,8 +39,8 @@ fn numbers(left: &JinjaValue, right: &JinjaValue) -> Result<Option<Numbers>, Err
     }))
 }
 
-/// Refuses operands that are undefined or unknown.
-fn needed(left: &JinjaValue, right: &JinjaValue) -> Result<(), Error> {
+/// Rejects operands that are undefined or unknown.
+fn check_operands(left: &JinjaValue, right: &JinjaValue) -> Result<(), Error> {
     for value in [left, right] {
         if matches!(value.kind(), ValueKind::Undefined | ValueKind::Invalid | ValueKind::Plain) {
             argument(value)?;
@@ -61,7 +63,7 @@ fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
 }
 
 /// Concatenates two lists; if both are lazy, their unrendered items stay unrendered.
-fn lists_joined(left: &JinjaValue, right: &JinjaValue) -> Result<JinjaValue, Error> {
+fn concatenate_lists(left: &JinjaValue, right: &JinjaValue) -> Result<JinjaValue, Error> {
     limits::items(left.len().unwrap_or(0) + right.len().unwrap_or(0))?;
     let both = (left.downcast_object_ref::<List>(), right.downcast_object_ref::<List>());
     if let (Some(left), Some(right)) = both {
@@ -70,7 +72,7 @@ fn lists_joined(left: &JinjaValue, right: &JinjaValue) -> Result<JinjaValue, Err
     Ok(list(items(left)?.into_iter().chain(items(right)?)))
 }
 
-/// Does `+` for numbers, texts, lists, tuples, and for moments and the time between them.
+/// Implements `+` for numbers, strings, lists, tuples, datetimes and timedeltas.
 pub(crate) fn add(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numbers(&left, &right)? {
         Some(Numbers::Whole(x, y)) => return integers::to_jinja(x + y),
@@ -89,12 +91,12 @@ pub(crate) fn add(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Err
         return Ok(JinjaValue::from(Tuple::from(items(&left)?.into_iter().chain(items(&right)?).collect::<Vec<_>>())));
     }
     if is_list(&left) && is_list(&right) {
-        return lists_joined(&left, &right);
+        return concatenate_lists(&left, &right);
     }
     if let Some(result) = datetime::arithmetic::apply("+", &left, &right) {
         return result;
     }
-    needed(&left, &right)?;
+    check_operands(&left, &right)?;
     match python_type(&left) {
         sequence @ ("str" | "list" | "tuple") => {
             Err(refuse(format!("can only concatenate {sequence} (not \"{}\") to {sequence}", python_type(&right))))
@@ -103,7 +105,7 @@ pub(crate) fn add(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Err
     }
 }
 
-/// Does `-` for numbers, and for moments and the time between them.
+/// Implements `-` for numbers, datetimes and timedeltas.
 pub(crate) fn subtract(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     if let Some(result) = datetime::arithmetic::apply("-", &left, &right) {
         return result;
@@ -112,13 +114,13 @@ pub(crate) fn subtract(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
         Some(Numbers::Whole(x, y)) => integers::to_jinja(x - y),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x - y)),
         None => {
-            needed(&left, &right)?;
+            check_operands(&left, &right)?;
             Err(unsupported("-", &left, &right))
         }
     }
 }
 
-/// Does `*` for numbers, and repeats a text or list.
+/// Implements `*`: multiplies numbers, or repeats a string or list.
 pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     if let Some(result) = datetime::arithmetic::apply("*", &left, &right) {
         return result;
@@ -128,7 +130,7 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
         Some(Numbers::Float(x, y)) => return Ok(JinjaValue::from(x * y)),
         None => {}
     }
-    needed(&left, &right)?;
+    check_operands(&left, &right)?;
     let is_sequence = |v: &JinjaValue| v.as_bytes().is_some() || v.is_tuple() || is_list(v);
     let (sequence, times) = match (is_sequence(&left), is_sequence(&right)) {
         (true, false) => (&left, &right),
@@ -156,7 +158,7 @@ pub(crate) fn multiply(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue
     Ok(if sequence.is_tuple() { JinjaValue::from(Tuple::from(all.collect::<Vec<_>>())) } else { list(all) })
 }
 
-/// Does `/`, whose result is always a float.
+/// Implements `/`, whose result is always a float.
 pub(crate) fn divide(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     if let Some(result) = datetime::arithmetic::apply("/", &left, &right) {
         return result;
@@ -167,7 +169,7 @@ pub(crate) fn divide(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, 
         Some(Numbers::Float(_, 0.0)) => Err(refuse("float division by zero")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(x / y)),
         None => {
-            needed(&left, &right)?;
+            check_operands(&left, &right)?;
             Err(unsupported("/", &left, &right))
         }
     }
@@ -185,7 +187,7 @@ fn float_div_mod(x: f64, y: f64) -> (f64, f64) {
     (if quotient == 0.0 { 0f64.copysign(x / y) } else { nearest }, remainder.copysign(y))
 }
 
-/// Does `//`: rounds the quotient down.
+/// Implements `//` (floor division).
 pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     if let Some(result) = datetime::arithmetic::apply("//", &left, &right) {
         return result;
@@ -196,13 +198,13 @@ pub(crate) fn divide_floored(left: JinjaValue, right: JinjaValue) -> Result<Jinj
         Some(Numbers::Float(_, 0.0)) => Err(refuse("float floor division by zero")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(float_div_mod(x, y).0)),
         None => {
-            needed(&left, &right)?;
+            check_operands(&left, &right)?;
             Err(unsupported("//", &left, &right))
         }
     }
 }
 
-/// Does `**`.
+/// Implements `**`.
 pub(crate) fn power(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     match numbers(&left, &right)? {
         Some(Numbers::Whole(x, y)) if x.bits() <= 1 && y.is_positive() => integers::to_jinja(if y.is_odd() { x } else { x.abs() }),
@@ -220,13 +222,13 @@ pub(crate) fn power(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, E
             _ => Err(refuse("the result of `**` is too large for a float")),
         },
         None => {
-            needed(&left, &right)?;
+            check_operands(&left, &right)?;
             Err(unsupported("** or pow()", &left, &right))
         }
     }
 }
 
-/// Does `%`: formats a text, or returns the remainder of numbers with the divisor's sign.
+/// Implements `%`: formats a string, or returns the remainder with the divisor's sign.
 pub(crate) fn modulo(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     if let Some(result) = datetime::arithmetic::apply("%", &left, &right) {
         return result;
@@ -241,13 +243,13 @@ pub(crate) fn modulo(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, 
         Some(Numbers::Float(_, 0.0)) => Err(refuse("float modulo")),
         Some(Numbers::Float(x, y)) => Ok(JinjaValue::from(float_div_mod(x, y).1)),
         None => {
-            needed(&left, &right)?;
+            check_operands(&left, &right)?;
             Err(unsupported("%", &left, &right))
         }
     }
 }
 
-/// Does unary `-`.
+/// Implements unary `-`.
 pub(crate) fn negate(value: JinjaValue) -> Result<JinjaValue, Error> {
     match integers::from_jinja(&value) {
         Some(integer) => integers::to_jinja(-integer),
@@ -264,7 +266,8 @@ thread_local! {
     static PREVIOUS_OPERAND: Cell<JinjaValue> = const { Cell::new(JinjaValue::UNDEFINED) };
 }
 
-/// Does one link of `a < b <= c`, and keeps the right operand for the next link.
+/// Evaluates one comparison of a chain such as `a < b <= c`, and saves the right operand for the
+/// next.
 pub(crate) fn compare_in_chain(left: JinjaValue, operator: &str, right: JinjaValue) -> Result<bool, Error> {
     let holds = match operator {
         "==" => comparison::equal(&left, &right)?,
@@ -285,7 +288,7 @@ pub(crate) fn previous_operand() -> JinjaValue {
     PREVIOUS_OPERAND.take()
 }
 
-/// Does `~`: joins the texts of both.
+/// Implements `~`: concatenates both operands as strings.
 pub(crate) fn concatenate(left: JinjaValue, right: JinjaValue) -> Result<JinjaValue, Error> {
     let (left, right) = (text_of(&left)?, text_of(&right)?);
     limits::text(left.len() + right.len())?;

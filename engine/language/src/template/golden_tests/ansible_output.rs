@@ -1,4 +1,4 @@
-//! What ansible-core 2.19 was seen to print, by what the templates use.
+//! Output recorded from ansible-core 2.19, grouped by template feature.
 
 use super::*;
 
@@ -51,13 +51,13 @@ fn loops_run_over_items_with_commas() {
     ]);
 }
 
-/// As the collection `community.general` documents it.
+/// The expected output follows the `community.general` documentation.
 #[test]
 fn pairs_make_a_dictionary() {
     print_as_seen(&[("{{ ['a', 'b'] | zip([1, 2]) | community.general.dict }}", "{'a': 1, 'b': 2}")]);
 }
 
-/// 2.19.14 refuses the ones with `default`; later releases print so.
+/// ansible-core 2.19.14 rejects the cases that use `default`. Their output is from later releases.
 #[test]
 fn an_if_without_else_is_undefined_and_prints_nothing() {
     print_as_seen(&[
@@ -100,7 +100,7 @@ fn dates() {
     assert!(value("{{ '2024-02-30' | to_datetime('%Y-%m-%d') }}", &empty_scope()).is_err());
 }
 
-/// With passlib and without it, 2.19.14 hashes alike.
+/// ansible-core 2.19.14 produces the same hashes with and without passlib.
 #[test]
 fn passwords_and_seeded_choices() {
     print_as_seen(&[
@@ -167,7 +167,7 @@ fn kept_passwords_stay() {
         value("{{ '96RaapZT' | password_hash('md5', 'TpL78PUb') }}", &empty_scope()).unwrap().to_string()
     );
 
-    // As for many hosts at once.
+    // Simulate many hosts looking up the password concurrently.
     std::fs::remove_file(&file).unwrap();
     let made: std::collections::HashSet<String> = std::thread::scope(|scope| {
         let hosts: Vec<_> = (0..16).map(|_| scope.spawn(|| asked("length=30"))).collect();

@@ -1,4 +1,4 @@
-//! Of files that are rendered once for hosts that see the same.
+//! Tests that a file is rendered only once for hosts with the same variable values.
 
 use crate::source::{Place, Source};
 use crate::template::rendering::files;
@@ -24,7 +24,7 @@ impl Scopes for Fleet {
     }
 }
 
-/// What a host knows, and how old that is.
+/// A host's variables and their version counter.
 struct Host(IndexMap<String, Binding>, Arc<AtomicU64>);
 
 impl Scope for Host {
@@ -42,7 +42,8 @@ impl Scope for Host {
     }
 }
 
-/// Returns two hosts that know of a third, and share a variable that is written once and reads one of each host.
+/// Returns two hosts that see a third through `hostvars`. They share one variable definition, which
+/// reads a per-host variable.
 fn hosts(port: [i64; 2]) -> ([Arc<dyn Scope>; 2], Arc<AtomicU64>) {
     let age = Arc::new(AtomicU64::new(0));
     let shared: Node = golden_tests::written("{{ port + 1 }}");
@@ -60,8 +61,8 @@ fn hosts(port: [i64; 2]) -> ([Arc<dyn Scope>; 2], Arc<AtomicU64>) {
     ([host("first", port[0]), host("second", port[1])], age)
 }
 
-/// Returns what a file comes to on hosts in turn, and how often it was rendered.
-fn rendered(memo: &RenderCache<FileKey, Value>, text: &str, hosts: &[Arc<dyn Scope>]) -> (Vec<String>, u32) {
+/// Renders a file for each host. Returns the results and the number of uncached renders.
+fn render_on_hosts(memo: &RenderCache<FileKey, Value>, text: &str, hosts: &[Arc<dyn Scope>]) -> (Vec<String>, u32) {
     let (templates, times, source) = (Templates::new(), Cell::new(0), Source::new("peers.j2", text));
     let place = Place { source: source.clone(), line: 1, column: 1, length: 0 };
     let one = |scope: &Arc<dyn Scope>| {
@@ -74,34 +75,35 @@ fn rendered(memo: &RenderCache<FileKey, Value>, text: &str, hosts: &[Arc<dyn Sco
     (hosts.iter().map(one).collect(), times.get())
 }
 
-/// Asserts what a template file gives on two hosts with these ports, and that it was rendered `times` times.
+/// Asserts a template file's output on two hosts with these ports, and that it was rendered `times`
+/// times.
 #[track_caller]
-fn renders(text: &str, port: [i64; 2], wanted: [&str; 2], times: u32) {
+fn assert_renders(text: &str, port: [i64; 2], wanted: [&str; 2], times: u32) {
     let (hosts, _) = hosts(port);
-    let (texts, took) = rendered(&RenderCache::default(), text, &hosts);
+    let (texts, took) = render_on_hosts(&RenderCache::default(), text, &hosts);
     assert_eq!((texts, took), (wanted.map(str::to_owned).into(), times), "{text}");
 }
 
 #[test]
 fn what_sees_the_same_is_rendered_once() {
-    renders("port {{ port }}", [1, 1], ["port 1", "port 1"], 1);
-    renders("port {{ port }}", [1, 2], ["port 1", "port 2"], 2);
-    renders("{{ inventory_hostname }}", [1, 1], ["first", "second"], 2);
-    // A variable counts by what it reads.
-    renders("next {{ next }}", [1, 1], ["next 2", "next 2"], 1);
-    renders("next {{ next }}", [1, 2], ["next 2", "next 3"], 2);
-    // What is not there counts as well.
-    renders("{{ missing | default(port) }}", [1, 1], ["1", "1"], 1);
-    renders("{% for h in hostvars %}{{ h }} {{ hostvars[h].address }}{% endfor %}", [1, 2], ["third 10.0.0.3"; 2], 1);
+    assert_renders("port {{ port }}", [1, 1], ["port 1", "port 1"], 1);
+    assert_renders("port {{ port }}", [1, 2], ["port 1", "port 2"], 2);
+    assert_renders("{{ inventory_hostname }}", [1, 1], ["first", "second"], 2);
+    // A templated variable is compared by the variables that it reads.
+    assert_renders("next {{ next }}", [1, 1], ["next 2", "next 2"], 1);
+    assert_renders("next {{ next }}", [1, 2], ["next 2", "next 3"], 2);
+    // Undefined variables are dependencies too.
+    assert_renders("{{ missing | default(port) }}", [1, 1], ["1", "1"], 1);
+    assert_renders("{% for h in hostvars %}{{ h }} {{ hostvars[h].address }}{% endfor %}", [1, 2], ["third 10.0.0.3"; 2], 1);
 }
 
 #[test]
 fn what_others_know_may_change() {
     let ([first, second], age) = hosts([1, 2]);
     let (memo, text) = (RenderCache::default(), "{{ hostvars['third'].address }}");
-    assert_eq!(rendered(&memo, text, &[first.clone(), second.clone()]).1, 1);
+    assert_eq!(render_on_hosts(&memo, text, &[first.clone(), second.clone()]).1, 1);
     age.fetch_add(1, Ordering::Relaxed);
-    assert_eq!(rendered(&memo, text, &[second, first]).1, 1);
+    assert_eq!(render_on_hosts(&memo, text, &[second, first]).1, 1);
 }
 
 #[test]
@@ -117,7 +119,7 @@ fn what_is_outside_is_asked_each_time() {
         "{{ '~root' | expanduser }}",
         "{{ '/tmp' is exists }}",
     ] {
-        assert_eq!(rendered(&RenderCache::default(), text, &[first.clone(), second.clone()]).1, 2, "{text}");
+        assert_eq!(render_on_hosts(&RenderCache::default(), text, &[first.clone(), second.clone()]).1, 2, "{text}");
     }
 }
 
@@ -129,7 +131,7 @@ fn each_host_has_its_own_values_and_conditions() {
         golden_tests::written("port > 50"),
         golden_tests::written("{{ {'a': [port % 2], 'b': 'x'} }}"),
     );
-    // So many that it is given up to keep what they come to, and once more.
+    // Use enough distinct hosts to disable caching, then repeat them.
     for port in (0..200).chain(0..200) {
         let ([host, _], _) = hosts([port, 0]);
         assert_eq!(templates.value(&value, &host).unwrap(), Value::Int(port + 1));

@@ -1,4 +1,4 @@
-//! What ansible-core 2.21 was seen to print where something is undefined along the way, or a template imports another.
+//! Output recorded from ansible-core 2.21 for undefined intermediate values and template imports.
 
 use super::*;
 
@@ -26,7 +26,7 @@ fn what_hangs_on_something_undefined_is_undefined_until_it_is_used() {
     }
     prints("{% set x = d.b.c %}{{ x | default(5) }}", &scope, "5");
     prints("{{ names[0:1] }}{{ names.index('x') }}{{ 'a,b'.split(',')[1:] | first }}", &scope, "['x']0b");
-    // Used all the same, it is an error that names what is missing.
+    // Using the value is an error that names the missing variable or attribute.
     for (template, missing) in [
         ("{{ true | ternary(d.b.c, 5) }}", "`d` has no attribute `b`"),
         ("{{ true | ternary(d.b.c, 5) }}", "`d` has no attribute `b`"),

@@ -1,4 +1,4 @@
-//! What the collection `ansible.utils` 6.0.3 was seen to print about network addresses.
+//! Output recorded from the network address filters of `ansible.utils` 6.0.3.
 
 use super::ansible_output::print_as_seen;
 

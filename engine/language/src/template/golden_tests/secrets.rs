@@ -1,15 +1,17 @@
-//! Lookups of secrets, asked from services of our own on this machine; what they return was seen with the original plugins.
+//! Tests secret lookups against local mock services. The expected results were recorded with the
+//! original plugins.
 
 use super::*;
 use serde_json::json;
 use services::test_support::serve;
 
-/// The key that `secrets.sops.yaml` was encrypted for, by age 1.1.1 and as SOPS documents its format.
+/// The age identity for `secrets.sops.yaml`, which was encrypted with age 1.1.1 following the
+/// documented SOPS format.
 const KEY: &str = "AGE-SECRET-KEY-1PWK4SCZNUUFAWVGVX6MFL0FU5DWHQTF46PXVV0DDGX5MJFJC4L0QU3EKYS";
 
 /// Asserts that a template renders to `wanted` and that the result is secret.
 #[track_caller]
-fn says(text: &str, scope: &Arc<dyn Scope>, wanted: &str) {
+fn assert_secret(text: &str, scope: &Arc<dyn Scope>, wanted: &str) {
     let value = value(text, scope).unwrap_or_else(|e| panic!("{text}: {}", message(&e)));
     assert_eq!((value.reveal().to_string().as_str(), value.has_secret()), (wanted, true), "{text}");
 }
@@ -44,10 +46,10 @@ fn a_vault_is_asked_once_and_its_answers_are_secret() {
         ("{{ lookup('community.hashi_vault.vault_kv1_get', 'shop').data.password }}", "p1"),
         ("{{ lookup('community.hashi_vault.vault_read', 'kv/shop').data.password }}", "p1"),
     ] {
-        says(text, &scope, wanted);
+        assert_secret(text, &scope, wanted);
     }
     assert_eq!(asked.lock().unwrap().len(), 2, "each path once");
-    says("{{ lookup('community.hashi_vault.vault_list', 'secret/metadata').data['keys'] | first }}", &scope, "shop");
+    assert_secret("{{ lookup('community.hashi_vault.vault_list', 'secret/metadata').data['keys'] | first }}", &scope, "shop");
     let sealed = value("{{ lookup('hashi_vault', 'secret/data/sealed') }}", &scope).unwrap_err();
     assert!(message(&sealed).contains("is sealed"), "{}", message(&sealed));
     let missing = value("{{ lookup('hashi_vault', 'secret/data/none') }}", &scope).unwrap_err();
@@ -62,7 +64,7 @@ fn a_login_is_done_once() {
     let scope =
         scope(&format!("{{ansible_hashi_vault_url: '{url}', ansible_hashi_vault_auth_method: approle, ansible_hashi_vault_role_id: r}}"));
     for path in ["secret/data/shop", "kv/shop"] {
-        says(&format!("{{{{ lookup('hashi_vault', '{path} secret_id=s') | length }}}}"), &scope, if path == "kv/shop" { "1" } else { "2" });
+        assert_secret(&format!("{{{{ lookup('hashi_vault', '{path} secret_id=s') | length }}}}"), &scope, if path == "kv/shop" { "1" } else { "2" });
     }
     let logins = asked.lock().unwrap().iter().filter(|line| line.contains("login")).count();
     assert_eq!(logins, 1);
@@ -116,9 +118,9 @@ fn files_of_sops() {
     std::fs::write(folder.path().join("changed.sops.yaml"), sealed.replace("all may read this", "all may change this")).unwrap();
     let scope = data([("folder", Value::from(folder.path().display().to_string())), ("sops_age_key", Value::str(KEY))]);
     let lookup = "lookup('community.sops.sops', 'shop.sops.yaml'";
-    says(&format!("{{{{ ({lookup}) | from_yaml).db.password }}}}"), &scope, "correct horse");
-    says(&format!("{{{{ ({lookup}) | from_yaml).ports | sum }}}}"), &scope, "5434.5");
-    says(&format!("{{{{ {lookup}, extract='[\"db\"][\"user\"]') }}}}"), &scope, "shop");
+    assert_secret(&format!("{{{{ ({lookup}) | from_yaml).db.password }}}}"), &scope, "correct horse");
+    assert_secret(&format!("{{{{ ({lookup}) | from_yaml).ports | sum }}}}"), &scope, "5434.5");
+    assert_secret(&format!("{{{{ {lookup}, extract='[\"db\"][\"user\"]') }}}}"), &scope, "shop");
     assert!(value(&format!("{{{{ {lookup}) }}}}"), &scope).unwrap().has_secret());
     let changed = value("{{ lookup('community.sops.sops', 'changed.sops.yaml') }}", &scope).unwrap_err();
     assert!(changed.words().contains("it was changed without SOPS"), "{}", message(&changed));
@@ -134,8 +136,8 @@ fn secrets_of_azure() {
     });
     let scope = scope("{}");
     let azure = format!("vault_url='{url}', adfs_authority_url='{url}/t', auth_source='auto', client_id='c', secret='s', tenant='t'");
-    says(&format!("{{{{ lookup('azure.azcollection.azure_keyvault_secret', 'db', {azure}) }}}}"), &scope, "k1");
-    says(&format!("{{{{ lookup('azure_keyvault_secret', 'db/old', {azure}) }}}}"), &scope, "k0");
+    assert_secret(&format!("{{{{ lookup('azure.azcollection.azure_keyvault_secret', 'db', {azure}) }}}}"), &scope, "k1");
+    assert_secret(&format!("{{{{ lookup('azure_keyvault_secret', 'db/old', {azure}) }}}}"), &scope, "k0");
     let missing = value(&format!("{{{{ lookup('azure_keyvault_secret', 'none', {azure}) }}}}"), &scope).unwrap_err();
     assert!(missing.words().contains("Failed to fetch secret none from http"), "{}", message(&missing));
 }

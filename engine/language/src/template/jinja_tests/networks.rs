@@ -1,4 +1,5 @@
-//! Tests of network addresses, as the collection `ansible.utils` has them; what is no address fails them all.
+//! Network address tests, compatible with `ansible.utils`. All are false for a value that is not an
+//! address.
 
 use super::{Test, text};
 use crate::template::filters::network::address::{Address, SHARED_ADDRESS_SPACE};
@@ -7,22 +8,22 @@ use minijinja::Error;
 use modules::value::Value;
 
 pub(crate) const TESTS: &[(&str, Test)] = &[
-    ("in_network", |c| within(c, |a, network| network.holds(a))),
-    ("subnet_of", |c| within(c, |a, network| network.holds(a))),
-    ("supernet_of", |c| within(c, |network, a| network.holds(a))),
-    ("in_any_network", |c| among(c, |count| count > 0)),
-    ("in_one_network", |c| among(c, |count| count == 1)),
-    ("private", |c| single(c, |a| unmapped(a).is_private() && !unmapped(a).is_in(&[SHARED_ADDRESS_SPACE]))),
-    ("public", |c| single(c, |a| !unmapped(a).is_private())),
-    ("loopback", |c| single(c, Address::is_loopback)),
-    ("multicast", |c| single(c, Address::is_multicast)),
-    ("unspecified", |c| single(c, |a| a.value == 0)),
-    ("reserved", |c| single(c, |a| !a.is_v6 && a.value >> 28 == 15)),
-    ("ipv6_ipv4_mapped", |c| single(c, |a| a.is_v6 && a.value >> 32 == 0xffff)),
-    ("ipv6_sixtofour", |c| single(c, |a| a.is_v6 && a.value >> 112 == 0x2002)),
-    ("ipv6_teredo", |c| single(c, |a| a.is_v6 && a.value >> 96 == 0x2001_0000)),
-    ("ipv4_netmask", |c| single(c, |a| !a.is_v6 && a.value != 0 && is_run(!(a.value as u32)))),
-    ("ipv4_hostmask", |c| single(c, |a| !a.is_v6 && is_run(a.value as u32))),
+    ("in_network", |c| test_against_network(c, |a, network| network.holds(a))),
+    ("subnet_of", |c| test_against_network(c, |a, network| network.holds(a))),
+    ("supernet_of", |c| test_against_network(c, |network, a| network.holds(a))),
+    ("in_any_network", |c| test_network_count(c, |count| count > 0)),
+    ("in_one_network", |c| test_network_count(c, |count| count == 1)),
+    ("private", |c| test_bare_address(c, |a| unmapped(a).is_private() && !unmapped(a).is_in(&[SHARED_ADDRESS_SPACE]))),
+    ("public", |c| test_bare_address(c, |a| !unmapped(a).is_private())),
+    ("loopback", |c| test_bare_address(c, Address::is_loopback)),
+    ("multicast", |c| test_bare_address(c, Address::is_multicast)),
+    ("unspecified", |c| test_bare_address(c, |a| a.value == 0)),
+    ("reserved", |c| test_bare_address(c, |a| !a.is_v6 && a.value >> 28 == 15)),
+    ("ipv6_ipv4_mapped", |c| test_bare_address(c, |a| a.is_v6 && a.value >> 32 == 0xffff)),
+    ("ipv6_sixtofour", |c| test_bare_address(c, |a| a.is_v6 && a.value >> 112 == 0x2002)),
+    ("ipv6_teredo", |c| test_bare_address(c, |a| a.is_v6 && a.value >> 96 == 0x2001_0000)),
+    ("ipv4_netmask", |c| test_bare_address(c, |a| !a.is_v6 && a.value != 0 && is_low_bit_mask(!(a.value as u32)))),
+    ("ipv4_hostmask", |c| test_bare_address(c, |a| !a.is_v6 && is_low_bit_mask(a.value as u32))),
     ("mac", mac),
 ];
 
@@ -38,26 +39,27 @@ fn unmapped(address: &Address) -> Address {
 }
 
 /// Returns true if the tested value is an address without a prefix length that satisfies `holds`.
-fn single(call: &Call, holds: fn(&Address) -> bool) -> Result<bool, Error> {
+fn test_bare_address(call: &Call, holds: fn(&Address) -> bool) -> Result<bool, Error> {
     Ok(tested_address(call)?.is_some_and(|a| a.is_bare && holds(&a)))
 }
 
 /// Returns true if the tested value and the `network` argument both parse and satisfy `holds`, in that order.
-fn within(call: &Call, holds: fn(&Address, &Address) -> bool) -> Result<bool, Error> {
+fn test_against_network(call: &Call, holds: fn(&Address, &Address) -> bool) -> Result<bool, Error> {
     let other = Address::parse_strict(&call.needs(0, "network")?.to_string());
     Ok(matches!((tested_address(call)?, other), (Some(a), Some(b)) if holds(&a, &b)))
 }
 
-/// Counts how many of the `networks` argument contain the tested address, and returns whether `enough` accepts that count.
-fn among(call: &Call, enough: fn(usize) -> bool) -> Result<bool, Error> {
+/// Counts the entries of the `networks` argument that contain the tested address, and returns
+/// whether `enough` accepts that count.
+fn test_network_count(call: &Call, enough: fn(usize) -> bool) -> Result<bool, Error> {
     let Some(a) = tested_address(call)? else { return Ok(false) };
     let networks = call.needs(0, "networks")?;
     let parsed = networks.as_list().unwrap_or_default().iter().map(Value::to_string).filter_map(|n| Address::parse_strict(&n));
     Ok(enough(parsed.filter(|n| n.holds(&a)).count()))
 }
 
-/// Returns true if the bits are ones from the right, without a gap.
-fn is_run(bits: u32) -> bool {
+/// Returns true if the set bits are contiguous and start at the least significant bit.
+fn is_low_bit_mask(bits: u32) -> bool {
     bits & bits.wrapping_add(1) == 0
 }
 

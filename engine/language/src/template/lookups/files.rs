@@ -25,13 +25,13 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     ("first_found", first_found),
 ];
 
-/// Returns a path as lookups give it: from the root.
+/// Returns the absolute path as a value, which is how lookups return paths.
 fn absolute(path: &Path) -> Value {
     Value::from(std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string())
 }
 
 /// Returns the candidate paths of the file `name` on the search path for `kind` (`files`, `templates`, `vars`).
-fn places(request: &Request<'_>, name: &str, kind: &str) -> Vec<PathBuf> {
+fn candidate_paths(request: &Request<'_>, name: &str, kind: &str) -> Vec<PathBuf> {
     let name = paths::expanded_user(name);
     let folders = request.frame.search_path(kind);
     folders.iter().map(|f| f.join(&name)).chain(Path::new(&name).is_absolute().then(|| PathBuf::from(&name))).collect()
@@ -42,10 +42,11 @@ fn places(request: &Request<'_>, name: &str, kind: &str) -> Vec<PathBuf> {
 /// # Errors
 /// In a plan, if an earlier task may create the file.
 pub(super) fn located(request: &Request<'_>, name: &str, kind: &str) -> Result<Option<PathBuf>, Error> {
-    found(planned::first(places(request, name, kind), false))
+    found(planned::first(candidate_paths(request, name, kind), false))
 }
 
-/// Converts a search result to the path or `None`; a result that only apply can tell becomes an "unknown" error.
+/// Converts a search result to the path or `None`. A result that is unknown until apply becomes an
+/// "unknown" error.
 fn found(found: Found) -> Result<Option<PathBuf>, Error> {
     match found {
         Found::There(path) => Ok(Some(path)),
@@ -92,7 +93,7 @@ fn file(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     request.texts().map(read).collect()
 }
 
-/// Returns the whole content, encrypted or not.
+/// Returns the full content of each file, decrypted if it is vaulted.
 fn unvault(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     request.texts().map(|name| Ok(Value::from(contents(request, &name, "files")?.1))).collect()
 }
@@ -137,8 +138,8 @@ fn template_variables(request: &Request<'_>, name: &str, path: &Path) -> indexma
     names
 }
 
-/// Returns the files that match a pattern, as a plan leaves them.
-fn globbed(pattern: &Path) -> Result<Vec<PathBuf>, Error> {
+/// Returns the files that match a pattern once the planned changes are made.
+fn planned_glob(pattern: &Path) -> Result<Vec<PathBuf>, Error> {
     let whole = std::path::absolute(pattern).unwrap_or_else(|_| pattern.to_owned());
     let matcher = glob_regex(&whole.to_string_lossy());
     let fits = |path: &str| matcher.as_ref().is_some_and(|matcher| matcher.is_match(path).unwrap_or(false));
@@ -152,10 +153,10 @@ fn fileglob(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     for term in request.texts() {
         let term = paths::expanded_user(&term);
         let found = match Path::new(&term).is_absolute() {
-            true => globbed(Path::new(&term))?,
+            true => planned_glob(Path::new(&term))?,
             false => {
                 let found =
-                    folders.iter().map(|folder| globbed(&folder.join(&term))).find(|found| !matches!(found, Ok(files) if files.is_empty()));
+                    folders.iter().map(|folder| planned_glob(&folder.join(&term))).find(|found| !matches!(found, Ok(files) if files.is_empty()));
                 found.transpose()?.unwrap_or_default()
             }
         };
@@ -167,7 +168,7 @@ fn fileglob(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 fn filetree(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for name in request.texts() {
-        let root = places(request, &name, "files").iter().map(|place| planned::at(place, false)).find(|found| *found != Found::Missing);
+        let root = candidate_paths(request, &name, "files").iter().map(|place| planned::at(place, false)).find(|found| *found != Found::Missing);
         if let Some(root) = found(root.unwrap_or(Found::Missing))? {
             walk(&root, &root, &mut out)?;
         }
@@ -213,7 +214,7 @@ fn walk(root: &Path, folder: &Path, out: &mut Vec<Value>) -> Result<(), Error> {
     Ok(())
 }
 
-/// Splits an option, a string or a list of strings, into names at the separators `between`.
+/// Splits an option (a string or a list of strings) into names at the separators in `between`.
 fn names(value: Option<&Value>, between: &[char]) -> Vec<String> {
     match value {
         None | Some(Value::Null) => Vec::new(),
@@ -254,8 +255,9 @@ fn first_found(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     }
     let mut missing = Vec::new();
     for path in &wanted {
-        for place in places(request, &path.display().to_string(), request.folder) {
-            // One that may be made and is not named anywhere does not keep the next from being found.
+        for place in candidate_paths(request, &path.display().to_string(), request.folder) {
+            // A candidate that a task might create, but that no task mentions, does not stop the
+            // search.
             match found(planned::at(&place, false))? {
                 Some(found) => return Ok(vec![absolute(&found)]),
                 None => missing.push(place),

@@ -1,17 +1,17 @@
-//! Options written into a term: `key name=value other="a b"`.
+//! Inline options in a lookup term: `key name=value other="a b"`.
 
 use super::Request;
 use crate::template::values::errors::refuse;
 use minijinja::Error;
 
-/// A term taken apart.
+/// A parsed term.
 pub(crate) struct Inline {
-    /// What is no option.
+    /// The part of the term that is not an option.
     pub(crate) key: String,
     options: Vec<(String, String)>,
 }
 
-/// Splits a text at spaces and line breaks outside quotes; the words keep their quotes.
+/// Splits a string at spaces and line breaks outside quotes. The words keep their quotes.
 fn words(text: &str) -> Vec<String> {
     let mut out = vec![String::new()];
     let mut quote = None;
@@ -43,7 +43,7 @@ impl Inline {
     /// Parses a lookup term into its key and its `name=value` options.
     ///
     /// # Errors
-    /// Options that are not among `known`.
+    /// An option is not listed in `known`.
     pub(crate) fn parse(term: &str, known: &[&str]) -> Result<Inline, Error> {
         let (mut key, mut options) = (Vec::new(), Vec::new());
         for word in words(term) {
@@ -56,7 +56,7 @@ impl Inline {
         Ok(Inline { key: key.join(" "), options })
     }
 
-    /// Returns an option of the term, else of the whole lookup.
+    /// Returns an option from the term, falling back to the lookup's keyword arguments.
     pub(crate) fn text(&self, request: &Request<'_>, name: &str) -> Result<Option<String>, Error> {
         match self.options.iter().rfind(|(n, _)| n == name) {
             Some((_, value)) => Ok(Some(value.clone())),
@@ -64,7 +64,7 @@ impl Inline {
         }
     }
 
-    /// Returns an option as a truth value.
+    /// Returns an option as a boolean.
     pub(crate) fn flag(&self, request: &Request<'_>, name: &str) -> Result<Option<bool>, Error> {
         let truth = |text: String| matches!(text.to_lowercase().as_str(), "true" | "yes" | "on" | "1" | "y" | "t");
         Ok(self.text(request, name)?.map(truth))

@@ -1,4 +1,4 @@
-//! Lookups that arrange what they are given.
+//! Lookups that only rearrange their terms.
 
 use super::{Lookup, Request};
 use crate::diagnostic::{Diagnostic, Kind};
@@ -8,12 +8,12 @@ use minijinja::Error;
 use modules::value::Value;
 
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
-    ("items", |r| Ok(one_level(&r.terms))),
+    ("items", |r| Ok(flatten_once(&r.terms))),
     ("list", |r| Ok(r.terms.clone())),
-    ("flattened", |r| Ok(flat(&r.terms))),
+    ("flattened", |r| Ok(flatten_all(&r.terms))),
     ("dict", dict),
     ("indexed_items", |r| {
-        let items = one_level(&r.terms).into_iter().enumerate();
+        let items = flatten_once(&r.terms).into_iter().enumerate();
         Ok(items.map(|(i, v)| Value::list([Value::from(i), v])).collect())
     }),
     ("together", |r| {
@@ -46,7 +46,7 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
         }
         let path: Vec<Value> = key.split('.').map(Value::str).collect();
         let pairs = subelements(list, &path, skip)?;
-        Ok(pairs.into_iter().map(|[item, entry]| Value::list([without(&item, &path), entry])).collect())
+        Ok(pairs.into_iter().map(|[item, entry]| Value::list([remove_path(&item, &path), entry])).collect())
     }),
     ("random_choice", |r| {
         use std::hash::{BuildHasher, Hasher};
@@ -61,16 +61,16 @@ fn listed(value: &Value) -> Vec<Value> {
 }
 
 /// Flattens the terms by one level.
-fn one_level(terms: &[Value]) -> Vec<Value> {
+fn flatten_once(terms: &[Value]) -> Vec<Value> {
     terms.iter().flat_map(listed).collect()
 }
 
 /// Flattens the terms at every depth, dropping nulls and the strings `None` and `null`.
-fn flat(terms: &[Value]) -> Vec<Value> {
+fn flatten_all(terms: &[Value]) -> Vec<Value> {
     let mut out = Vec::new();
     for term in terms {
         match term {
-            Value::List(l) => out.extend(flat(l)),
+            Value::List(l) => out.extend(flatten_all(l)),
             Value::Null => {}
             Value::Str(s) if matches!(s.as_ref(), "None" | "null") => {}
             other => out.push(other.clone()),
@@ -100,11 +100,11 @@ fn nested(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(if request.terms.is_empty() { Vec::new() } else { rows.into_iter().map(Value::list).collect() })
 }
 
-/// Returns an item without what stands at a path in it.
-fn without(item: &Value, path: &[Value]) -> Value {
+/// Returns a copy of an item with the value at `path` removed.
+fn remove_path(item: &Value, path: &[Value]) -> Value {
     let (Some(map), Some((key, deeper))) = (item.as_map(), path.split_first()) else { return item.clone() };
     let mut left = map.clone();
-    match left.get(key).filter(|_| !deeper.is_empty()).map(|inner| without(inner, deeper)) {
+    match left.get(key).filter(|_| !deeper.is_empty()).map(|inner| remove_path(inner, deeper)) {
         Some(inner) => drop(left.insert(key.clone(), inner)),
         None => drop(left.shift_remove(key)),
     }

@@ -1,4 +1,4 @@
-//! The lookup of passwords: made once, kept in a file, hashed on demand.
+//! The `password` lookup: generates a password once, stores it in a file, and optionally hashes it.
 
 use super::{Lookup, Request};
 use crate::files::planned::{self, Found};
@@ -13,25 +13,25 @@ use std::sync::{Mutex, PoisonError};
 
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[("password", |r| r.texts().map(|t| password(r, &t)).collect())];
 
-/// Several hosts ask for the same password at once: one of them makes it.
-static MAKING: Mutex<()> = Mutex::new(());
+/// Ensures that only one host generates a password when several request it concurrently.
+static GENERATION_LOCK: Mutex<()> = Mutex::new(());
 
 const OPTIONS: [&str; 5] = ["length", "chars", "encrypt", "ident", "seed"];
 
-/// What a password's file holds: `PASSWORD salt=SALT ident=IDENT`.
+/// The content of a password file: `PASSWORD salt=SALT ident=IDENT`.
 #[derive(Default)]
-struct Kept {
+struct PasswordFile {
     password: String,
     salt: Option<String>,
     ident: Option<String>,
 }
 
-impl Kept {
-    fn parse(text: &str) -> Kept {
+impl PasswordFile {
+    fn parse(text: &str) -> PasswordFile {
         let line = text.trim_end_matches('\n');
         let (line, ident) = line.rsplit_once(" ident=").map_or((line, None), |(l, i)| (l, Some(i.to_owned())));
         let (line, salt) = line.rsplit_once(" salt=").map_or((line, None), |(l, s)| (l, Some(s.to_owned())));
-        Kept { password: line.to_owned(), salt, ident }
+        PasswordFile { password: line.to_owned(), salt, ident }
     }
 
     /// Formats the line of a password file: `PASSWORD salt=SALT ident=IDENT`, without the parts that are unset.
@@ -42,8 +42,8 @@ impl Kept {
     }
 }
 
-/// Does `path length=20 chars=ascii_letters,digits encrypt=sha512_crypt seed=x`: returns the password that a file keeps, which is made when
-/// there is none.
+/// Handles a term such as `path length=20 chars=ascii_letters,digits encrypt=sha512_crypt seed=x`.
+/// Returns the password stored in the file, generating it if there is none.
 fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     let cut = OPTIONS.iter().filter_map(|o| term.find(&format!(" {o}="))).min();
     let (path, options) = term.split_at(cut.unwrap_or(term.len()));
@@ -59,10 +59,10 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     taint::mark_secret();
     let path = match Path::new(path).is_absolute() {
         true => PathBuf::from(path),
-        false => beside_playbook(request).join(path),
+        false => playbook_dir(request).join(path),
     };
     let is_kept = path != Path::new("/dev/null");
-    let _making = MAKING.lock().unwrap_or_else(PoisonError::into_inner);
+    let _making = GENERATION_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
     if let Found::Open(why) = planned::at(&path, true) {
         return Err(taint::unknown(&why));
     }
@@ -72,7 +72,7 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
         Ok(None) => std::fs::read_to_string(&path).ok(),
         Err(_) => None,
     };
-    let before = text.as_deref().map(Kept::parse);
+    let before = text.as_deref().map(PasswordFile::parse);
     let is_complete = before.as_ref().is_some_and(|k| scheme.is_none() || k.salt.is_some());
     let is_plan = || request.frame.is_prediction() || request.frame.lookup("ansible_check_mode").is_some_and(|v| v.is_true());
     if is_kept && !is_complete && is_plan() {
@@ -81,7 +81,7 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
     }
     let mut kept = match before {
         Some(kept) => kept,
-        None => Kept { password: generated(&chars, length, seed.as_ref())?, ..Kept::default() },
+        None => PasswordFile { password: generated(&chars, length, seed.as_ref())?, ..PasswordFile::default() },
     };
     if let Some(scheme) = scheme.filter(|_| kept.salt.is_none()) {
         kept.salt = Some(scheme.salt()?);
@@ -100,13 +100,13 @@ fn password(request: &Request<'_>, term: &str) -> Result<Value, Error> {
 }
 
 /// Returns `playbook_dir`, or an empty path if it is not set.
-fn beside_playbook(request: &Request<'_>) -> PathBuf {
+fn playbook_dir(request: &Request<'_>) -> PathBuf {
     let folder = request.frame.lookup("playbook_dir").and_then(|d| d.as_str().map(PathBuf::from));
     folder.unwrap_or_default()
 }
 
-/// Writes a password file atomically, creating its folders with mode 0700.
-fn write_password_file(path: &Path, kept: &Kept) -> std::io::Result<()> {
+/// Writes a password file atomically, creating its parent directories with mode 0700.
+fn write_password_file(path: &Path, kept: &PasswordFile) -> std::io::Result<()> {
     let folder = path.parent().unwrap_or(Path::new("/"));
     std::os::unix::fs::DirBuilderExt::mode(std::fs::DirBuilder::new().recursive(true), 0o700).create(folder)?;
     let mut file = tempfile::Builder::new().prefix(".password").tempfile_in(folder)?;
@@ -116,8 +116,8 @@ fn write_password_file(path: &Path, kept: &Kept) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Expands the `chars` option, a list or comma-separated, to characters: set names such as `digits` give their members, all else stands for
-/// itself.
+/// Expands the `chars` option (a list or comma-separated string) to characters. Set names such as
+/// `digits` expand to their members; anything else is literal.
 fn alphabet(given: Option<&Value>) -> Vec<char> {
     let names: Vec<String> = match given {
         None | Some(Value::Null) => ["ascii_letters", "digits", ".,:-_"].map(str::to_owned).to_vec(),

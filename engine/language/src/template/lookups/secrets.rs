@@ -1,5 +1,6 @@
-//! Lookups of secrets that others keep: vaults, clouds, password managers, files of SOPS. Each is asked once a run, whoever wants its answer,
-//! and what it says is secret everywhere.
+//! Lookups in external secret stores: vaults, cloud services, password managers and SOPS files.
+//! Each request is made once per run and shared by all callers, and the result is always marked
+//! secret.
 
 mod aws;
 mod azure;
@@ -23,7 +24,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// By the names of now, and those that they had.
+/// The lookups, under their current and former names.
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     ("hashi_vault", hashi_vault::any),
     ("vault_list", hashi_vault::list),
@@ -42,57 +43,61 @@ pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[
     ("bitwarden", programs::bitwarden),
 ];
 
-/// Answers by what was asked, of this run.
-static KNOWN: LazyLock<Mutex<HashMap<String, Slot>>> = LazyLock::new(Mutex::default);
+/// The responses cached in this run, keyed by request.
+static RESPONSE_CACHE: LazyLock<Mutex<HashMap<String, Slot>>> = LazyLock::new(Mutex::default);
 
-/// One question: who asks it keeps the others waiting.
-type Slot = Arc<Mutex<Option<Known>>>;
+/// The cache entry for one request. Its lock makes other callers wait while the request is in
+/// flight.
+type Slot = Arc<Mutex<Option<CachedResponse>>>;
 
-struct Known {
+struct CachedResponse {
     answer: Answer,
     since: Instant,
     lasts: Option<Duration>,
 }
 
-impl Known {
-    /// Returns true if the cached answer is valid for a request made at `asked`: a value until its lease ends, a failure only for requests
-    /// that were already waiting.
+impl CachedResponse {
+    /// Returns true if the cached response is valid for a request made at `asked`. A value is valid
+    /// until its lease expires, and a failure only for requests that were already waiting.
     fn counts(&self, asked: Instant) -> bool {
         match &self.answer {
             Ok(_) => self.lasts.is_none_or(|lasts| self.since.elapsed() < lasts),
-            // Who has waited for it would only be told the same. Who asks later may have mended it.
+            // Callers that were waiting would get the same error. Later callers retry, because the
+            // problem may have been fixed.
             Err(_) => asked < self.since,
         }
     }
 }
 
-/// What came of a question: the service's answer, or its refusal.
+/// The service's response or error.
 type Answer = Result<Value, Failure>;
 
-/// Returns the cached answer for the key `question`, calling `ask` if there is none while other callers wait. It is cached for the run, or
-/// for the lease that `ask` returns; the inner error is the service's.
+/// Returns the cached response for the key `question`. On a miss, calls `ask` while other callers
+/// wait. The response is cached for the run, or for the lease that `ask` returns. The inner error
+/// is the service's.
 ///
 /// # Errors
-/// If a task before this one is not over: it may put the secret there.
+/// An earlier task, which may create the secret, has not finished.
 fn once(request: &Request<'_>, question: &str, ask: impl FnOnce() -> services::Result<(Value, Option<Duration>)>) -> Result<Answer, Error> {
     let asked = Instant::now();
-    let slot = KNOWN.lock().unwrap_or_else(PoisonError::into_inner).entry(question.to_owned()).or_default().clone();
+    let slot = RESPONSE_CACHE.lock().unwrap_or_else(PoisonError::into_inner).entry(question.to_owned()).or_default().clone();
     let mut known = slot.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(known) = known.as_ref().filter(|known| known.counts(asked)) {
-        return Ok(guarded(&known.answer));
+        return Ok(track_secret(&known.answer));
     }
     frame::in_time(Some(request.frame))?;
     let (answer, lasts) = match ask() {
         Ok((answer, lasts)) => (Ok(answer), lasts),
         Err(failure) => (Err(*failure), None),
     };
-    let answer = guarded(&answer);
-    *known = Some(Known { answer: answer.clone(), since: Instant::now(), lasts });
+    let answer = track_secret(&answer);
+    *known = Some(CachedResponse { answer: answer.clone(), since: Instant::now(), lasts });
     Ok(answer)
 }
 
-/// Returns a copy of the answer, after marking the rendering as secret so that messages do not quote it.
-fn guarded(answer: &Answer) -> Answer {
+/// Marks the current render as secret, so that messages do not quote it, and returns a copy of the
+/// response.
+fn track_secret(answer: &Answer) -> Answer {
     if let Ok(value) = answer {
         taint::used_secret(&LazyValue::Data(value.clone()));
     }
@@ -107,11 +112,11 @@ fn failed(failure: Failure, said: Option<String>) -> Error {
     from_diagnostic(error.said(said.unwrap_or_else(|| failure.to_string())))
 }
 
-/// Delegates to the Python lookup `name` of an installed collection, for a feature (`what`) that the built-in one lacks. The result is
-/// secret.
+/// Delegates to the Python lookup `name` of an installed collection, for a feature (`what`) that
+/// the built-in lookup lacks. The result is secret.
 ///
 /// # Errors
-/// There is none, or it fails.
+/// The Python lookup is not installed, or it fails.
 fn by_collection(request: &Request<'_>, name: &str, what: &str) -> Result<Vec<Value>, Error> {
     let plugin = plugins::installed_lookup(name)?.ok_or_else(|| {
         let failure = Failure::new(format!("{what} is not supported by this program's own lookup `{name}`"));
@@ -123,11 +128,11 @@ fn by_collection(request: &Request<'_>, name: &str, what: &str) -> Result<Vec<Va
     Ok(found.as_list().unwrap_or_default().to_vec())
 }
 
-/// Where options come from besides the call itself.
+/// The sources of a lookup's options, in addition to the call itself.
 struct Settings<'a> {
     request: &'a Request<'a>,
     around: Environment,
-    /// What the term says: `secret/hello token=…`.
+    /// Options given inline in the term: `secret/hello token=…`.
     term: HashMap<String, String>,
 }
 
@@ -156,7 +161,7 @@ impl<'a> Settings<'a> {
         Ok(self.around.first(environment).map(Value::str))
     }
 
-    /// Returns a setting as a string, searched as `value` does.
+    /// Like `value`, but returns the setting as a string.
     fn text(&self, names: &[&str], variables: &[&str], environment: &[&str]) -> Result<Option<String>, Error> {
         Ok(self.value(names, variables, environment)?.map(|value| value.to_string()))
     }

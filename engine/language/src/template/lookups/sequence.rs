@@ -1,4 +1,4 @@
-//! The lookup of sequences of numbers: `start=1 end=9 stride=2 format=host%02d`, or `1-9/2:host%02d`.
+//! The `sequence` lookup: `start=1 end=9 stride=2 format=host%02d`, or `1-9/2:host%02d`.
 
 use super::{Lookup, Request};
 use crate::template::filters::text::printf;
@@ -8,10 +8,10 @@ use modules::value::Value;
 
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[("sequence", sequence)];
 
-/// More numbers than this a sequence does not make.
-const LONGEST: i64 = 1_000_000;
+/// Maximum length of a sequence.
+const MAX_SEQUENCE_LENGTH: i64 = 1_000_000;
 
-/// The numbers of a sequence, and how each is written.
+/// The range and format of a sequence.
 struct Sequence {
     start: i64,
     end: Option<i64>,
@@ -69,7 +69,7 @@ fn integer_option(name: &str, text: &str) -> Result<i64, Error> {
 }
 
 impl Sequence {
-    /// Reads `[start-]end[/stride][:format]`.
+    /// Parses `[start-]end[/stride][:format]`.
     fn shorthand(&mut self, term: &str) -> Result<(), Error> {
         let (numbers, format) = term.split_once(':').map_or((term, None), |(n, f)| (n, Some(f)));
         let (range, stride) = numbers.split_once('/').map_or((numbers, None), |(r, s)| (r, Some(s)));
@@ -98,7 +98,8 @@ impl Sequence {
         Ok(())
     }
 
-    /// Appends the sequence's formatted numbers to `out`; fails if its options contradict each other or give more than a million.
+    /// Appends the sequence's formatted numbers to `out`. Fails if the options conflict or produce
+    /// more than a million numbers.
     fn write(&self, out: &mut Vec<Value>) -> Result<(), Error> {
         let end = match (self.end, self.count) {
             (_, Some(0)) => return Ok(()),
@@ -119,7 +120,7 @@ impl Sequence {
         if self.format.matches('%').count() != 1 {
             return Err(refuse(format!("bad formatting string: {}", self.format)));
         }
-        if (end - self.start) / self.stride > LONGEST {
+        if (end - self.start) / self.stride > MAX_SEQUENCE_LENGTH {
             return Err(refuse("the sequence does not end within a million numbers"));
         }
         let mut at = self.start;

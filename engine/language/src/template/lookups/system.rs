@@ -1,4 +1,4 @@
-//! Lookups of variables, of the environment, and of commands on the controller.
+//! Lookups of variables, environment variables and command output on the controller.
 
 use super::{Lookup, Request};
 use crate::diagnostic::{Diagnostic, Kind};
@@ -72,11 +72,13 @@ fn varnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// Runs a shell command on the controller, in the playbook's folder, and returns its stdout; fails on a non-zero exit code.
+/// Runs a shell command on the controller, in the playbook's directory, and returns its stdout.
+/// Fails on a non-zero exit code.
 fn piped(request: &Request<'_>, command: &str) -> Result<String, Error> {
     let mut shell = Command::new("/bin/sh");
     shell.arg("-c").arg(command);
-    // The last folder searched is the playbook's; an empty path is where the program runs already.
+    // The last search directory is the playbook's. An empty path means the working directory, so no
+    // change is needed.
     let folder = request.frame.search_path("files").pop().filter(|f| f.is_dir());
     if request.frame.is_prediction() {
         let base = folder.clone().unwrap_or_default();
@@ -90,7 +92,7 @@ fn piped(request: &Request<'_>, command: &str) -> Result<String, Error> {
     if let Some(folder) = folder {
         shell.current_dir(folder);
     }
-    let output = ending_with_us(&mut shell, command).map_err(|e| refuse(format!("cannot run `{command}`: {e}")))?;
+    let output = run_with_watchdog(&mut shell, command).map_err(|e| refuse(format!("cannot run `{command}`: {e}")))?;
     if !output.status.success() {
         let words = String::from_utf8_lossy(&output.stderr);
         return Err(refuse(format!(
@@ -102,18 +104,19 @@ fn piped(request: &Request<'_>, command: &str) -> Result<String, Error> {
     Ok(byte_text::lossless(&output.stdout))
 }
 
-/// Ends a process and all that it started, unless a line comes before the end of the input.
-const GUARD: &str = r#"end() {
+/// A watchdog script that kills a process and its descendants if stdin closes before a line
+/// arrives.
+const WATCHDOG_SCRIPT: &str = r#"end() {
   for found in $(grep -ls "^PPid:[[:space:]]$1\$" /proc/[0-9]*/status); do found=${found#/proc/}; end "${found%/status}"; done
   kill -9 "$1"
 }
 read -r _ || end "$0""#;
 
 /// Runs a command and returns its output. A watchdog shell kills it and its descendants if this program exits first, however it exits.
-fn ending_with_us(command: &mut Command, name: &str) -> std::io::Result<Output> {
+fn run_with_watchdog(command: &mut Command, name: &str) -> std::io::Result<Output> {
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
     let mut guard = Command::new("/bin/sh");
-    guard.args(["-c", GUARD, &child.id().to_string()]).process_group(0);
+    guard.args(["-c", WATCHDOG_SCRIPT, &child.id().to_string()]).process_group(0);
     let mut guard = guard.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
     let output = crate::files::output::finished(child, name);
     if let Some(mut input) = guard.stdin.take() {
@@ -123,14 +126,15 @@ fn ending_with_us(command: &mut Command, name: &str) -> std::io::Result<Output> 
     output
 }
 
-/// Implements `inventory_hostnames`: returns the hosts that match host patterns, with `:!` and `:&`, by the variable `groups`.
+/// Implements `inventory_hostnames`: matches host patterns, including `:!` and `:&`, against the
+/// `groups` variable.
 fn hostnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let groups = request.frame.lookup("groups").map(|g| data(&g)).transpose()?.unwrap_or_default();
     let all: Vec<Value> = groups.get("all").and_then(Value::as_list).unwrap_or_default().to_vec();
     let members = |name: &str| -> Vec<Value> {
         match groups.get(name).and_then(Value::as_list) {
             Some(members) => members.to_vec(),
-            None if name.contains(['*', '?', '[']) => matching(name, &groups, &all),
+            None if name.contains(['*', '?', '[']) => hosts_matching_glob(name, &groups, &all),
             None => all.iter().filter(|h| h.as_str() == Some(name)).cloned().collect(),
         }
     };
@@ -150,8 +154,8 @@ fn hostnames(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// Returns the hosts whose names match a pattern of shells, and those of groups that do.
-fn matching(pattern: &str, groups: &Value, all: &[Value]) -> Vec<Value> {
+/// Returns the hosts whose name or group matches a glob pattern.
+fn hosts_matching_glob(pattern: &str, groups: &Value, all: &[Value]) -> Vec<Value> {
     let Some(regex) = patterns::glob_regex(pattern) else { return Vec::new() };
     let fits = |name: &Value| regex.is_match(&name.to_string()).unwrap_or(false);
     let of_groups = groups.as_map().into_iter().flatten().filter(|(name, _)| fits(name));
@@ -159,7 +163,8 @@ fn matching(pattern: &str, groups: &Value, all: &[Value]) -> Vec<Value> {
     all.iter().filter(|h| fits(h) || members.contains(h)).cloned().collect()
 }
 
-/// Returns the default value of an Ansible configuration setting; `None` for one that is not known here.
+/// Returns the default value of an Ansible configuration setting, or `None` if the setting is not
+/// supported.
 fn default(name: &str) -> Option<Value> {
     let home = |path: &str| std::env::var("HOME").map_or_else(|_| format!("~/{path}"), |home| format!("{home}/{path}"));
     Some(match name {
@@ -206,7 +211,8 @@ fn parse_as_type_of(default: &Value, text: String) -> Value {
     }
 }
 
-/// Returns the settings of Ansible that playbooks ask for, at their defaults or from the environment.
+/// Implements the `config` lookup: returns Ansible settings from the environment, or else their
+/// defaults.
 fn config(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let missing = request.text("on_missing")?.unwrap_or_else(|| "error".into());
     if !matches!(missing.as_str(), "error" | "skip" | "warn") {

@@ -11,13 +11,13 @@ use modules::value::Value;
 
 pub(crate) const LOOKUPS: &[(&str, Lookup)] = &[("ini", ini), ("csvfile", csvfile)];
 
-const OF_INI: [&str; 10] =
+const INI_OPTIONS: [&str; 10] =
     ["type", "file", "section", "re", "encoding", "default", "case_sensitive", "allow_no_value", "allow_none", "interpolation"];
 
-/// The entries of a section, in order; nothing for keys without `=`.
+/// The entries of a section, in order. Keys without `=` have no value.
 type Entries = Vec<(String, Option<String>)>;
 
-/// How an INI file is read.
+/// Options for reading an INI file.
 struct Ini {
     file: String,
     section: String,
@@ -33,7 +33,8 @@ impl Ini {
         if self.case_sensitive { key.to_owned() } else { key.to_lowercase() }
     }
 
-    /// Parses an INI or properties text, and returns the entries of the wanted section and those of `DEFAULT`.
+    /// Parses INI or properties text, and returns the entries of the requested section and those of
+    /// `DEFAULT`.
     fn entries(&self, text: &str) -> Result<(Entries, Entries), Error> {
         let (mut own, mut usual, mut found) = (Entries::new(), Entries::new(), self.properties);
         let mut section = if self.properties { self.section.clone() } else { String::new() };
@@ -74,7 +75,7 @@ impl Ini {
         }
     }
 
-    /// Replaces `%(other)s` in a value by the value of another entry.
+    /// Replaces `%(other)s` in a value with the value of another entry.
     fn filled(&self, value: &str, entries: &Entries, depth: usize) -> Result<String, Error> {
         if !self.interpolation || self.properties || !value.contains('%') {
             return Ok(value.to_owned());
@@ -107,7 +108,7 @@ impl Ini {
 fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let mut out = Vec::new();
     for term in request.texts() {
-        let inline = Inline::parse(&term, &OF_INI)?;
+        let inline = Inline::parse(&term, &INI_OPTIONS)?;
         if inline.key.is_empty() {
             return Err(refuse(format!("No key to look up was provided as first term within string inline options: {term}")));
         }
@@ -142,7 +143,8 @@ fn ini(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// Returns the rows of a CSV text: quoted fields may hold the delimiter and line breaks, `""` is a quote (RFC 4180).
+/// Parses CSV into rows. Quoted fields may contain the delimiter and line breaks, and `""` is an
+/// escaped quote (RFC 4180).
 fn rows(text: &str, delimiter: char, quote: char) -> Vec<Vec<String>> {
     let (mut rows, mut row, mut field) = (Vec::new(), Vec::new(), String::new());
     let (mut quoted, mut fresh) = (false, true);
@@ -177,7 +179,7 @@ fn rows(text: &str, delimiter: char, quote: char) -> Vec<Vec<String>> {
     rows
 }
 
-const OF_CSV: [&str; 7] = ["file", "delimiter", "encoding", "col", "keycol", "default", "quotechar"];
+const CSV_OPTIONS: [&str; 7] = ["file", "delimiter", "encoding", "col", "keycol", "default", "quotechar"];
 
 fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let missing = || refuse("Search key is required but was not found");
@@ -186,7 +188,7 @@ fn csvfile(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     }
     let mut out = Vec::new();
     for term in request.texts() {
-        let inline = Inline::parse(&term, &OF_CSV)?;
+        let inline = Inline::parse(&term, &CSV_OPTIONS)?;
         if inline.key.is_empty() {
             return Err(missing());
         }

@@ -1,4 +1,4 @@
-//! The lookup of what is at an address, asked for by the controller.
+//! The `url` lookup: fetches a URL from the controller.
 
 use super::{Lookup, Request};
 use crate::template::values::convert::argument;
@@ -16,7 +16,7 @@ fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let whole = !flag(request, "split_lines", true)?;
     let mut out = Vec::new();
     for address in request.texts() {
-        let body = fetched(request, &address)?;
+        let body = fetch(request, &address)?;
         let text = byte_text::lossless(&body);
         match whole {
             true => out.push(Value::str(&text)),
@@ -26,8 +26,9 @@ fn url(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// Fetches a URL, `file://` too, with the lookup's options and returns the body; fails on an HTTP status of 300 or more.
-fn fetched(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
+/// Fetches a URL, including `file://`, with the lookup's options and returns the body. Fails on an
+/// HTTP status of 300 or above.
+fn fetch(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
     let failed = |why: String| refuse(format!("Failed lookup url for {}: {why}", web::without_password(address)));
     if let Some(path) = address.strip_prefix("file://") {
         return std::fs::read(path).map_err(|e| failed(format!("<urlopen error {e}>")));
@@ -64,12 +65,12 @@ fn fetched(request: &Request<'_>, address: &str) -> Result<Vec<u8>, Error> {
     }
 }
 
-/// Returns an option of the call, else the variable `ansible_lookup_url_NAME`.
+/// Returns an option from the call, falling back to the variable `ansible_lookup_url_NAME`.
 fn setting(request: &Request<'_>, name: &str) -> Result<Option<Value>, Error> {
     if let Some(given) = request.option(name)? {
         return Ok(Some(given).filter(|v| *v != Value::Null));
     }
-    // The variable for the agent has a name of its own.
+    // The variable for `http_agent` has a different name.
     let name = if name == "http_agent" { "agent" } else { name };
     request.frame.lookup(&format!("ansible_lookup_url_{name}")).map(|v| argument(&v)).transpose()
 }

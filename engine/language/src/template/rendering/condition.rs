@@ -21,14 +21,14 @@ pub(crate) fn condition(node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
         Data::Bool(b) => Ok(said(*b)),
         Data::Str(text) => expression(text, node, frame),
         Data::Null => Ok(Condition::True),
-        Data::Unsafe(inner) if inner.as_str().is_some() => Err(Box::new(untrusted(inner.as_str().unwrap_or_default(), node))),
+        Data::Unsafe(inner) if inner.as_str().is_some() => Err(Box::new(untrusted_error(inner.as_str().unwrap_or_default(), node))),
         _ => Err(Box::new(no_condition(node))),
     }
 }
 
-/// Returns the error for a condition that is written as something else than text.
+/// Returns the error for a condition that is not a string.
 pub(crate) fn no_condition(node: &Node) -> Diagnostic {
-    let error = not_boolean(&node_values::plain(node)).at(node.place());
+    let error = not_boolean_error(&node_values::plain(node)).at(node.place());
     match node.data() {
         Data::Map(_) | Data::List(_) => {
             let error = error.said("Conditional expressions must be strings.");
@@ -48,7 +48,8 @@ pub(crate) fn names(text: &str, place: &Place) -> Result<Names> {
     template(text).map_or_else(|| Ok(Names::default()), |template| variables::names(&template, place))
 }
 
-/// Converts a bare expression to a template, `{{ … }}`; `None` if it is empty. One with `{% … %}` blocks stays as it is.
+/// Converts a bare expression to a `{{ … }}` template; `None` if it is empty. Text with `{% … %}`
+/// blocks is returned unchanged.
 pub(crate) fn template(text: &str) -> Option<String> {
     if text.contains("{%") {
         return Some(text.to_owned());
@@ -56,17 +57,18 @@ pub(crate) fn template(text: &str) -> Option<String> {
     if rewrite::is_lone(text.trim()) {
         return Some(text.trim().to_owned());
     }
-    let bare = if is_template(text) { unwrapped(text) } else { text.to_owned() };
+    let bare = if is_template(text) { inline_templates(text) } else { text.to_owned() };
     (!bare.trim().is_empty()).then(|| format!("{{{{ {} }}}}", bare.trim_end()))
 }
 
-/// Evaluates a condition that is a string. If parts are unknown until apply, the known parts may still decide it.
+/// Evaluates a string condition. If parts are unknown until apply, the known parts may still
+/// determine the result.
 fn expression(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
     if text.contains("{%") {
         return block(text, node, frame);
     }
     let Some(template) = template(text) else {
-        return if allows_broken_conditions() { Ok(Condition::True) } else { Err(Box::new(empty(node))) };
+        return if allows_broken_conditions() { Ok(Condition::True) } else { Err(Box::new(empty_error(node))) };
     };
     let value = as_data(node.place(), frame, || evaluate_expression(&template, node.place(), frame))
         .map_err(|e| Box::new(as_condition_error(*e)))?;
@@ -76,15 +78,16 @@ fn expression(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> 
     }
     match value.reveal() {
         Value::Bool(b) => Ok(said(*b)),
-        // `{{ name }}` gives a condition that stands elsewhere. What came from a host is never one.
+        // `{{ name }}` may yield a condition that the user wrote elsewhere. Strings from hosts are
+        // never evaluated.
         Value::Str(said) if lone(text).is_some() => {
             match !is_template(said) && reads_variables(text, node.place()) && frame.is_written(said) {
                 true => condition(&Node::new(node.place().clone(), Data::Str(said.clone())), frame),
-                false => Err(Box::new(untrusted(said, node))),
+                false => Err(Box::new(untrusted_error(said, node))),
             }
         }
         other if allows_broken_conditions() => Ok(said(other.truthy())),
-        other => Err(Box::new(not_boolean(other).at(node.place()))),
+        other => Err(Box::new(not_boolean_error(other).at(node.place()))),
     }
 }
 
@@ -104,31 +107,32 @@ fn block(text: &str, node: &Node, frame: &Arc<Frame>) -> Result<Condition> {
     match value.reveal().to_string().trim() {
         "True" => Ok(Condition::True),
         "False" => Ok(Condition::False),
-        _ => Err(Box::new(not_boolean(value.reveal()).at(node.place()))),
+        _ => Err(Box::new(not_boolean_error(value.reveal()).at(node.place()))),
     }
 }
 
-/// Returns the expression inside a text that is exactly one `{{ … }}`, else `None`.
+/// Returns the expression inside a string that is exactly one `{{ … }}`, otherwise `None`.
 pub fn lone(text: &str) -> Option<&str> {
     let inner = text.trim().strip_prefix("{{")?.strip_suffix("}}")?;
     (!inner.contains("{{") && !inner.contains("}}")).then(|| inner.trim_matches('-').trim())
 }
 
-/// Returns true if a template reads any variable. A text that a template builds without one is not taken as an expression.
+/// Returns true if a template reads any variable. A string built by a template without variables is
+/// not evaluated as an expression.
 pub fn reads_variables(text: &str, place: &Place) -> bool {
     names(text, place).is_ok_and(|names| !names.read.is_empty())
 }
 
 /// Returns the error for an empty condition.
-fn empty(node: &Node) -> Diagnostic {
+fn empty_error(node: &Node) -> Diagnostic {
     let error = Diagnostic::new(Kind::Template, "a condition is empty").said("Empty conditional expressions are not allowed.");
     error.at(node.place()).hint("leave it out, or write what must hold")
 }
 
 /// Returns the error for a condition whose text was computed rather than written by the user.
-fn untrusted(text: &str, node: &Node) -> Diagnostic {
+fn untrusted_error(text: &str, node: &Node) -> Diagnostic {
     match text.trim().is_empty() {
-        true => empty(node),
+        true => empty_error(node),
         false => Diagnostic::new(Kind::Template, "a text that was computed is not taken as a condition")
             .said("Encountered untrusted template or expression.")
             .hint("write the condition without `{{ }}`, or add `| bool` to read the text as a truth value")
@@ -146,13 +150,13 @@ fn as_condition_error(error: Diagnostic) -> Diagnostic {
         let words = format!("Error rendering expression: {rest}");
         return error.said(words);
     }
-    // What a plugin says needs no more words.
+    // A plugin's error needs no prefix.
     let is_of_plugin = ["The lookup plugin", "The filter plugin", "The test plugin"].iter().any(|start| error.words().starts_with(start));
     if is_of_plugin { error } else { error.said_while("Error while evaluating conditional") }
 }
 
-/// Returns the error for a condition whose value is no boolean, with a hint that fits its type.
-fn not_boolean(value: &Value) -> Diagnostic {
+/// Returns the error for a non-boolean condition, with a hint suited to its type.
+fn not_boolean_error(value: &Value) -> Diagnostic {
     let kind = value.type_name();
     let truth = if value.truthy() { "True" } else { "False" };
     let python = value.python_type();
@@ -169,20 +173,20 @@ fn not_boolean(value: &Value) -> Diagnostic {
 
 /// Rewrites templates inside a condition as parts of its expression: `"{{ x }}" == "y"` becomes `(x) == "y"`, and `"{{ x }}/z"` becomes
 /// `((x) ~ "/z")`.
-fn unwrapped(text: &str) -> String {
+fn inline_templates(text: &str) -> String {
     static PART: LazyLock<Option<fancy_regex::Regex>> =
         LazyLock::new(|| fancy_regex::Regex::new(r#"(?s)'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|\{\{(.*?)\}\}"#).ok());
     let Some(part) = PART.as_ref() else { return text.to_owned() };
     let replaced = |found: &fancy_regex::Captures<'_, str>| match (found.get(1), found.get(0)) {
         (Some(inner), _) => format!("({})", inner.as_str().trim_matches('-').trim()),
-        (None, whole) => joined(whole.map_or("", |m| m.as_str())),
+        (None, whole) => literal_to_concatenation(whole.map_or("", |m| m.as_str())),
     };
     part.replace_all(text, replaced).into_owned()
 }
 
 /// Rewrites a quoted string literal that contains templates as a `~` concatenation. One that is a single template becomes its expression,
 /// which keeps the value's type.
-fn joined(constant: &str) -> String {
+fn literal_to_concatenation(constant: &str) -> String {
     let (quote, mut rest) = (&constant[..1], &constant[1..constant.len() - 1]);
     let mut parts = Vec::new();
     while let Some((before, after)) = rest.split_once("{{")
@@ -204,14 +208,14 @@ fn joined(constant: &str) -> String {
     if parts.len() == 1 { parts.remove(0) } else { format!("({})", parts.join(" ~ ")) }
 }
 
-/// What a condition says.
+/// The result of a condition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Condition {
-    /// It holds.
+    /// The condition is true.
     True,
-    /// It does not.
+    /// The condition is false.
     False,
-    /// Only apply will tell; the text names what it depends on.
+    /// Unknown until apply. Holds the name of what the condition depends on.
     Unknown(String),
 }
 

@@ -1,4 +1,5 @@
-//! Renders texts and values: what depends on something unknown is unknown, and what depends on a secret is secret.
+//! Renders strings and values. A result that depends on an unknown value is unknown, and one that
+//! depends on a secret is secret.
 
 use super::{defined, files, memory, printed};
 use crate::diagnostic::{Diagnostic, Kind, Result};
@@ -16,44 +17,46 @@ use minijinja::{Error, Value as JinjaValue};
 use modules::value::Value;
 use std::sync::Arc;
 
-/// Renders a text within a template that is a template itself, such as the argument of a lookup.
+/// Renders a template nested in a string of another template, such as a lookup argument.
 pub(crate) fn nested(text: &str) -> std::result::Result<JinjaValue, Error> {
     let Some(frame) = Frame::running() else { return Ok(JinjaValue::from(text)) };
     evaluate(text, &Place::nowhere("an argument of a lookup"), &frame).map_err(|problem| from_diagnostic(*problem))
 }
 
-/// Renders a text that stands at `place`. The result is the value of a lone expression, else text.
+/// Renders the string at `place`. A lone expression returns its value; anything else returns a
+/// string.
 pub(crate) fn evaluate(text: &str, place: &Place, frame: &Arc<Frame>) -> Result<JinjaValue> {
     let (syntax, body, _) = Syntax::of(text).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
     let value = run(&syntax, &template_name::of_playbook(without_last_break(&syntax.normalize_newlines(body))), place, None, frame)?;
     Ok(with_breaks(value, body, "\n"))
 }
 
-/// Renders an expression that stands alone, whose texts have Jinja's escapes.
+/// Renders a bare expression, whose string literals use Jinja's escapes.
 pub(crate) fn evaluate_expression(text: &str, place: &Place, frame: &Arc<Frame>) -> Result<JinjaValue> {
     evaluate_with(&Syntax::default(), text, place, None, frame)
 }
 
-/// Renders a text of another syntax. For a file, `file` is how many lines stand before the text.
+/// Renders text with a custom syntax. For a file, `file` is the number of lines that precede the
+/// text.
 pub(crate) fn evaluate_with(syntax: &Syntax, text: &str, place: &Place, file: Option<usize>, frame: &Arc<Frame>) -> Result<JinjaValue> {
     let value = run(syntax, &template_name::of_text(without_last_break(text)), place, file, frame)?;
     Ok(with_breaks(value, text, &syntax.newline))
 }
 
-/// Returns a template without its last line break, which Jinja leaves out.
+/// Removes a template's trailing newline, as Jinja does.
 pub(super) fn without_last_break(text: &str) -> &str {
     text.strip_suffix('\n').map_or(text, |t| t.strip_suffix('\r').unwrap_or(t))
 }
 
-/// Returns how many line breaks a text ends with.
-fn last_breaks(text: &str) -> usize {
+/// Returns the number of trailing line breaks.
+fn count_trailing_newlines(text: &str) -> usize {
     text[text.trim_end_matches(['\r', '\n']).len()..].matches('\n').count()
 }
 
 /// Appends line breaks to a string result until it ends with as many as its template, as Ansible does.
 pub(super) fn with_breaks(value: JinjaValue, template: &str, newline: &str) -> JinjaValue {
     let Some(text) = value.as_str().filter(|_| !omit::is_omitted(&value)) else { return value };
-    match last_breaks(template).saturating_sub(last_breaks(text)) {
+    match count_trailing_newlines(template).saturating_sub(count_trailing_newlines(text)) {
         0 => value,
         missing => JinjaValue::from(format!("{text}{}", newline.repeat(missing))),
     }
@@ -67,7 +70,7 @@ pub(super) fn run(syntax: &Syntax, name: &str, place: &Place, file: Option<usize
     let folder = file.and_then(|_| place.source.path().parent());
     let result = files::within(folder, || memory::with_place(place, || frame.run(render)));
     result.map_err(|e| match taint::is_unknown() {
-        // Whatever went wrong, the user only reads that this is known only after apply.
+        // Whatever the error was, report only that the value is unknown until apply.
         true => Box::new(Diagnostic::new(Kind::Unknown, "known only after apply")),
         false => Box::new(diagnose(&e, place, file, frame)),
     })

@@ -19,11 +19,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 thread_local! {
-    /// The folders of the template files that run, innermost last.
+    /// The directories of the template files being rendered, innermost last.
     static FOLDERS: RefCell<Vec<PathBuf>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Runs `render` with `folder` as the current template's folder, in which includes are searched too.
+/// Runs `render` with `folder` as the current template's directory, which is also searched for
+/// includes.
 pub(super) fn within<T>(folder: Option<&Path>, render: impl FnOnce() -> T) -> T {
     if let Some(folder) = folder {
         FOLDERS.with_borrow_mut(|folders| folders.push(folder.to_owned()));
@@ -59,8 +60,8 @@ pub(crate) fn find(name: &str, parent: &str, syntax: &Syntax) -> Option<(PathBuf
     })
 }
 
-/// Applies the options and the `#jinja2:` header of a template file, and returns its syntax, its body with normalised line ends, and the
-/// number of header lines.
+/// Applies the options and the `#jinja2:` header of a template file. Returns its syntax, its body
+/// with normalised line endings, and the number of header lines.
 pub(super) fn body_of<'t>(text: &'t str, options: &[(&str, String)]) -> std::result::Result<(Syntax, Cow<'t, str>, usize), Error> {
     let mut syntax = Syntax::default();
     for (name, value) in options {
@@ -72,7 +73,7 @@ pub(super) fn body_of<'t>(text: &'t str, options: &[(&str, String)]) -> std::res
     Ok((syntax, body, lines))
 }
 
-/// Renders the text of a template file to text. What the file's header says counts more than the options.
+/// Renders the content of a template file to a string. The file's header overrides `options`.
 pub(crate) fn render_file(text: &str, options: &[(&str, String)], place: &Place, frame: &Arc<Frame>) -> Result<Value> {
     let (syntax, body, lines) = body_of(text, options).map_err(|e| Box::new(diagnose(&e, place, None, frame)))?;
     as_data(place, frame, || {

@@ -1,4 +1,5 @@
-//! Texts of which some values are known only after apply: the rest is shown, and [`GAP`] stands for each of those values.
+//! Partial rendering for plans: values that are unknown until apply are replaced with [`GAP`], and
+//! the rest is shown.
 
 use super::evaluate::{run, with_breaks, without_last_break};
 use super::files::body_of;
@@ -19,11 +20,11 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 thread_local! {
-    /// For each printed expression that is being computed, innermost last: what had been used before it, and whether it stands within
-    /// another one.
-    static BEGUN: RefCell<Vec<(Taint, bool)>> = const { RefCell::new(Vec::new()) };
-    /// The condition that was known last, or what the last loop runs over.
-    static TOLD_LAST: RefCell<JinjaValue> = const { RefCell::new(JinjaValue::UNDEFINED) };
+    /// For each output expression being evaluated, innermost last: the taint before it, and whether
+    /// it is nested in another.
+    static OPEN_EXPRESSIONS: RefCell<Vec<(Taint, bool)>> = const { RefCell::new(Vec::new()) };
+    /// The value of the most recent known condition or loop iterable.
+    static LAST_KNOWN_VALUE: RefCell<JinjaValue> = const { RefCell::new(JinjaValue::UNDEFINED) };
 }
 
 /// Registers the internal functions that templates rewritten for partial rendering call.
@@ -34,7 +35,7 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
     environment.add_function(HAS_GAPS, check);
     environment.add_function(ENCLOSED, enclosed);
     environment.add_function(OPEN, is_open);
-    environment.add_function(TOLD, || TOLD_LAST.replace(JinjaValue::UNDEFINED));
+    environment.add_function(TOLD, || LAST_KNOWN_VALUE.replace(JinjaValue::UNDEFINED));
     environment.add_global(UNKNOWN, JinjaValue::from_object(Gap { secret: false }));
     environment.add_function(FORGET, || -> Result<bool, Error> { Err(refuse("what is unknown changes a list, or leaves a loop")) });
 }
@@ -43,13 +44,13 @@ pub(crate) fn add(environment: &mut Environment<'static>) {
 /// returns true.
 fn begin() -> bool {
     let before = (taint::begin(), taint::allow_gaps(true));
-    BEGUN.with_borrow_mut(|begun| begun.push(before));
+    OPEN_EXPRESSIONS.with_borrow_mut(|begun| begun.push(before));
     true
 }
 
 /// Ends the innermost tracked expression and returns what it depended on.
 fn touched() -> Touched {
-    let (before, within) = BEGUN.with_borrow_mut(Vec::pop).unwrap_or_default();
+    let (before, within) = OPEN_EXPRESSIONS.with_borrow_mut(Vec::pop).unwrap_or_default();
     taint::allow_gaps(within);
     taint::take_since(before)
 }
@@ -58,8 +59,9 @@ fn touched() -> Touched {
 fn end(_: bool, value: JinjaValue) -> JinjaValue {
     match touched() {
         Touched::Nothing => value,
-        // A text with gaps is printed with them; what was made of one otherwise is a gap.
-        Touched::Part if has_marks(&value) => value,
+        // A string that already contains placeholders is printed as is. Anything else derived from
+        // one becomes a placeholder.
+        Touched::Part if has_placeholders(&value) => value,
         Touched::Part | Touched::Unknown => JinjaValue::from(GAP),
         Touched::Secret => JinjaValue::from(REDACTED),
     }
@@ -69,14 +71,15 @@ fn end(_: bool, value: JinjaValue) -> JinjaValue {
 fn keep(_: bool, value: JinjaValue) -> JinjaValue {
     match touched() {
         Touched::Nothing => value,
-        Touched::Part if has_marks(&value) => value,
+        Touched::Part if has_placeholders(&value) => value,
         touched => JinjaValue::from_object(Gap { secret: matches!(touched, Touched::Secret) }),
     }
 }
 
-/// Ends a macro's definition, discarding the unknown values that it captured: they count where the macro uses them. Always returns true.
+/// Ends a macro definition, discarding the unknown values that it captured, because they are
+/// tracked when the macro uses them. Always returns true.
 fn enclosed() -> bool {
-    let (before, within) = BEGUN.with_borrow_mut(Vec::pop).unwrap_or_default();
+    let (before, within) = OPEN_EXPRESSIONS.with_borrow_mut(Vec::pop).unwrap_or_default();
     taint::allow_gaps(within);
     taint::forget_unknown_since(before);
     true
@@ -88,7 +91,7 @@ fn check(value: JinjaValue) -> JinjaValue {
     match value.downcast_object_ref::<Gap>() {
         Some(Gap { secret: true }) => taint::mark_secret(),
         Some(_) => taint::touch_unknown("a part of the template"),
-        None if has_marks(&value) => taint::touch_unknown(taint::PART),
+        None if has_placeholders(&value) => taint::touch_unknown(taint::PART),
         None => {}
     }
     value
@@ -98,33 +101,33 @@ fn check(value: JinjaValue) -> JinjaValue {
 /// `TOLD`.
 fn is_open(_: bool, value: JinjaValue) -> bool {
     let is_open = !matches!(touched(), Touched::Nothing);
-    TOLD_LAST.set(if is_open { JinjaValue::UNDEFINED } else { value });
+    LAST_KNOWN_VALUE.set(if is_open { JinjaValue::UNDEFINED } else { value });
     is_open
 }
 
 /// Returns true for a string that contains the placeholder `GAP` or `REDACTED`.
-fn has_marks(value: &JinjaValue) -> bool {
+fn has_placeholders(value: &JinjaValue) -> bool {
     value.as_str().is_some_and(|text| text.contains(GAP) || text.contains(REDACTED))
 }
 
-/// Runs `render` and forgets the printed expressions that an error in it has left unfinished.
+/// Runs `render`, then discards any output expressions that an error left unfinished.
 fn without_unfinished<T>(render: impl FnOnce() -> T) -> T {
-    let depth = BEGUN.with_borrow(Vec::len);
+    let depth = OPEN_EXPRESSIONS.with_borrow(Vec::len);
     let result = render();
-    BEGUN.with_borrow_mut(|begun| begun.truncate(depth));
+    OPEN_EXPRESSIONS.with_borrow_mut(|begun| begun.truncate(depth));
     taint::allow_gaps(false);
     result
 }
 
-/// Renders a template file partially, with `GAP` for unknown values and [`REDACTED`] for secrets. Returns `None` on an error, or where
-/// these cannot be told apart from the rest.
+/// Renders a template file partially, with `GAP` for unknown values and [`REDACTED`] for secrets.
+/// Returns `None` on an error, or if those values cannot be separated from the rest.
 pub(crate) fn file_with_gaps(text: &str, options: &[(&str, String)], place: &Place, frame: &Arc<Frame>) -> Option<String> {
     let (syntax, body, lines) = body_of(text, options).ok()?;
     with_gaps(&syntax, &template_name::of_text(without_last_break(&body)), &body, place, Some(lines), frame)
 }
 
-/// Renders a playbook's template string partially, as `file_with_gaps` does; also `None` if it is no template or comes from an encrypted
-/// file.
+/// Renders a playbook string partially, as `file_with_gaps` does. Also returns `None` if the string
+/// is not a template or comes from an encrypted file.
 pub(crate) fn text_with_gaps(node: &Node, frame: &Arc<Frame>) -> Option<String> {
     let text = node.as_str().filter(|text| is_template(text) && !node.place().source.is_secret())?;
     let (syntax, body, _) = Syntax::of(text).ok()?;

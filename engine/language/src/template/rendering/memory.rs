@@ -1,4 +1,5 @@
-//! The program's allocator. Where memory runs out while a template is rendered, it says which one: a bare abort names nothing.
+//! The global allocator. If memory runs out during rendering, it reports the template's location,
+//! which a plain abort would not.
 
 use crate::diagnostic::EXIT_FAILED;
 use crate::source::Place;
@@ -8,31 +9,32 @@ use std::cell::Cell;
 use std::io::Write;
 
 thread_local! {
-    /// Where the template stands that this thread renders; null without one.
-    static RENDERED: Cell<*const Place> = const { Cell::new(std::ptr::null()) };
+    /// The location of the template that this thread is rendering, or null.
+    static CURRENT_TEMPLATE: Cell<*const Place> = const { Cell::new(std::ptr::null()) };
 }
 
-/// Runs `render` with `place` recorded as the template to name if memory runs out.
+/// Runs `render` with `place` recorded as the location to report if memory runs out.
 pub(crate) fn with_place<T>(place: &Place, render: impl FnOnce() -> T) -> T {
-    /// Puts the outer template back, also after a panic.
+    /// Restores the outer template's location, even after a panic.
     struct Outer(*const Place);
     impl Drop for Outer {
         fn drop(&mut self) {
-            RENDERED.set(self.0);
+            CURRENT_TEMPLATE.set(self.0);
         }
     }
-    let _outer = Outer(RENDERED.replace(place));
+    let _outer = Outer(CURRENT_TEMPLATE.replace(place));
     render()
 }
 
-/// mimalloc: thousands of tasks at a time allocate from all threads, which takes the system's own allocator half as long again.
+/// A wrapper around mimalloc. Thousands of concurrent tasks allocate on all threads, which takes
+/// 50% longer with the system allocator.
 #[derive(Debug)]
 pub struct Allocator;
 
-// SAFETY: every call is handed on to mimalloc as it came, and what that returns is returned.
+// SAFETY: every call is forwarded to mimalloc unchanged, and its result is returned unchanged.
 unsafe impl GlobalAlloc for Allocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        // SAFETY: the caller's promises are those of `MiMalloc`.
+        // SAFETY: the caller's guarantees are the same ones that `MiMalloc` requires.
         checked_allocation(unsafe { MiMalloc.alloc(layout) }, layout.size())
     }
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
@@ -53,16 +55,18 @@ unsafe impl GlobalAlloc for Allocator {
 #[inline]
 fn checked_allocation(memory: *mut u8, size: usize) -> *mut u8 {
     if memory.is_null() {
-        refused(size);
+        report_out_of_memory(size);
     }
     memory
 }
 
-/// Ends the program with a message if a template asked for the memory. Nothing here allocates.
+/// Exits with an error message if the failed allocation came from a template. This function does
+/// not allocate.
 #[cold]
-fn refused(size: usize) {
-    let place = RENDERED.try_with(Cell::get).unwrap_or(std::ptr::null());
-    // SAFETY: `with_place` keeps the place borrowed for as long as the pointer is set, on this very thread.
+fn report_out_of_memory(size: usize) {
+    let place = CURRENT_TEMPLATE.try_with(Cell::get).unwrap_or(std::ptr::null());
+    // SAFETY: `with_place` keeps the place borrowed on this thread for as long as the pointer is
+    // set.
     if let Some(place) = unsafe { place.as_ref() } {
         let mut stderr = std::io::stderr();
         let _ = writeln!(stderr, "error: there is not enough memory for this template: it asked for {size} bytes more");

@@ -1,10 +1,12 @@
-//! Conditions of which a part is known only after apply: `unknown and false` is false, `unknown or true` is true.
+//! Evaluates conditions that are partly unknown until apply: `unknown and false` is false, and
+//! `unknown or true` is true.
 
-/// Decides a condition of `and`, `or` and `not` by three-valued logic; `None` if its known parts do not decide it. `answer` evaluates one
-/// part, or gives `None` if that is unknown.
+/// Evaluates a condition with `and`, `or` and `not` using three-valued logic; `None` if its known
+/// parts do not determine the result. `answer` evaluates one part, returning `None` if it is
+/// unknown.
 pub(crate) fn truth(condition: &str, answer: &mut dyn FnMut(&str) -> Option<bool>) -> Option<bool> {
     let words = words(condition);
-    // `a if b else c` binds weaker than all of them.
+    // `a if b else c` has lower precedence than all three.
     if words.iter().any(|(_, word)| matches!(*word, "if" | "else")) {
         return None;
     }
@@ -21,7 +23,7 @@ pub(crate) fn truth(condition: &str, answer: &mut dyn FnMut(&str) -> Option<bool
             false => answers.iter().all(Option::is_some).then_some(!decisive),
         };
     }
-    let inner = bare(condition);
+    let inner = strip_parentheses(condition);
     match inner.strip_prefix("not").filter(|rest| rest.starts_with([' ', '('])) {
         Some(rest) => part(rest, answer).map(|holds| !holds),
         None if inner.len() < condition.trim().len() => part(inner, answer),
@@ -29,13 +31,13 @@ pub(crate) fn truth(condition: &str, answer: &mut dyn FnMut(&str) -> Option<bool
     }
 }
 
-/// Evaluates a part with `answer`, and if that cannot tell, splits it further with `truth`.
+/// Evaluates a part with `answer`. If the result is unknown, splits the part further with `truth`.
 fn part(text: &str, answer: &mut dyn FnMut(&str) -> Option<bool>) -> Option<bool> {
     answer(text.trim()).or_else(|| truth(text, answer))
 }
 
-/// Strips the parentheses that enclose a whole text.
-fn bare(text: &str) -> &str {
+/// Strips parentheses that enclose the whole string.
+fn strip_parentheses(text: &str) -> &str {
     let text = text.trim();
     let Some(inner) = text.strip_prefix('(').and_then(|text| text.strip_suffix(')')) else { return text };
     let mut depth = 0_i64;
@@ -43,10 +45,10 @@ fn bare(text: &str) -> &str {
         depth += i64::from(c == '(') - i64::from(c == ')');
         depth < 0
     });
-    if closes_early { text } else { bare(inner) }
+    if closes_early { text } else { strip_parentheses(inner) }
 }
 
-/// Returns the words outside of quotes and brackets, and where they stand.
+/// Returns the words outside quotes and brackets, with their offsets.
 fn words(text: &str) -> Vec<(usize, &str)> {
     let (mut words, mut depth, mut start) = (Vec::new(), 0_i64, None);
     for (at, c) in outside_quotes(text).chain([(text.len(), ' ')]) {
@@ -64,7 +66,7 @@ fn words(text: &str) -> Vec<(usize, &str)> {
     words
 }
 
-/// Returns the letters that are not in quotes; what is in them counts as one quote.
+/// Returns the characters outside quotes. A quoted string yields only its opening quote.
 fn outside_quotes(text: &str) -> impl Iterator<Item = (usize, char)> {
     let (mut quote, mut escaped) = (None, false);
     text.char_indices().filter(move |(_, c)| {

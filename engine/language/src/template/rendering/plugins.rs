@@ -1,4 +1,5 @@
-//! Calls the filters, tests and lookups that users wrote, out of templates, and answers what these ask for while they run.
+//! Calls users' filters, tests and lookups from templates, and handles the requests that they make
+//! while running.
 
 use super::{evaluate, files};
 use crate::collections::redirects;
@@ -19,18 +20,20 @@ use std::borrow::Cow;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Collections of which this program has many filters, tests and lookups itself. These come before those of an installed collection.
+/// Namespaces for which the engine has many built-in filters, tests and lookups. The built-ins take
+/// precedence over installed collections.
 const NATIVE_COLLECTIONS: [&str; 4] = ["amazon", "ansible", "community", "kubernetes"];
 
-/// Returns the names of this program's own filters, tests or lookups, as the running template knows them.
+/// Returns the names of the built-in filters, tests or lookups, according to the current frame.
 pub(crate) fn native_names(kind: Kind) -> &'static [&'static str] {
     Frame::running().map_or(&[], |frame| frame.engine().native_names(kind))
 }
 
-/// Finds the plugin of a user that a name means. Returns nothing where it means one of this program's own (`native`), or none.
+/// Resolves a name to a user's plugin. Returns `None` if it resolves to a built-in (one of
+/// `native`) or does not exist.
 ///
 /// # Errors
-/// The name leads nowhere, or a file that may have the plugin cannot be loaded.
+/// The name's redirects are broken, or a file that may define the plugin cannot be loaded.
 pub(crate) fn find(kind: Kind, name: &str, native: &[&str]) -> Result<Option<Plugin>, Error> {
     let name = &*redirected(kind, name, native).map_err(|problem| from_diagnostic(*problem))?;
     let is_native = native.contains(&short(name));
@@ -40,10 +43,10 @@ pub(crate) fn find(kind: Kind, name: &str, native: &[&str]) -> Result<Option<Plu
     plugins::find(kind, name, is_native).map_err(|problem| from_diagnostic(*problem))
 }
 
-/// Finds a lookup of an installed collection, though this program has one of that name.
+/// Finds a lookup in an installed collection, even if there is a built-in with the same name.
 ///
 /// # Errors
-/// A file that may have it cannot be loaded.
+/// A file that may define the lookup cannot be loaded.
 pub(crate) fn installed_lookup(name: &str) -> Result<Option<Plugin>, Error> {
     plugins::find(Kind::Lookup, name, false).map_err(|problem| from_diagnostic(*problem))
 }
@@ -68,12 +71,14 @@ pub(crate) fn redirected<'n>(kind: Kind, name: &'n str, native: &[&str]) -> crat
     }
 }
 
-/// Returns a plugin's name after redirects, or the given name if they are broken: that is reported when the plugin is called.
+/// Returns a plugin's name after redirects. If they are broken, returns the name unchanged; the
+/// error is reported when the plugin is called.
 pub(crate) fn current_name<'n>(kind: Kind, name: &'n str, native: &[&str]) -> Cow<'n, str> {
     redirected(kind, name, native).unwrap_or_else(|_| name.into())
 }
 
-/// Returns true if a filter or test is called by [`call`], since it is none of this program's own or a user's takes its place.
+/// Returns true if a filter or test is dispatched through [`call`], because it is not built in or a
+/// user's plugin overrides it.
 pub(crate) fn is_of_user(kind: Kind, name: &str, native: &[&str]) -> bool {
     !native.contains(&short(&current_name(kind, name, native))) || !matches!(find(kind, name, native), Ok(None))
 }
@@ -93,9 +98,9 @@ pub(crate) fn call(kind: Kind, name: &str, call: &Call) -> Result<JinjaValue, Er
     run(&plugin, name, &args, call).map(to_jinja)
 }
 
-/// Runs a plugin with these arguments, and those that the call has by name.
+/// Runs a plugin with `args` and the call's keyword arguments.
 pub(crate) fn run(plugin: &Plugin, name: &str, args: &[Value], call: &Call) -> Result<Value, Error> {
-    // It may look at anything, and say something else each time.
+    // A plugin can read anything and return a different result each time.
     cache::do_not_store();
     if guess::is_guess() {
         return Err(refuse("its task has not begun"));
@@ -109,13 +114,13 @@ pub(crate) fn run(plugin: &Plugin, name: &str, args: &[Value], call: &Call) -> R
         None => Ok(None),
     };
     let done = plugin.call(args, &named, &mut answers);
-    // What a plugin asked for may be known only after apply, whatever it made of that.
+    // If the plugin requested an unknown value, its result is unknown, whatever it returned.
     taint::known_only(&format!("the {} `{name}`", plugin.kind.word()))?;
     done.map_err(|problem| of_plugin(plugin.kind.word(), name, from_diagnostic(*problem)))
 }
 
-/// Answers a running plugin's request for a variable, names, search folders, a filter or test, or rendering; `None` if the variable does
-/// not exist.
+/// Handles a running plugin's request for a variable, names, search directories, a filter or test
+/// call, or rendering. Returns `None` if the variable does not exist.
 pub(crate) fn answer(question: Question, frame: &Arc<Frame>) -> Result<Option<Value>, Error> {
     match question {
         Question::Variable(path) => variable_at(&path, frame)?.map(|found| argument(&found)).transpose(),
@@ -130,7 +135,7 @@ pub(crate) fn answer(question: Question, frame: &Arc<Frame>) -> Result<Option<Va
             let here = std::env::current_dir().unwrap_or_default();
             Ok(Some(Value::list(frame.search_path(&kind).iter().map(|folder| Value::str(here.join(folder).to_string_lossy())))))
         }
-        Question::Call(kind, name, args, named) => called(kind, &name, args, named, frame).map(Some),
+        Question::Call(kind, name, args, named) => call_through_template(kind, &name, args, named, frame).map(Some),
         Question::Render(text, names, options) => {
             let (place, frame) = (Place::nowhere("a plugin's text"), frame.with(names.into_iter().collect()));
             let options: Vec<(&str, String)> = options.iter().map(|(name, value)| (name.as_str(), value.to_string())).collect();
@@ -155,8 +160,8 @@ fn variable_at(path: &[Value], frame: &Arc<Frame>) -> Result<Option<JinjaValue>,
     Ok(found)
 }
 
-/// Calls a filter or test on the first of these arguments, by an expression that is rendered.
-fn called(kind: Kind, name: &str, args: Vec<Value>, named: Vec<(String, Value)>, frame: &Arc<Frame>) -> Result<Value, Error> {
+/// Calls a filter or test on the first of `args` by rendering a generated expression.
+fn call_through_template(kind: Kind, name: &str, args: Vec<Value>, named: Vec<(String, Value)>, frame: &Arc<Frame>) -> Result<Value, Error> {
     let is_name = |text: &str| text.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '.'));
     if !is_name(name) || !named.iter().all(|(name, _)| is_name(name)) {
         return Err(refuse(format!("`{name}` is no name of a {}", kind.word())));

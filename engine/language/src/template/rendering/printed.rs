@@ -1,4 +1,5 @@
-//! What a template prints by its expressions. Output that consists of one value keeps that value's type.
+//! Tracks the values that a template's expressions print. Output that consists of one value keeps
+//! that value's type.
 
 use crate::template::values::call_arguments::is_undefined;
 use crate::template::values::convert::printed;
@@ -6,7 +7,7 @@ use crate::template::values::limits;
 use minijinja::{Error, ErrorKind, Output, State, Value as JinjaValue};
 use std::cell::RefCell;
 
-/// The values that were printed into one output: that of a template, a macro or a block.
+/// The values printed to the output of one template, macro or block.
 #[derive(Default)]
 struct Values {
     count: usize,
@@ -23,13 +24,13 @@ impl Values {
     }
 }
 
-/// What the running template has printed by expressions.
+/// The output state of the current template.
 #[derive(Default)]
 struct Printed {
     /// The value of a template that is one expression.
     alone: Option<JinjaValue>,
     current: Values,
-    /// The outputs that running macros and blocks have interrupted, innermost last.
+    /// The outer outputs suspended by running macros and blocks, innermost last.
     interrupted: Vec<Values>,
     total_bytes: usize,
 }
@@ -38,7 +39,7 @@ thread_local! {
     static PRINTED: RefCell<Printed> = RefCell::default();
 }
 
-/// Renders a template and returns its value: that of its only expression, else its text.
+/// Renders a template. Returns the value of its only expression, or else its text.
 pub(super) fn value_of(render: impl FnOnce() -> Result<String, Error>) -> Result<JinjaValue, Error> {
     let outer = PRINTED.take();
     let output = render();
@@ -57,8 +58,8 @@ pub(crate) fn end_capture(output: JinjaValue) -> JinjaValue {
     PRINTED.with_borrow_mut(|p| std::mem::replace(&mut p.current, p.interrupted.pop().unwrap_or_default())).into_value(output)
 }
 
-/// Records the value of a template that is one expression, so that it keeps its type, and returns an empty string to print. An undefined
-/// value is returned as it is.
+/// Records the value of a single-expression template, so that it keeps its type, and returns an
+/// empty string to print. An undefined value is returned unchanged.
 pub(crate) fn alone(value: JinjaValue) -> JinjaValue {
     if is_undefined(&value) {
         return value;
@@ -72,7 +73,7 @@ pub(crate) fn print(out: &mut Output<'_>, _: &mut State<'_, '_>, value: &JinjaVa
     if value.is_undefined() {
         return Err(value.get_attr("_").err().unwrap_or_else(|| Error::from(ErrorKind::UndefinedError)));
     }
-    // Nothing takes no part: what else is printed, if it is one value, keeps its type.
+    // `None` is ignored, so a single other printed value still keeps its type.
     if value.is_none() {
         return Ok(());
     }

@@ -1,4 +1,4 @@
-//! Which variables a template reads, told without rendering it.
+//! Finds the variables that a template reads, without rendering it.
 
 use crate::diagnostic::Result;
 use crate::source::Place;
@@ -6,7 +6,7 @@ use crate::template::syntax::delimiters::Syntax;
 use crate::template::syntax::free_variables::{self, Names};
 use crate::template::values::errors::unreadable;
 
-/// Returns the variables that a template reads. The first line of a file may say how the template is written.
+/// Returns the variables that a template reads, honouring a `#jinja2:` header.
 pub(crate) fn names(text: &str, place: &Place) -> Result<Names> {
     let (syntax, body, skipped) = Syntax::of(text).map_err(|error| unreadable(&error, place, Some(0)))?;
     let read = syntax.config().and_then(|config| free_variables::names(body, &config));

@@ -1,4 +1,4 @@
-//! Keeps what templates were rendered to, since thousands of hosts often see the same values.
+//! Caches rendered templates, since thousands of hosts often have the same variable values.
 
 use super::{Binding, Scope};
 use crate::diagnostic::Result;
@@ -14,14 +14,14 @@ use std::hash::{Hash, Hasher};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, RwLock};
 
-/// How many results are kept of one template.
-const KEPT: usize = 16;
-/// After so many misses in a row, a template is rendered for each host without a look at the cache.
-const PATIENCE: usize = 64;
-/// How many templates are kept. Then the cache starts anew.
-const TEMPLATES: usize = 10_000;
+/// Maximum number of cached results per template.
+const MAX_RESULTS_PER_TEMPLATE: usize = 16;
+/// After this many consecutive misses, a template bypasses the cache and is rendered for each host.
+const MAX_CONSECUTIVE_MISSES: usize = 64;
+/// Maximum number of cached templates. The cache is cleared when it is full.
+const MAX_TEMPLATES: usize = 10_000;
 
-/// A template file with Jinja's options for it. A file that has changed is another key.
+/// A template file and its Jinja options. Changing the file changes the key.
 pub(crate) struct FileKey(pub(crate) Source, pub(crate) Vec<(&'static str, String)>);
 
 impl Hash for FileKey {
@@ -38,7 +38,7 @@ impl PartialEq for FileKey {
 
 impl Eq for FileKey {}
 
-/// A template at its place in a playbook or an inventory.
+/// A template identified by its node in a playbook or inventory.
 pub(crate) struct NodeKey(pub(crate) Node);
 
 impl Hash for NodeKey {
@@ -55,9 +55,9 @@ impl PartialEq for NodeKey {
 
 impl Eq for NodeKey {}
 
-/// A result of rendering.
+/// A render result.
 pub(crate) trait Known: Clone {
-    /// Returns false if only apply will tell the result.
+    /// Returns false if the result is unknown until apply.
     fn is_known(&self) -> bool;
 }
 
@@ -67,7 +67,7 @@ impl Known for Value {
     }
 }
 
-/// The results of templates, which are found by a key.
+/// Cached render results, keyed by template.
 pub(crate) struct RenderCache<S, T>(RwLock<HashMap<S, Results<T>>>);
 
 impl<S, T> Default for RenderCache<S, T> {
@@ -77,29 +77,29 @@ impl<S, T> Default for RenderCache<S, T> {
 }
 
 struct Results<T> {
-    /// What each result depends on, and the result, the newest last.
+    /// Each result with its dependencies, newest last.
     results: VecDeque<(Dependencies, T)>,
     misses: AtomicUsize,
 }
 
-/// The names that a rendering looked up.
+/// The variables that a render looked up.
 #[derive(Default)]
 struct Dependencies {
-    /// Names of its own scope, and what they meant there.
+    /// Variables in the render's own scope, and their bindings.
     own: IndexMap<String, Option<Binding>>,
-    /// Names of any host's scope, and the age of what hosts know under them.
+    /// Variables read through `hostvars`, and their version counters.
     others: HashMap<String, u64>,
 }
 
-/// A rendering that runs.
+/// A render in progress.
 struct Recording {
     scope: Arc<dyn Scope>,
     reads: Dependencies,
-    /// Whether its result must not be kept, since it depends on more than names.
+    /// Whether the result depends on more than variables, and so must not be cached.
     is_uncacheable: bool,
 }
 
-/// Ends a recording, also where the rendering panics.
+/// Ends a recording, even if the render panics.
 struct EndRecording;
 
 impl Drop for EndRecording {
@@ -112,22 +112,23 @@ thread_local! {
     static RECORDING: RefCell<Option<Recording>> = const { RefCell::new(None) };
 }
 
-/// Keeps the result of the running template out of the cache, since it depends on more than names: on chance, the time, files or programs.
+/// Prevents caching of the current render, because it depends on more than variables: randomness,
+/// the time, files or programs.
 pub(crate) fn do_not_store() {
     RECORDING.with_borrow_mut(|recording| recording.iter_mut().for_each(|recording| recording.is_uncacheable = true));
 }
 
-/// Looks a name up, and records its binding as a dependency of the rendering that is being cached. `host` tells whether the scope is one of
-/// `hostvars`.
+/// Looks up a name, and records its binding as a dependency of the render being cached. `host` is
+/// true if the scope comes from `hostvars`.
 pub(crate) fn lookup(scope: &Arc<dyn Scope>, host: bool, name: &str) -> Option<Binding> {
     let reads = RECORDING.with_borrow(|recording| recording.as_ref().is_some_and(|recording| !recording.is_uncacheable));
-    // Asked for before the name: what changes meanwhile is newer.
+    // Read the version before the value, so that a concurrent change invalidates the entry.
     let age = if reads { scope.age(name) } else { None };
     let found = scope.lookup(name);
     if !reads {
         return found;
     }
-    // `hostvars`: which hosts there are is as old as what they know.
+    // For `hostvars` itself, the version counter also covers the set of hosts.
     let shared = host || matches!(found, Some(Binding::Scopes(_)));
     RECORDING.with_borrow_mut(|recording| {
         let Some(recording) = recording else { return };
@@ -152,14 +153,15 @@ fn is_same_scope(one: &Arc<dyn Scope>, other: &Arc<dyn Scope>) -> bool {
 }
 
 impl<S: Hash + Eq, T: Known> RenderCache<S, T> {
-    /// Returns the template's cached result if every variable that it read is the same in `scope`; else calls `render` and caches the
-    /// result if it may.
+    /// Returns the template's cached result if every variable that it read is the same in `scope`.
+    /// Otherwise calls `render` and caches the result if possible.
     pub(crate) fn of(&self, template: S, scope: &Arc<dyn Scope>, render: impl FnOnce() -> Result<T>) -> Result<T> {
-        // A template within a template counts as a part of it.
+        // A nested template is recorded as part of the outer one.
         if RECORDING.with_borrow(Option::is_some) || !scope.may_cache() {
             return render();
         }
-        // Nothing is rendered under the lock: that may take long, and come here again.
+        // Never render while holding the lock: rendering can be slow and can re-enter this
+        // function.
         let known = read(&self.0).get(&template).map(|known| known.of(scope).ok_or_else(|| known.is_useless()));
         match known {
             Some(Ok(result)) => return Ok(result),
@@ -172,34 +174,34 @@ impl<S: Hash + Eq, T: Known> RenderCache<S, T> {
         let recording = RECORDING.take();
         drop(end);
         if let (Ok(result), Some(Recording { reads, is_uncacheable, .. })) = (&result, recording) {
-            self.keep(template, Some((reads, result.clone())).filter(|(_, result)| !is_uncacheable && result.is_known()));
+            self.store_result(template, Some((reads, result.clone())).filter(|(_, result)| !is_uncacheable && result.is_known()));
         }
         result
     }
 
-    /// Adds a result to a template's cache entry (`None`: it is not cacheable), evicting old ones. After `PATIENCE` misses in a row the
-    /// entry is emptied.
-    fn keep(&self, template: S, result: Option<(Dependencies, T)>) {
+    /// Adds a result to a template's cache entry, evicting old results. `result` is `None` if it is
+    /// not cacheable. After `MAX_CONSECUTIVE_MISSES` consecutive misses, the entry is emptied.
+    fn store_result(&self, template: S, result: Option<(Dependencies, T)>) {
         let mut all = write(&self.0);
-        if all.len() >= TEMPLATES {
+        if all.len() >= MAX_TEMPLATES {
             all.clear();
         }
         let known = all.entry(template).or_insert_with(|| Results { results: VecDeque::new(), misses: AtomicUsize::new(0) });
-        match known.misses.load(Ordering::Relaxed) < PATIENCE {
+        match known.misses.load(Ordering::Relaxed) < MAX_CONSECUTIVE_MISSES {
             true => known.results.extend(result),
-            // This was the last time: what hosts know is not held any longer.
+            // Caching is now disabled for this template, so release the hosts' values.
             false => known.results = VecDeque::new(),
         }
-        if known.results.len() > KEPT {
+        if known.results.len() > MAX_RESULTS_PER_TEMPLATE {
             known.results.pop_front();
         }
     }
 }
 
 impl<T: Known> Results<T> {
-    /// Returns the cached result whose dependencies hold in `scope`, and counts the hit or miss.
+    /// Returns the cached result whose dependencies match `scope`, and counts the hit or miss.
     fn of(&self, scope: &Arc<dyn Scope>) -> Option<T> {
-        // Each name is looked up once, whatever it is compared with.
+        // Look up each variable only once, however many results it is compared with.
         let mut seen = Vec::new();
         let found = self.results.iter().rev().find(|(reads, _)| reads.hold_in(scope, &mut seen));
         match found {
@@ -209,14 +211,15 @@ impl<T: Known> Results<T> {
         found.map(|(_, result)| result.clone())
     }
 
-    /// Returns true if so many hosts have missed that the template is rendered for each from now on.
+    /// Returns true if there were so many misses that the template now bypasses the cache.
     fn is_useless(&self) -> bool {
-        self.misses.load(Ordering::Relaxed) > PATIENCE
+        self.misses.load(Ordering::Relaxed) > MAX_CONSECUTIVE_MISSES
     }
 }
 
 impl Dependencies {
-    /// Returns true if the names mean the same in another scope. What has been looked up in it before is in `seen`.
+    /// Returns true if the variables have the same bindings in another scope. `seen` caches earlier
+    /// lookups in that scope.
     fn hold_in<'a>(&'a self, scope: &Arc<dyn Scope>, seen: &mut Vec<(&'a str, Option<Binding>)>) -> bool {
         let same = |(name, meant): (&'a String, &Option<Binding>)| {
             let at = seen.iter().position(|(known, _)| known == name).unwrap_or_else(|| {
@@ -224,7 +227,7 @@ impl Dependencies {
                 seen.len() - 1
             });
             match (meant, &seen[at].1) {
-                // Whether a name means nothing may be known only after apply.
+                // A variable that is undefined now might be defined during apply.
                 (None, None) => scope.open(name).is_none(),
                 (Some(meant), Some(means)) => is_same(meant, means),
                 _ => false,
@@ -237,9 +240,9 @@ impl Dependencies {
 fn is_same(one: &Binding, other: &Binding) -> bool {
     match (one, other) {
         (Binding::Value(one), Binding::Value(other)) => one.is_identical(other),
-        // What is read in it is noted beside it.
+        // The variables that the source reads are recorded separately.
         (Binding::Source(one), Binding::Source(other)) => one.is(other),
-        // `hostvars`: all hosts see the same, as old as it is.
+        // `hostvars` is the same for all hosts, and its version is checked separately.
         (Binding::Scopes(_), Binding::Scopes(_)) => true,
         _ => false,
     }

@@ -1,32 +1,34 @@
-//! Settings of Ansible's configuration that change what templates say.
+//! Ansible configuration settings that affect template output.
 
 use crate::locks::{read, write};
 use crate::python::datetime::{MICROS_PER_SECOND, strftime};
 use std::path::Path;
 use std::sync::RwLock;
 
-/// The settings. They hold for the whole program.
+/// The process-wide template settings.
 #[derive(Debug, Clone, Default)]
 pub struct Configured {
-    /// `allow_broken_conditionals`: conditions may be something else than true or false.
+    /// `allow_broken_conditionals`: if true, conditions may evaluate to non-boolean values.
     pub broken_conditions: bool,
-    /// `ansible_managed`: the text of that variable, with `{file}`, `{host}`, `{uid}` and the signs of `strftime`.
+    /// `ansible_managed`: the format of that variable, with `{file}`, `{host}`, `{uid}` and
+    /// `strftime` directives.
     pub managed: Option<String>,
 }
 
 static CONFIGURED: RwLock<Configured> = RwLock::new(Configured { broken_conditions: false, managed: None });
 
-/// Sets what the configuration says.
+/// Sets the process-wide template settings.
 pub fn configure(settings: Configured) {
     *write(&CONFIGURED) = settings;
 }
 
-/// Returns true if conditions may be something else than true or false.
+/// Returns true if conditions may evaluate to non-boolean values.
 pub(crate) fn allows_broken_conditions() -> bool {
     read(&CONFIGURED).broken_conditions
 }
 
-/// Returns the value of `ansible_managed` for a template: `name` is what the task calls it, `path` where it lies.
+/// Returns the value of `ansible_managed` for a template. `name` is the name given in the task, and
+/// `path` is the resolved path.
 pub fn managed(name: &str, path: &Path) -> String {
     let Some(text) = read(&CONFIGURED).managed.clone() else { return "Ansible managed".to_owned() };
     use std::os::unix::fs::MetadataExt;
@@ -41,7 +43,7 @@ pub fn managed(name: &str, path: &Path) -> String {
     strftime::local(i128::from(changed) * MICROS_PER_SECOND, &text)
 }
 
-/// Returns the name of a user of this machine, or the number if there is none.
+/// Returns the name of a local user, or the numeric uid if there is no such user.
 fn user_name(uid: u32) -> String {
     let accounts = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
     let named = accounts.lines().find(|line| line.split(':').nth(2) == Some(&uid.to_string()));

@@ -1,4 +1,5 @@
-//! Rendering for a task that may never run. It must leave no trace: no file is read, no program runs, and no plugin of a user is called.
+//! Speculative rendering, for a task that may never run. It must have no side effects, so it does
+//! not read files, run programs or call users' plugins.
 
 use super::cache;
 use std::cell::Cell;
@@ -7,7 +8,7 @@ thread_local! {
     static IS_GUESSING: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Puts back what held before, also where the rendering panics.
+/// Restores the previous state, even if the render panics.
 struct Restore(bool);
 
 impl Drop for Restore {
@@ -16,13 +17,14 @@ impl Drop for Restore {
     }
 }
 
-/// Runs `render` so that templates fail where they would need anything but variables.
+/// Runs `render` speculatively: templates fail if they need anything but variables.
 pub fn guessing<T>(render: impl FnOnce() -> T) -> T {
     let _restore = Restore(IS_GUESSING.replace(true));
     render()
 }
 
-/// Returns true within [`guessing`], and then keeps the rendering from being cached: it is not what the task itself would get.
+/// Returns true within [`guessing`]. In that case it also prevents caching, because the task's real
+/// render may differ.
 pub(crate) fn is_guess() -> bool {
     let is_guess = IS_GUESSING.get();
     if is_guess {

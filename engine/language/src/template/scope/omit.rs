@@ -1,10 +1,10 @@
-//! `omit`, the value that leaves out an argument or an entry.
+//! `omit`, the value that removes an argument or entry.
 
 use minijinja::Value as JinjaValue;
 use modules::value::Value;
 use std::sync::Arc;
 
-/// The text that stands for "leave this argument out". It cannot come from YAML.
+/// The sentinel string for `omit`. It cannot occur in YAML.
 pub const OMIT: &str = "\0omit";
 
 /// Returns true if a template's value is `omit`.
@@ -16,19 +16,19 @@ fn is_omitted_data(value: &Value) -> bool {
     value.as_str() == Some(OMIT)
 }
 
-/// Returns true if something in a value is omitted; a value that is `omit` itself does not count.
+/// Returns true if a value contains `omit`. Returns false if the value is `omit` itself.
 pub(crate) fn holds_omitted(value: &Value) -> bool {
     match value {
         Value::List(l) => l.iter().any(|v| is_omitted_data(v) || holds_omitted(v)),
         Value::Map(m) => m.values().any(|v| is_omitted_data(v) || holds_omitted(v)),
         Value::Secret(v) => holds_omitted(v),
-        // A text can be put together of it.
+        // String concatenation can embed the sentinel.
         Value::Str(text) => text.len() > OMIT.len() && text.contains(OMIT),
         _ => false,
     }
 }
 
-/// Returns containers without their omitted entries, and texts without what stands for `omit`.
+/// Removes omitted entries from containers, and the `omit` sentinel from strings.
 pub(crate) fn without_omitted(value: Value) -> Value {
     if !holds_omitted(&value) {
         return value;

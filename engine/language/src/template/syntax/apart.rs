@@ -1,14 +1,14 @@
-//! Templates that are imported without context: they do not see the variables of the template that imports them.
+//! Support for imports without context, which cannot access the importing template's variables.
 
 use super::FUNCTIONS;
 use super::walk::{Visit, in_expr, in_stmt};
 use minijinja::machinery::ast::{Expr, Stmt};
 use std::collections::BTreeSet;
 
-/// Names that every template has beside functions, whatever it sees.
-const EVERYWHERE: [&str; 9] = ["None", "caller", "kwargs", "lipsum", "loop", "omit", "self", "super", "varargs"];
+/// Names other than functions that are available in every template, with or without context.
+const BUILTIN_NAMES: [&str; 9] = ["None", "caller", "kwargs", "lipsum", "loop", "omit", "self", "super", "varargs"];
 
-/// Returns where a template reads names that it does not set itself, each as start and end in its source.
+/// Returns the source ranges where a template reads variables that it does not set itself.
 pub(super) fn foreign_names(template: &Stmt<'_>) -> BTreeSet<(usize, usize)> {
     let mut own = OwnNames::default();
     in_stmt(&mut own, template);
@@ -35,7 +35,7 @@ impl Visit for OwnNames {
     }
 }
 
-/// Returns the names that a statement sets in this target.
+/// Returns the names that an assignment target binds.
 fn names_of(target: &Expr<'_>) -> Vec<String> {
     match target {
         Expr::Var(v) => vec![v.id.to_owned()],
@@ -46,9 +46,10 @@ fn names_of(target: &Expr<'_>) -> Vec<String> {
 }
 
 struct Walk {
-    /// The names that were set so far, by scope, innermost last.
+    /// The names bound so far in each scope, innermost last.
     scopes: Vec<BTreeSet<String>>,
-    /// All names that the template sets. Its macros see those too that it sets after them.
+    /// All names that the template sets. A macro can also access those that are set after its
+    /// definition.
     own: BTreeSet<String>,
     /// Kept as a set, because the iterable of a loop is visited twice.
     foreign: BTreeSet<(usize, usize)>,
@@ -64,14 +65,14 @@ impl Walk {
 
     /// Returns true if the name is built in or bound by the template at this point.
     fn is_known(&self, name: &str) -> bool {
-        EVERYWHERE.contains(&name) || FUNCTIONS.contains(&name) || self.scopes.iter().any(|names| names.contains(name))
+        BUILTIN_NAMES.contains(&name) || FUNCTIONS.contains(&name) || self.scopes.iter().any(|names| names.contains(name))
     }
 }
 
 impl Visit for Walk {
     fn stmt(&mut self, stmt: &Stmt<'_>) {
         match stmt {
-            // What is set is not set yet while its value is computed.
+            // The target is not bound until its value has been evaluated.
             Stmt::Set(s) => {
                 self.expr(&s.expr);
                 self.target(&s.target);

@@ -1,10 +1,10 @@
-//! How templates are written: Jinja's delimiters, and the header by which a template chooses its own.
+//! Jinja's delimiters, and the `#jinja2:` header that lets a template override them.
 
 use minijinja::syntax::SyntaxConfig;
 use minijinja::{Error, ErrorKind};
 use std::borrow::Cow;
 
-/// Starts a first line that sets options for the template.
+/// The prefix of a first line that sets template options.
 const HEADER: &str = "#jinja2:";
 
 /// Returns true if the text starts with a complete `#jinja2:` line.
@@ -14,7 +14,7 @@ pub(crate) fn has_header(text: &str) -> bool {
 
 type Text = Cow<'static, str>;
 
-/// How a template is written: delimiters and treatment of blanks.
+/// A template's delimiters and whitespace handling.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Syntax {
     trim_blocks: bool,
@@ -24,7 +24,7 @@ pub(crate) struct Syntax {
     comment: (Text, Text),
     line_statement: Text,
     line_comment: Text,
-    /// How lines end.
+    /// The line ending.
     pub(crate) newline: Text,
 }
 
@@ -44,11 +44,11 @@ impl Default for Syntax {
 }
 
 impl Syntax {
-    /// Parses a template's `#jinja2:` header, if it has one. Returns the syntax, the text after the header, and the number of header lines
-    /// (0 or 1).
+    /// Parses a template's `#jinja2:` header, if it has one. Returns the syntax, the text after the
+    /// header, and the number of header lines (0 or 1).
     ///
     /// # Errors
-    /// Options without a value, and unknown ones.
+    /// An option is unknown or has no value.
     pub(crate) fn of(text: &str) -> std::result::Result<(Syntax, &str, usize), Error> {
         Syntax::default().with_header(text)
     }
@@ -59,16 +59,16 @@ impl Syntax {
         let Some(header) = text.strip_prefix(HEADER) else { return Ok((self, text, 0)) };
         let (header, body) = header.split_once('\n').unwrap_or((header, ""));
         for option in header.split(',') {
-            let missing = || wrong(format!("Missing key-value separator `:` in the template's header: {}", option.trim()));
+            let missing = || header_error(format!("Missing key-value separator `:` in the template's header: {}", option.trim()));
             let (name, value) = option.split_once(':').ok_or_else(missing)?;
             if !self.set(name.trim(), value.trim().trim_matches(['"', '\''])) {
-                return Err(wrong(format!("a template's header has no option `{}`", name.trim())));
+                return Err(header_error(format!("a template's header has no option `{}`", name.trim())));
             }
         }
         Ok((self, body, 1))
     }
 
-    /// Replaces every line ending in a template by `newline_sequence`, as Jinja's lexer does.
+    /// Replaces every line ending in a template with `newline_sequence`, as Jinja's lexer does.
     pub(crate) fn normalize_newlines<'t>(&self, text: &'t str) -> Cow<'t, str> {
         if self.newline == "\n" && !text.contains('\r') {
             return Cow::Borrowed(text);
@@ -100,7 +100,7 @@ impl Syntax {
     /// Converts the syntax to MiniJinja's `SyntaxConfig`.
     ///
     /// # Errors
-    /// Delimiters that cannot be told apart.
+    /// The delimiters are ambiguous.
     pub(crate) fn config(&self) -> std::result::Result<SyntaxConfig, Error> {
         let mut builder = SyntaxConfig::builder();
         if !self.line_statement.is_empty() {
@@ -120,6 +120,6 @@ impl Syntax {
     }
 }
 
-fn wrong(message: String) -> Error {
+fn header_error(message: String) -> Error {
     Error::new(ErrorKind::InvalidOperation, message)
 }

@@ -1,4 +1,4 @@
-//! Which variables a template reads without setting them itself, and which of these it first asks for.
+//! Finds a template's free variables, and which of them it guards with `is defined` or `default`.
 
 use super::rewrite::{self, short};
 use super::walk::{Visit, in_expr, in_stmt};
@@ -13,13 +13,14 @@ use std::collections::BTreeSet;
 /// The variables of one template.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Names {
-    /// Each name that is read, with the line and column where, from 1.
+    /// Each variable that is read, with its 1-based line and column.
     pub read: Vec<(String, u32, u32)>,
-    /// Those that may be undefined: `x is defined`, `x | default(…)`.
+    /// Variables that may be undefined: `x is defined`, `x | default(…)`.
     pub optional: BTreeSet<String>,
-    /// Those that are read only where a condition of the template holds.
+    /// Variables that are read only inside a conditional branch.
     pub conditional: BTreeSet<String>,
-    /// The filters and tests that it calls, with the line and column of the call, from 1.
+    /// The filters and tests that the template calls, with the 1-based line and column of each
+    /// call.
     pub called: Vec<(Kind, String, u32, u32)>,
 }
 
@@ -27,15 +28,15 @@ pub struct Names {
 struct Walk {
     names: Names,
     bound: BTreeSet<String>,
-    /// How many conditions are around.
+    /// The number of enclosing conditionals.
     conditions: usize,
-    /// What is read whatever they say.
+    /// Variables that are read unconditionally.
     surely: BTreeSet<String>,
 }
 
 impl Walk {
     /// Runs `walk` one condition deeper, so that the variables it reads count as conditional.
-    fn below(&mut self, walk: impl FnOnce(&mut Walk)) {
+    fn in_branch(&mut self, walk: impl FnOnce(&mut Walk)) {
         self.conditions += 1;
         walk(self);
         self.conditions -= 1;
@@ -45,7 +46,7 @@ impl Walk {
 /// Returns the variables of a template.
 ///
 /// # Errors
-/// Syntax errors.
+/// The template has a syntax error.
 pub(crate) fn names(source: &str, syntax: &SyntaxConfig) -> Result<Names, Error> {
     let source = rewrite::parsable(source, syntax)?;
     let template = parse(&source, "template", syntax.clone())?;
@@ -76,7 +77,7 @@ impl Visit for Walk {
         }
         if let Stmt::IfCond(condition) = stmt {
             self.expr(&condition.expr);
-            return self.below(|walk| condition.true_body.iter().chain(&condition.false_body).for_each(|inner| walk.stmt(inner)));
+            return self.in_branch(|walk| condition.true_body.iter().chain(&condition.false_body).for_each(|inner| walk.stmt(inner)));
         }
         in_stmt(self, stmt);
     }
@@ -116,7 +117,7 @@ impl Visit for Walk {
         self.names.optional.extend(asked.and_then(root).map(str::to_owned));
         if let Expr::IfExpr(choice) = e {
             self.expr(&choice.test_expr);
-            return self.below(|walk| std::iter::once(&choice.true_expr).chain(&choice.false_expr).for_each(|inner| walk.expr(inner)));
+            return self.in_branch(|walk| std::iter::once(&choice.true_expr).chain(&choice.false_expr).for_each(|inner| walk.expr(inner)));
         }
         in_expr(self, e);
     }

@@ -1,4 +1,5 @@
-//! Texts in the expressions of a playbook: Ansible takes their backslashes as they are, so that `'\1'` reaches a filter.
+//! String literals in playbook expressions. Ansible treats their backslashes literally, so that
+//! `'\1'` reaches a filter unchanged.
 
 /// Escapes the backslashes in string literals inside `{{ … }}`, so that they reach filters unchanged; blocks and comments stay as they are.
 pub(crate) fn literal(template: &str) -> String {

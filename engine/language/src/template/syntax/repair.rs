@@ -3,10 +3,11 @@
 use minijinja::machinery::{Token, tokenize};
 use minijinja::syntax::SyntaxConfig;
 
-/// How many operators and brackets may stand inside one another, and how many branches an `if` may have.
+/// Maximum nesting depth of operators and brackets, and maximum number of `elif` branches.
 pub(crate) const DEEPEST: usize = 1000;
 
-/// Returns the tokens of a template, each with its start and end, up to the first that cannot be read.
+/// Returns a template's tokens with their start and end offsets, stopping at the first invalid
+/// token.
 pub(crate) fn spots<'s>(source: &'s str, syntax: &SyntaxConfig) -> Vec<(Token<'s>, usize, usize)> {
     let tokens = tokenize(source, false, syntax.clone()).map_while(Result::ok);
     tokens.map(|(t, s)| (t, s.start_offset as usize, s.end_offset as usize)).collect()
@@ -30,7 +31,8 @@ pub(crate) fn repaired(source: &str, syntax: &SyntaxConfig) -> Option<String> {
             statement => (statement, None),
         };
         match pair[1].0 {
-            // `{% do E %}` takes calls only; as `{% set _=E %}` it takes any expression.
+            // MiniJinja's `{% do E %}` accepts only calls, but `{% set _=E %}` accepts any
+            // expression.
             Token::Ident("do") => edits.push((pair[1].1, pair[1].2, "set _=")),
             Token::Ident("for") => edits.extend(parenthesize_tuple(iterable(statement))),
             Token::Ident("if" | "elif") => edits.extend(parenthesize_tuple(&statement[1..])),
@@ -86,13 +88,13 @@ fn parenthesize_tuple(expression: &[(Token<'_>, usize, usize)]) -> Vec<(usize, u
     }
 }
 
-/// Returns true if reading the template could exhaust the stack: the engine recurses for every operator of an expression and for every
-/// bracket around it. What stands beside one another with commas between is not deeper for it.
+/// Returns true if parsing the template could overflow the stack. MiniJinja recurses for every
+/// operator and enclosing bracket in an expression. Comma-separated siblings do not add depth.
 pub(crate) fn is_too_deep(source: &str, syntax: &SyntaxConfig) -> bool {
     if source.len() < DEEPEST {
         return false;
     }
-    // The depth where each open bracket stands, and the depth here.
+    // The depth at each open bracket, and the current depth.
     let (mut around, mut depth, mut branches) = (Vec::new(), 0, 0);
     for (token, _) in tokenize(source, false, syntax.clone()).map_while(Result::ok) {
         match token {

@@ -1,4 +1,5 @@
-//! Rewrites a template so that the engine gives it Jinja's meaning: text is inserted at the places of expressions, lines never move.
+//! Rewrites a template's source so that MiniJinja evaluates it as Jinja would. Text is inserted
+//! around expressions, and line numbers never change.
 
 mod captures;
 mod chains;
@@ -21,15 +22,16 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-/// Tells what the names of filters and tests mean.
+/// Resolves filter and test names.
 pub(crate) trait PluginResolver {
-    /// Returns true if a user's plugin is called under this name.
+    /// Returns true if this name refers to a user's plugin.
     fn is_of_user(&self, kind: Kind, name: &str) -> bool;
-    /// Returns the name that a plugin of a collection goes by now.
+    /// Returns a collection plugin's name after redirects.
     fn current_name<'n>(&self, kind: Kind, name: &'n str) -> Cow<'n, str>;
 }
 
-/// One change of the source: `start..end` becomes `text`. Of edits at one offset, closing ones (`rank` 0) come first.
+/// Replaces `start..end` in the source with `text`. Among edits at the same offset, closing edits
+/// (`rank` 0) come first.
 struct Edit {
     start: usize,
     end: usize,
@@ -38,7 +40,7 @@ struct Edit {
     text: String,
 }
 
-/// A block to add: at an offset, between delimiters as they stand at two ranges.
+/// A block tag to insert at an offset, using the delimiters found at the `open` and `close` ranges.
 struct Block {
     at: usize,
     open: Range<usize>,
@@ -48,9 +50,9 @@ struct Block {
 
 struct Rewriter<'s> {
     source: &'s str,
-    /// The names that the template sets, where unknown values leave gaps in its text.
+    /// The template's local variables. Set only for partial rendering.
     locals: Option<gaps::LocalNames>,
-    /// What the names of filters and tests mean.
+    /// Resolves filter and test names.
     plugins: &'s dyn PluginResolver,
     tokens: Vec<(Token<'s>, usize, usize)>,
     edits: Vec<Edit>,
@@ -59,29 +61,30 @@ struct Rewriter<'s> {
     loop_variable: Option<String>,
     /// Blocks to add.
     blocks: Vec<Block>,
-    /// Whether this is within the arguments of a lookup.
+    /// Whether the visitor is inside the arguments of a lookup.
     in_lookup: bool,
-    /// Where the name of that lookup stands, which is no template.
+    /// The offset of that lookup's name, which is never a template.
     lookup_name: Option<usize>,
-    /// Where the chains stand that were treated already.
+    /// The ranges of the chains that have already been rewritten.
     chained: BTreeSet<(usize, usize)>,
 }
 
-/// What a template's printed expressions are for.
+/// How a template's output expressions are rendered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Printing {
-    /// Text.
+    /// As text.
     Text,
-    /// The value of one that stands alone is kept.
+    /// As text, except that a lone expression keeps its value.
     Value,
-    /// Text in which the values that are not known leave gaps.
+    /// As text, with placeholders for unknown values.
     Gaps,
 }
 
-/// Rewrites a template's source so that MiniJinja gives it Jinja's meaning. `sees` is false for a template imported without context.
+/// Rewrites a template's source so that MiniJinja evaluates it as Jinja would. `sees` is false for
+/// a template imported without context.
 ///
 /// # Errors
-/// Syntax errors.
+/// The template has a syntax error.
 pub(crate) fn rewrite(
     source: &str,
     syntax: &SyntaxConfig,
@@ -129,7 +132,7 @@ pub(crate) fn rewrite(
 /// Returns the source in a form that MiniJinja parses, rewriting what only Jinja accepts.
 ///
 /// # Errors
-/// Syntax errors.
+/// The template has a syntax error.
 pub(crate) fn parsable<'s>(source: &'s str, syntax: &SyntaxConfig) -> Result<Cow<'s, str>, Error> {
     let source = tags::as_jinja_reads(source);
     let Err(error) = parse(&source, "template", syntax.clone()) else { return Ok(source) };
@@ -140,7 +143,8 @@ pub(crate) fn parsable<'s>(source: &'s str, syntax: &SyntaxConfig) -> Result<Cow
     }
 }
 
-/// Returns true if a text is one `{{ … }}` with templates only in its strings.
+/// Returns true if the text is a single `{{ … }}` whose nested templates are all inside string
+/// literals.
 pub(crate) fn is_lone(text: &str) -> bool {
     let framed = text.starts_with("{{") && text.ends_with("}}") && text.matches("{{").count() > 1;
     framed && parse(text, "template", SyntaxConfig::default()).is_ok_and(|parsed| is_alone(&parsed))
@@ -154,7 +158,8 @@ fn is_alone(template: &Stmt<'_>) -> bool {
     }
 }
 
-/// Returns where an expression starts. The parser lets second and later postfix operators start at their token.
+/// Returns the start offset of an expression. The parser starts the span of every postfix operator
+/// but the first at the operator's own token.
 pub(super) fn start(e: &Expr<'_>) -> usize {
     let own = e.span().start_offset as usize;
     match e {
@@ -199,7 +204,7 @@ impl Rewriter<'_> {
         self.edits.push(Edit { start: range.start, end: range.end, rank: 2, order: 0, text: text.into() });
     }
 
-    /// The tag around an offset, as the positions of its first and last token.
+    /// Returns the indices of the first and last token of the tag that contains an offset.
     fn tag(&self, at: usize) -> Option<(usize, usize)> {
         let before = &self.tokens[..self.tokens.partition_point(|(_, start, _)| *start <= at)];
         let first = before.iter().rposition(|(token, ..)| matches!(token, Token::BlockStart))?;
@@ -243,7 +248,8 @@ impl Rewriter<'_> {
         self.insert(end, 0, -(start as i64), ")");
     }
 
-    /// Wraps all between the first `{{` and the last `}}` in a call of `ALONE`, so that the value keeps its type.
+    /// Wraps everything between the first `{{` and the last `}}` in a call of `ALONE`, so that the
+    /// value keeps its type.
     fn keep(&mut self) {
         let from = self.tokens.iter().find(|(t, ..)| matches!(t, Token::VariableStart)).map(|(_, _, end)| *end);
         let to = self.tokens.iter().rfind(|(t, ..)| matches!(t, Token::VariableEnd)).map(|(_, start, _)| *start);
@@ -342,7 +348,7 @@ impl Rewriter<'_> {
         }
     }
 
-    /// Rewrites a loop and all that is in it.
+    /// Rewrites a loop and its body.
     fn for_loop(&mut self, f: &ast::ForLoop<'_>) {
         let variable = self.filtered_loop_variable(f);
         match &variable {

@@ -27,7 +27,7 @@ fn map_of<'v>(value: &'v Value, filter: &str) -> Result<&'v Map, Error> {
     value.as_map().ok_or_else(|| refuse(format!("{filter} requires a dictionary, got {} instead", value.python_type())))
 }
 
-/// Returns a dictionary of a list of pairs (`community.general.dict`).
+/// Builds a dictionary from a list of pairs (`community.general.dict`).
 fn of_pairs(value: &Value, _: &Call) -> Result<Value, Error> {
     let pair = |item: Value| match item.as_list() {
         Some([key, value]) => Ok((key.clone(), value.clone())),
@@ -96,7 +96,7 @@ fn merged(base: &Map, over: &Map, recursive: bool, lists: &str) -> Map {
     out
 }
 
-/// Merges two lists by a `list_merge` mode of the `combine` filter.
+/// Merges two lists according to a `list_merge` mode of the `combine` filter.
 fn merge_lists(old: &[Value], new: &[Value], how: &str) -> Vec<Value> {
     let without = |a: &[Value], b: &[Value]| a.iter().filter(|x| !b.contains(x)).cloned().collect::<Vec<_>>();
     match how {
@@ -124,7 +124,7 @@ fn items2dict(value: &Value, call: &Call) -> Result<Value, Error> {
         return Err(refuse(format!("items2dict requires a list, got {} instead", value.python_type())));
     };
     for entry in entries.iter() {
-        // Pairs are dictionaries whose keys are numbers.
+        // A list entry is treated as a dictionary with integer keys.
         let part = |name: &Value| match (entry.as_list(), name.as_int()) {
             (Some(pair), Some(at)) => usize::try_from(at).ok().and_then(|at| pair.get(at)).cloned(),
             _ => entry.as_map()?.get(name).cloned(),

@@ -1,4 +1,4 @@
-//! `json_query`: JMESPath (jmespath.org/specification.html) on data.
+//! The `json_query` filter: JMESPath (jmespath.org/specification.html).
 
 mod parser;
 
@@ -14,7 +14,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("json_query", |v, c| {
     parse(&text)?.of(v)
 })];
 
-/// An expression.
+/// A parsed JMESPath expression.
 #[derive(Debug, Clone)]
 pub(super) enum Query {
     Current,
@@ -22,9 +22,10 @@ pub(super) enum Query {
     Index(i64),
     Slice(Option<i64>, Option<i64>, i64),
     Literal(Value),
-    /// The second applied to the result of the first.
+    /// Applies the second query to the result of the first.
     Then(Box<Query>, Box<Query>),
-    /// The second applied to every entry that the first gives; null results are left out.
+    /// A projection: applies the second query to each item that the first returns, dropping null
+    /// results.
     Each(Box<Query>, Box<Query>),
     Values(Box<Query>),
     Flatten(Box<Query>),
@@ -36,11 +37,11 @@ pub(super) enum Query {
     List(Vec<Query>),
     Dict(Vec<(String, Query)>),
     Call(String, Vec<Query>),
-    /// `&expression`, for functions.
+    /// `&expression`, used as a function argument.
     Reference(Box<Query>),
 }
 
-/// Returns true if JMESPath takes the value for true; every number is, even zero.
+/// Returns true if the value is truthy in JMESPath. Every number is, even zero.
 fn is_truthy(value: &Value) -> bool {
     matches!(value, Value::Int(_) | Value::Float(_)) || value.truthy()
 }
@@ -105,7 +106,8 @@ impl Query {
     }
 }
 
-/// Returns a list's item, counting from the end for a negative index; null if it is out of range or the value is no list.
+/// Returns a list item, counting from the end for a negative index. Returns null if the index is
+/// out of range or the value is not a list.
 fn at(value: &Value, index: i64) -> Value {
     let Some(list) = value.as_list() else { return Value::Null };
     let index = if index < 0 { index + list.len() as i64 } else { index };
@@ -143,7 +145,8 @@ fn compare(how: &str, a: &Value, b: &Value) -> Value {
     })
 }
 
-/// Returns an integer or float as `f64`; `None` for all else, numeric strings and booleans too.
+/// Converts an integer or float to `f64`. Returns `None` for anything else, including numeric
+/// strings and booleans.
 fn float_only(value: &Value) -> Option<f64> {
     matches!(value, Value::Int(_) | Value::Float(_)).then(|| float(value)).flatten()
 }

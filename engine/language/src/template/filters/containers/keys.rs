@@ -1,4 +1,5 @@
-//! Filters on the keys and paths of data, and on several lists, of `ansible.utils` and `community.general`.
+//! Filters from `ansible.utils` and `community.general` that work on keys, data paths and multiple
+//! lists.
 
 use crate::template::filters::text::{patterns, versions};
 use crate::template::values::call_arguments::{Call, DataFilter};
@@ -8,8 +9,8 @@ use minijinja::Error;
 use modules::value::{Map, Value};
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
-    ("keep_keys", |v, c| Chooser::of(c)?.kept(v).map(Option::unwrap_or_default)),
-    ("remove_keys", |v, c| Ok(Chooser::of(c)?.removed(v))),
+    ("keep_keys", |v, c| KeyMatcher::of(c)?.kept(v).map(Option::unwrap_or_default)),
+    ("remove_keys", |v, c| Ok(KeyMatcher::of(c)?.removed(v))),
     ("replace_keys", replace_keys),
     ("to_paths", |v, c| {
         let mut out = Map::default();
@@ -17,11 +18,11 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         Ok(Value::from(out))
     }),
     ("get_path", |v, c| get_path(v, &c.needs(0, "path")?.to_string())),
-    ("lists_union", |v, c| combined(v, c, |a, b| a.iter().chain(b).cloned().collect())),
-    ("lists_intersect", |v, c| combined(v, c, |a, b| a.iter().filter(|x| b.contains(x)).cloned().collect())),
-    ("lists_difference", |v, c| combined(v, c, |a, b| a.iter().filter(|x| !b.contains(x)).cloned().collect())),
+    ("lists_union", |v, c| combine_lists(v, c, |a, b| a.iter().chain(b).cloned().collect())),
+    ("lists_intersect", |v, c| combine_lists(v, c, |a, b| a.iter().filter(|x| b.contains(x)).cloned().collect())),
+    ("lists_difference", |v, c| combine_lists(v, c, |a, b| a.iter().filter(|x| !b.contains(x)).cloned().collect())),
     ("lists_symmetric_difference", |v, c| {
-        combined(v, c, |a, b| {
+        combine_lists(v, c, |a, b| {
             let only_a = a.iter().filter(|x| !b.contains(x));
             only_a.chain(b.iter().filter(|x| !a.contains(x))).cloned().collect()
         })
@@ -55,15 +56,15 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     }),
 ];
 
-/// Which keys are meant: by their names, beginnings, ends, or an expression.
-struct Chooser {
+/// Matches keys by name, prefix, suffix or regular expression.
+struct KeyMatcher {
     targets: Vec<String>,
     how: String,
 }
 
-impl Chooser {
+impl KeyMatcher {
     /// Builds the key matcher from a filter's `target` and `matching_parameter` arguments.
-    fn of(call: &Call) -> Result<Chooser, Error> {
+    fn of(call: &Call) -> Result<KeyMatcher, Error> {
         let targets = match call.needs(0, "target")? {
             Value::List(many) => many.iter().map(Value::to_string).collect(),
             one => vec![one.to_string()],
@@ -72,7 +73,7 @@ impl Chooser {
         if !["equality", "equal", "starts_with", "ends_with", "regex"].contains(&how.as_str()) {
             return Err(refuse(format!("`{how}` is no way to match keys (equality, starts_with, ends_with, regex)")));
         }
-        Ok(Chooser { targets, how })
+        Ok(KeyMatcher { targets, how })
     }
 
     /// Returns true if the key matches one of the targets.
@@ -137,31 +138,31 @@ fn replace_keys(value: &Value, call: &Call) -> Result<Value, Error> {
         pairs.push((part("before")?, part("after")?));
     }
     let how = call.text(1, "matching_parameter")?.unwrap_or_else(|| "equality".into());
-    fn renamed(value: &Value, pairs: &[(String, String)], how: &str) -> Result<Value, Error> {
+    fn rename_keys(value: &Value, pairs: &[(String, String)], how: &str) -> Result<Value, Error> {
         match value {
-            Value::List(items) => Ok(Value::list(items.iter().map(|v| renamed(v, pairs, how)).collect::<Result<Vec<_>, _>>()?)),
+            Value::List(items) => Ok(Value::list(items.iter().map(|v| rename_keys(v, pairs, how)).collect::<Result<Vec<_>, _>>()?)),
             Value::Map(map) => {
                 let mut out = Map::default();
                 for (key, item) in map.iter() {
                     let mut name = key.clone();
                     for (before, after) in pairs {
-                        let chooser = Chooser { targets: vec![before.clone()], how: how.to_owned() };
+                        let chooser = KeyMatcher { targets: vec![before.clone()], how: how.to_owned() };
                         if chooser.means(key)? {
                             name = Value::str(after);
                             break;
                         }
                     }
-                    out.insert(name, renamed(item, pairs, how)?);
+                    out.insert(name, rename_keys(item, pairs, how)?);
                 }
                 Ok(Value::from(out))
             }
             other => Ok(other.clone()),
         }
     }
-    renamed(value, &pairs, &how)
+    rename_keys(value, &pairs, &how)
 }
 
-/// Collects every value that is no container, by its path.
+/// Collects every leaf value, keyed by its path.
 fn walk(value: &Value, path: String, out: &mut Map) {
     match value {
         Value::Map(map) if !map.is_empty() => {
@@ -196,7 +197,7 @@ fn get_path(value: &Value, path: &str) -> Result<Value, Error> {
 }
 
 /// Folds the value and the argument lists with the set operation `join`, and removes duplicates.
-fn combined(value: &Value, call: &Call, join: fn(&[Value], &[Value]) -> Vec<Value>) -> Result<Value, Error> {
+fn combine_lists(value: &Value, call: &Call, join: fn(&[Value], &[Value]) -> Vec<Value>) -> Result<Value, Error> {
     let mut lists = match value {
         Value::List(items) if call.flag(usize::MAX, "flatten")? => items.iter().map(list_of).collect::<Result<Vec<_>, _>>()?,
         other => vec![list_of(other)?],

@@ -43,8 +43,8 @@ pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
     ("combinations", |_, c| combinations(c)),
 ];
 
-/// Returns the undefined value that a filter such as `first` gives for an empty list, and records the reason for a later error. `item` is
-/// the word in Jinja's "No … item" message.
+/// Returns the undefined value that a filter such as `first` produces for an empty list, and
+/// records the reason for a later error. `item` is the word in Jinja's "No … item" message.
 pub(crate) fn nothing_of(filter: &str, item: &str) -> JinjaValue {
     let error = Diagnostic::new(Kind::Undefined, format!("`{filter}` was given an empty list"));
     missed_variable(filter, Some(error.said(format!("No {item} item, sequence was empty."))));
@@ -73,7 +73,7 @@ fn flatten(call: &Call) -> Result<JinjaValue, Error> {
         }
         limits::items(out.len())
     }
-    // This refuses what is undefined, unknown, too large or not iterable.
+    // Reject values that are undefined, unknown, too large or not iterable.
     list_of(&argument(&call.value)?)?;
     let mut out = Vec::new();
     add(&call.value, call.int(0, "levels")?.unwrap_or(i64::MAX), call.flag_or_none(1, "skip_nulls")?.unwrap_or(true), &mut out)?;
@@ -127,7 +127,8 @@ fn combinations(call: &Call) -> Result<JinjaValue, Error> {
     let items = items(&call.value)?;
     let size = usize::try_from(int(&call.needs(0, "r")?).unwrap_or(0)).unwrap_or(0);
     if size <= items.len() {
-        // n over r rows: the same for what is left out, and no step gets larger than that times n.
+        // There are C(n, r) = C(n, n - r) rows. With the smaller of the two, no intermediate value
+        // exceeds n times the result.
         let rows = (1..=size.min(items.len() - size)).fold(1_usize, |rows, i| rows.saturating_mul(items.len() + 1 - i) / i);
         limits::items(rows.saturating_mul(size.max(1)))?;
     }

@@ -1,4 +1,5 @@
-//! Random choices; from a seed the same ones that Python makes (MT19937, Matsumoto and Nishimura 1998).
+//! Random filters. Given a seed, they produce the same results as Python (MT19937, Matsumoto and
+//! Nishimura 1998).
 
 use super::lists;
 use crate::template::values::call_arguments::{Call, ValueFilter};
@@ -17,7 +18,7 @@ use sha2::{Digest, Sha512};
 
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[("random", |_, c| random(c)), ("shuffle", |_, c| shuffle(c))];
 
-const SIZE: usize = 624;
+const STATE_WORDS: usize = 624;
 
 /// Returns Python's hash of a float, as an unsigned number: the float's value modulo the prime 2^61 - 1.
 fn float_hash(float: f64) -> u64 {
@@ -33,12 +34,13 @@ fn float_hash(float: f64) -> u64 {
 
 /// Python's `random.Random`.
 pub(crate) struct PythonRandom {
-    state: [u32; SIZE],
+    state: [u32; STATE_WORDS],
     at: usize,
 }
 
 impl PythonRandom {
-    /// Starts from a seed: a number counts as it is, anything else by its text and the text's SHA-512.
+    /// Creates a seeded generator. A number is used directly; any other value is converted to a
+    /// string followed by its SHA-512 digest.
     pub(crate) fn seeded(seed: &Value) -> PythonRandom {
         let number = if let Value::Float(float) = seed { Some(float_hash(*float).into()) } else { integers::from_data(seed) };
         let mut bytes = match number {
@@ -57,7 +59,7 @@ impl PythonRandom {
         PythonRandom::from_key(&key)
     }
 
-    /// Starts from the keys of the system's hasher, which are random.
+    /// Creates a generator seeded from the random keys of the standard library's hasher.
     pub(crate) fn unseeded() -> PythonRandom {
         use_volatile("a random value");
         use std::hash::{BuildHasher, Hasher};
@@ -67,40 +69,40 @@ impl PythonRandom {
 
     /// Seeds the generator as `init_by_array` of the MT19937 reference code does.
     fn from_key(key: &[u32]) -> PythonRandom {
-        let mut s = [0u32; SIZE];
+        let mut s = [0u32; STATE_WORDS];
         s[0] = 19_650_218;
-        for i in 1..SIZE {
+        for i in 1..STATE_WORDS {
             s[i] = 1_812_433_253u32.wrapping_mul(s[i - 1] ^ (s[i - 1] >> 30)).wrapping_add(i as u32);
         }
         let (mut i, mut j) = (1, 0);
-        for _ in 0..SIZE.max(key.len()) {
+        for _ in 0..STATE_WORDS.max(key.len()) {
             s[i] = (s[i] ^ (s[i - 1] ^ (s[i - 1] >> 30)).wrapping_mul(1_664_525)).wrapping_add(key[j]).wrapping_add(j as u32);
             i += 1;
             j = (j + 1) % key.len();
-            if i >= SIZE {
-                s[0] = s[SIZE - 1];
+            if i >= STATE_WORDS {
+                s[0] = s[STATE_WORDS - 1];
                 i = 1;
             }
         }
-        for _ in 0..SIZE - 1 {
+        for _ in 0..STATE_WORDS - 1 {
             s[i] = (s[i] ^ (s[i - 1] ^ (s[i - 1] >> 30)).wrapping_mul(1_566_083_941)).wrapping_sub(i as u32);
             i += 1;
-            if i >= SIZE {
-                s[0] = s[SIZE - 1];
+            if i >= STATE_WORDS {
+                s[0] = s[STATE_WORDS - 1];
                 i = 1;
             }
         }
         s[0] = 0x8000_0000;
-        PythonRandom { state: s, at: SIZE }
+        PythonRandom { state: s, at: STATE_WORDS }
     }
 
     /// Returns the next 32 random bits.
     fn word(&mut self) -> u32 {
-        if self.at >= SIZE {
-            for i in 0..SIZE {
-                let y = (self.state[i] & 0x8000_0000) | (self.state[(i + 1) % SIZE] & 0x7fff_ffff);
+        if self.at >= STATE_WORDS {
+            for i in 0..STATE_WORDS {
+                let y = (self.state[i] & 0x8000_0000) | (self.state[(i + 1) % STATE_WORDS] & 0x7fff_ffff);
                 let odd = if y & 1 == 1 { 0x9908_b0df } else { 0 };
-                self.state[i] = self.state[(i + 397) % SIZE] ^ (y >> 1) ^ odd;
+                self.state[i] = self.state[(i + 397) % STATE_WORDS] ^ (y >> 1) ^ odd;
             }
             self.at = 0;
         }
@@ -112,7 +114,7 @@ impl PythonRandom {
         y ^ (y >> 18)
     }
 
-    /// Returns a number below `bound`, which is above zero.
+    /// Returns a random number less than `bound`, which must be positive.
     pub(crate) fn below(&mut self, bound: u64) -> u64 {
         self.below_big(&bound.max(1).into()).iter_u64_digits().next().unwrap_or(0)
     }
@@ -120,7 +122,8 @@ impl PythonRandom {
     fn below_big(&mut self, bound: &BigUint) -> BigUint {
         let bits = bound.bits();
         loop {
-            // The least significant word is drawn first, and the last word gives its highest bits.
+            // The least significant word is drawn first. Only the high bits of the last word are
+            // used.
             let found = BigUint::new((0..bits).step_by(32).map(|drawn| self.word() >> (drawn + 32).saturating_sub(bits)).collect());
             if found < *bound {
                 return found;

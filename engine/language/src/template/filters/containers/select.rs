@@ -1,4 +1,5 @@
-//! Filters that pick, change and order the items of a list by their attributes, or by other filters and tests.
+//! Filters that select, transform and sort list items by attribute, or by applying other filters
+//! and tests.
 
 use super::lists;
 use crate::plugins::Kind;
@@ -19,14 +20,14 @@ pub(crate) const FILTERS: &[(&str, ValueFilter)] = &[
     ("d", default),
     ("mandatory", mandatory),
     ("map", map),
-    ("select", |s, c| filtered(s, c, true, false)),
-    ("reject", |s, c| filtered(s, c, false, false)),
-    ("selectattr", |s, c| filtered(s, c, true, true)),
-    ("rejectattr", |s, c| filtered(s, c, false, true)),
+    ("select", |s, c| select_items(s, c, true, false)),
+    ("reject", |s, c| select_items(s, c, false, false)),
+    ("selectattr", |s, c| select_items(s, c, true, true)),
+    ("rejectattr", |s, c| select_items(s, c, false, true)),
     ("sort", sort),
     ("groupby", groupby),
-    ("min", |_, c| extreme(c, Ordering::Less)),
-    ("max", |_, c| extreme(c, Ordering::Greater)),
+    ("min", |_, c| min_or_max(c, Ordering::Less)),
+    ("max", |_, c| min_or_max(c, Ordering::Greater)),
     ("attr", |_, c| attr(c)),
     ("ternary", ternary),
     ("extract", extract),
@@ -76,8 +77,9 @@ fn ternary(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
     chosen.cloned().ok_or_else(|| refuse("ternary needs a value for true and one for false"))
 }
 
-/// What each dictionary has by name in Python, which filters find where no key is called so.
-const METHODS_OF_DICTIONARIES: [&str; 11] =
+/// The methods of a Python dictionary. Attribute lookups in filters resolve to these if there is no
+/// key with the same name.
+const DICT_METHODS: [&str; 11] =
     ["clear", "copy", "fromkeys", "get", "items", "keys", "pop", "popitem", "setdefault", "update", "values"];
 
 /// Implements `attr`, which does not look at the keys of a dictionary.
@@ -108,7 +110,7 @@ fn attribute_or(item: &JinjaValue, path: &JinjaValue, default: Option<&JinjaValu
         }
         Ok(match default {
             _ if !is_undefined(&found) => found,
-            _ if owner.kind() == ValueKind::Map && key.as_str().is_some_and(|key| METHODS_OF_DICTIONARIES.contains(&key)) => {
+            _ if owner.kind() == ValueKind::Map && key.as_str().is_some_and(|key| DICT_METHODS.contains(&key)) => {
                 JinjaValue::from_function(|| Err::<(), _>(refuse("a method is no value")))
             }
             Some(default) => default.clone(),
@@ -122,7 +124,7 @@ fn attribute_or(item: &JinjaValue, path: &JinjaValue, default: Option<&JinjaValu
     }
 }
 
-/// Returns the items for `map` and the selecting filters, which take any false value as empty.
+/// Returns the items for `map` and the selection filters, which treat any falsy value as empty.
 fn items_or_none(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
     if value.kind() == ValueKind::Invalid || value.is_true() { items(value) } else { Ok(Vec::new()) }
 }
@@ -151,7 +153,7 @@ fn undefined_attribute(path: &JinjaValue) -> Error {
 }
 
 /// Implements `select`, `reject`, `selectattr` and `rejectattr`: keeps the items whose test result equals `wanted`.
-fn filtered(state: &mut State<'_, '_>, call: &Call, wanted: bool, by_attribute: bool) -> Result<JinjaValue, Error> {
+fn select_items(state: &mut State<'_, '_>, call: &Call, wanted: bool, by_attribute: bool) -> Result<JinjaValue, Error> {
     let skip = usize::from(by_attribute);
     let path = match by_attribute {
         true => Some(call.arg(0, "attribute").ok_or_else(|| refuse("the attribute to select by is missing"))?),
@@ -169,7 +171,7 @@ fn filtered(state: &mut State<'_, '_>, call: &Call, wanted: bool, by_attribute: 
                 Some(name)
             }
         };
-        // What is not defined is neither true nor false.
+        // An undefined value is neither true nor false.
         if is_undefined(&looked_at) && !matches!(name, Some("defined" | "undefined")) {
             return Err(match path {
                 Some(path) => undefined_attribute(path),
@@ -193,7 +195,7 @@ fn filtered(state: &mut State<'_, '_>, call: &Call, wanted: bool, by_attribute: 
     Ok(list(kept))
 }
 
-/// Lowercases a string unless `case_sensitive`; other values stay as they are.
+/// Lowercases a string unless `case_sensitive` is true. Other values are unchanged.
 pub(super) fn case_folded(value: JinjaValue, case_sensitive: bool) -> JinjaValue {
     match sequences::as_string(&value) {
         Some(text) if !case_sensitive => JinjaValue::from(text.to_lowercase()),
@@ -201,7 +203,7 @@ pub(super) fn case_folded(value: JinjaValue, case_sensitive: bool) -> JinjaValue
     }
 }
 
-/// An item with the values that it is sorted by.
+/// An item and its sort key.
 struct Keyed {
     key: Vec<JinjaValue>,
     item: JinjaValue,
@@ -213,7 +215,7 @@ impl Keyed {
     }
 }
 
-/// Pairs each item with its sort key: the item itself, or the attributes that `path` names, separated by commas.
+/// Pairs each item with its sort key: the item itself, or the comma-separated attributes in `path`.
 fn keyed(call: &Call, path: Option<&JinjaValue>, default: Option<&JinjaValue>, case_sensitive: bool) -> Result<Vec<Keyed>, Error> {
     let paths: Vec<JinjaValue> = match path.and_then(JinjaValue::as_str) {
         Some(text) => text.split(',').map(|path| JinjaValue::from(path.trim())).collect(),
@@ -233,7 +235,7 @@ fn sort(_: &mut State<'_, '_>, call: &Call) -> Result<JinjaValue, Error> {
 }
 
 /// Implements `min` (`wanted` is `Less`) and `max` (`Greater`); undefined for an empty list.
-fn extreme(call: &Call, wanted: Ordering) -> Result<JinjaValue, Error> {
+fn min_or_max(call: &Call, wanted: Ordering) -> Result<JinjaValue, Error> {
     let mut items = keyed(call, call.arg(1, "attribute"), None, call.flag(0, "case_sensitive")?)?.into_iter();
     let Some(mut best) = items.next() else { return Ok(lists::nothing_of(if wanted.is_lt() { "min" } else { "max" }, "aggregated")) };
     for candidate in items {

@@ -18,7 +18,7 @@ pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] = &[
     ("symmetric_difference", |_, c| combine(c, |in_first, in_second| in_first != in_second)),
 ];
 
-/// Items by the key that they are compared by.
+/// Items, keyed by the value used to compare them.
 type Set = IndexMap<Value, JinjaValue>;
 
 fn items(value: &JinjaValue) -> Result<Vec<JinjaValue>, Error> {
@@ -37,7 +37,8 @@ fn distinct(items: Vec<JinjaValue>, key: impl Fn(&JinjaValue) -> Result<Value, E
     Ok(set)
 }
 
-/// Returns the items of the input and the argument for which `keep` holds, given which of the two contain them.
+/// Returns the items of the input and the argument that `keep` accepts. `keep` receives whether
+/// each of the two lists contains the item.
 fn combine(call: &Call, keep: fn(bool, bool) -> bool) -> Result<JinjaValue, Error> {
     let (first, second) = (distinct(items(&call.value)?, argument)?, distinct(items(call.required(0, "b")?)?, argument)?);
     let from_first = first.iter().filter(|(key, _)| keep(true, second.contains_key(*key)));

@@ -1,10 +1,10 @@
-//! The items of a list, each with the entries of a list in it.
+//! Pairs each list item with the entries of a nested list.
 
 use crate::template::values::errors::refuse;
 use minijinja::Error;
 use modules::value::Value;
 
-/// Pairs each item with each entry of the list at a path in it.
+/// Pairs each item with each entry of the nested list at `path`.
 pub(crate) fn subelements(value: &Value, path: &[Value], skip_missing: bool) -> Result<Vec<[Value; 2]>, Error> {
     let items: Vec<Value> = match value {
         Value::Map(m) => m.values().cloned().collect(),
@@ -27,7 +27,7 @@ pub(crate) fn subelements(value: &Value, path: &[Value], skip_missing: bool) -> 
     Ok(out)
 }
 
-/// Returns the list at a path in a dictionary; if the path is not there, its first key that is missing.
+/// Returns the list at a path in a dictionary, or the first key of the path that is missing.
 fn sublist<'v, 'p>(item: &'v Value, path: &'p [Value], skip_missing: bool) -> Result<Result<&'v [Value], &'p Value>, Error> {
     let mut at = item;
     for key in path {
@@ -43,7 +43,7 @@ fn sublist<'v, 'p>(item: &'v Value, path: &'p [Value], skip_missing: bool) -> Re
         }
     }
     if matches!(at, Value::Unknown(_)) {
-        // In a plan, one entry stands for all that will be there.
+        // In a plan, a single unknown entry represents the whole list.
         return Ok(Ok(std::slice::from_ref(at)));
     }
     let key = path.last().map(ToString::to_string).unwrap_or_default();

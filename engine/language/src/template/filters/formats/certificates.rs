@@ -1,4 +1,5 @@
-//! Filters of `community.crypto`: what certificates, requests for them, revocation lists and keys say.
+//! Filters from `community.crypto` that inspect certificates, signing requests, revocation lists
+//! and keys.
 
 use crate::template::values::call_arguments::{Call, DataFilter};
 use crate::template::values::errors::refuse;
@@ -30,12 +31,13 @@ fn text(value: &Value) -> Result<&[u8], Error> {
     value.as_str().map(str::as_bytes).ok_or_else(|| refuse(format!("the input must be a text, not <class '{}'>", value.python_type())))
 }
 
-/// Converts the description of a certificate, request, list or key to a dictionary, and a parse failure to a template error.
+/// Converts the description of a certificate, CSR, CRL or key to a dictionary, and a parse failure
+/// to a template error.
 fn description_value(found: Result<Description, Unreadable>) -> Result<Value, Error> {
     found.map(Value::map).map_err(|why| refuse(why.to_string()))
 }
 
-/// Nothing is brought along for a module that only reads its arguments.
+/// An empty blob store, for a module that only reads its arguments.
 struct NoBlobs;
 
 impl Blobs for NoBlobs {
@@ -44,8 +46,8 @@ impl Blobs for NoBlobs {
     }
 }
 
-/// Implements `openssl_privatekey_info` by running the module's code on the controller, with its `openssl`. The result is secret with
-/// `return_private_key_data`.
+/// Implements `openssl_privatekey_info` by running the module on the controller, with the local
+/// `openssl`. The result is secret if `return_private_key_data` is true.
 fn private(value: &Value, call: &Call) -> Result<Value, Error> {
     let mut args = Map::from_iter([(Value::str("content"), Value::str(String::from_utf8_lossy(text(value)?)))]);
     args.extend(call.text(0, "passphrase")?.map(|passphrase| (Value::str("passphrase"), Value::from(passphrase))));

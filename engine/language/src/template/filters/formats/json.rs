@@ -1,4 +1,4 @@
-//! Filters from and to JSON.
+//! Filters that parse and serialise JSON.
 
 use crate::python::datetime::Temporal;
 use crate::python::order::order;
@@ -36,7 +36,8 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     }),
 ];
 
-/// Returns one level of indentation, or `None` for a single line. More than 1000 is refused, since small data would become a huge text.
+/// Returns one level of indentation, or `None` for single-line output. More than 1000 is rejected,
+/// because small data would produce huge output.
 fn indent(call: &Call, position: usize, default: Option<&str>) -> Result<Option<String>, Error> {
     const MAX_INDENT: usize = 1000;
     let (unit, count) = match call.data(position, "indent")? {
@@ -51,7 +52,7 @@ fn indent(call: &Call, position: usize, default: Option<&str>) -> Result<Option<
     }
 }
 
-/// Returns a boolean keyword argument, or `other` if it is not given.
+/// Returns a boolean keyword argument, or `other` if it is absent.
 pub(super) fn flag(call: &Call, name: &str, other: bool) -> Result<bool, Error> {
     Ok(call.flag_or_none(usize::MAX, name)?.unwrap_or(other))
 }
@@ -63,12 +64,12 @@ fn separators(call: &Call) -> Result<Option<(String, String)>, Error> {
     })
 }
 
-/// Reads JSON.
+/// Parses JSON.
 fn from_json(text: &str) -> Result<Value, Error> {
     Value::parse_json(text).map_err(|e| refuse(format!("this is not JSON: {e}: {}", excerpt(text))))
 }
 
-/// Returns the first 60 characters of a text in quotes, for an error message.
+/// Returns the first 60 characters of a string, quoted, for an error message.
 pub(super) fn excerpt(text: &str) -> String {
     let short: String = text.chars().take(60).collect();
     format!("{short:?}")
@@ -81,7 +82,7 @@ enum KeyOrder {
     AsValues,
 }
 
-/// How Python's `json.dumps` writes.
+/// The formatting options of Python's `json.dumps`.
 struct Json {
     indent: Option<String>,
     key_order: KeyOrder,
@@ -180,7 +181,7 @@ impl Json {
     }
 }
 
-/// Returns a dictionary key as the text that `json.dumps` uses for it.
+/// Converts a dictionary key to the string that `json.dumps` uses for it.
 fn key(value: &Value) -> String {
     match value {
         Value::Null => "null".into(),

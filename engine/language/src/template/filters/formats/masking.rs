@@ -16,7 +16,7 @@ fn running_frame() -> Result<Arc<Frame>, Error> {
     Frame::running().ok_or_else(|| refuse("secrets are only available while a template is rendered"))
 }
 
-/// Returns the value unchanged, and hides it in all later output.
+/// Returns the value unchanged, and redacts it in all later output.
 fn register_secret(value: &Value, call: &Call) -> Result<Value, Error> {
     let problem = match value.as_str().filter(|_| value.python_type() == "str").map(str::trim) {
         None => "Secret must be a string",

@@ -1,4 +1,5 @@
-//! Texts encrypted as Ansible Vault does it, with a password of the template's own: `vault` and `unvault`.
+//! The `vault` and `unvault` filters, which use the Ansible Vault format with a password supplied
+//! by the template.
 
 use crate::source::Place;
 use crate::template::scope::omit::without_omitted;
@@ -13,15 +14,16 @@ use minijinja::{Error, Value as JinjaValue};
 use modules::value::{Map, Value};
 use protocol::byte_text;
 
-/// The vault id of what the filters encrypt, unless they are given another.
-const FILTER_ID: &str = "filter_default";
+/// The default vault ID for these filters.
+const DEFAULT_FILTER_VAULT_ID: &str = "filter_default";
 
 pub(crate) const FILTERS: &[(&str, DataFilter)] = &[("vault", sealed), ("unvault", opened)];
 
-/// What `vault_behavior` may say.
+/// The valid values of `vault_behavior`.
 const BEHAVIOURS: [&str; 4] = ["decrypt", "keep_encrypted", "redact", "fail"];
 
-/// Prepares a value for `to_yaml` by its `vault_behavior`: secrets are decrypted (the default), kept encrypted, redacted, or an error.
+/// Prepares a value for `to_yaml` according to `vault_behavior`: secrets are decrypted (the
+/// default), kept encrypted, redacted, or cause an error.
 pub(crate) fn as_wanted(value: &JinjaValue, behaviour: Option<&str>) -> Result<Value, Error> {
     let behaviour = behaviour.unwrap_or(BEHAVIOURS[0]);
     if !BEHAVIOURS.contains(&behaviour) {
@@ -37,12 +39,13 @@ pub(crate) fn as_wanted(value: &JinjaValue, behaviour: Option<&str>) -> Result<V
     }
 }
 
-/// Returns true if a string that the template built itself, and that is thus not marked secret, contains a decrypted secret.
+/// Returns true if a string contains a decrypted secret. Strings built by the template are not
+/// marked secret themselves.
 fn repeats_secret(value: &Value) -> bool {
-    const SHORTEST: usize = 4;
+    const MIN_SECRET_BYTES: usize = 4;
     let within = |text: &str| {
         let known = Frame::running().map(|frame| frame.engine().vault().within(text)).unwrap_or_default();
-        known.iter().any(|secret| secret.len() >= SHORTEST || secret.as_ref() == text)
+        known.iter().any(|secret| secret.len() >= MIN_SECRET_BYTES || secret.as_ref() == text)
     };
     taint::current().secret && value.as_str().is_some_and(within)
 }
@@ -63,7 +66,7 @@ fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result
             });
             pairs.collect::<Result<Map, Error>>().map(Value::from)
         }
-        // They tell nothing that is worth hiding.
+        // Nulls and booleans reveal nothing worth redacting.
         Value::Null | Value::Bool(_) => Ok(value.clone()),
         _ if !secret && !repeats_secret(value) => Ok(value.clone()),
         _ if behaviour == "redact" => Ok("<redacted>".into()),
@@ -76,8 +79,8 @@ fn apply_vault_behaviour(value: &Value, behaviour: &str, secret: bool) -> Result
     }
 }
 
-/// Implements the `vault` filter: encrypts a string with the given password. With `wrap_object` it returns the string itself, marked
-/// secret.
+/// Implements the `vault` filter: encrypts a string with the given password. With `wrap_object`,
+/// returns the plaintext marked as secret.
 fn sealed(value: &Value, call: &Call) -> Result<Value, Error> {
     let secret = secret(call, [2, 4])?;
     let Value::Str(plain) = value else {
@@ -98,8 +101,8 @@ fn sealed(value: &Value, call: &Call) -> Result<Value, Error> {
     sealed.map(Value::from).map_err(|e| refuse(format!("Unable to encrypt: {}", e.summary)))
 }
 
-/// Implements the `unvault` filter: decrypts a string with the given password and marks it secret. A string that is not encrypted is
-/// returned as it is.
+/// Implements the `unvault` filter: decrypts a string with the given password and marks it secret.
+/// An unencrypted string is returned unchanged.
 fn opened(value: &Value, call: &Call) -> Result<Value, Error> {
     let secret = secret(call, [1, 2])?;
     let Value::Str(text) = value else {
@@ -119,8 +122,8 @@ fn opened(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::Str(plain))
 }
 
-/// Returns the password and vault id of a `vault` or `unvault` call. `positions` are those of the arguments `vault_id` and `vaultid`, its
-/// older name.
+/// Returns the password and vault ID of a `vault` or `unvault` call. `positions` are those of the
+/// argument `vault_id` and its older name, `vaultid`.
 fn secret(call: &Call, positions: [usize; 2]) -> Result<Secret, Error> {
     let password = match call.needs(0, "secret")? {
         Value::Str(password) => {
@@ -132,6 +135,6 @@ fn secret(call: &Call, positions: [usize; 2]) -> Result<Secret, Error> {
         }
     };
     let id = call.text(positions[0], "vault_id")?.or(call.text(positions[1], "vaultid")?);
-    let id = id.unwrap_or_else(|| FILTER_ID.into());
+    let id = id.unwrap_or_else(|| DEFAULT_FILTER_VAULT_ID.into());
     Ok(Secret { id: if id.is_empty() { DEFAULT_ID.into() } else { id }, password })
 }

@@ -1,4 +1,4 @@
-//! Filters from and to YAML.
+//! Filters that parse and serialise YAML.
 
 use super::json::{excerpt, flag};
 use super::vaults::as_wanted;
@@ -24,12 +24,12 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     }),
 ];
 
-/// Those that may keep encrypted texts as they are.
+/// The filters that can keep vault-encrypted strings encrypted.
 pub(crate) const VALUE_FILTERS: &[(&str, ValueFilter)] =
     &[("to_yaml", |_, c| yaml_text(c, 2, None)), ("to_nice_yaml", |_, c| yaml_text(c, c.int(0, "indent")?.unwrap_or(4), Some(false)))];
 
-/// What PyYAML's dumper takes.
-const OF_YAML: [&str; 13] = [
+/// The keyword arguments of PyYAML's dumper.
+const DUMPER_ARGUMENTS: [&str; 13] = [
     "indent",
     "width",
     "sort_keys",
@@ -47,7 +47,7 @@ const OF_YAML: [&str; 13] = [
 
 /// Serialises the filter's input. `indent` and `flow_style` are the filter's defaults.
 fn yaml_text(call: &Call, indent: i64, flow_style: Option<bool>) -> Result<JinjaValue, Error> {
-    if let Some((name, _)) = call.named.iter().find(|(name, _)| !OF_YAML.contains(&name.as_str()) && name != "vault_behavior") {
+    if let Some((name, _)) = call.named.iter().find(|(name, _)| !DUMPER_ARGUMENTS.contains(&name.as_str()) && name != "vault_behavior") {
         return Err(refuse(format!("there is no argument '{name}': got an unexpected keyword argument")));
     }
     let mut value = as_wanted(&call.value, call.text(usize::MAX, "vault_behavior")?.as_deref())?;
@@ -87,7 +87,7 @@ fn version(call: &Call) -> Result<Option<VersionDirective>, Error> {
     Ok(libyaml_safer::Document::load(&mut parser).map_err(|e| refuse(e.to_string()))?.version_directive)
 }
 
-/// Reads the documents of a YAML text, as data.
+/// Parses a YAML stream into one value per document.
 fn read_yaml(text: &str) -> Result<Vec<Value>, Error> {
     let documents = crate::yaml::parse(&Source::new("from_yaml", text));
     documents

@@ -1,4 +1,5 @@
-//! Addresses with their network: what `192.168.1.5/24`, `fd00::1` and `3232235781` mean.
+//! IP addresses with a prefix length, parsed from forms such as `192.168.1.5/24`, `fd00::1` and
+//! `3232235781`.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -6,24 +7,25 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 /// The addresses of carrier-grade NAT (RFC 6598).
 pub(crate) const SHARED_ADDRESS_SPACE: &str = "100.64.0.0/10";
 
-/// An address, and the network it was written with.
+/// An IP address and its network prefix.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Address {
     pub(crate) is_v6: bool,
     pub(crate) value: u128,
-    /// How many leading bits name the network.
+    /// The prefix length in bits.
     pub(crate) prefix: u32,
-    /// Whether it was written without a prefix.
+    /// Whether the input had no prefix length.
     pub(crate) is_bare: bool,
 }
 
 impl Address {
-    /// Reads an address or a number, with an optional prefix length, netmask or hostmask. A number is IPv4 if it fits.
+    /// Parses an address or a number, with an optional prefix length, netmask or hostmask. A number
+    /// is IPv4 if it fits.
     pub(crate) fn parse(text: &str) -> Option<Address> {
         Address::parse_as(text, false).or_else(|| Address::parse_as(text, true))
     }
 
-    /// Reads an address of one IP version, as `parse` does.
+    /// Like `parse`, but for one IP version only.
     pub(crate) fn parse_as(text: &str, is_v6: bool) -> Option<Address> {
         let (address, suffix) = text.split_once('/').map_or((text, None), |(a, s)| (a, Some(s)));
         let value = match address.parse() {
@@ -38,7 +40,7 @@ impl Address {
         (value <= parsed.highest() && parsed.prefix <= parsed.bits()).then_some(parsed)
     }
 
-    /// Reads an address, or a network without host bits, as Python's `ip_network` does.
+    /// Parses an address, or a network without host bits, as Python's `ip_network` does.
     pub(crate) fn parse_strict(text: &str) -> Option<Address> {
         Address::parse(text).filter(|address| text.contains(['.', ':']) && address.value == address.first())
     }
@@ -53,7 +55,7 @@ impl Address {
         find(Address::mask).or_else(|| find(Address::host_mask))
     }
 
-    /// Returns how many bits an address has: 32 or 128.
+    /// Returns the address width in bits: 32 or 128.
     pub(crate) fn bits(&self) -> u32 {
         if self.is_v6 { 128 } else { 32 }
     }
@@ -63,7 +65,7 @@ impl Address {
         if self.is_v6 { u128::MAX } else { u32::MAX.into() }
     }
 
-    /// Returns the bits of the host part.
+    /// Returns the hostmask.
     pub(crate) fn host_mask(&self) -> u128 {
         match self.prefix {
             0 => self.highest(),
@@ -71,7 +73,7 @@ impl Address {
         }
     }
 
-    /// Returns the bits of the network part.
+    /// Returns the netmask.
     pub(crate) fn mask(&self) -> u128 {
         self.highest() & !self.host_mask()
     }
@@ -86,12 +88,12 @@ impl Address {
         self.value | self.host_mask()
     }
 
-    /// Returns true if it names a network, not a host in one.
+    /// Returns true if this is a network address, not a host address.
     pub(crate) fn is_network(&self) -> bool {
         !self.is_bare && self.prefix < self.bits() && self.value == self.first()
     }
 
-    /// Returns the first and the last address that a host can have.
+    /// Returns the first and last usable host addresses.
     pub(crate) fn usable(&self) -> Option<(u128, u128)> {
         match self.host_mask() {
             0 => None,
@@ -100,7 +102,7 @@ impl Address {
         }
     }
 
-    /// Returns the address plus `by`; `None` if that leaves the address space.
+    /// Returns the address plus `by`, or `None` if the result is outside the address space.
     pub(crate) fn moved(&self, by: i128) -> Option<Address> {
         let value = match u128::try_from(by) {
             Ok(up) => self.value.checked_add(up)?,
@@ -109,7 +111,7 @@ impl Address {
         (value <= self.highest()).then_some(Address { value, ..*self })
     }
 
-    /// Returns the address of its network at an index; negative ones count from the end.
+    /// Returns the address at an index in the network. A negative index counts from the end.
     pub(crate) fn nth(&self, index: i64) -> Option<Address> {
         let value = match u128::try_from(index) {
             Ok(up) => self.first().checked_add(up)?,
@@ -118,7 +120,7 @@ impl Address {
         (self.first()..=self.last()).contains(&value).then_some(Address { value, ..*self })
     }
 
-    /// Returns true if all of another's network is in this one's.
+    /// Returns true if this network contains all of `other`'s network.
     pub(crate) fn holds(&self, other: &Address) -> bool {
         self.is_v6 == other.is_v6 && self.first() <= other.first() && other.last() <= self.last()
     }
@@ -138,17 +140,17 @@ impl Address {
         self.written(self.value)
     }
 
-    /// Returns the address with its prefix.
+    /// Formats the address with its prefix length.
     pub(crate) fn with_prefix(&self) -> String {
         format!("{}/{}", self.host(), self.prefix)
     }
 
-    /// Returns its network, with the prefix.
+    /// Formats the network in CIDR notation.
     pub(crate) fn subnet(&self) -> String {
         format!("{}/{}", self.written(self.first()), self.prefix)
     }
 
-    /// Returns true if the address lies in one of these CIDR networks.
+    /// Returns true if the address is in one of these CIDR networks.
     pub(crate) fn is_in(&self, networks: &[&str]) -> bool {
         networks.iter().filter_map(|n| Address::parse(n)).any(|n| n.holds(&Address { prefix: self.bits(), ..*self }))
     }

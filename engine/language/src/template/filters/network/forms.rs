@@ -1,4 +1,5 @@
-//! Other ways to write an address: parts of its bits, IPv6 in full, and every address of a network.
+//! Filters that reformat addresses: bit ranges, expanded IPv6, and the list of addresses in a
+//! network.
 
 use crate::template::filters::network;
 use crate::template::values::call_arguments::Call;
@@ -6,21 +7,22 @@ use crate::template::values::errors::refuse;
 use minijinja::Error;
 use modules::value::Value;
 
-/// More addresses than this are not listed.
-const MOST: u128 = 1 << 16;
+/// Maximum number of addresses that `usable_range` lists.
+const MAX_LISTED_ADDRESSES: u128 = 1 << 16;
 
-/// Returns every address of a network, and how many they are.
+/// Returns all addresses in a network, and their count.
 pub(crate) fn usable_range(value: &Value, _: &Call) -> Result<Value, Error> {
     let a = network::needed(value)?;
     let (first, last) = (a.first(), a.last());
-    if last - first >= MOST {
-        return Err(refuse(format!("{value} has more than {MOST} addresses, too many to list")));
+    if last - first >= MAX_LISTED_ADDRESSES {
+        return Err(refuse(format!("{value} has more than {MAX_LISTED_ADDRESSES} addresses, too many to list")));
     }
     let addresses: Vec<Value> = (first..=last).map(|n| Value::from(a.written(n))).collect();
     Ok(Value::map([("number_of_ips", Value::from(addresses.len())), ("usable_ips", Value::list(addresses))]))
 }
 
-/// Returns the first bits of an address, or the last ones for a number below zero, in its usual groups.
+/// Returns the first bits of an address, or the last bits if the amount is negative, grouped as in
+/// the usual notation.
 pub(crate) fn ipcut(value: &Value, call: &Call) -> Result<Value, Error> {
     let a = network::needed(value)?;
     let amount = call.int(0, "amount")?.ok_or_else(|| refuse("ipcut needs a number of bits"))?;
@@ -41,7 +43,8 @@ pub(crate) fn ipcut(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::from(parts.join(if a.is_v6 { ":" } else { "." })))
 }
 
-/// Returns an IPv6 address in full (`expand`), as short as can be (`compress`), or as certificates have it (`x509`).
+/// Formats an IPv6 address in full (`expand`), in its shortest form (`compress`), or as in
+/// certificates (`x509`).
 pub(crate) fn ipv6form(value: &Value, call: &Call) -> Result<Value, Error> {
     let a = network::needed(value)?;
     if !a.is_v6 {

@@ -1,4 +1,4 @@
-//! Hardware addresses: `hwaddr`, `macaddr`, and `slaac` that makes an IPv6 address of one.
+//! MAC address filters: `hwaddr`, `macaddr`, and `slaac`, which derives an IPv6 address.
 
 use super::address::Address;
 use super::{needed, parsed};
@@ -8,7 +8,7 @@ use data_encoding::HEXLOWER;
 use minijinja::Error;
 use modules::value::Value;
 
-/// Reads the six bytes of a hardware address, in any of the usual spellings.
+/// Parses a MAC address in any common notation.
 fn bytes(text: &str) -> Option<[u8; 6]> {
     let groups: Vec<&str> = text.split([':', '-', '.']).collect();
     let width = match groups.len() {
@@ -28,7 +28,7 @@ fn bytes(text: &str) -> Option<[u8; 6]> {
     Some(six)
 }
 
-/// Does `hwaddr(style)`. The result is null for what is no hardware address.
+/// Implements `hwaddr(style)`. Returns null if the input is not a MAC address.
 pub(crate) fn hwaddr(value: &Value, call: &Call) -> Result<Value, Error> {
     let style = call.text(0, "query")?.unwrap_or_default();
     let Some(bytes) = bytes(&value.to_string()) else {
@@ -53,7 +53,8 @@ pub(crate) fn hwaddr(value: &Value, call: &Call) -> Result<Value, Error> {
     })
 }
 
-/// Returns the address that a host with a hardware address gives itself (RFC 4862, RFC 4291 appendix A).
+/// Returns the IPv6 address that a host autoconfigures from its MAC address (RFC 4862, RFC 4291
+/// appendix A).
 pub(crate) fn slaac(value: &Value, call: &Call) -> Result<Value, Error> {
     let Some(network) = parsed(value).filter(|a| a.is_v6) else { return Ok(Value::Bool(false)) };
     let given = call.needs(0, "query")?.to_string();

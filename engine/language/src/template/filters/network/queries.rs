@@ -1,4 +1,4 @@
-//! What `ipaddr` can be asked about an address.
+//! The queries that `ipaddr` supports.
 
 use super::address::Address;
 use crate::template::values::errors::refuse;
@@ -15,7 +15,7 @@ fn or_false(answer: Option<String>) -> Value {
     answer.map_or(Value::Bool(false), Value::from)
 }
 
-/// Formats an address with brackets around it if it is IPv6.
+/// Formats an address, in brackets if it is IPv6.
 pub(super) fn wrapped(a: &Address) -> String {
     match (a.is_v6, a.is_bare) {
         (false, _) => a.to_string(),
@@ -24,8 +24,8 @@ pub(super) fn wrapped(a: &Address) -> String {
     }
 }
 
-/// Answers an `ipaddr` query such as `netmask` or `private`; null where it does not apply to the address. Queries that only test the
-/// address return `original`, its spelling in the input.
+/// Evaluates an `ipaddr` query such as `netmask` or `private`, returning null if it does not apply
+/// to the address. Queries that only test the address return `original`, the input as written.
 pub(crate) fn answer(a: &Address, original: &str, query: &str) -> Result<Value, Error> {
     let text = |given: Option<String>| given.map_or(Value::Null, Value::from);
     // Both addresses of a point-to-point link (/31, /127) belong to hosts.
@@ -89,7 +89,8 @@ pub(crate) fn answer(a: &Address, original: &str, query: &str) -> Result<Value, 
     })
 }
 
-/// Answers an `ipaddr` query that is a number (the address at that index) or a network (the address if it lies in it, else null).
+/// Evaluates an `ipaddr` query that is a number (returns the address at that index) or a network
+/// (returns the address if the network contains it, otherwise null).
 fn index_or_network_query(a: &Address, original: &str, query: &str) -> Result<Value, Error> {
     if let Ok(index) = query.parse::<i64>() {
         return Ok(or_false(if a.host_mask() == 0 { Some(a.to_string()) } else { a.nth(index).map(|n| n.with_prefix()) }));

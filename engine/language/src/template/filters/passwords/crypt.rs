@@ -23,26 +23,27 @@ fn md5_digest(parts: &[&[u8]]) -> Vec<u8> {
 }
 
 /// Repeats the bytes up to exactly `length`.
-fn stretched(bytes: &[u8], length: usize) -> Vec<u8> {
+fn repeat_to_length(bytes: &[u8], length: usize) -> Vec<u8> {
     bytes.iter().copied().cycle().take(length).collect()
 }
 
-/// Makes a hash that starts with `$5$` (SHA-256) or `$6$` (SHA-512).
+/// Computes a `$5$` (SHA-256) or `$6$` (SHA-512) hash.
 ///
-/// The default is 656,000 rounds. `ring` has no generic code, so this is fast even if this crate is built without optimisation.
+/// The default is 656,000 rounds. `ring` has no generic code, so this is fast even if this crate is
+/// built without optimisation.
 pub(crate) fn sha(algorithm: &'static Algorithm, ident: &str, password: &str, salt: &str, rounds: u32) -> String {
     let digest = |bytes: &[u8]| ring::digest::digest(algorithm, bytes);
     let (key, salt_bytes) = (&byte_text::restored(password)[..], salt.as_bytes());
     let b = digest(&[key, salt_bytes, key].concat());
-    let mut start = [key, salt_bytes, &stretched(b.as_ref(), key.len())].concat();
+    let mut start = [key, salt_bytes, &repeat_to_length(b.as_ref(), key.len())].concat();
     let mut length = key.len();
     while length > 0 {
         start.extend_from_slice(if length & 1 == 1 { b.as_ref() } else { key });
         length >>= 1;
     }
     let mut a = digest(&start);
-    let p = stretched(digest(&key.repeat(key.len())).as_ref(), key.len());
-    let s = stretched(digest(&salt_bytes.repeat(16 + usize::from(a.as_ref()[0]))).as_ref(), salt.len());
+    let p = repeat_to_length(digest(&key.repeat(key.len())).as_ref(), key.len());
+    let s = repeat_to_length(digest(&salt_bytes.repeat(16 + usize::from(a.as_ref()[0]))).as_ref(), salt.len());
     for round in 0..rounds {
         let (first, last) = if round & 1 == 1 { (&p[..], a.as_ref()) } else { (a.as_ref(), &p[..]) };
         let mut hash = Context::new(algorithm);
@@ -61,7 +62,8 @@ pub(crate) fn sha(algorithm: &'static Algorithm, ident: &str, password: &str, sa
         IMPLICIT_ROUNDS => format!("${ident}${salt}$"),
         _ => format!("${ident}$rounds={rounds}${salt}$"),
     };
-    // Each group takes one byte of every third; the first of the three moves on from group to group.
+    // Each group takes one byte from each third of the digest, and their order rotates from group
+    // to group.
     let third = a.len() / 3;
     let turn = if a.len() == 64 { 1 } else { 2 };
     for i in 0..third {
@@ -76,11 +78,11 @@ pub(crate) fn sha(algorithm: &'static Algorithm, ident: &str, password: &str, sa
     out
 }
 
-/// Makes a hash that starts with `$1$`.
+/// Computes a `$1$` (MD5) hash.
 pub(crate) fn md5(password: &str, salt: &str) -> String {
     let (key, salt_bytes) = (&byte_text::restored(password)[..], salt.as_bytes());
     let b = md5_digest(&[key, salt_bytes, key]);
-    let mut start = [key, b"$1$", salt_bytes, &stretched(&b, key.len())].concat();
+    let mut start = [key, b"$1$", salt_bytes, &repeat_to_length(&b, key.len())].concat();
     let mut length = key.len();
     while length > 0 {
         start.push(if length & 1 == 1 { 0 } else { key[0] });

@@ -1,11 +1,11 @@
-//! Text in encodings by Python's names.
+//! Encodes and decodes text, using Python's encoding names.
 
 use crate::template::values::errors::refuse;
 use crate::template::values::unicode;
 use minijinja::Error;
 use protocol::byte_text;
 
-/// The encodings that are known.
+/// The supported encodings.
 enum Charset {
     Utf8 { marked: bool },
     Utf16 { big: bool, marked: bool },
@@ -15,7 +15,8 @@ enum Charset {
     Ascii,
 }
 
-/// What the bytes 0x80 to 0x9f mean in Windows-1252 (encoding.spec.whatwg.org); zero is undefined.
+/// The code points of bytes 0x80 to 0x9f in Windows-1252 (encoding.spec.whatwg.org). Zero means
+/// undefined.
 const WINDOWS_1252: [u16; 32] = [
     0x20ac, 0, 0x201a, 0x0192, 0x201e, 0x2026, 0x2020, 0x2021, 0x02c6, 0x2030, 0x0160, 0x2039, 0x0152, 0, 0x017d, 0, 0, 0x2018, 0x2019,
     0x201c, 0x201d, 0x2022, 0x2013, 0x2014, 0x02dc, 0x2122, 0x0161, 0x203a, 0x0153, 0, 0x017e, 0x0178,
@@ -40,7 +41,7 @@ fn named(name: &str) -> Result<Charset, Error> {
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
-/// What to do with a character or byte that an encoding does not have: Python's `errors` argument.
+/// How to handle a character or byte that is invalid in an encoding: Python's `errors` argument.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum OnError {
     /// Binary data passes through UTF-8; anything else is an error.
@@ -68,7 +69,7 @@ impl Charset {
         matches!(self, Charset::Utf8 { marked: true } | Charset::Utf16 { marked: true, .. } | Charset::Utf32 { marked: true, .. })
     }
 
-    /// Appends a character's bytes. Returns `None` if the encoding does not have the character.
+    /// Appends a character's bytes. Returns `None` if the encoding cannot represent the character.
     fn push(&self, c: char, out: &mut Vec<u8>) -> Option<()> {
         let byte = u8::try_from(c).ok();
         match self {
@@ -88,7 +89,8 @@ impl Charset {
         Some(())
     }
 
-    /// Returns the first character of bytes that are not empty, if it is valid, and how many bytes it takes.
+    /// Decodes the first character of a non-empty slice. Returns the character, if valid, and its
+    /// length in bytes.
     fn first(&self, bytes: &[u8]) -> (Option<char>, usize) {
         match self {
             Charset::Utf8 { .. } => {
@@ -115,10 +117,10 @@ impl Charset {
     }
 }
 
-/// Returns the bytes of a text in an encoding.
+/// Encodes a string.
 ///
 /// # Errors
-/// Unknown encodings, and characters that one does not have.
+/// The encoding is unknown or cannot represent a character.
 pub(crate) fn encoded(text: &str, name: &str) -> Result<Vec<u8>, Error> {
     encode(text, name, OnError::Default)
 }
@@ -155,10 +157,10 @@ pub(crate) fn encode(text: &str, name: &str, on_error: OnError) -> Result<Vec<u8
     Ok(out)
 }
 
-/// Returns the text that bytes mean in an encoding.
+/// Decodes bytes to a string.
 ///
 /// # Errors
-/// Unknown encodings, and bytes that mean nothing.
+/// The encoding is unknown, or the bytes are invalid in it.
 pub(crate) fn decoded(bytes: &[u8], name: &str) -> Result<String, Error> {
     decode(bytes, name, OnError::Default)
 }

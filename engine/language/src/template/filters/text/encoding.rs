@@ -27,11 +27,12 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("checksum", |v, _| digest("sha1", &bytes_of(v)).map(Value::from)),
     ("to_uuid", to_uuid),
     ("urlencode", urlencode),
-    ("urldecode", |v, _| Ok(Value::from(percent_decoded(&v.to_string())))),
+    ("urldecode", |v, _| Ok(Value::from(percent_decode(&v.to_string())))),
     ("urlsplit", urls::urlsplit),
 ];
 
-/// Without padding, with other alphabets, with blanks: what Python reads too.
+/// A base64 decoder that tolerates missing padding and trailing bits. `base64_digits` handles other
+/// alphabets and whitespace, which Python also accepts.
 const LENIENT: GeneralPurpose = GeneralPurpose::new(
     &base64::alphabet::STANDARD,
     GeneralPurposeConfig::new()
@@ -39,7 +40,8 @@ const LENIENT: GeneralPurpose = GeneralPurpose::new(
         .with_decode_allow_trailing_bits(true),
 );
 
-/// Returns the base64 digits of a text in the standard alphabet, up to the padding that completes a group. Other characters are skipped.
+/// Returns the base64 digits of a string in the standard alphabet, up to the padding that completes
+/// a group. Other characters are skipped.
 fn base64_digits(text: &str) -> String {
     let (mut digits, mut padding) = (String::with_capacity(text.len()), 0);
     for c in text.chars() {
@@ -63,7 +65,8 @@ fn base64_digits(text: &str) -> String {
 fn b64decode(value: &Value, call: &Call) -> Result<Value, Error> {
     let given = value.to_string();
     let text = base64_digits(&given);
-    // Padding may be missing, but not from a text that also has foreign characters: that is no base64.
+    // Missing padding is tolerated, unless the input also has invalid characters, in which case it
+    // is not base64.
     let is_foreign = |c: char| !c.is_ascii_alphanumeric() && !c.is_whitespace() && !"+/-_=".contains(c);
     if !text.len().is_multiple_of(4) && !given.contains('=') && given.contains(is_foreign) {
         return Err(refuse("this is not base64"));
@@ -76,7 +79,7 @@ fn bytes_of(value: &Value) -> Vec<u8> {
     byte_text::restored(&value.to_string())
 }
 
-/// Returns the hex digest of the data by the hash algorithm `name`.
+/// Returns the hex digest of the data, using the hash algorithm `name`.
 fn digest(name: &str, data: &[u8]) -> Result<String, Error> {
     modules::host::digest::hex(name, data).ok_or_else(|| refuse(format!("unsupported hash type {name}")))
 }
@@ -101,7 +104,7 @@ fn to_uuid(value: &Value, call: &Call) -> Result<Value, Error> {
 }
 
 /// Percent-encodes all but unreserved characters and those in `kept`.
-fn percent_encoded(text: &str, kept: &str) -> String {
+fn percent_encode(text: &str, kept: &str) -> String {
     byte_text::restored(text)
         .into_iter()
         .map(|b| match b {
@@ -112,7 +115,7 @@ fn percent_encoded(text: &str, kept: &str) -> String {
 }
 
 fn urlencode(value: &Value, _: &Call) -> Result<Value, Error> {
-    let plus = |v: &Value| percent_encoded(&v.to_string(), " ").replace(' ', "+");
+    let plus = |v: &Value| percent_encode(&v.to_string(), " ").replace(' ', "+");
     let pair = |k: &Value, v: &Value| format!("{}={}", plus(k), plus(v));
     Ok(Value::from(match value {
         Value::Map(m) => m.iter().map(|(k, v)| pair(k, v)).collect::<Vec<_>>().join("&"),
@@ -123,11 +126,11 @@ fn urlencode(value: &Value, _: &Call) -> Result<Value, Error> {
             });
             pairs.collect::<Result<Vec<_>, _>>()?.join("&")
         }
-        other => percent_encoded(&other.to_string(), "/"),
+        other => percent_encode(&other.to_string(), "/"),
     }))
 }
 
-fn percent_decoded(text: &str) -> String {
+fn percent_decode(text: &str) -> String {
     let bytes = text.as_bytes();
     let mut out = Vec::with_capacity(bytes.len());
     let mut i = 0;

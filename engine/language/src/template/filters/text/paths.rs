@@ -1,4 +1,4 @@
-//! Filters on paths, and what files match a pattern.
+//! Path filters and globbing.
 
 use super::{patterns, windows_paths};
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
@@ -21,7 +21,7 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
             Value::Str(_) => vec![v.clone()],
             other => return Err(refuse(format!("|path_join expects string or sequence, got {} instead", other.python_type()))),
         };
-        Ok(Value::from(parts.iter().fold(String::new(), |at, part| joined(&at, &part.to_string()))))
+        Ok(Value::from(parts.iter().fold(String::new(), |at, part| join_paths(&at, &part.to_string()))))
     }),
     ("realpath", |v, _| {
         before_file_access()?;
@@ -29,11 +29,11 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
         Ok(Value::from(std::fs::canonicalize(&path).unwrap_or(path).display().to_string()))
     }),
     ("abspath", |v, _| Ok(Value::from(absolute(&v.to_string()).display().to_string()))),
-    ("normpath", |v, _| Ok(Value::from(normal(&v.to_string())))),
+    ("normpath", |v, _| Ok(Value::from(normalise(&v.to_string())))),
     ("commonpath", commonpath),
     ("relpath", relpath),
     ("expanduser", |v, _| Ok(Value::from(expanded_user(&v.to_string())))),
-    ("expandvars", |v, _| Ok(Value::from(expanded_variables(&v.to_string())))),
+    ("expandvars", |v, _| Ok(Value::from(expand_variables(&v.to_string())))),
     ("fileglob", |v, _| {
         before_file_access()?;
         Ok(Value::list(glob(Path::new(&v.to_string())).into_iter().map(|p| Value::from(p.display().to_string()))))
@@ -67,7 +67,7 @@ fn dirname(path: &str) -> String {
 }
 
 /// Joins two paths as Python's `os.path.join` does.
-fn joined(left: &str, right: &str) -> String {
+fn join_paths(left: &str, right: &str) -> String {
     match right {
         r if r.starts_with('/') || left.is_empty() => r.to_owned(),
         r if left.ends_with('/') => format!("{left}{r}"),
@@ -76,7 +76,7 @@ fn joined(left: &str, right: &str) -> String {
 }
 
 /// Normalises a path without touching the file system, removing `.`, `..` and repeated slashes.
-fn normal(path: &str) -> String {
+fn normalise(path: &str) -> String {
     let mut parts: Vec<&str> = Vec::new();
     let rooted = path.starts_with('/');
     for part in path.split('/') {
@@ -90,7 +90,7 @@ fn normal(path: &str) -> String {
         }
     }
     match (rooted, parts.join("/")) {
-        // POSIX leaves the meaning of exactly two leading slashes open.
+        // In POSIX, exactly two leading slashes have an implementation-defined meaning.
         (true, rest) if path.starts_with("//") && !path.starts_with("///") => format!("//{rest}"),
         (true, rest) => format!("/{rest}"),
         (false, rest) if rest.is_empty() => ".".into(),
@@ -100,7 +100,7 @@ fn normal(path: &str) -> String {
 
 fn absolute(path: &str) -> PathBuf {
     let here = std::env::current_dir().unwrap_or_else(|_| PathBuf::from("/"));
-    PathBuf::from(normal(&here.join(path).display().to_string()))
+    PathBuf::from(normalise(&here.join(path).display().to_string()))
 }
 
 fn relpath(value: &Value, call: &Call) -> Result<Value, Error> {
@@ -133,7 +133,8 @@ fn commonpath(value: &Value, _: &Call) -> Result<Value, Error> {
     Ok(Value::from(if paths.iter().all(|p| p.starts_with('/')) { format!("/{text}") } else { text }))
 }
 
-/// Prepares for reading this machine's files: keeps the rendering from being cached, and fails if earlier tasks have not finished.
+/// Call this before reading controller files. It disables caching of the current render, and fails
+/// if earlier tasks have not finished.
 fn before_file_access() -> Result<(), Error> {
     frame::in_time(frame::Frame::running().as_deref())
 }
@@ -142,7 +143,7 @@ fn home(user: &str) -> Option<String> {
     if user.is_empty() {
         return std::env::var("HOME").ok();
     }
-    // Tasks may make accounts.
+    // Tasks may create users.
     before_file_access().ok()?;
     let accounts = std::fs::read_to_string("/etc/passwd").ok()?;
     accounts.lines().find_map(|line| {
@@ -151,14 +152,14 @@ fn home(user: &str) -> Option<String> {
     })
 }
 
-/// Replaces `~` and `~user` at the start of a path by the home folder.
+/// Expands a leading `~` or `~user` to the home directory.
 pub(crate) fn expanded_user(path: &str) -> String {
     let Some(rest) = path.strip_prefix('~') else { return path.to_owned() };
     let (user, tail) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
     home(user).map_or_else(|| path.to_owned(), |home| format!("{}{tail}", home.trim_end_matches('/')))
 }
 
-fn expanded_variables(text: &str) -> String {
+fn expand_variables(text: &str) -> String {
     let mut out = String::new();
     let mut rest = text;
     while let Some(at) = rest.find('$') {
@@ -181,7 +182,7 @@ fn expanded_variables(text: &str) -> String {
     out
 }
 
-/// Returns the files, not folders, that match a pattern with `*`, `?` and `[…]`, in order.
+/// Returns the sorted regular files that match a pattern with `*`, `?` and `[…]`.
 pub(crate) fn glob(pattern: &Path) -> Vec<PathBuf> {
     let mut found = vec![PathBuf::new()];
     for part in pattern.components() {

@@ -1,4 +1,4 @@
-//! Filters on regular expressions, written as in Python.
+//! Regular expression filters, using Python's syntax.
 
 use crate::template::values::call_arguments::{Call, DataFilter, ValueFilter};
 use crate::template::values::convert::argument;
@@ -16,9 +16,9 @@ pub(crate) const FILTERS: &[(&str, DataFilter)] = &[
     ("regex_escape", |v, c| {
         let text = v.to_string();
         match c.text(0, "re_type")?.as_deref() {
-            None | Some("python") => Ok(Value::from(escaped(&text))),
-            Some("posix_basic") => Ok(Value::from(escaped_with(&text, r"].[^$*\"))),
-            Some("posix_extended") => Ok(Value::from(escaped_with(&text, r"].[^$*\+?{}()|"))),
+            None | Some("python") => Ok(Value::from(escape(&text))),
+            Some("posix_basic") => Ok(Value::from(escape_chars(&text, r"].[^$*\"))),
+            Some("posix_extended") => Ok(Value::from(escape_chars(&text, r"].[^$*\+?{}()|"))),
             Some(other) => Err(refuse(format!("Invalid regex type ({other})"))),
         }
     }),
@@ -44,7 +44,7 @@ pub(crate) fn regex_test(call: &Call, default: &str) -> Result<bool, Error> {
     regex.is_match(&argument(&call.value)?.to_string()).map_err(refuse)
 }
 
-/// Returns a pattern of file names as a regular expression.
+/// Converts a glob pattern to a regular expression.
 pub(crate) fn glob_regex(glob: &str) -> Option<Regex> {
     let mut out = String::from("^");
     let mut rest = glob;
@@ -58,32 +58,32 @@ pub(crate) fn glob_regex(glob: &str) -> Option<Regex> {
                 out.push_str(&format!("[{}]", class.replacen('!', "^", usize::from(class.starts_with('!')))));
                 rest = tail;
             }
-            c => out.push_str(&escaped(&c.to_string())),
+            c => out.push_str(&escape(&c.to_string())),
         }
     }
     Regex::new(&(out + "$")).ok()
 }
 
-/// Escapes a text as Python's `re.escape` does.
-fn escaped(text: &str) -> String {
-    escaped_with(text, "()[]{}?*+-|^$\\.&~# \t\n\r\u{b}\u{c}")
+/// Escapes a string as Python's `re.escape` does.
+fn escape(text: &str) -> String {
+    escape_chars(text, "()[]{}?*+-|^$\\.&~# \t\n\r\u{b}\u{c}")
 }
 
 /// Puts a backslash before each character that is in `special`.
-fn escaped_with(text: &str, special: &str) -> String {
+fn escape_chars(text: &str, special: &str) -> String {
     text.chars().flat_map(|c| special.contains(c).then_some('\\').into_iter().chain([c])).collect()
 }
 
 /// Compiles a filter's regex argument (position `at` or keyword `name`); `ignore` and `multi` are the positions of `ignorecase` and
 /// `multiline`.
-fn compiled(call: &Call, at: usize, name: &str, ignore: usize, multi: usize) -> Result<Pattern, Error> {
+fn compile_argument(call: &Call, at: usize, name: &str, ignore: usize, multi: usize) -> Result<Pattern, Error> {
     let text = call.text(at, name)?.or(call.text(usize::MAX, "pattern")?).unwrap_or_default();
     pattern(&text, call.flag(ignore, "ignorecase")?, call.flag(multi, "multiline")?)
 }
 
 fn regex_replace(value: &Value, call: &Call) -> Result<Value, Error> {
     let text = value.to_string();
-    let regex = compiled(call, 0, "pattern", 2, 3)?;
+    let regex = compile_argument(call, 0, "pattern", 2, 3)?;
     let template = call.text(1, "replacement")?.unwrap_or_default();
     let max_count = match call.int(4, "count")? {
         None | Some(0) => usize::MAX,
@@ -100,7 +100,7 @@ fn regex_replace(value: &Value, call: &Call) -> Result<Value, Error> {
 
 fn regex_search(value: &Value, call: &Call) -> Result<Value, Error> {
     let text = value.to_string();
-    let regex = compiled(call, 0, "regex", usize::MAX, usize::MAX)?;
+    let regex = compile_argument(call, 0, "regex", usize::MAX, usize::MAX)?;
     let Some(found) = regex.matches(&text).next().transpose().map_err(refuse)? else { return Ok(Value::Null) };
     let mut groups = Vec::new();
     for arg in call.all()?.iter().skip(1).map(ToString::to_string) {
@@ -119,7 +119,7 @@ fn regex_search(value: &Value, call: &Call) -> Result<Value, Error> {
 /// Returns each match: its text, its only group, or a tuple of its groups.
 fn regex_findall(call: &Call) -> Result<JinjaValue, Error> {
     let text = argument(&call.value)?.to_string();
-    let regex = compiled(call, 0, "regex", 2, 1)?;
+    let regex = compile_argument(call, 0, "regex", 2, 1)?;
     let mut out = Vec::new();
     for found in regex.matches(&text) {
         let found = found.map_err(refuse)?;

@@ -9,7 +9,8 @@ use minijinja::{Error, Value as JinjaValue};
 
 struct Arguments<'a> {
     remaining: std::slice::Iter<'a, JinjaValue>,
-    /// The only argument, if it has keys or indexes. Such an argument need not be used.
+    /// The sole argument, if it is a mapping or sequence. Python allows such an argument to go
+    /// unused.
     container: Option<&'a JinjaValue>,
 }
 
@@ -33,7 +34,7 @@ impl Arguments<'_> {
     }
 }
 
-/// Formats values by a pattern.
+/// Implements `pattern % args`.
 pub(crate) fn percent(pattern: &str, args: &[JinjaValue]) -> Result<String, Error> {
     let container = args.first().filter(|only| args.len() == 1 && matches!(only.kind(), ValueKind::Map | ValueKind::Seq));
     let mut arguments = Arguments { remaining: args.iter(), container };

@@ -62,7 +62,7 @@ fn replace(value: &Value, call: &Call) -> Result<Value, Error> {
     limits::replaced(&value.to_string(), &old, &new, call.limit(2, "count")?).map(Value::from)
 }
 
-/// Splits a text as Python does: at whitespace or at a separator, at most so often.
+/// Splits a string as Python does, at whitespace or a separator, at most `most` times.
 pub(crate) fn split<'a>(text: &'a str, separator: Option<&str>, most: Option<usize>, from_right: bool) -> Result<Vec<&'a str>, Error> {
     let count = most.map_or(usize::MAX, |most| most.saturating_add(1));
     let mut parts: Vec<&str> = match separator {
@@ -116,7 +116,7 @@ fn indent(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::from(lines.collect::<Vec<_>>().join("\n")))
 }
 
-/// Returns text in the middle of a width, as Python does it.
+/// Centres a string within a width, as Python does.
 pub(crate) fn centered(text: &str, width: usize, fill: &str) -> Result<String, Error> {
     let length = text.chars().count();
     let missing = width.saturating_sub(length);
@@ -125,7 +125,7 @@ pub(crate) fn centered(text: &str, width: usize, fill: &str) -> Result<String, E
     Ok(format!("{}{text}{}", fill.repeat(left), fill.repeat(missing - left)))
 }
 
-/// Counts the runs of letters, digits and underscores in a text.
+/// Counts the runs of letters, digits and underscores in a string.
 fn words(text: &str) -> usize {
     text.split(|c| !unicode::is_word(c)).filter(|w| !w.is_empty()).count()
 }
@@ -150,7 +150,8 @@ fn truncate(value: &Value, call: &Call) -> Result<Value, Error> {
     }))
 }
 
-/// Implements the `comment` filter: turns a text into a comment block of a style, with optional custom decoration, prefix and postfix.
+/// Implements the `comment` filter: formats text as a comment block in the given style, with
+/// optional custom decoration, prefix and postfix.
 fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
     let style = call.text(0, "style")?.unwrap_or_else(|| "plain".into());
     let (beginning, usual, end) = match style.as_str() {
@@ -195,7 +196,7 @@ fn comment(value: &Value, call: &Call) -> Result<Value, Error> {
     Ok(Value::from(out))
 }
 
-/// Shell-quotes a text, as Python's `shlex.quote` does.
+/// Shell-quotes a string, as Python's `shlex.quote` does.
 pub(crate) fn quoted(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "@%+=:,./-_".contains(c);
     if !text.is_empty() && text.chars().all(plain) {

@@ -1,4 +1,4 @@
-//! Compares versions: the test `version`, and the order of `version_sort`.
+//! Version comparison, for the `version` test and the `version_sort` filter.
 
 use super::patterns::pattern;
 use crate::template::values::call_arguments::Call;
@@ -10,7 +10,7 @@ use modules::value::Value;
 use num_bigint::BigUint;
 use std::cmp::Ordering;
 
-/// Pieces of a version: numbers and words between dots.
+/// A version component: a number or a word.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Piece {
     Word(String),
@@ -29,9 +29,9 @@ fn pieces(text: &str) -> Vec<Piece> {
     characters.chunk_by(|a, b| class(a) == class(b)).filter(|run| run[0] != '.').map(|run| piece(&String::from_iter(run))).collect()
 }
 
-/// Returns the sort key of a semantic version (semver.org, section 11): its release, whether it is final, and its pre-release, in which
-/// numbers precede words. Build metadata does not count.
-fn semantic(text: &str) -> (Vec<Piece>, bool, Vec<(bool, Piece)>) {
+/// Returns the sort key of a semantic version (semver.org, section 11): its release, whether it is
+/// final, and its pre-release, in which numbers precede words. Build metadata is ignored.
+fn semver_key(text: &str) -> (Vec<Piece>, bool, Vec<(bool, Piece)>) {
     let text = text.split('+').next().unwrap_or_default();
     let (release, pre) = text.split_once('-').map_or((text, None), |(r, p)| (r, Some(p)));
     let identifiers = pre.into_iter().flat_map(|pre| pre.split('.')).map(piece);
@@ -66,7 +66,7 @@ enum Phase {
 }
 
 /// Parses a well-formed PEP 440 version.
-fn python(text: &str) -> Pep440 {
+fn pep440_key(text: &str) -> Pep440 {
     let text = text.trim().to_lowercase();
     let text = text.trim_start_matches('v');
     let (text, local) = text.split_once('+').unwrap_or((text, ""));
@@ -118,8 +118,9 @@ fn strict(text: &str) -> ([u64; 3], bool, Vec<Piece>) {
     ([next(), next(), next()], end == text.len(), pieces(&text[end..]))
 }
 
-/// Refuses what is no version of this kind; every text is a loose one.
-fn well_formed(kind: &str, text: &str) -> Result<(), Error> {
+/// Rejects a string that is not a valid version of this kind. Every string is a valid loose
+/// version.
+fn validate(kind: &str, text: &str) -> Result<(), Error> {
     let (form, words) = match kind {
         "strict" => (r"\A\d+\.\d+(?:\.\d+)?(?:[ab]\d+)?\z", "invalid version number"),
         // semver.org, section 2 and 9 to 11.
@@ -145,7 +146,7 @@ fn well_formed(kind: &str, text: &str) -> Result<(), Error> {
     if fits { Ok(()) } else { Err(refuse(format!("Version comparison failed: {words} '{text}'"))) }
 }
 
-/// Does `version(other, operator, strict, version_type)`.
+/// Implements `version(other, operator, strict, version_type)`.
 pub(crate) fn version(call: &Call) -> Result<bool, Error> {
     let (a, b) = (argument(&call.value)?.to_string(), call.needs(0, "version")?.to_string());
     let operator = call.text(1, "operator")?.unwrap_or_else(|| "eq".into());
@@ -159,11 +160,11 @@ pub(crate) fn version(call: &Call) -> Result<bool, Error> {
         return Err(refuse(format!("{which} cannot be empty")));
     }
     if let Some(kind) = &kind {
-        well_formed(kind, &a).and_then(|()| well_formed(kind, &b))?;
+        validate(kind, &a).and_then(|()| validate(kind, &b))?;
     }
     let order = match kind.as_deref() {
-        Some("semver" | "semantic") => semantic(&a).cmp(&semantic(&b)),
-        Some("pep440") => python(&a).cmp(&python(&b)),
+        Some("semver" | "semantic") => semver_key(&a).cmp(&semver_key(&b)),
+        Some("pep440") => pep440_key(&a).cmp(&pep440_key(&b)),
         Some("strict") => strict(&a).cmp(&strict(&b)),
         Some("loose") | None => {
             let differ = pieces(&a).into_iter().zip(pieces(&b)).find(|(x, y)| x != y);

@@ -10,7 +10,7 @@ use crate::template::values::sequences::{self, tuple};
 use crate::template::values::{limits, unicode};
 use minijinja::{Error, ErrorKind, Value as JinjaValue};
 
-/// Returns how many arguments a method takes, and the names of those that can be given by name.
+/// Returns the maximum number of arguments of a method, and the names of its keyword arguments.
 fn signature(method: &str) -> Option<(usize, &'static [&'static str])> {
     Some(match method {
         "lower" | "upper" | "title" | "capitalize" | "swapcase" | "casefold" => (0, &[]),
@@ -113,7 +113,7 @@ fn pad(text: &str, method: &str, call: &Call) -> Result<String, Error> {
     })
 }
 
-/// Replaces each tab by spaces up to the next multiple of `width`.
+/// Replaces each tab with spaces up to the next multiple of `width`.
 fn expand_tabs(text: &str, width: usize) -> Result<String, Error> {
     limits::text(text.matches('\t').count().saturating_mul(width))?;
     let (mut out, mut column) = (String::new(), 0);

@@ -1,6 +1,8 @@
-//! `amazon.aws.ssm_parameter` and `amazon.aws.secretsmanager_secret`: parameters of Systems Manager, and secrets of Secrets Manager.
+//! `amazon.aws.ssm_parameter` and `amazon.aws.secretsmanager_secret`: Systems Manager parameters
+//! and Secrets Manager secrets.
 //!
-//! Sources: <https://docs.aws.amazon.com/systems-manager/latest/APIReference/API_GetParameter.html>,
+//! Sources:
+//! <https://docs.aws.amazon.com/systems-manager/latest/APIReference/API_GetParameter.html>,
 //! <https://docs.aws.amazon.com/secretsmanager/latest/apireference/API_GetSecretValue.html>.
 
 use super::{Settings, failed, once};
@@ -14,10 +16,10 @@ use serde_json::{Value as Json, json};
 use services::aws::{Chain, Chosen, Client, endpoint};
 use services::{Failure, Result as Asked};
 
-/// One of the services, and who asks it.
+/// An AWS service and the credentials used to call it.
 struct Store<'a> {
     settings: Settings<'a>,
-    /// The service's name in variables.
+    /// The service name used to look up endpoint settings.
     name: &'static str,
     chosen: Chosen,
     region: String,
@@ -44,7 +46,8 @@ impl<'a> Store<'a> {
         Ok(Store { settings, name, chosen, region, url })
     }
 
-    /// Calls `ask` with an authenticated AWS client, and caches its answer for the run under the key `question`.
+    /// Calls `ask` with an authenticated AWS client, and caches the response for the run under the
+    /// key `question`.
     fn ask(&self, question: &str, ask: impl FnOnce(&Client<'_>) -> Asked<Value>) -> Result<super::Answer, Error> {
         let who = format!("{} {} {:?} {:?} {:?}", self.name, self.region, self.url, self.chosen.key, self.chosen.profile);
         once(self.settings.request, &format!("{who} {question}"), || {
@@ -61,8 +64,8 @@ impl<'a> Store<'a> {
         })
     }
 
-    /// Applies `on_missing`, `on_denied` and `on_deleted` to an answer: `None` if the option is `skip` or `warn` for its failure, else the
-    /// value or an error.
+    /// Applies `on_missing`, `on_denied` and `on_deleted` to a response. Returns `None` for a
+    /// failure whose option is `skip` or `warn`; otherwise returns the value or an error.
     fn settled(&self, answer: super::Answer, what: &str) -> Result<Option<Value>, Error> {
         let failure = match answer {
             Ok(value) => return Ok(Some(value)),
@@ -86,8 +89,9 @@ impl<'a> Store<'a> {
     }
 }
 
-/// Calls a paginated AWS action until `NextToken` ends, and returns the items of `field` from all pages.
-fn pages(client: &Client<'_>, action: &str, mut body: Json, field: &str) -> Asked<Vec<Json>> {
+/// Calls a paginated AWS action until there is no new `NextToken`, and returns the items in `field`
+/// from all pages.
+fn fetch_all_pages(client: &Client<'_>, action: &str, mut body: Json, field: &str) -> Asked<Vec<Json>> {
     let mut found = Vec::new();
     loop {
         let mut page = client.json(action, &body)?;
@@ -103,7 +107,7 @@ fn text(json: &Json, name: &str) -> String {
     json.get(name).and_then(Json::as_str).unwrap_or_default().to_owned()
 }
 
-/// `ssm_parameter`: a parameter, or with `bypath` all below a path.
+/// Implements `ssm_parameter`: returns a parameter, or with `bypath` all parameters under a path.
 pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let store = Store::new(request, "ssm")?;
     let flag = |name: &str, usual: bool| store.settings.flag(name, usual);
@@ -124,7 +128,7 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         }
         let answer = store.ask(&format!("{term} {decrypt} below {recursive}"), |client| {
             let body = json!({"Path": term, "Recursive": recursive, "WithDecryption": decrypt});
-            let found = pages(client, "AmazonSSM.GetParametersByPath", body, "Parameters")?;
+            let found = fetch_all_pages(client, "AmazonSSM.GetParametersByPath", body, "Parameters")?;
             if found.is_empty() {
                 return Err(Box::new(Failure::new(format!("there is no parameter below {term}")).code("ParameterNotFound")));
             }
@@ -145,7 +149,8 @@ pub(super) fn parameters(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// `secretsmanager_secret`: a secret, a value in it (`nested`), or all below a path (`bypath`).
+/// Implements `secretsmanager_secret`: returns a secret, a value inside it (`nested`), or all
+/// secrets under a path (`bypath`).
 pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let store = Store::new(request, "secrets manager")?;
     let flag = |name: &str| store.settings.flag(name, false);
@@ -157,9 +162,9 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         if by_path {
             let answer = store.ask(&format!("below {term}"), |client| {
                 let body = json!({"Filters": [{"Key": "name", "Values": [term]}]});
-                let names = pages(client, "secretsmanager.ListSecrets", body, "SecretList")?;
+                let names = fetch_all_pages(client, "secretsmanager.ListSecrets", body, "SecretList")?;
                 let names: Vec<String> = names.iter().map(|secret| text(secret, "Name")).collect();
-                let found = services::side_by_side(&names, |name| content(client, &json!({"SecretId": name})))?;
+                let found = services::side_by_side(&names, |name| get_secret_value(client, &json!({"SecretId": name})))?;
                 Ok(Value::map(names.into_iter().zip(found)))
             })?;
             out.extend(store.settled(answer, &format!("secret path {term}"))?);
@@ -172,7 +177,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
                 body[field] = json!(value);
             }
         }
-        let answer = store.ask(&body.to_string(), |client| content(client, &body))?;
+        let answer = store.ask(&body.to_string(), |client| get_secret_value(client, &body))?;
         let Some(found) = store.settled(answer, &format!("secret {term}"))? else { continue };
         if way.is_empty() {
             out.push(found);
@@ -186,7 +191,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
 }
 
 /// Calls `GetSecretValue` and returns the secret's string, or its binary value decoded as text.
-fn content(client: &Client<'_>, body: &Json) -> Asked<Value> {
+fn get_secret_value(client: &Client<'_>, body: &Json) -> Asked<Value> {
     let said = client.json("secretsmanager.GetSecretValue", body)?;
     if let Some(text) = said.get("SecretString").and_then(Json::as_str) {
         return Ok(Value::str(text));

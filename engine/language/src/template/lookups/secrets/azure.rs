@@ -1,7 +1,10 @@
-//! `azure.azcollection.azure_keyvault_secret`: secrets of Azure Key Vault.
+//! `azure.azcollection.azure_keyvault_secret`: Azure Key Vault secrets.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/azure/azcollection/azure_keyvault_secret_lookup.html> for the options,
-//! <https://learn.microsoft.com/en-us/rest/api/keyvault/secrets/get-secret/get-secret> for the service.
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/azure/azcollection/azure_keyvault_secret_lookup.html>
+//! for the options,
+//! <https://learn.microsoft.com/en-us/rest/api/keyvault/secrets/get-secret/get-secret> for the
+//! service.
 
 use super::{Settings, failed, once};
 use crate::template::lookups::Request;
@@ -11,7 +14,8 @@ use modules::value::Value;
 use services::azure::{Account, Chosen, FIELDS};
 use services::{Failure, encoded};
 
-/// `azure_keyvault_secret`: each term is the name of a secret, with its version after `/` if it is not the newest.
+/// Implements `azure_keyvault_secret`. Each term is a secret name, or `name/version` for a version
+/// other than the latest.
 pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
     let text = |names: &[&str]| settings.text(names, &[], &[]);

@@ -1,7 +1,10 @@
-//! `google.cloud.gcp_secret_manager`: secrets of Google Secret Manager.
+//! `google.cloud.gcp_secret_manager`: Google Secret Manager secrets.
 //!
-//! Sources: <https://docs.ansible.com/ansible/latest/collections/google/cloud/gcp_secret_manager_lookup.html> for the options,
-//! <https://cloud.google.com/secret-manager/docs/reference/rest/v1/projects.secrets.versions/access> for the service.
+//! Sources:
+//! <https://docs.ansible.com/ansible/latest/collections/google/cloud/gcp_secret_manager_lookup.html>
+//! for the options,
+//! <https://cloud.google.com/secret-manager/docs/reference/rest/v1/projects.secrets.versions/access>
+//! for the service.
 
 use super::{Settings, failed, once};
 use crate::template::lookups::Request;
@@ -13,7 +16,7 @@ use protocol::byte_text;
 use services::google::{self, Chosen};
 use services::{Api, Failure, Result as Asked, encoded};
 
-/// `gcp_secret_manager`: a secret by the option `key`, or each that the call names.
+/// Implements `gcp_secret_manager`: returns the secrets named by the terms and the `key` option.
 pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
     let text = |names: &[&str], environment: &[&str]| settings.text(names, &[], environment);
@@ -21,7 +24,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let chosen = Chosen {
         kind: text(&["auth_kind"], &["GCP_AUTH_KIND"])?,
         file: text(&["service_account_file"], &["GCP_SERVICE_ACCOUNT_FILE"])?,
-        // JSON in a template may be a dictionary by now.
+        // Templating may already have converted the JSON to a dictionary.
         contents: contents
             .map(|value| if value.as_map().is_some() { value.revealed().to_json().to_string() } else { value.reveal().to_string() }),
         email: text(&["service_account_email"], &["GCP_SERVICE_ACCOUNT_EMAIL"])?,
@@ -45,7 +48,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     if names.is_empty() {
         return Err(refuse("the lookup `gcp_secret_manager` needs the `key` of a secret"));
     }
-    // Secrets of one place are kept by that place alone.
+    // Regional secrets are available only from the regional endpoint.
     let (usual, place) = match &location {
         Some(location) => (format!("https://secretmanager.{location}.rep.googleapis.com/v1"), format!("/locations/{}", encoded(location))),
         None => ("https://secretmanager.googleapis.com/v1".to_owned(), String::new()),
@@ -57,7 +60,7 @@ pub(super) fn secrets(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         let answer = once(request, &format!("google {usual} {path} {who}"), || {
             let api = google::api("Google Secret Manager", "secretmanager", &usual, &chosen, &settings.around)?;
             let said = match api.get(&path) {
-                // The newest version may be switched off; then the one before it counts.
+                // If the latest version is disabled, use the newest enabled one.
                 Err(failure) if version == "latest" && failure.status == Some(400) => api.get(&newest(&api, &path)?)?,
                 said => said?,
             };

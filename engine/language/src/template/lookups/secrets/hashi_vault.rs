@@ -1,6 +1,7 @@
-//! `community.hashi_vault`: secrets of HashiCorp Vault and OpenBao.
+//! `community.hashi_vault`: HashiCorp Vault and OpenBao secrets.
 //!
-//! Source: <https://docs.ansible.com/ansible/latest/collections/community/hashi_vault/docsite/lookup_guide.html>.
+//! Source:
+//! <https://docs.ansible.com/ansible/latest/collections/community/hashi_vault/docsite/lookup_guide.html>.
 
 use super::{Settings, by_collection, failed, once};
 use crate::template::lookups::Request;
@@ -12,8 +13,9 @@ use services::vault::{Server, Session};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Returns an option from the term or call, else from `ansible_hashi_vault_NAME`, `ANSIBLE_HASHI_VAULT_NAME` or the environment variables
-/// `own` of Vault's own tools.
+/// Returns an option from the term or call. Falls back to `ansible_hashi_vault_NAME`,
+/// `ANSIBLE_HASHI_VAULT_NAME`, then the environment variables in `own`, which Vault's own tools
+/// use.
 fn option(settings: &Settings<'_>, names: &[&str], own: &[&str]) -> Result<Option<String>, Error> {
     let name = names.first().copied().unwrap_or_default();
     let (variable, upper) = (format!("ansible_hashi_vault_{name}"), format!("ANSIBLE_HASHI_VAULT_{}", name.to_uppercase()));
@@ -21,30 +23,30 @@ fn option(settings: &Settings<'_>, names: &[&str], own: &[&str]) -> Result<Optio
     settings.text(names, &[&variable], &environment)
 }
 
-/// Logins that only the collection knows.
-const BY_COLLECTION: [&str; 3] = ["aws_iam", "azure", "gcp"];
+/// Authentication methods that only the Python collection supports.
+const DELEGATED_AUTH_METHODS: [&str; 3] = ["aws_iam", "azure", "gcp"];
 
-/// Returns a description of the configured `auth_method` if only the Python collection supports it (`BY_COLLECTION`), else `None`.
-fn login_of_collection(request: &Request<'_>) -> Result<Option<String>, Error> {
+/// Returns a description of the configured `auth_method` if only the Python collection supports it (`DELEGATED_AUTH_METHODS`), else `None`.
+fn delegated_auth_method(request: &Request<'_>) -> Result<Option<String>, Error> {
     let of_term =
         request.texts().find_map(|term| term.split_whitespace().find_map(|word| word.strip_prefix("auth_method=").map(str::to_owned)));
     let method = match of_term {
         Some(method) => Some(method),
         None => option(&Settings::new(request), &["auth_method"], &[])?,
     };
-    Ok(method.filter(|method| BY_COLLECTION.contains(&method.as_str())).map(|method| format!("the login `{method}`")))
+    Ok(method.filter(|method| DELEGATED_AUTH_METHODS.contains(&method.as_str())).map(|method| format!("the login `{method}`")))
 }
 
-/// A vault, and how somebody logs in there.
-struct Asked<'a> {
+/// A Vault server and the settings for authenticating to it.
+struct VaultClient<'a> {
     settings: Settings<'a>,
     server: Server,
-    /// By what this login differs from others.
+    /// The cache key that identifies this server and login.
     who: String,
 }
 
-impl<'a> Asked<'a> {
-    fn new(settings: Settings<'a>) -> Result<Asked<'a>, Error> {
+impl<'a> VaultClient<'a> {
+    fn new(settings: Settings<'a>) -> Result<VaultClient<'a>, Error> {
         let url = settings.text(
             &["url"],
             &["ansible_hashi_vault_url", "ansible_hashi_vault_addr"],
@@ -71,11 +73,11 @@ impl<'a> Asked<'a> {
             timeout: option(&settings, &["timeout"], &[])?.and_then(|text| text.parse().ok()).map(Duration::from_secs),
         };
         let who = format!("{} {:?}", server.url, server.namespace);
-        Ok(Asked { settings, server, who })
+        Ok(VaultClient { settings, server, who })
     }
 
-    /// Returns the Vault token for the configured `auth_method`, logging in if need be, once per run or lease; `None` for the method
-    /// `none`.
+    /// Returns the Vault token for the configured `auth_method`, logging in at most once per run or
+    /// lease. Returns `None` for the method `none`.
     fn token(&mut self) -> Result<Option<String>, Error> {
         let method = option(&self.settings, &["auth_method"], &[])?.unwrap_or_else(|| "token".into());
         let own = |name: &str| option(&self.settings, &[name], &[]);
@@ -132,7 +134,7 @@ impl<'a> Asked<'a> {
     fn read(&self, path: &str, token: Option<&str>) -> Result<Option<Value>, Error> {
         let answer = once(self.settings.request, &format!("vault {} {path}", self.who), || {
             let said = Session { server: &self.server, token, around: &self.settings.around }.read(path)?;
-            // A password made for this run is good for as long as its lease.
+            // A dynamic secret is valid only for the duration of its lease.
             let lease = said.as_ref().filter(|said| said["lease_id"].as_str().is_some_and(|id| !id.is_empty()));
             let lasts = lease.and_then(|said| said["lease_duration"].as_u64()).map(|seconds| Duration::from_secs(seconds * 9 / 10));
             Ok((said.map_or(Value::Null, |said| Value::from_json(&said)), lasts))
@@ -148,7 +150,7 @@ impl<'a> Asked<'a> {
     }
 }
 
-/// Returns the error for a path that Vault does not have; `said` is Ansible's wording of it.
+/// Returns the error for a path that does not exist in Vault. `said` is Ansible's wording of it.
 fn missing(path: &str, said: String) -> Error {
     let failure = Failure::new(format!("the vault has nothing at `{path}`"));
     failed(failure.hint("paths of version 2 of KV hold `data` after the engine's name, as in `secret/data/hello`"), Some(said))
@@ -156,7 +158,7 @@ fn missing(path: &str, said: String) -> Error {
 
 /// Implements the `hashi_vault` lookup, whose terms look like `secret/data/hello:field token=…`.
 pub(super) fn any(request: &Request<'_>) -> Result<Vec<Value>, Error> {
-    if let Some(login) = login_of_collection(request)? {
+    if let Some(login) = delegated_auth_method(request)? {
         return by_collection(request, "community.hashi_vault.hashi_vault", &login);
     }
     let mut out = Vec::new();
@@ -172,7 +174,7 @@ pub(super) fn any(request: &Request<'_>) -> Result<Vec<Value>, Error> {
         let secret = settings.text(&["secret"], &[], &[])?.ok_or_else(|| refuse("the lookup `hashi_vault` needs the path of a secret"))?;
         let (path, field) = secret.split_once(':').map_or((secret.as_str(), None), |(path, field)| (path, Some(field)));
         let format = settings.text(&["return_format", "as"], &[], &[])?.unwrap_or_else(|| "dict".into());
-        let mut asked = Asked::new(settings)?;
+        let mut asked = VaultClient::new(settings)?;
         let token = asked.token()?;
         let said = asked.read(path, token.as_deref())?;
         let said = said.ok_or_else(|| missing(path, format!("The secret '{path}' doesn't seem to exist.")))?;
@@ -181,7 +183,7 @@ pub(super) fn any(request: &Request<'_>) -> Result<Vec<Value>, Error> {
             continue;
         }
         let data = said.get("data").cloned().unwrap_or_default();
-        // Version 2 of KV says more than the secret.
+        // KV version 2 wraps the secret together with metadata.
         let inner = data.get("data").filter(|inner| inner.as_map().is_some() && data.get("metadata").is_some()).cloned();
         let data = inner.unwrap_or(data);
         match (field, format.as_str()) {
@@ -196,17 +198,17 @@ pub(super) fn any(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// Reads each term's path for the lookup of that name, and returns what `shape` makes of the answers.
-fn each(
+/// Reads each term's path for the lookup `name`, and converts each response with `shape`.
+fn read_terms(
     name: &str,
     request: &Request<'_>,
     path: impl Fn(&str) -> String,
     shape: impl Fn(&str, Option<Value>) -> Result<Value, Error>,
 ) -> Result<Vec<Value>, Error> {
-    if let Some(login) = login_of_collection(request)? {
+    if let Some(login) = delegated_auth_method(request)? {
         return by_collection(request, name, &login);
     }
-    let mut asked = Asked::new(Settings::new(request))?;
+    let mut asked = VaultClient::new(Settings::new(request))?;
     let token = asked.token()?;
     request.texts().map(|term| shape(&term, asked.read(&path(&term), token.as_deref())?)).collect()
 }
@@ -214,13 +216,13 @@ fn each(
 /// Implements the `vault_read` lookup: returns Vault's whole response for each path.
 pub(super) fn read(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let found = |path: &str, said: Option<Value>| said.ok_or_else(|| missing(path, format!("The path '{path}' doesn't seem to exist.")));
-    each("community.hashi_vault.vault_read", request, str::to_owned, found)
+    read_terms("community.hashi_vault.vault_read", request, str::to_owned, found)
 }
 
 /// Implements the `vault_list` lookup: returns Vault's whole response to listing each path.
 pub(super) fn list(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let found = |path: &str, said: Option<Value>| said.ok_or_else(|| missing(path, format!("The path '{path}' doesn't seem to exist.")));
-    each("community.hashi_vault.vault_list", request, |path| format!("{path}?list=true"), found)
+    read_terms("community.hashi_vault.vault_list", request, |path| format!("{path}?list=true"), found)
 }
 
 /// Returns the `engine_mount_point` option without surrounding slashes, or `usual` if it is not set.
@@ -229,10 +231,10 @@ fn engine(request: &Request<'_>, usual: &str) -> Result<String, Error> {
     Ok(given.as_deref().unwrap_or(usual).trim_matches('/').to_owned())
 }
 
-/// `vault_kv1_get`: a secret of version 1 of KV.
+/// Implements `vault_kv1_get`: reads a KV version 1 secret.
 pub(super) fn first_version(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let engine = engine(request, "kv")?;
-    each(
+    read_terms(
         "community.hashi_vault.vault_kv1_get",
         request,
         |term| format!("{engine}/{term}"),
@@ -248,18 +250,19 @@ pub(super) fn first_version(request: &Request<'_>) -> Result<Vec<Value>, Error> 
     )
 }
 
-/// `vault_kv2_get`: a secret of version 2 of KV, the newest one or that of `version`.
+/// Implements `vault_kv2_get`: reads a KV version 2 secret, at `version` or else the latest
+/// version.
 pub(super) fn second_version(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let engine = engine(request, "secret")?;
     let version = request.text("version")?.filter(|version| !matches!(version.as_str(), "" | "None"));
     let query = version.as_ref().map_or_else(String::new, |version| format!("?version={version}"));
-    each(
+    read_terms(
         "community.hashi_vault.vault_kv2_get",
         request,
         |term| format!("{engine}/data/{term}{query}"),
         |term, said| {
             let part = |name: &str| said.as_ref().and_then(|said| said.get("data")?.get(name)).cloned();
-            // A deleted version has metadata still.
+            // A deleted version still has metadata.
             let secret = part("data").filter(|secret| !matches!(secret, Value::Null)).ok_or_else(|| {
                 let version = version.as_deref().unwrap_or("latest");
                 let words =

@@ -1,6 +1,8 @@
-//! Password managers, asked by their own programs: `pass`, 1Password's `op` and Bitwarden's `bw`.
+//! Password manager lookups that run the manager's CLI: `pass`, 1Password's `op` and Bitwarden's
+//! `bw`.
 //!
-//! Sources: <https://www.passwordstore.org>, <https://developer.1password.com/docs/cli/reference/>, <https://bitwarden.com/help/cli/>.
+//! Sources: <https://www.passwordstore.org>, <https://developer.1password.com/docs/cli/reference/>,
+//! <https://bitwarden.com/help/cli/>.
 
 use super::{Settings, by_collection, failed, once};
 use crate::template::lookups::Request;
@@ -33,7 +35,7 @@ fn cached_stdout(
     })
 }
 
-/// `passwordstore`: the first line of an entry, or the value of `subkey`.
+/// Implements `passwordstore`: returns the first line of an entry, or the value of `subkey`.
 pub(super) fn pass(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
     let text = |name: &str, environment: &[&str]| settings.text(&[name], &[], environment);
@@ -87,7 +89,7 @@ pub(super) fn pass(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// `onepassword`: a field of an item, or what a reference `op://…` names.
+/// Implements `onepassword`: returns a field of an item, or the value of an `op://…` reference.
 pub(super) fn onepassword(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
     let text = |names: &[&str]| settings.text(names, &[], &[]);
@@ -133,7 +135,7 @@ pub(super) fn onepassword(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     Ok(out)
 }
 
-/// `bitwarden`: items by their names, or a field of them.
+/// Implements `bitwarden`: returns the items with a given name, or one field of each.
 pub(super) fn bitwarden(request: &Request<'_>) -> Result<Vec<Value>, Error> {
     let settings = Settings::new(request);
     let text = |name: &str| settings.text(&[name], &[], &[]);

@@ -1,4 +1,4 @@
-//! `community.sops.sops`: files that SOPS has encrypted.
+//! `community.sops.sops`: SOPS-encrypted files.
 //!
 //! Source: <https://docs.ansible.com/ansible/latest/collections/community/sops/sops_lookup.html>.
 
@@ -11,7 +11,8 @@ use minijinja::Error;
 use modules::value::Value;
 use protocol::byte_text;
 
-/// Options, variables that set them for all lookups, and what SOPS reads instead.
+/// Each key option, the Ansible variable that sets it for all lookups, and the environment variable
+/// that SOPS reads.
 const KEYS: [(&str, &str, &str); 3] = [
     ("age_key", "sops_age_key", "SOPS_AGE_KEY"),
     ("age_keyfile", "sops_age_keyfile", "SOPS_AGE_KEY_FILE"),

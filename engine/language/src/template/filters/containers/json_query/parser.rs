@@ -1,4 +1,4 @@
-//! Reads JMESPath expressions.
+//! Parses JMESPath expressions.
 
 use super::Query;
 use crate::template::values::errors::refuse;
@@ -13,7 +13,7 @@ enum Token {
     Mark(&'static str),
 }
 
-const MARKS: [&str; 25] =
+const PUNCTUATION: [&str; 25] =
     ["[?", "[]", "==", "!=", "<=", ">=", "&&", "||", "[", "]", "{", "}", "(", ")", ".", ",", ":", "*", "|", "@", "&", "!", "<", ">", "-"];
 
 fn tokens(text: &str) -> Result<Vec<Token>, Error> {
@@ -53,7 +53,7 @@ fn tokens(text: &str) -> Result<Vec<Token>, Error> {
                 &rest[end..]
             }
             other => {
-                let mark = MARKS
+                let mark = PUNCTUATION
                     .iter()
                     .find(|m| rest.starts_with(**m))
                     .ok_or_else(|| refuse(format!("json_query cannot read `{other}` in {text}")))?;
@@ -211,8 +211,8 @@ impl Parser {
         Ok(Query::Each(Box::new(of), Box::new(rest)))
     }
 
-    /// Parses the `.name`, `[…]`, `[?…]` and `[]` suffixes of `left`. With `inside` (a projection) it stops at `[]`, which flattens the
-    /// whole projection's result.
+    /// Parses the `.name`, `[…]`, `[?…]` and `[]` suffixes of `left`. If `inside` a projection,
+    /// stops at `[]`, which flattens the result of the whole projection.
     fn postfix(&mut self, mut left: Query, inside: bool) -> Result<Query, Error> {
         loop {
             if self.take(".") {
