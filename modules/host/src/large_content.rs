@@ -1,4 +1,5 @@
-//! Bytes that may be many: shared instead of copied, and beyond what a host's memory should hold, in a file without a name.
+//! Potentially large byte buffers. They are shared instead of copied, and spill to an anonymous
+//! temporary file above a size limit.
 
 use memmap2::Mmap;
 use protocol::messages;
@@ -9,13 +10,13 @@ use std::ops::{Deref, Range};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// So much is held in memory.
+/// The maximum number of bytes held in memory.
 pub const HELD: usize = 8 << 20;
 
 #[doc(hidden)]
 pub use LargeContent as Bulk;
 
-/// Bytes, or a part of them.
+/// A cheaply cloneable byte buffer, or a slice of one.
 #[derive(Clone)]
 pub struct LargeContent {
     held: Arc<Held>,
@@ -28,10 +29,10 @@ enum Held {
 }
 
 impl LargeContent {
-    /// Reads a reader to its end; content larger than `HELD` goes to an anonymous temporary file.
+    /// Reads a reader to its end. Content larger than `HELD` spills to an anonymous temporary file.
     ///
     /// # Errors
-    /// When it cannot be read, or the disk is full.
+    /// Fails on a read error, or if the disk is full.
     pub fn read(mut from: impl Read) -> io::Result<LargeContent> {
         let mut gathering = Gathering::default();
         io::copy(&mut from, &mut gathering)?;
@@ -41,13 +42,13 @@ impl LargeContent {
     /// Returns a range of the bytes without copying them.
     ///
     /// # Panics
-    /// When there are fewer.
+    /// Panics if the range is out of bounds.
     pub fn part(&self, range: Range<usize>) -> LargeContent {
         assert!(range.start <= range.end && range.end <= self.len(), "no such part");
         LargeContent { held: self.held.clone(), range: self.range.start + range.start..self.range.start + range.end }
     }
 
-    /// The bytes in memory.
+    /// Converts the content to an in-memory vector.
     pub fn into_vec(self) -> Vec<u8> {
         let LargeContent { held, range } = self;
         match Arc::try_unwrap(held) {
@@ -130,7 +131,7 @@ impl<'de> Deserialize<'de> for LargeContent {
     }
 }
 
-/// Bytes on their way.
+/// A writer that builds a `LargeContent`.
 #[derive(Debug, Default)]
 pub struct Gathering {
     memory: Vec<u8>,
@@ -139,18 +140,19 @@ pub struct Gathering {
 }
 
 impl Gathering {
-    /// Returns the number of bytes written so far.
+    /// Returns the number of bytes written.
     pub fn length(&self) -> usize {
         self.length
     }
 
-    /// Returns all bytes written, memory-mapped if they went to a temporary file.
+    /// Returns all bytes written, memory-mapped if they spilled to a temporary file.
     ///
     /// # Errors
-    /// When the system does not let a file be read.
+    /// Fails if the file cannot be mapped.
     pub fn finish(self) -> io::Result<LargeContent> {
         let Some(file) = self.file else { return Ok(self.memory.into()) };
-        // SAFETY: what is mapped must not change. The file has no name, nobody else ever had it open, and it is not written from here on.
+        // SAFETY: A mapped file must not change. This file has no name, was never opened by anyone
+        // else, and is not written after this point.
         let mapped = unsafe { Mmap::map(&file)? };
         Ok(LargeContent { range: 0..mapped.len(), held: Arc::new(Held::File(mapped)) })
     }
@@ -159,7 +161,7 @@ impl Gathering {
 impl Write for Gathering {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.file.is_none() && self.memory.len() + bytes.len() > HELD {
-            // Where no folder takes it, memory has to do.
+            // If no temporary file can be created, keep using memory.
             self.file = anonymous_temp_file();
             if let Some(file) = &mut self.file {
                 file.write_all(&std::mem::take(&mut self.memory))?;
@@ -178,8 +180,8 @@ impl Write for Gathering {
     }
 }
 
-/// Creates a temporary file that vanishes when closed, or returns `None` if that fails. Tries `/var/tmp` first, as `/tmp` is often in
-/// memory.
+/// Creates a temporary file that is deleted when closed, or returns `None` on failure. Tries
+/// `/var/tmp` first, because `/tmp` is often in memory.
 fn anonymous_temp_file() -> Option<File> {
     [PathBuf::from("/var/tmp"), std::env::temp_dir()].iter().find_map(|folder| tempfile::tempfile_in(folder).ok())
 }

@@ -1,7 +1,9 @@
-//! The only way to the system: reads answer from the host or from what this run wrote; writes are recorded as changes.
+//! The only interface between modules and the system. Reads reflect the host and this run's earlier
+//! writes, and writes are recorded as changes.
 //!
-//! A `Host` is *live* (writes happen) or an *overlay* (writes are remembered in memory). Modules cannot tell which:
-//! `is_live` is for the kinds in this folder only.
+//! A `Host` is either *live* (writes are performed) or an *overlay* (writes are simulated in
+//! memory). Modules should not depend on which: `is_live` is only for the resource implementations
+//! in this crate.
 
 pub mod accounts;
 mod calls;
@@ -55,7 +57,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-// The paths of release 0.1.0, which programs may use.
+// Import paths from release 0.1.0, kept for external users.
 #[doc(hidden)]
 pub use accounts::lookup as names;
 #[doc(hidden)]
@@ -75,12 +77,14 @@ pub use services::{init_scripts as init, systemd as units};
 #[doc(hidden)]
 pub use system::{kernel, mounts, settings};
 
-/// Why the ledger alone does not tell whether a task still holds: it names content by its hash.
+/// The reason why the ledger alone cannot check a task for drift: it stores only the hash of the
+/// content.
 pub const ONLY_ITS_PLAYBOOK: &str = "content that only its playbook has";
 
-/// Where file content comes from that travels by hash.
+/// A source of file content that is referenced by hash.
 pub trait Blobs: Send {
-    /// The content with this digest (hex), fetched from `engine` if this host lacks it.
+    /// Returns the content with this hex digest, fetching it from the controller if this host does
+    /// not have it.
     fn fetch(&mut self, hash: &str) -> Result<LargeContent, ModuleError>;
 
     /// Fetches the content with this digest if it has at most `most` bytes; otherwise the inner error is its size.
@@ -90,13 +94,14 @@ pub trait Blobs: Send {
         Ok(if size > most { Err(size) } else { Ok(content) })
     }
 
-    /// Writes the content as it arrives; the inner error is the writer's.
+    /// Streams the content into a writer as it arrives. The inner error is the writer's.
     fn fetch_into(&mut self, hash: &str, into: &mut dyn std::io::Write) -> Result<std::io::Result<()>, ModuleError> {
         Ok(into.write_all(&self.fetch(hash)?))
     }
 
     /// Announces the listing that the module iterates over and how much of it is left
-    /// ([`Entries::left`](protocol::listing::Entries::left)), so that the content of the next entries can be prefetched. `None` ends that.
+    /// ([`Entries::left`](protocol::listing::Entries::left)), so that the content of the next
+    /// entries can be prefetched. `None` stops prefetching.
     fn read_along(&mut self, _along: Option<(&Listing, usize)>) {}
 
     /// Returns the files that these packages have on other hosts of the run.
@@ -115,8 +120,8 @@ pub trait Blobs: Send {
     }
 }
 
-/// Returns an identifier of the file system that this process sees, to tell machines and containers apart: the boot id, and the device and
-/// inode of `/`.
+/// Returns an identifier for this process's root file system, which distinguishes machines and
+/// containers. It consists of the boot ID, and the device and inode of `/`.
 pub fn tree() -> String {
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
     let root = std::fs::metadata("/").map(|root| (root.dev(), root.ino())).unwrap_or_default();
@@ -128,76 +133,81 @@ fn tidy(path: &Path) -> String {
     path.components().collect::<PathBuf>().display().to_string()
 }
 
-/// One host as one user sees it, for one module run after another.
+/// One host as seen by one user, reused across consecutive module runs.
 pub struct Host {
     live: bool,
     overlay: Overlay,
     changes: Vec<Change>,
     early: record::Early,
-    /// What this module run manages, whether or not it differed.
+    /// The resources that this module run manages, whether or not they changed.
     declared: Vec<Resource>,
-    /// Whether nobody asks what is managed.
+    /// If true, managed resources are not tracked, because no caller needs them.
     pub is_uncounted: bool,
-    /// Where in `declared` a resource is, by the hash of its kind and name: a task may manage hundreds of thousands.
+    /// The index of each resource in `declared`, keyed by the hash of its kind and name. A task may
+    /// manage hundreds of thousands.
     noted: HashMap<u64, usize>,
-    /// Whether what is declared is known from the ledger alone: content that it named by hash is not at hand.
+    /// True if the task is replayed from the ledger, so that content referenced by hash is
+    /// unavailable.
     remembers: bool,
-    /// Whether tasks before this one may change what it needs elsewhere.
+    /// True if earlier tasks may change something elsewhere that this task depends on.
     pub is_awaited: bool,
-    /// What tells the task from others that declare the same things; empty where nothing does.
+    /// Distinguishes this task from others that declare the same resources. May be empty.
     pub declarer: String,
-    /// Whether this module run was given a secret: what it writes is one.
+    /// True if this module run received a secret, so that everything it writes is treated as
+    /// secret.
     pub secret: bool,
-    /// Whether nobody looks at what this module run returns.
+    /// True if this module run's return values are unused.
     pub unseen: bool,
-    /// The files that hold secrets, once they are asked for.
+    /// The files that contain secrets, loaded on first use.
     secret_files: Option<HashSet<String>>,
-    /// Whether it is not known which files hold secrets.
+    /// True if the set of secret files is unknown, so that all files are treated as secret.
     hides_all: bool,
     warnings: Vec<String>,
-    /// What links led to, each with the path that was asked for.
+    /// Maps resolved symlink targets to the paths that the module requested.
     led: HashMap<PathBuf, PathBuf>,
     looks_only: bool,
-    /// What a reviewed plan has of packages for this module run; none where anything may come and go.
+    /// The package changes that a reviewed plan allows for this module run, or `None` if they are
+    /// unrestricted.
     pub reviewed: Option<protocol::messages::ReviewedPackages>,
     /// Set while a request may only make reviewed changes.
     restriction: Option<review::Restriction>,
-    /// The package lists that this plan has fetched beside the host's own; the inner one is none where that failed.
+    /// The package lists that this plan has fetched into a private directory. The inner value is
+    /// `None` if fetching failed.
     new_lists: Option<Option<state::private_folder::PrivateFolder>>,
-    /// Handlers to write down before the first change.
+    /// The pending handlers to persist before the first change.
     pub owes: Vec<PendingHandler>,
-    /// What else is written down then.
+    /// The journal entry to write before the first change.
     pub beginning: Option<state_files::journal_files::Beginning>,
     environment: Vec<(String, String)>,
-    /// Where this process was when it began; tasks of this machine go elsewhere.
+    /// This process's initial working directory. Local tasks change to another one.
     start: PathBuf,
     deadline: Option<Instant>,
-    /// What this module run takes for missing or there without knowing, where it does.
+    /// This module run's assumptions about uncertain paths, if it is running under `guess`.
     guesses: Option<Guesses>,
-    /// What parts of this crate remember from one module run to the next.
+    /// State that this crate keeps across module runs.
     kept: Memory,
-    /// What they remember until a module run may change the host.
+    /// State that this crate keeps until the next live module run.
     of_plan: Memory,
-    /// What they remember for this module run.
+    /// State that this crate keeps for the current module run.
     current: Memory,
-    /// Packages that tasks ask for which wait behind this one.
+    /// The packages requested by tasks that are queued behind this one.
     pub packages_later: Vec<String>,
-    /// What programs have told this plan.
+    /// The query outputs that this plan has cached.
     answers: Vec<command::Answer>,
     children: Arc<command::Children>,
     blobs: Box<dyn Blobs>,
-    /// What sends requests over HTTP.
+    /// The function that sends HTTP requests.
     http: clients::http::Client,
 }
 
 impl Host {
-    /// A host whose content comes from `blobs`; starts as an overlay.
+    /// Creates a host that gets file content from `blobs`. It starts in overlay mode.
     pub fn new(blobs: Box<dyn Blobs>) -> Host {
         Host { http: clients::http::ask, ..Host::without_http(blobs) }
     }
 
-    /// Creates a host as `new` does, but without an HTTP client. With TLS that client is a fifth of the core agent, and it is linked only
-    /// where it is named.
+    /// Like `new`, but without an HTTP client. With TLS, that client makes up a fifth of the core
+    /// agent's size, and it is linked only if referenced.
     pub fn without_http(blobs: Box<dyn Blobs>) -> Host {
         Host {
             live: false,
@@ -237,8 +247,8 @@ impl Host {
         }
     }
 
-    /// Prepares the next module run: whether writes happen, and the task's environment. A live run ends the plan before
-    /// it: what that remembered may not be true any more.
+    /// Starts the next module run, with the task's environment. Writes are performed only if `live`
+    /// is true. A live run discards any preceding plan, whose predictions may no longer be valid.
     pub fn begin(&mut self, live: bool, environment: Vec<(String, String)>) {
         self.live = live;
         self.environment = environment;
@@ -291,8 +301,8 @@ impl Host {
         self.overlay = plan;
     }
 
-    /// Marks the current module run as a check-mode task within an apply. It clears the overlay, so the task sees the real host without
-    /// what earlier check-mode tasks would have made.
+    /// Marks the current module run as a check-mode task within an apply. This clears the overlay,
+    /// so the task sees the real host without the simulated changes of earlier check-mode tasks.
     pub fn only_look(&mut self) {
         self.forget();
         self.looks_only = true;
@@ -331,15 +341,16 @@ impl Host {
         self.deadline = Instant::now().checked_add(time);
     }
 
-    /// What is left of the time of this module run; `None` when it has no limit.
+    /// Returns the time until this module run's timeout, or `None` if it has no timeout.
     pub fn time_left(&self) -> Option<Duration> {
         self.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()))
     }
 
-    /// Sleeps for `time`, or until the task's timeout if that comes first; for modules that poll.
+    /// Sleeps for `time`, or until the task's timeout if that comes first. Intended for modules
+    /// that poll.
     ///
     /// # Errors
-    /// The task's timeout has expired.
+    /// Fails if the task's timeout has expired.
     pub fn pause(&mut self, time: Duration) -> Result<(), ModuleError> {
         std::thread::sleep(self.time_left().map_or(time, |left| left.min(time)));
         match self.time_left() {
@@ -353,17 +364,17 @@ impl Host {
         Arc::clone(&self.children)
     }
 
-    /// Users and groups by name and number.
+    /// Returns a resolver for user and group names and IDs.
     pub fn names(&mut self) -> Names<'_> {
         Names::of(self)
     }
 
-    /// Files, directories and links.
+    /// Returns a handle for working with files, directories and links.
     pub fn files(&mut self) -> Files<'_> {
         Files::of(self)
     }
 
-    /// The content with this digest, from the controller if need be.
+    /// Returns the content with this digest, fetching it from the controller if necessary.
     pub fn content(&mut self, hash: &str) -> Result<LargeContent, ModuleError> {
         if self.remembers {
             return Err(ModuleError::Unknown(ONLY_ITS_PLAYBOOK.into()));
@@ -382,24 +393,26 @@ impl Host {
         self.blobs.fetch_at_most(hash, most)
     }
 
-    /// Streams the content with this digest into a writer; for content of which a plan knew only the size. The inner error is the writer's.
+    /// Streams the content with this digest into a writer. Used for content that is too large to
+    /// hold in a plan. The inner error is the writer's.
     pub(crate) fn content_into(&mut self, hash: &str, into: &mut dyn std::io::Write) -> Result<std::io::Result<()>, ModuleError> {
         self.blobs.fetch_into(hash, into)
     }
 
-    /// Whether writes happen. For kinds only.
+    /// Returns true if writes are performed. Only for resource implementations.
     pub fn is_live(&self) -> bool {
         self.live
     }
 
-    /// What this plan has written in memory. For kinds only.
+    /// Returns the plan's simulated writes. Only for resource implementations.
     pub fn overlay(&mut self) -> &mut Overlay {
         &mut self.overlay
     }
 
     /// Serialises the overlay for another user's agent on the same host. The overlay itself is kept.
     pub fn take_overlay(&mut self) -> Vec<u8> {
-        // Writing to memory what serde derived cannot fail; were it to, the reader would refuse the empty bytes.
+        // Serialising derived types to memory cannot fail. If it did, the reader would reject the
+        // empty result.
         rmp_serde::to_vec_named(&self.overlay).unwrap_or_default()
     }
 

@@ -1,14 +1,15 @@
-//! What parts of this crate remember of a host, each under a type of its own, so that [`Host`](crate::Host) need not know them.
+//! A type map in which parts of this crate keep per-host state, so that [`Host`](crate::Host) need
+//! not depend on their types.
 
 use std::any::{Any, TypeId};
 use std::collections::HashMap;
 
-/// Values by their types.
+/// Stores at most one value of each type.
 #[derive(Default)]
 pub(crate) struct Memory(HashMap<TypeId, Box<dyn Any + Send>>);
 
 impl Memory {
-    /// The value of a type, if there is one.
+    /// Returns the stored value of type `T`, if there is one.
     pub(crate) fn get<T: Any + Send>(&self) -> Option<&T> {
         self.0.get(&TypeId::of::<T>())?.downcast_ref()
     }
@@ -27,18 +28,18 @@ impl Memory {
         }
     }
 
-    /// Remembers a value in place of an earlier one of its type.
+    /// Stores a value, replacing any previous value of its type.
     pub(crate) fn set<T: Any + Send>(&mut self, value: T) {
         self.0.insert(TypeId::of::<T>(), Box::new(value));
     }
 
-    /// Takes the value of a type out.
+    /// Removes and returns the stored value of type `T`.
     pub(crate) fn take<T: Any + Send>(&mut self) -> Option<T> {
         let value = self.0.remove(&TypeId::of::<T>())?.downcast().ok()?;
         Some(*value)
     }
 
-    /// Forgets all.
+    /// Removes all values.
     pub(crate) fn clear(&mut self) {
         self.0.clear();
     }

@@ -1,4 +1,4 @@
-//! What a plan has written in memory, so that its later tasks see it.
+//! A plan's simulated writes, kept in memory so that later tasks in the plan see them.
 
 pub mod guesses;
 pub mod makers;
@@ -24,117 +24,123 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 
-/// The memory of one host's plan.
+/// The simulated state of one host during a plan.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Overlay {
-    /// Files, directories and links by absolute path without links on the way; `None` is one that was removed.
+    /// Files, directories and links, keyed by resolved absolute path. `None` marks a removed path.
     #[serde(with = "path_serialization::map")]
     pub(crate) nodes: BTreeMap<PathBuf, Option<Node>>,
-    /// What was removed, or made as an empty directory, with how many of `makers` came before: what the plan does not have at
-    /// or below it can only be there if a later one makes it.
+    /// Paths that were removed or created as empty directories, each with the length of `makers` at
+    /// that time. Anything at or below such a path that the plan does not contain can only come
+    /// from a later maker.
     #[serde(with = "path_serialization::map")]
     pub(crate) certain: BTreeMap<PathBuf, usize>,
-    /// Those of `certain` that the plan takes for new and empty, although one of `makers` before may have filled them.
+    /// The paths in `certain` that are only presumed to be new and empty, since an earlier maker
+    /// may have populated them.
     #[serde(with = "path_serialization::set")]
     pub(crate) presumed: BTreeSet<PathBuf>,
-    /// State of other resources, as the kinds predict it: `unit` + name, `package` + name, …
+    /// The predicted state of other resources, such as units and packages, keyed by kind and name.
     pub(crate) states: BTreeMap<(String, String), Value>,
-    /// Paths of which only apply will know what is there, each with what decides about it, as a noun.
+    /// Paths whose content is unknown until apply, each with a noun phrase for what it depends on.
     #[serde(with = "path_serialization::map")]
     pub(crate) open: BTreeMap<PathBuf, String>,
-    /// What came whose effect is not known in full, in order: what is missing, and may be made by one of them, is unknown.
+    /// Planned actions whose effects are not fully known, in order. A missing object is unknown if
+    /// one of them may create it.
     pub(crate) makers: Vec<Maker>,
-    /// Whether what services make when they start counts for now.
+    /// If true, lookups also allow for files that services create when they start.
     #[serde(skip)]
     pub(crate) heeds_starts: bool,
-    /// What was searched for since the last change.
+    /// The cached results of searches since the last change.
     #[serde(skip)]
     pub(crate) searches: Vec<searches::Search>,
-    /// Whether a task of the plan changes something, or may.
+    /// True if a task in the plan changes, or may change, something.
     pub is_begun: bool,
 }
 
 /// One path in the overlay.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Node {
-    /// What it is.
+    /// The node's type and content.
     pub kind: NodeKind,
-    /// Permission bits with suid, sgid and sticky.
+    /// The permission bits, including setuid, setgid and sticky.
     pub mode: u32,
-    /// Owner's id.
+    /// The owner's UID.
     pub uid: u32,
-    /// Group's id.
+    /// The group's GID.
     pub gid: u32,
-    /// Access and modification time, seconds since 1970.
+    /// The access and modification times, in seconds since 1970.
     pub times: (f64, f64),
-    /// Attributes as `lsattr` shows them, where the plan sets them.
+    /// The `chattr` attribute bits, if the plan sets them.
     #[serde(default)]
     pub flags: Option<u32>,
-    /// What of it is only supposed, since something that came before may have brought it.
+    /// The attributes that are only assumed, because an earlier task may have created the path.
     #[serde(default)]
     pub supposed: Option<Supposed>,
 }
 
-/// Attributes that no task has declared, of something that may have been there with others.
+/// Marks attributes as assumed: no task has declared them, and the path may already exist with
+/// other values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Supposed {
-    /// What may have brought it, as a noun.
+    /// A noun phrase for what may have created the path.
     pub by: String,
-    /// Whether the mode is only supposed.
+    /// True if the mode is only assumed.
     pub mode: bool,
-    /// Whether the owner is.
+    /// True if the owner is only assumed.
     pub owner: bool,
-    /// Whether the group is.
+    /// True if the group is only assumed.
     pub group: bool,
 }
 
-/// What a path in the overlay is.
+/// The type and content of a path in the overlay.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum NodeKind {
-    /// What the system has there, with other attributes; a directory's content is the system's.
+    /// The existing entry, with changed attributes. A directory's contents come from the real file
+    /// system.
     Kept,
     /// A file with this content.
     File(LargeContent),
-    /// A file whose content is too much to be sent for a plan.
+    /// A file whose content is too large to transfer for a plan.
     Sent {
-        /// Its digest in hex.
+        /// The hex digest of the content.
         hash: String,
-        /// How many bytes it has.
+        /// The size in bytes.
         size: u64,
     },
-    /// A directory that the system does not have: nothing of the system shows below it.
+    /// A new directory. It hides anything that the real file system has below it.
     Directory,
     /// A symbolic link to this target.
     Link(#[serde(with = "path_serialization")] PathBuf),
 }
 
-/// What the overlay says about a path.
+/// The result of looking up a path in the overlay.
 pub(crate) enum OverlayEntry<'a> {
-    /// It is there.
+    /// The path exists in the plan.
     There(&'a Node),
-    /// The plan has it not there; something of unknown effect may have made it all the same.
+    /// The path does not exist in the plan, although an action with unknown effects may still
+    /// create it.
     Missing,
-    /// Nothing: ask the system.
+    /// The overlay has no information, so the real file system applies.
     Nothing,
 }
 
 impl Overlay {
-    /// Reads what [`crate::Host::take_overlay`] wrote.
+    /// Deserialises the output of [`crate::Host::take_overlay`].
     pub fn parse(bytes: &[u8]) -> Result<Overlay, ModuleError> {
         rmp_serde::from_slice(bytes).map_err(|e| ModuleError::failed(format!("cannot read the plan's memory of this host: {e}")))
     }
 
-    /// The state a kind predicted for a resource.
+    /// Returns the predicted state of a resource.
     pub(crate) fn state(&self, kind: &str, name: &str) -> Option<&Value> {
         self.states.get(&(kind.to_string(), name.to_string()))
     }
-    /// Every resource of a kind that has a predicted state, by name.
+    /// Returns the name and predicted state of every resource of a kind.
     pub fn states_of<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = (&'a str, &'a Value)> {
         let all = self.states.range((kind.to_string(), String::new())..).take_while(move |((k, _), _)| k == kind);
         all.map(|((_, name), state)| (name.as_str(), state))
     }
-    /// Remembers the state a kind predicts for a resource.
+    /// Stores the predicted state of a resource.
     pub(crate) fn set_state(&mut self, kind: &str, name: &str, state: Value) {
         self.states.insert((kind.to_string(), name.to_string()), state);
     }
@@ -165,7 +171,7 @@ impl Overlay {
                 "user" | "group" => self.add_maker(what, PossibleEffects::Account(change.name.clone())),
                 "unit" => self.may_change_unit(change, what),
                 "command" => self.may_stop_units(&change.name, what),
-                // Its maker is known.
+                // Its maker was already added above.
                 "package" => {}
                 _ => self.add_maker(what, PossibleEffects::Other),
             }
@@ -182,7 +188,8 @@ impl Overlay {
         self.maker_since(before, thing)
     }
 
-    /// Returns how many actions came before the plan last removed a path or made an empty directory above it. They cannot have created it.
+    /// Returns the number of actions that preceded the plan's last removal of a path, or its
+    /// creation of an empty ancestor directory. Those actions cannot have created the path.
     fn makers_before(&self, path: &Path) -> usize {
         path.ancestors().filter_map(|at| self.certain.get(at)).max().copied().unwrap_or_default()
     }
@@ -197,7 +204,8 @@ impl Overlay {
         self.nodes.keys().chain(self.open.keys()).map(PathBuf::as_path)
     }
 
-    /// Returns the description of the earlier planned package that most likely brings `thing`; the first of equally likely ones.
+    /// Returns the description of the earlier planned package that most likely provides `thing`.
+    /// Ties go to the first package.
     pub(crate) fn package_with(&self, thing: HostObject<'_>) -> Option<&str> {
         likeliest_package(&self.makers, &Question::of(thing)).map(|maker| maker.what.as_str())
     }
@@ -212,7 +220,7 @@ impl Overlay {
             started || maker.makes.may_make(&question)
         });
         let first = makers.next()?;
-        // What is known to bring such things tells more than a program that may do anything.
+        // An action known to create such objects is a better explanation than an arbitrary command.
         let telling = std::iter::once(first).chain(makers).find(|maker| !matches!(maker.makes, PossibleEffects::Anything)).unwrap_or(first);
         let likeliest = || likeliest_package(self.makers.get(before..).unwrap_or_default(), &question);
         let is_package = matches!(telling.makes, PossibleEffects::Package(_));
@@ -224,8 +232,9 @@ impl Overlay {
         self.makers.iter().filter(|maker| matches!(maker.makes, PossibleEffects::Anything)).map(|maker| maker.what.as_str())
     }
 
-    /// Returns the description of an earlier planned action that may create a thing that a task needs. Unlike in `maker_of`, any package
-    /// counts for a user, unit or program, as packages name those freely.
+    /// Returns the description of an earlier planned action that may create an object that a task
+    /// needs. Unlike `maker_of`, it accepts any package for a user, unit or program, because
+    /// packages can give those any name.
     pub(crate) fn provider_of(&self, thing: HostObject<'_>) -> Option<&str> {
         match thing {
             HostObject::Path(_) => self.maker_of(thing),
@@ -233,7 +242,7 @@ impl Overlay {
         }
     }
 
-    /// Whether a service starts that may make files of its own.
+    /// Returns true if the plan starts a service, which may create its own files.
     pub(crate) fn starts_something(&self) -> bool {
         self.makers.iter().any(|maker| matches!(maker.makes, PossibleEffects::Started))
     }
@@ -244,35 +253,36 @@ impl Overlay {
         self.presumed.extend(self.certain.keys().filter(is_new).cloned());
     }
 
-    /// Whether the plan has changed nothing yet, so that this host is as later tasks will find it.
+    /// Returns true if the plan has not changed anything yet, so that later tasks will find the
+    /// host in its current state.
     pub(crate) fn is_pristine(&self) -> bool {
         self.nodes.is_empty() && self.states.is_empty() && self.open.is_empty() && self.makers.is_empty()
     }
 
-    /// Whether a user whom the host lacks would be there by now: this plan makes it, or something that came before may have.
+    /// Returns true if a user that the host lacks may exist at this point, because the plan creates
+    /// it or an earlier action may have.
     pub fn may_have_user(&self, name: &str) -> bool {
         self.state("user", name).is_some_and(|state| !is_absent(state)) || self.provider_of(HostObject::User(name)).is_some()
     }
 
-    /// Whether the plan may decide who logs in by ssh, and at which port: by keys, by the settings of sshd, or by a program of which nobody
-    /// knows what it does.
+    /// Returns true if the plan may change SSH login access or the SSH port, through keys, the sshd
+    /// configuration, or a command with unknown effects.
     pub fn may_change_logins(&self) -> bool {
         let decides = |path: &PathBuf| path.starts_with("/etc/ssh") || path.iter().any(|name| name == ".ssh" || name == "ssh.socket.d");
         self.nodes.keys().any(decides) || self.programs().next().is_some()
     }
 
-    /// The home folder of a user whom this plan makes, where it is known.
+    /// Returns the home directory of a user that this plan creates, if it is known.
     pub fn home_of(&self, name: &str) -> Option<&str> {
         self.state("user", name)?.get("home")?.as_str().filter(|home| !home.is_empty())
     }
 
-    /// The users whom this plan makes or changes, with their home folders.
+    /// Returns the users that this plan creates or changes, with their home directories.
     pub(crate) fn homes(&self) -> Vec<(String, String)> {
         self.states_of("user").filter_map(|(name, _)| Some((name.to_string(), self.home_of(name)?.to_string()))).collect()
     }
 
-    /// Looks up a path without symlinks on the way: the plan has put a node there, makes it missing, or leaves the answer to the real file
-    /// system.
+    /// Looks up a resolved path in the overlay.
     pub(crate) fn say(&self, path: &Path) -> OverlayEntry<'_> {
         if self.nodes.is_empty() {
             return OverlayEntry::Nothing;
@@ -293,7 +303,7 @@ impl Overlay {
 
     /// Records that the plan puts a file, directory or link at a path.
     pub(crate) fn put(&mut self, mut path: PathBuf, node: Node) {
-        // A plan may have hundreds of thousands of them.
+        // Save memory: a plan may contain hundreds of thousands of paths.
         path.shrink_to_fit();
         match node.kind {
             NodeKind::Kept => {}
@@ -321,7 +331,8 @@ impl Overlay {
         self.certain.insert(path.to_path_buf(), self.makers.len());
     }
 
-    /// Names in a directory: those of the system, given, with what the plan added and removed.
+    /// Returns a directory's entry names: the real ones in `system`, with the plan's additions and
+    /// removals applied.
     pub(crate) fn names_in(&self, directory: &Path, system: impl IntoIterator<Item = OsString>) -> BTreeSet<OsString> {
         let mut names: BTreeSet<OsString> = system.into_iter().collect();
         for (path, node) in self.nodes.range(directory.to_path_buf()..).take_while(|(p, _)| p.starts_with(directory)) {
@@ -339,7 +350,7 @@ impl Overlay {
     }
 }
 
-/// Whether a remembered account was removed.
+/// Returns true if an account's overlay state marks it as removed.
 pub fn is_absent(state: &Value) -> bool {
     matches!(state, Value::Null) || state.get("state").and_then(Value::as_str) == Some("absent")
 }

@@ -1,22 +1,25 @@
-//! Lets a plan fail for changes that the apply would lack the privileges for. Files are checked in `files/foresight/permitted.rs`.
+//! Makes a plan fail for changes that the apply would lack the privileges for. Files are checked in
+//! `files/foresight/permitted.rs`.
 
 use crate::{Command, Host};
 use protocol::outcome::Failure;
 
 const HINT: &str = "this user may not: does it need `become: true`?";
 
-/// What the current module run cannot do as this user.
+/// An action that the current module run cannot perform as this user.
 struct Forbidden(String);
 
 impl Host {
-    /// Notes in a plan that only root can do what `action` describes, as in "cannot …".
+    /// Records in a plan that an action requires root. `action` returns a phrase that completes
+    /// "cannot …".
     pub(crate) fn needs_root(&mut self, action: impl FnOnce() -> String) {
         if !self.live && !rustix::process::geteuid().is_root() && self.current.get::<Forbidden>().is_none() {
             self.current.set(Forbidden(action()));
         }
     }
 
-    /// Notes in a plan that a system unit would be changed. Besides root, polkit may allow that.
+    /// Records in a plan that a system unit would be changed, which requires root or polkit
+    /// authorisation.
     pub(crate) fn needs_unit_privileges(&mut self, unit: &str) {
         if self.live || rustix::process::geteuid().is_root() {
             return;
@@ -26,7 +29,8 @@ impl Host {
         }
         let process = std::process::id().to_string();
         let check = Command::new(["pkcheck", "--action-id", "org.freedesktop.systemd1.manage-units", "--process", &process]);
-        // A rule may allow just this unit, which only root can ask polkit about.
+        // Only warn: a rule may allow this specific unit, and only root can query polkit about
+        // that.
         if !self.query_once(&check).is_ok_and(|output| output.success()) {
             self.warn(format!("changing the unit {unit} will fail unless a polkit rule allows it: does it need `become: true`?"));
         }

@@ -1,11 +1,12 @@
-//! Openings in firewalld, now and permanently, through `firewall-cmd`.
+//! Opens and closes ports in firewalld's runtime and permanent configuration, through
+//! `firewall-cmd`.
 
 use super::{Firewall, Opening, Rule, State};
 use crate::Command;
 use protocol::outcome::ModuleError;
 use std::collections::BTreeSet;
 
-/// Returns true if `firewall-cmd` is installed and the firewalld daemon runs.
+/// Returns true if `firewall-cmd` is installed and the firewalld daemon is running.
 pub(super) fn runs() -> bool {
     if !super::has("firewall-cmd") {
         return false;
@@ -21,7 +22,8 @@ impl Firewall<'_> {
         Ok(now.into_iter().zip(permanent).map(|(open, permanent)| State { open, permanent }).collect())
     }
 
-    /// Which of the openings are in the configuration that runs, or in the permanent one.
+    /// Returns, for each opening, whether it is in the runtime configuration, or in the permanent
+    /// one if `permanent` is true.
     fn listed(&mut self, openings: &[Opening], zone: Option<&str>, permanent: bool) -> Result<Vec<bool>, ModuleError> {
         let mut ask = |what: String| {
             let argv = command(zone, permanent).into_iter().chain([what]);
@@ -32,7 +34,8 @@ impl Firewall<'_> {
         } else {
             Vec::new()
         };
-        // One question for all: each call of its program takes a third of a second.
+        // List all rules in one query, because each `firewall-cmd` call takes about a third of a
+        // second.
         let rules = if openings.iter().any(|o| o.source.is_some()) {
             let listed = ask("--list-rich-rules".into())?.require("cannot ask firewalld for its rules")?.text();
             listed.lines().map(words).collect()
@@ -86,14 +89,15 @@ fn rich_rule(opening: &Opening) -> String {
     format!(r#"rule family="{family}" source address="{source}" port port="{}" protocol="{}" accept"#, opening.ports('-'), opening.protocol)
 }
 
-/// Returns the sorted words of a rich rule, for comparison: their order has no meaning (firewalld.richlanguage(5)).
+/// Returns the sorted words of a rich rule for comparison, since their order is insignificant
+/// (firewalld.richlanguage(5)).
 fn words(rule: &str) -> Vec<String> {
     let mut words: Vec<String> = rule.split_whitespace().map(str::to_owned).collect();
     words.sort();
     words
 }
 
-/// Reads `22/tcp 46656-46658/tcp`.
+/// Parses a port list such as `22/tcp 46656-46658/tcp`.
 fn parse(text: &str) -> Vec<Rule> {
     let openings = text.split_whitespace().filter_map(|word| Opening::parse(word, None).ok());
     openings.map(|o| Rule { first: o.first, last: o.last, protocol: o.protocol, source: None }).collect()

@@ -1,11 +1,12 @@
-//! Openings in iptables and ip6tables.
+//! Opens and closes ports with iptables and ip6tables.
 
 use super::{Firewall, Opening, Rule, State, has, network};
 use crate::Command;
 use protocol::outcome::ModuleError;
 use std::path::Path;
 
-/// The programs, and where their rules are kept for the next boot.
+/// For each address family: whether it is IPv6, its program, and the files that persist its rules
+/// across reboots.
 const FAMILIES: [(bool, &str, [&str; 2]); 2] = [
     (false, "iptables", ["/etc/iptables/rules.v4", "/etc/sysconfig/iptables"]),
     (true, "ip6tables", ["/etc/iptables/rules.v6", "/etc/sysconfig/ip6tables"]),
@@ -17,7 +18,8 @@ impl Firewall<'_> {
         Ok(has("iptables") && filters(&self.chain("iptables")?))
     }
 
-    /// The rules of the chain INPUT as `iptables -S` prints them; nothing where it cannot be read.
+    /// Returns the rules of the INPUT chain as `iptables -S` prints them, or an empty string if
+    /// they cannot be read.
     fn chain(&mut self, program: &str) -> Result<String, ModuleError> {
         if !has(program) {
             return Ok(String::new());
@@ -41,7 +43,7 @@ impl Firewall<'_> {
             for (opening, state) in openings.iter().zip(&mut states) {
                 if opening.ipv6().is_none_or(|v6| v6 == ipv6) {
                     state.open &= opening.covered(&rules);
-                    // Where nothing is kept for the next boot, what is there now is all that can be said.
+                    // If no rules file exists, fall back to the current rules.
                     state.permanent &= opening.covered(kept.as_ref().unwrap_or(&rules));
                 }
             }
@@ -75,19 +77,19 @@ impl Firewall<'_> {
     }
 }
 
-/// Returns true if the listing of a chain has the policy DROP, or a rule that drops or rejects.
+/// Returns true if a chain listing has the policy DROP, or a rule that drops or rejects.
 fn filters(chain: &str) -> bool {
     let turns_away = |l: &str| l.starts_with("-P INPUT DROP") || l.ends_with("-j DROP") || l.contains("-j REJECT");
     chain.lines().any(turns_away)
 }
 
-/// Reads the rules of INPUT that let ports in and ask for nothing else.
+/// Parses the INPUT rules that accept ports without further conditions.
 fn parse(text: &str) -> Vec<Rule> {
     text.lines().filter_map(|line| line.strip_prefix("-A INPUT ")).flat_map(|line| parse_rule(line).unwrap_or_default()).collect()
 }
 
-/// Parses the options of one INPUT rule into the port ranges that it accepts. Returns `None` if it does not accept, or has conditions
-/// besides protocol, ports, source and new state.
+/// Parses the options of one INPUT rule into the port ranges that it accepts. Returns `None` if it
+/// is not an accept rule, or has conditions other than protocol, ports, source and the NEW state.
 fn parse_rule(line: &str) -> Option<Vec<Rule>> {
     let mut words = line.split_whitespace();
     let (mut protocol, mut source, mut ports, mut accepts) = (None, None, None, false);

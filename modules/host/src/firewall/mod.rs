@@ -1,4 +1,4 @@
-//! Openings in the firewall that runs the host: firewalld, ufw, nftables or iptables.
+//! Opens and closes ports in the host's active firewall: firewalld, ufw, nftables or iptables.
 
 mod firewalld;
 mod iptables;
@@ -18,7 +18,7 @@ use std::path::Path;
 
 const KIND: &str = "port";
 
-/// Which firewall.
+/// A firewall implementation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the words say it")]
 pub enum Backend {
@@ -29,7 +29,7 @@ pub enum Backend {
 }
 
 impl Backend {
-    /// Its name.
+    /// Returns the firewall's name.
     pub fn name(self) -> &'static str {
         match self {
             Backend::Firewalld => "firewalld",
@@ -40,24 +40,25 @@ impl Backend {
     }
 }
 
-/// Ports of one protocol, for all or for one source.
+/// A port range for one protocol, open to all sources or to one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Opening {
-    /// First port.
+    /// The first port of the range.
     pub first: u16,
-    /// Last port.
+    /// The last port of the range.
     pub last: u16,
     /// `tcp`, `udp`, `sctp` or `dccp`.
     pub protocol: String,
-    /// The address or network that may come in; `None` for all.
+    /// The allowed source address or network, or `None` for any source.
     pub source: Option<String>,
 }
 
 impl Opening {
-    /// Reads `22/tcp`, `46656-46658/tcp`, `9999` (tcp).
+    /// Parses a port specification such as `22/tcp`, `46656-46658/tcp` or `9999`. The protocol
+    /// defaults to TCP.
     ///
     /// # Errors
-    /// What is wrong with it, in a sentence.
+    /// Returns a message that explains why the text is invalid.
     pub fn parse(text: &str, source: Option<&str>) -> Result<Opening, String> {
         let (ports, protocol) = text.trim().split_once('/').unwrap_or((text.trim(), "tcp"));
         let protocol = protocol.to_ascii_lowercase();
@@ -76,12 +77,12 @@ impl Opening {
         Ok(Opening { first, last, protocol, source })
     }
 
-    /// The ports with a sign between first and last.
+    /// Formats the port or range, with `between` as the range separator.
     fn ports(&self, between: char) -> String {
         if self.first == self.last { self.first.to_string() } else { format!("{}{between}{}", self.first, self.last) }
     }
 
-    /// Whether the source is an IPv6 network; `None` when all may come in.
+    /// Returns whether the source is IPv6, or `None` if any source is allowed.
     fn ipv6(&self) -> Option<bool> {
         self.source.as_ref().map(|s| s.contains(':'))
     }
@@ -115,42 +116,42 @@ fn network(text: &str) -> Result<String, String> {
     }
 }
 
-/// A rule that lets ports in.
+/// A firewall rule that accepts a port range.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Rule {
     first: u16,
     last: u16,
-    /// `any` for all protocols.
+    /// The protocol, or `any` for all protocols.
     protocol: String,
     source: Option<String>,
 }
 
-/// Whether an opening is there now, and after the next boot.
+/// The runtime and permanent state of an opening.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct State {
-    /// Now.
+    /// True if the ports are open now.
     pub open: bool,
-    /// After the next boot.
+    /// True if the ports will be open after a reboot.
     pub permanent: bool,
 }
 
-/// The firewall of a host.
+/// Manages a host's firewall.
 pub struct Firewall<'a> {
     host: &'a mut Host,
 }
 
 impl Host {
-    /// The firewall.
+    /// Returns a handle for managing the firewall.
     pub fn firewall(&mut self) -> Firewall<'_> {
         Firewall { host: self }
     }
 }
 
 impl Firewall<'_> {
-    /// The firewall that runs; `None` when nothing filters what comes in.
+    /// Detects the active firewall. Returns `None` if nothing filters incoming traffic.
     ///
     /// # Errors
-    /// `ModuleError::Unknown` in a plan that would install one.
+    /// Returns `ModuleError::Unknown` in a plan that would install a firewall.
     pub fn detect(&mut self) -> Result<Option<Backend>, ModuleError> {
         if firewalld::runs() {
             return Ok(Some(Backend::Firewalld));
@@ -174,7 +175,7 @@ impl Firewall<'_> {
         }
     }
 
-    /// Makes the openings be there, or not; records one change for each that differs.
+    /// Opens or closes the given ports, and records one change for each opening that differs.
     pub fn converge(
         &mut self,
         backend: Backend,
@@ -238,7 +239,8 @@ impl Firewall<'_> {
         }
     }
 
-    /// Returns for each opening whether it is open at present and after a reboot, with the plan's earlier changes applied.
+    /// Returns the runtime and permanent state of each opening, with the plan's earlier changes
+    /// applied.
     fn observe(&mut self, backend: Backend, openings: &[Opening], zone: Option<&str>) -> Result<Vec<State>, ModuleError> {
         let observed = match backend {
             Backend::Firewalld => self.observe_firewalld(openings, zone)?,
@@ -259,7 +261,7 @@ impl Firewall<'_> {
         self.host.perform(&Command::new(argv))?.map(|o| o.require(doing)).transpose().map(|_| ())
     }
 
-    /// Reads a file as text. One that is missing, or unknown in a plan, is empty.
+    /// Reads a file as text. Returns an empty string if it is missing, or unknown in a plan.
     fn text(&mut self, path: &str) -> Result<String, ModuleError> {
         let bytes = self.host.files().read(Path::new(path)).or_else(unknown_is_none)?;
         Ok(String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned())
@@ -279,7 +281,7 @@ fn key(backend: Backend, opening: &Opening, zone: Option<&str>) -> String {
     format!("{} {} {opening}", backend.name(), zone.unwrap_or_default())
 }
 
-/// Returns true if `program` is in one of the standard `bin` or `sbin` folders.
+/// Returns true if `program` is in one of the standard `bin` or `sbin` directories.
 fn has(program: &str) -> bool {
     ["/usr/sbin", "/sbin", "/usr/bin", "/bin"].iter().any(|folder| Path::new(folder).join(program).exists())
 }

@@ -1,4 +1,4 @@
-//! Openings in a ruleset of nftables that is the user's own.
+//! Opens and closes ports in a user-managed nftables ruleset.
 
 use super::{Firewall, Opening, Rule, State, has, network};
 use crate::files::{Content, Desired, Entry};
@@ -7,12 +7,12 @@ use protocol::outcome::{Failure, ModuleError};
 use serde_json::Value as Json;
 use std::path::Path;
 
-/// Where openings are kept for the next boot; the ruleset's own file includes it.
-const KEPT: &str = "/etc/nftables.d/engine.nft";
+/// The file that persists openings across reboots. The main ruleset file includes it.
+const PERSISTENT_RULES_FILE: &str = "/etc/nftables.d/engine.nft";
 const INCLUDE: &str = "include \"/etc/nftables.d/engine.nft\"";
 const RULESETS: [&str; 2] = ["/etc/nftables.conf", "/etc/sysconfig/nftables.conf"];
 
-/// A base chain that decides about what comes in.
+/// A base chain that filters incoming traffic.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Chain {
     family: String,
@@ -34,7 +34,7 @@ impl Chain {
         opening.covered(&self.rules.iter().map(|(r, _)| r.clone()).collect::<Vec<_>>())
     }
 
-    /// The words of the rule that opens, after `insert rule`.
+    /// Returns the arguments to `insert rule` that add this opening to the chain.
     fn rule(&self, opening: &Opening) -> Vec<String> {
         let mut words = vec![self.family.clone(), self.table.clone(), self.name.clone()];
         if let Some(source) = &opening.source {
@@ -45,8 +45,8 @@ impl Chain {
     }
 }
 
-/// Runs an nft query, and repeats it up to four times if it succeeds without output. That was seen on busy hosts, while even an empty
-/// ruleset prints something.
+/// Runs an nft query, and retries up to four times if it succeeds without output. That can happen
+/// on busy hosts, although even an empty ruleset should print something.
 fn retry_if_empty(mut ask: impl FnMut() -> Result<Output, ModuleError>) -> Result<Output, ModuleError> {
     let mut output = ask()?;
     for _ in 0..4 {
@@ -59,12 +59,13 @@ fn retry_if_empty(mut ask: impl FnMut() -> Result<Output, ModuleError>) -> Resul
 }
 
 impl Firewall<'_> {
-    /// Returns true if nftables has an input chain of the user's own that drops or rejects anything.
+    /// Returns true if nftables has a user-managed input chain that drops or rejects anything.
     pub(super) fn nftables_filters(&mut self) -> Result<bool, ModuleError> {
         Ok(!self.chains()?.is_empty())
     }
 
-    /// Returns the user's own input chains that drop or reject anything, or none if nft is missing or fails.
+    /// Returns the user-managed input chains that drop or reject anything, or none if nft is
+    /// missing or fails.
     fn chains(&mut self) -> Result<Vec<Chain>, ModuleError> {
         if !has("nft") {
             return Ok(Vec::new());
@@ -80,12 +81,13 @@ impl Firewall<'_> {
 
     pub(super) fn observe_nftables(&mut self, openings: &[Opening]) -> Result<Vec<State>, ModuleError> {
         let chains = self.chains()?;
-        let kept = self.text(KEPT)?;
+        let kept = self.text(PERSISTENT_RULES_FILE)?;
         let state = |o: &Opening| {
             let concerned: Vec<&Chain> = chains.iter().filter(|c| c.concerns(o)).collect();
             let open = concerned.iter().all(|c| c.opens(o));
             let is_kept = |c: &&Chain| kept.lines().any(|l| l == line(&c.rule(o)));
-            // What is open without our file is open by the user's own ruleset.
+            // A port that is open without being in our file is assumed to be opened by the user's
+            // own ruleset.
             State { open, permanent: open || concerned.iter().any(is_kept) }
         };
         Ok(openings.iter().map(state).collect())
@@ -93,7 +95,8 @@ impl Firewall<'_> {
 
     pub(super) fn change_nftables(&mut self, todo: &[(Opening, State)], open: bool, permanent: bool) -> Result<(), ModuleError> {
         let chains = self.chains()?;
-        // What is kept comes first: an opening that is there already counts as the user's own, and would never be kept.
+        // Persist first: a port that is already open is attributed to the user's ruleset, and would
+        // never be persisted.
         if permanent {
             self.persist(&chains, todo, open)?;
         }
@@ -129,10 +132,10 @@ impl Firewall<'_> {
         self.act(argv, &format!("nft cannot close {opening}"))
     }
 
-    /// Adds the openings to the file `KEPT`, or removes them from it, and makes the host's ruleset include that file, so that they outlast
-    /// a reboot.
+    /// Adds the openings to the file `PERSISTENT_RULES_FILE`, or removes them from it, and makes the host's ruleset
+    /// include that file, so that they survive a reboot.
     fn persist(&mut self, chains: &[Chain], todo: &[(Opening, State)], open: bool) -> Result<(), ModuleError> {
-        let before = self.text(KEPT)?;
+        let before = self.text(PERSISTENT_RULES_FILE)?;
         let Some(ruleset) = RULESETS.iter().find(|f| Path::new(f).exists()).filter(|_| open || !before.is_empty()) else { return Ok(()) };
         let mut lines: Vec<String> = before.lines().map(str::to_string).collect();
         for (opening, _) in todo {
@@ -144,7 +147,7 @@ impl Firewall<'_> {
         }
         let file = |text: String| Desired { entry: Some(Entry::File(Content::of(text.into_bytes()))), ..Desired::default() };
         self.host.files().converge(Path::new("/etc/nftables.d"), &Desired { entry: Some(Entry::Directory), ..Desired::default() })?;
-        self.host.files().converge(Path::new(KEPT), &file(lines.iter().map(|l| format!("{l}\n")).collect()))?;
+        self.host.files().converge(Path::new(PERSISTENT_RULES_FILE), &file(lines.iter().map(|l| format!("{l}\n")).collect()))?;
         let text = self.text(ruleset)?;
         if !text.lines().any(|l| l.trim() == INCLUDE || l.trim() == "include \"/etc/nftables.d/*.nft\"") {
             self.host.files().converge(Path::new(ruleset), &file(format!("{}\n{INCLUDE}\n", text.trim_end_matches('\n'))))?;
@@ -157,14 +160,15 @@ fn line(words: &[String]) -> String {
     format!("insert rule {}", words.join(" "))
 }
 
-/// Reads `nft -j list ruleset`: the chains that turn away what comes in, with the rules that let ports in.
+/// Parses `nft -j list ruleset` into the chains that drop or reject incoming traffic, with their
+/// rules that accept ports.
 fn parse(json: &Json) -> Vec<Chain> {
     let entries: Vec<&Json> = json["nftables"].as_array().into_iter().flatten().collect();
     let text = |v: &Json, key: &str| v[key].as_str().unwrap_or_default().to_string();
     let mut found = Vec::new();
     for base in entries.iter().map(|e| &e["chain"]).filter(|c| c["hook"] == "input" && c["type"] == "filter") {
         let (family, table, name) = (text(base, "family"), text(base, "table"), text(base, "name"));
-        // Tables of firewalld, and those that iptables keeps, are theirs to change.
+        // Skip the tables that firewalld and iptables manage.
         if table == "firewalld"
             || (table == "filter" && name == "INPUT" && has("iptables"))
             || !["inet", "ip", "ip6"].contains(&family.as_str())
@@ -197,7 +201,7 @@ fn parse(json: &Json) -> Vec<Chain> {
     found
 }
 
-/// The ports that one rule lets in, if it asks for nothing but protocol, port and source.
+/// Returns the port ranges that a rule accepts, if it matches only on protocol, port and source.
 fn openings(expressions: &[&Json]) -> Option<Vec<Rule>> {
     let (mut protocol, mut ports, mut source, mut accepts) = (None, Vec::new(), None, false);
     for e in expressions {

@@ -1,11 +1,13 @@
-//! Whether a plan leaves a port open in a firewall that it turns on, as far as rules and policy are known.
+//! Predicts from the known rules and policy whether a port stays open in a firewall that a plan
+//! enables.
 
 use super::{Backend, Firewall, Opening};
 use protocol::outcome::ModuleError;
 use protocol::value::Value;
 
 impl Firewall<'_> {
-    /// The firewall that would refuse a port once this plan was carried out; `None` where a rule lets it in, or may do so.
+    /// Returns the firewall that would block a port after this plan is applied, or `None` if a rule
+    /// accepts or may accept it.
     pub(crate) fn would_shut(&mut self, port: u16) -> Result<Option<Backend>, ModuleError> {
         let Ok(opening) = Opening::parse(&port.to_string(), None) else { return Ok(None) };
         let said =
@@ -19,7 +21,7 @@ impl Firewall<'_> {
             },
         };
         if is_on && policy != "allow" && !self.observe_ufw(std::slice::from_ref(&opening))?.iter().all(|state| state.open) {
-            let lets_in = self.planned("firewall rule").iter().any(|rule| ufw_lets_in(rule, port));
+            let lets_in = self.planned("firewall rule").iter().any(|rule| ufw_rule_may_accept(rule, port));
             return Ok((!lets_in).then_some(Backend::Ufw));
         }
         if said(self, "chain", "iptables -t filter INPUT policy").as_deref() == Some("DROP") {
@@ -27,12 +29,12 @@ impl Firewall<'_> {
             let planned = self.planned("rule");
             let rules = there.lines().filter_map(|line| line.strip_prefix("-A ")).map(str::to_owned);
             let mut rules = rules.chain(planned.iter().filter_map(|rule| rule.strip_prefix("iptables -t filter ")).map(str::to_owned));
-            return Ok((!rules.any(|rule| iptables_lets_in(&rule, port))).then_some(Backend::Iptables));
+            return Ok((!rules.any(|rule| iptables_rule_may_accept(&rule, port))).then_some(Backend::Iptables));
         }
         Ok(None)
     }
 
-    /// The rules of a kind that this plan adds, in the words that it shows.
+    /// Returns the rules of a kind that this plan adds, as the plan displays them.
     fn planned(&self, kind: &str) -> Vec<String> {
         let added = self.host.overlay.states_of(kind).filter(|(_, state)| !matches!(state, Value::Null));
         added.map(|(name, _)| name.strip_suffix(" state").unwrap_or(name).to_owned()).collect()
@@ -44,17 +46,18 @@ fn option_value<'a>(words: &[&'a str], names: &[&str]) -> Option<&'a str> {
     words.iter().position(|word| names.contains(word)).and_then(|at| words.get(at + 1)).copied()
 }
 
-/// Whether a list such as `22,80:90,http` has a port; a name that nobody knows may stand for it.
+/// Returns true if a list such as `22,80:90,http` includes a port. An unknown service name is
+/// assumed to match.
 fn has_port(list: &str, port: u16) -> bool {
-    let number = |name: &str| name.parse::<u16>().ok().or_else(|| service(&std::fs::read_to_string("/etc/services").ok()?, name));
+    let number = |name: &str| name.parse::<u16>().ok().or_else(|| service_port(&std::fs::read_to_string("/etc/services").ok()?, name));
     list.split(',').any(|part| match part.split_once(':') {
         Some((first, last)) => number(first).zip(number(last)).is_none_or(|(first, last)| (first..=last).contains(&port)),
         None => number(part).is_none_or(|known| known == port),
     })
 }
 
-/// The port of a service by services(5).
-fn service(text: &str, name: &str) -> Option<u16> {
+/// Looks up a service's port in text in services(5) format.
+fn service_port(text: &str, name: &str) -> Option<u16> {
     text.lines().find_map(|line| {
         let mut words = line.split('#').next()?.split_whitespace();
         let (first, port) = (words.next()?, words.next()?);
@@ -62,7 +65,7 @@ fn service(text: &str, name: &str) -> Option<u16> {
     })
 }
 
-fn ufw_lets_in(rule: &str, port: u16) -> bool {
+fn ufw_rule_may_accept(rule: &str, port: u16) -> bool {
     let words: Vec<&str> = rule.split_whitespace().collect();
     let to = words.iter().position(|word| *word == "to").map_or(&[][..], |at| &words[at..]);
     matches!(words.first(), Some(&("allow" | "limit")))
@@ -70,13 +73,13 @@ fn ufw_lets_in(rule: &str, port: u16) -> bool {
         && option_value(to, &["port"]).is_none_or(|list| has_port(list, port))
 }
 
-fn iptables_lets_in(rule: &str, port: u16) -> bool {
+fn iptables_rule_may_accept(rule: &str, port: u16) -> bool {
     let words: Vec<&str> = rule.split_whitespace().collect();
     let is_new = option_value(&words, &["--ctstate", "--state"]).is_none_or(|states| states.contains("NEW"));
     let is_for_it = option_value(&words, &["--dport", "--dports", "--destination-port"]).is_none_or(|list| has_port(list, port));
     let is_other = option_value(&words, &["-i"]) == Some("lo")
         || option_value(&words, &["-p"]).is_some_and(|protocol| !matches!(protocol, "tcp" | "all"));
-    // A chain of its own may let it in.
+    // A jump to a user-defined chain may accept the packet.
     let accepts = option_value(&words, &["-j"]).is_some_and(|target| !matches!(target, "DROP" | "REJECT" | "LOG"));
     words.first() == Some(&"INPUT") && accepts && is_new && is_for_it && !is_other
 }
@@ -88,7 +91,7 @@ mod tests {
     #[test]
     fn services_have_ports() {
         let text = "# names\nssh\t22/tcp\t# login\nhttp\t80/tcp\twww\n";
-        assert_eq!([service(text, "ssh"), service(text, "www"), service(text, "login")], [Some(22), Some(80), None]);
+        assert_eq!([service_port(text, "ssh"), service_port(text, "www"), service_port(text, "login")], [Some(22), Some(80), None]);
     }
 
     #[test]
@@ -102,7 +105,7 @@ mod tests {
             ("allow from any to any port 80 proto tcp", false),
             ("deny from any to any port 22", false),
         ] {
-            assert_eq!(ufw_lets_in(rule, 22), lets_in, "{rule}");
+            assert_eq!(ufw_rule_may_accept(rule, 22), lets_in, "{rule}");
         }
         for (rule, lets_in) in [
             ("INPUT -p tcp -m tcp --dport 22 -j ACCEPT", true),
@@ -114,7 +117,7 @@ mod tests {
             ("INPUT -p tcp -m multiport --dports 80,443 -j ACCEPT", false),
             ("OUTPUT -j ACCEPT", false),
         ] {
-            assert_eq!(iptables_lets_in(rule, 22), lets_in, "{rule}");
+            assert_eq!(iptables_rule_may_accept(rule, 22), lets_in, "{rule}");
         }
     }
 }

@@ -1,19 +1,21 @@
-//! Ports that containers publish: packets to them are sent on to the container before the firewall of the host looks at what is for itself.
+//! Detects ports published by containers. Packets to them are forwarded to the container before the
+//! host's input rules apply.
 
 use super::{Opening, Rule, has};
 use crate::{Command, Host};
 use protocol::outcome::ModuleError;
 use std::path::Path;
 
-/// The chains in which Docker, Podman and its older plugins write where packets go on to.
-const CHAINS: [&str; 4] = ["DOCKER", "NETAVARK-HOSTPORT-DNAT", "NETAVARK-DN-", "CNI-"];
+/// The NAT chains in which Docker, Podman and its older CNI plugins put their forwarding rules.
+const CONTAINER_NAT_CHAINS: [&str; 4] = ["DOCKER", "NETAVARK-HOSTPORT-DNAT", "NETAVARK-DN-", "CNI-"];
 
-/// What decides about ports of containers.
+/// A hint that explains how to restrict access to a published port.
 pub const WHO_DECIDES: &str =
     "publish the port at 127.0.0.1 only, or refuse it where containers' packets pass: for Docker that is the chain DOCKER-USER";
 
 impl Host {
-    /// The first of these ports that a container publishes, whatever the host's firewall says.
+    /// Returns the first of these openings that a container publishes, bypassing the host's
+    /// firewall.
     pub fn published(&mut self, openings: &[Opening]) -> Result<Option<String>, ModuleError> {
         let engines = has("docker") || has("dockerd") || has("podman") || Path::new("/run/docker.sock").exists();
         if !engines || !has("iptables") {
@@ -35,15 +37,15 @@ impl Host {
     }
 }
 
-/// Reads `iptables -t nat -S`: the ports that lead to containers from elsewhere.
+/// Parses `iptables -t nat -S` into the ports that are forwarded to containers from other hosts.
 fn parse(text: &str) -> Vec<Rule> {
     let mut rules = Vec::new();
     for line in text.lines().filter_map(|line| line.strip_prefix("-A ")) {
         let words: Vec<&str> = line.split_whitespace().collect();
         let after = |names: &[&str]| words.iter().position(|word| names.contains(word)).and_then(|at| words.get(at + 1)).copied();
-        let leads_on = matches!(after(&["-j"]), Some(target) if target == "DNAT" || CHAINS.iter().any(|chain| target.starts_with(chain)));
-        let is_theirs = words.first().is_some_and(|chain| CHAINS.iter().any(|theirs| chain.starts_with(theirs)));
-        // What is published at 127.0.0.1 only this host reaches.
+        let leads_on = matches!(after(&["-j"]), Some(target) if target == "DNAT" || CONTAINER_NAT_CHAINS.iter().any(|chain| target.starts_with(chain)));
+        let is_theirs = words.first().is_some_and(|chain| CONTAINER_NAT_CHAINS.iter().any(|theirs| chain.starts_with(theirs)));
+        // A port published on 127.0.0.1 is reachable only from this host.
         let is_far = after(&["-d"]).is_none_or(|address| !address.starts_with("127."));
         let (Some(protocol), Some(ports)) = (after(&["-p"]), after(&["--dport", "--dports"])) else { continue };
         if leads_on && is_theirs && is_far {

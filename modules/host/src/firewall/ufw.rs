@@ -1,4 +1,5 @@
-//! Openings in ufw: read from its own rule files, changed through `ufw`.
+//! Opens and closes ports in ufw. Rules are read from its rule files and changed with the `ufw`
+//! command.
 
 use super::{Firewall, Opening, Rule, State, network};
 use protocol::outcome::ModuleError;
@@ -34,7 +35,8 @@ impl Firewall<'_> {
     }
 }
 
-/// Reads lines like `### tuple ### allow tcp 46656:46658 0.0.0.0/0 any 10.0.0.0/8 in` of ufw's rule files.
+/// Parses the lines of ufw's rule files that look like `### tuple ### allow tcp 46656:46658
+/// 0.0.0.0/0 any 10.0.0.0/8 in`.
 fn parse(text: &str) -> Vec<Rule> {
     let mut rules = Vec::new();
     for line in text.lines() {
@@ -45,7 +47,7 @@ fn parse(text: &str) -> Vec<Rule> {
             continue;
         }
         let source = match *from {
-            // An opening for all is counted once, by its IPv4 rule.
+            // Count a rule for any source only once, by its IPv4 entry.
             "::/0" => continue,
             "0.0.0.0/0" => None,
             from => network(from).ok(),

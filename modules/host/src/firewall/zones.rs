@@ -1,4 +1,5 @@
-//! Zones of firewalld that are in its files and not yet in force, and what it forgets when it reads them again.
+//! Activates firewalld zones that exist only in the permanent configuration, preserving the runtime
+//! settings that a reload discards.
 
 use super::super::{Command, Host};
 use crate::command::quoted;
@@ -7,15 +8,15 @@ use protocol::outcome::{Failure, ModuleError};
 use protocol::value::Value;
 use std::collections::BTreeSet;
 
-/// The exit code for a zone that firewalld does not know (firewall-cmd(1), "INVALID_ZONE").
+/// The exit code for an unknown zone (`INVALID_ZONE` in firewall-cmd(1)).
 pub const INVALID_ZONE: i32 = 112;
 
 impl Host {
-    /// Activates a zone that exists only in the permanent configuration, by reloading firewalld and restoring its runtime-only settings. A
-    /// plan only checks that the zone will exist.
+    /// Activates a zone that exists only in the permanent configuration, by reloading firewalld and
+    /// restoring its runtime-only settings. A plan only checks that the zone will exist.
     ///
     /// # Errors
-    /// When there is no such zone, and no earlier task of this plan makes it.
+    /// Fails if the zone does not exist and no earlier task in the plan creates it.
     pub fn bring_zone(&mut self, zone: &str) -> Result<(), ModuleError> {
         if self.remembered("firewalld zone", &format!("{zone} state")).is_some_and(|state| state != Value::Null) {
             return Ok(());
@@ -46,17 +47,17 @@ impl Host {
     pub(crate) fn until_next_start(&mut self) -> Result<Vec<String>, ModuleError> {
         let mut zones = |kept: &[&str]| -> Result<BTreeSet<Entry>, ModuleError> {
             let argv = [&["firewall-cmd"], kept, &["--list-all-zones"]].concat();
-            Ok(entries(&self.query(&Command::new(argv))?.require("cannot ask firewalld for its zones")?.text()))
+            Ok(parse_zone_entries(&self.query(&Command::new(argv))?.require("cannot ask firewalld for its zones")?.text()))
         };
         Ok(restore_commands(&zones(&[])?, &zones(&["--permanent"])?))
     }
 }
 
-/// What a zone of firewalld has: the zone, the kind and the value.
+/// One setting of a firewalld zone: the zone, the kind of setting and its value.
 type Entry = (String, &'static str, String);
 
-/// Reads `firewall-cmd --list-all-zones`.
-fn entries(text: &str) -> BTreeSet<Entry> {
+/// Parses the output of `firewall-cmd --list-all-zones`.
+fn parse_zone_entries(text: &str) -> BTreeSet<Entry> {
     let kinds = [
         ("services", "service"),
         ("ports", "port"),
@@ -97,7 +98,7 @@ mod tests {
         let now = "dmz\n  target: default\n  services: ssh\n  ports: \n\npublic (active)\n  interfaces: eth0\n  services: dhcpv6-client ssh\n  \
                    ports: 2222/tcp 80/tcp\n  masquerade: no\n  rich rules: \n\trule family=\"ipv4\" source address=\"10.0.0.0/8\" accept\n";
         let kept = "dmz\n  services: ssh\n  ports: \n\npublic\n  services: dhcpv6-client ssh http\n  ports: 80/tcp\n  rich rules: \n";
-        let lines = restore_commands(&entries(now), &entries(kept));
+        let lines = restore_commands(&parse_zone_entries(now), &parse_zone_entries(kept));
         assert_eq!(
             lines,
             [

@@ -1,4 +1,4 @@
-//! The lines of OpenSSH's `authorized_keys` file.
+//! Parses and formats the lines of OpenSSH's `authorized_keys` file.
 
 /// One public key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,7 +18,7 @@ impl Key {
     /// Parses a line. Returns `None` if it has no key.
     pub fn parse(line: &str) -> Option<Key> {
         let is_type = |w: &str| ["ssh-", "ecdsa-", "sk-ssh-", "sk-ecdsa-"].iter().any(|p| w.starts_with(p));
-        // Options may hold quoted spaces, so the type is looked for at each space outside quotes.
+        // Options may contain quoted spaces, so check for the key type at each unquoted space.
         let mut quoted = false;
         let mut start = 0;
         for (at, c) in line.char_indices().chain([(line.len(), ' ')]) {

@@ -1,30 +1,31 @@
-//! Moments of the calendar.
+//! Converts timestamps to calendar dates.
 
-/// A moment of the calendar.
+/// A calendar date and time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Moment {
-    /// Year, e.g. 2026.
+    /// The year, such as 2026.
     pub year: i64,
-    /// Month from 1.
+    /// The month, starting at 1.
     pub month: u32,
-    /// Day of the month from 1.
+    /// The day of the month, starting at 1.
     pub day: u32,
-    /// Hour.
+    /// The hour.
     pub hour: u32,
-    /// Minute.
+    /// The minute.
     pub minute: u32,
-    /// Second.
+    /// The second.
     pub second: u32,
-    /// Microsecond.
+    /// The microsecond.
     pub micro: u32,
-    /// Day of the week, Sunday is 0.
+    /// The day of the week. Sunday is 0.
     pub weekday: u32,
-    /// Day of the year from 1.
+    /// The day of the year, starting at 1.
     pub yearday: u32,
 }
 
 impl Moment {
-    /// The moment `since` 1970 in a zone so many minutes east of UTC.
+    /// Converts the time `since` the Unix epoch to local time in a zone that is `east` minutes
+    /// ahead of UTC.
     pub fn at(since: std::time::Duration, east: i64) -> Moment {
         let seconds = since.as_secs() as i64 + east * 60;
         let (days, rest) = (seconds.div_euclid(86400), seconds.rem_euclid(86400) as u32);
@@ -43,14 +44,14 @@ impl Moment {
         }
     }
 
-    /// `2026-11-21 04:54:01.123456`.
+    /// Formats the date and time like `2026-11-21 04:54:01.123456`.
     pub fn stamp(&self) -> String {
         let Moment { year, month, day, hour, minute, second, micro, .. } = self;
         format!("{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}.{micro:06}")
     }
 }
 
-/// Year, month and day of a count of days since 1970 (Howard Hinnant's `civil_from_days`).
+/// Converts days since 1970 to year, month and day (Howard Hinnant's `civil_from_days`).
 pub fn civil(days: i64) -> (i64, u32, u32) {
     let z = days + 719_468;
     let era = z.div_euclid(146_097);
@@ -63,7 +64,7 @@ pub fn civil(days: i64) -> (i64, u32, u32) {
     (yoe + era * 400 + i64::from(month <= 2), month, day)
 }
 
-/// Days from 1970 to the first of January of a year.
+/// Returns the number of days from the Unix epoch to 1 January of `year`.
 fn days_before(year: i64) -> i64 {
     let y = year - 1;
     365 * (year - 1970) + (y.div_euclid(4) - 492) - (y.div_euclid(100) - 19) + (y.div_euclid(400) - 4)

@@ -1,6 +1,6 @@
-//! A rough reading of shell command lines, for estimates of what they read and write.
+//! Approximate parsing of shell command lines, used to estimate what they read and write.
 
-/// Words of commands whose output differs in every run.
+/// Words that indicate a command whose output differs on every run.
 const VOLATILE: [&str; 22] = [
     "/dev/random",
     "/dev/urandom",
@@ -31,12 +31,13 @@ pub fn words(line: &str) -> impl Iterator<Item = &str> {
     line.split(|c: char| c.is_whitespace() || "\"'`;|&<>(){}$=,".contains(c)).filter(|word| !word.is_empty() && !word.starts_with('-'))
 }
 
-/// Returns true if a command line is likely to print something else each time: the time, or a random value.
+/// Returns true if a command line is likely to print different output on each run, such as the time
+/// or a random value.
 pub fn is_volatile(line: &str) -> bool {
     words(line).any(|word| VOLATILE.contains(&word) || VOLATILE.contains(&program_name(word)))
 }
 
-/// Strips a directory of the usual search path from a word.
+/// Strips a leading standard program directory, such as `/usr/bin/`, from a word.
 pub(crate) fn program_name(word: &str) -> &str {
     ["/usr/bin/", "/usr/sbin/", "/bin/", "/sbin/"].iter().find_map(|directory| word.strip_prefix(directory)).unwrap_or(word)
 }

@@ -1,23 +1,23 @@
-//! Digests of bytes by the names that tasks use.
+//! Computes digests, selecting the algorithm by the name used in tasks.
 
 use sha2::Digest;
 use std::io::{self, Read};
 use std::sync::Arc;
 use std::sync::mpsc::sync_channel;
 
-/// So much is read at a time where there may be much.
-const PIECE: u64 = 1 << 20;
+/// The read size for inputs that may be large.
+const CHUNK_BYTES: u64 = 1 << 20;
 
-/// The digest that content is called by on its way to hosts, and compared by with what is there. It takes a twentieth of the time of SHA-256
-/// where processors have no instructions for that one.
+/// The algorithm that identifies content sent to hosts and compares it with existing files. It is
+/// about twenty times faster than SHA-256 on processors without SHA instructions.
 pub const CONTENT: &str = "blake3";
 
-/// Returns the BLAKE3 hash of `bytes` in hex, by which content is identified.
+/// Returns the hex BLAKE3 hash that identifies `bytes` as content.
 pub fn content(bytes: &[u8]) -> String {
     blake3::hash(bytes).to_hex().to_string()
 }
 
-/// What content is called that comes in pieces.
+/// Computes the content hash incrementally.
 #[derive(Default)]
 pub struct Naming(blake3::Hasher);
 
@@ -39,15 +39,15 @@ impl io::Write for Naming {
     }
 }
 
-/// The digest of `bytes` in hex; `None` for an algorithm that is not known.
+/// Returns the hex digest of `bytes`, or `None` if the algorithm is unknown.
 pub fn hex(algorithm: &str, bytes: &[u8]) -> Option<String> {
     of(bytes, &[&algorithm.to_ascii_lowercase()]).ok()?.pop()
 }
 
-/// The digests in hex of all that a reader gives, by several algorithms in one reading.
+/// Returns the hex digests of a reader for several algorithms, in a single pass.
 ///
 /// # Errors
-/// When it cannot be read, or an algorithm is not known.
+/// Fails on a read error or an unknown algorithm.
 pub fn of(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>> {
     let mut sums = algorithms.iter().map(|name| hasher(name)).collect::<io::Result<Vec<_>>>()?;
     let mut buffer = vec![0; 64 << 10];
@@ -62,15 +62,15 @@ pub fn of(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>>
     Ok(sums.into_iter().map(Summing::sum).collect())
 }
 
-/// Returns the hex digests of a reader by several algorithms, like `of`, but with a thread for each if the input is large: hashing takes
-/// longer than reading.
+/// Like `of`, but uses one thread per algorithm if the input is large, because hashing is slower
+/// than reading.
 ///
 /// # Errors
-/// As of [`of`].
+/// See [`of`].
 pub fn side_by_side(mut source: impl Read, algorithms: &[&str]) -> io::Result<Vec<String>> {
     let mut begin = Vec::new();
-    (&mut source).take(PIECE).read_to_end(&mut begin)?;
-    if algorithms.len() < 2 || (begin.len() as u64) < PIECE {
+    (&mut source).take(CHUNK_BYTES).read_to_end(&mut begin)?;
+    if algorithms.len() < 2 || (begin.len() as u64) < CHUNK_BYTES {
         return of(begin.as_slice().chain(source), algorithms);
     }
     let sums = algorithms.iter().map(|name| hasher(name)).collect::<io::Result<Vec<_>>>()?;
@@ -83,10 +83,10 @@ pub fn side_by_side(mut source: impl Read, algorithms: &[&str]) -> io::Result<Ve
         let working: Vec<_> = working.collect();
         let mut piece = Arc::new(begin);
         while !piece.is_empty() {
-            // Who no longer takes any has a reason, which is heard below.
+            // A send fails only if the worker has failed, and joining it below reports that error.
             working.iter().for_each(|(give, _)| drop(give.send(piece.clone())));
             let mut next = Vec::new();
-            (&mut source).take(PIECE).read_to_end(&mut next)?;
+            (&mut source).take(CHUNK_BYTES).read_to_end(&mut next)?;
             piece = Arc::new(next);
         }
         let heard = working.into_iter().map(|(give, work)| {
@@ -97,7 +97,7 @@ pub fn side_by_side(mut source: impl Read, algorithms: &[&str]) -> io::Result<Ve
     })
 }
 
-/// A digest on its way.
+/// An incremental hasher.
 trait Summing: io::Write + Send {
     /// Finishes the digest and returns it in hex.
     fn sum(self: Box<Self>) -> String;
@@ -138,7 +138,7 @@ fn hasher(algorithm: &str) -> io::Result<Box<dyn Summing>> {
     })
 }
 
-/// The keyed digest HMAC-SHA1 (RFC 2104).
+/// Computes HMAC-SHA1 (RFC 2104).
 pub fn hmac_sha1(key: &[u8], message: &[u8]) -> Vec<u8> {
     const BLOCK: usize = 64;
     let key = if key.len() > BLOCK { sha1::Sha1::digest(key).to_vec() } else { key.to_vec() };

@@ -1,4 +1,5 @@
-//! Formats that hosts keep and send: text in many encodings, XML, keys, digests, regular expressions of Python.
+//! Data formats used on hosts: XML, keys, digests, account files, shell command lines and Python
+//! regular expressions.
 
 pub mod authorized_keys;
 pub mod calendar;

@@ -1,17 +1,18 @@
-//! Reads public keys of OpenPGP (RFC 4880, RFC 9580) as far as fingerprints, so that no gpg is needed on hosts.
+//! Parses OpenPGP public keys (RFC 4880, RFC 9580) far enough to compute fingerprints, so that
+//! hosts do not need gpg.
 
 use base64::Engine;
 use sha1::{Digest, Sha1};
 use sha2::Sha256;
 
-/// One key of a keyring: its packets as they are, from the public key to the next.
+/// One key in a keyring.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Key {
-    /// The packets.
+    /// The raw packets, from the public key packet up to the next key.
     pub packets: Vec<u8>,
-    /// Fingerprint of the primary key, upper case hex.
+    /// The fingerprint of the primary key, in uppercase hex.
     pub fingerprint: String,
-    /// Fingerprints of its subkeys.
+    /// The fingerprints of the subkeys.
     pub(crate) subkeys: Vec<String>,
 }
 
@@ -23,31 +24,32 @@ impl Key {
     }
 }
 
-/// An id without `0x` and spaces, in upper case.
+/// Normalises a key ID: converts it to uppercase and removes whitespace and the `0x` prefix.
 pub fn plain_id(id: &str) -> String {
     let id: String = id.chars().filter(|c| !c.is_whitespace()).collect::<String>().to_uppercase();
     id.strip_prefix("0X").unwrap_or(&id).to_string()
 }
 
-/// The keys in a file of keys, armored or not; `None` when it is neither.
+/// Parses an ASCII-armored or binary keyring. Returns `None` if it is invalid or has no keys.
 pub fn keys(content: &[u8]) -> Option<Vec<Key>> {
     let text = String::from_utf8_lossy(content);
     if text.contains("-----BEGIN PGP PUBLIC KEY BLOCK-----") {
         let mut found = Vec::new();
         for block in text.split("-----BEGIN PGP PUBLIC KEY BLOCK-----").skip(1) {
-            found.extend(parse(&dearmored(block)?)?);
+            found.extend(parse(&dearmor(block)?)?);
         }
         return Some(found).filter(|f| !f.is_empty());
     }
     parse(content).filter(|f| !f.is_empty())
 }
 
-/// Whether a file of keys is armored.
+/// Returns true if a keyring is ASCII-armored.
 pub fn is_armored(content: &[u8]) -> bool {
     content.windows(35).any(|w| w == b"-----BEGIN PGP PUBLIC KEY BLOCK----")
 }
 
-/// Returns the packets of public keys as ASCII armor, with the checksum that older programs want (RFC 4880, 6.1 and 6.2).
+/// Encodes public key packets as ASCII armor, with the checksum that older programs require (RFC
+/// 4880, 6.1 and 6.2).
 pub fn armored(packets: &[u8]) -> String {
     let encoded = |bytes: &[u8]| base64::engine::general_purpose::STANDARD.encode(bytes);
     let shift = |crc: u32, _| if crc & 0x80_0000 == 0 { crc << 1 } else { (crc << 1) ^ 0x186_4CFB };
@@ -56,8 +58,8 @@ pub fn armored(packets: &[u8]) -> String {
     format!("-----BEGIN PGP PUBLIC KEY BLOCK-----\n\n{lines}={}\n-----END PGP PUBLIC KEY BLOCK-----\n", encoded(&crc.to_be_bytes()[1..]))
 }
 
-/// The bytes of one armored block, given from after its first line.
-fn dearmored(block: &str) -> Option<Vec<u8>> {
+/// Decodes one armored block, given the text after its `BEGIN` marker.
+fn dearmor(block: &str) -> Option<Vec<u8>> {
     let body = block.split("-----END").next()?;
     // Headers (`Version: …`) end with an empty line; the checksum starts with `=`.
     let lines: Vec<&str> = body.lines().map(str::trim).skip(1).collect();
@@ -95,7 +97,7 @@ fn parse(content: &[u8]) -> Option<Vec<Key>> {
 struct Packet<'a> {
     tag: u8,
     body: &'a [u8],
-    /// With the header.
+    /// The packet length, including the header.
     length: usize,
 }
 
@@ -126,7 +128,7 @@ impl Packet<'_> {
     }
 }
 
-/// The fingerprint of a public key's packet, by its version.
+/// Computes the fingerprint of a public key packet, using the algorithm for its version.
 fn fingerprint(body: &[u8]) -> Option<String> {
     let hex = |bytes: &[u8]| bytes.iter().map(|b| format!("{b:02X}")).collect::<String>();
     match body.first()? {

@@ -1,6 +1,6 @@
-//! The files of users and groups: passwd(5), group(5).
+//! Parses the user and group files, passwd(5) and group(5).
 
-/// One line of /etc/passwd.
+/// One line of `/etc/passwd`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the words are those of passwd(5)")]
 pub struct PasswdEntry {
@@ -12,7 +12,7 @@ pub struct PasswdEntry {
     pub shell: String,
 }
 
-/// One line of /etc/group.
+/// One line of `/etc/group`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the words are those of group(5)")]
 pub struct GroupEntry {
@@ -21,7 +21,7 @@ pub struct GroupEntry {
     pub members: Vec<String>,
 }
 
-/// Reads /etc/passwd; lines that are not entries are left out.
+/// Parses the contents of `/etc/passwd`, skipping lines that are not valid entries.
 pub fn parse_passwd(text: &str) -> Vec<PasswdEntry> {
     let entry = |line: &str| {
         let f: Vec<&str> = line.split(':').collect();
@@ -38,7 +38,7 @@ pub fn parse_passwd(text: &str) -> Vec<PasswdEntry> {
     text.lines().filter_map(entry).collect()
 }
 
-/// Reads /etc/group; lines that are not entries are left out.
+/// Parses the contents of `/etc/group`, skipping lines that are not valid entries.
 pub fn parse_group(text: &str) -> Vec<GroupEntry> {
     let entry = |line: &str| {
         let f: Vec<&str> = line.split(':').collect();

@@ -1,4 +1,5 @@
-//! Paths in what agents hand to each other: text where they are, else their bytes. Serde's own way refuses all names that are not UTF-8.
+//! Serialises paths in data that agents exchange: as a string if they are UTF-8, and otherwise as
+//! bytes. Serde's default rejects paths that are not UTF-8.
 
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -7,7 +8,7 @@ use std::fmt;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
-/// One path within a value.
+/// A wrapper that gives a path this serialisation.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Own<P>(P);
 
@@ -47,7 +48,7 @@ pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
     Own::deserialize(deserializer).map(|own| own.0)
 }
 
-/// Values by path.
+/// Serialises maps that are keyed by path.
 pub(crate) mod map {
     use super::{Deserialize, Deserializer, Own, PathBuf, Serialize, Serializer};
     use std::collections::BTreeMap;
@@ -62,7 +63,7 @@ pub(crate) mod map {
     }
 }
 
-/// Several paths.
+/// Serialises sets of paths.
 pub(crate) mod set {
     use super::{Deserialize, Deserializer, Own, PathBuf, Serializer};
     use std::collections::BTreeSet;

@@ -1,4 +1,5 @@
-//! Regular expressions as Python's `re` reads them, on top of fancy-regex. Modules and templates share this implementation.
+//! Regular expressions with the semantics of Python's `re`, built on fancy-regex. Modules and
+//! templates share this implementation.
 
 mod replacement;
 mod translate;
@@ -14,7 +15,7 @@ const MAX_COMPILED_BYTES: usize = 64 << 20;
 /// A match with its groups.
 pub type Captures<'t> = fancy_regex::Captures<'t, str>;
 
-/// A pattern with Python's meaning.
+/// A compiled pattern with Python's semantics.
 #[derive(Debug)]
 pub struct Pattern {
     regex: Regex,
@@ -24,14 +25,14 @@ pub struct Pattern {
     non_empty: OnceLock<Result<Option<Box<Regex>>, String>>,
 }
 
-/// Python's flags that modules set.
+/// The `re` flags that modules can set.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Flags {
-    /// `^` and `$` match at every line.
+    /// If true, `^` and `$` match at the start and end of every line.
     pub multiline: bool,
-    /// `.` matches a line's end too.
+    /// If true, `.` also matches a newline.
     pub dotall: bool,
-    /// Case does not matter.
+    /// If true, matching is case-insensitive.
     pub ignorecase: bool,
 }
 
@@ -39,7 +40,7 @@ impl Pattern {
     /// Compiles a pattern.
     ///
     /// # Errors
-    /// What is wrong with it, in words.
+    /// Returns a message that explains why the pattern is invalid.
     pub fn new(source: &str, flags: Flags) -> Result<Pattern, String> {
         Pattern::compile(source, flags, "", "")
     }
@@ -67,21 +68,23 @@ impl Pattern {
         Ok(Pattern { regex, is_anchored: false, non_empty: OnceLock::new() })
     }
 
-    /// Whether it matches anywhere in `text`. A search that exceeds the backtracking limit counts as no match.
+    /// Returns true if the pattern matches anywhere in `text`. A search that exceeds the
+    /// backtracking limit counts as no match.
     pub fn found(&self, text: &str) -> bool {
         self.is_match(text).unwrap_or(false)
     }
 
-    /// Returns true if it matches anywhere in `text`.
+    /// Returns true if the pattern matches anywhere in `text`.
     ///
     /// # Errors
-    /// The search exceeds the backtracking limit.
+    /// Fails if the search exceeds the backtracking limit.
     pub fn is_match(&self, text: &str) -> Result<bool, String> {
         // fancy-regex 0.20 ignores `anchored` in `is_match_input`.
         self.regex.find_input(RegexInput::new(text).anchored(self.is_anchored)).map(|found| found.is_some()).map_err(|e| e.to_string())
     }
 
-    /// The first match in `text` with its groups. A search that exceeds the backtracking limit counts as no match.
+    /// Returns the first match in `text` with its groups. A search that exceeds the backtracking
+    /// limit counts as no match.
     pub fn search<'t>(&self, text: &'t str) -> Option<Captures<'t>> {
         self.matches(text).next()?.ok()
     }
@@ -121,10 +124,12 @@ impl Pattern {
         compiled.as_ref().map(Option::as_deref).map_err(String::clone)
     }
 
-    /// Replaces every match with `template`, as Python's `re.subn` does. Returns the new text and the number of replacements.
+    /// Replaces every match with `template`, as Python's `re.subn` does. Returns the new text and
+    /// the number of replacements.
     ///
     /// # Errors
-    /// When `template` names a group that the pattern does not have, or holds an escape without meaning.
+    /// Fails if `template` refers to a group that the pattern does not have, or contains an invalid
+    /// escape.
     pub fn replace_all(&self, text: &str, template: &str) -> Result<(String, usize), String> {
         self.replace(text, template, usize::MAX, usize::MAX)
     }
@@ -159,14 +164,14 @@ impl Pattern {
         Replacement::parse(template, self.regex.captures_len(), &|name| self.regex.capture_names().position(|own| own == Some(name)))
     }
 
-    /// The names of the named groups.
+    /// Returns the names of the named groups.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.regex.capture_names().flatten()
     }
 }
 
-/// Fills `\1`, `\g<name>` and escapes such as `\n` of a replacement. Unlike [`Pattern::expand`], it fails for a named group that took no
-/// part in the match.
+/// Expands `\1`, `\g<name>` and escapes such as `\n` in a replacement template. Unlike
+/// [`Pattern::expand`], it fails for a named group that did not participate in the match.
 pub fn expand(captures: &Captures<'_>, template: &str) -> Result<String, String> {
     let group_named = |name: &str| {
         let named = captures.name(name)?;
@@ -186,7 +191,7 @@ fn control_character(letter: char) -> Option<char> {
     "abfnrtv".find(letter).map(|index| char::from(b"\x07\x08\x0c\n\r\t\x0b"[index]))
 }
 
-/// Returns the value and the number of the octal digits, at most three, that start a text.
+/// Parses up to three leading octal digits, and returns their value and how many there are.
 fn octal(text: &str) -> (u32, usize) {
     text.chars().take(3).map_while(|c| c.to_digit(8)).fold((0, 0), |(value, length), digit| (value * 8 + digit, length + 1))
 }

@@ -1,8 +1,8 @@
-//! Command lines as a POSIX shell reads them, and errors as people do.
+//! POSIX shell quoting and word splitting, and formatting of I/O errors for users.
 
 use std::io;
 
-/// Quotes a word for a POSIX shell, unless it holds only safe characters.
+/// Quotes a word for a POSIX shell, unless it contains only safe characters.
 pub fn quoted(word: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "_@%+=:,./-".contains(c);
     if !word.is_empty() && word.chars().all(plain) {
@@ -14,7 +14,7 @@ pub fn quoted(word: &str) -> String {
 /// Splits a command line into words as a POSIX shell would, without expanding anything.
 ///
 /// # Errors
-/// An open quote or a backslash at the end.
+/// Fails on an unclosed quote or a trailing backslash.
 pub fn words(line: &str) -> Result<Vec<String>, String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;

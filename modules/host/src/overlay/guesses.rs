@@ -1,34 +1,37 @@
-//! What a module run of a plan takes for missing or there without knowing.
+//! The assumptions that a planned module run makes about paths whose existence is uncertain.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-/// How a module run takes a path where something may be by then.
+/// How a module run treats a missing path that an earlier task may create.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Assumption {
-    /// As if nothing were there: for what a task declares as a whole.
+    /// Assume that it does not exist. For tasks that declare the whole content.
     Missing,
-    /// As a file of which only the lines are known that the plan has written: for what a task changes in part.
+    /// Assume a file of which only the lines written by the plan are known. For tasks that edit
+    /// part of a file.
     There,
 }
 
-/// What a module run has taken for missing or there, without knowing.
+/// The assumptions that a module run has made.
 #[derive(Debug)]
 pub struct Guesses {
     pub(crate) how: Assumption,
-    /// Paths where the host has nothing and something may come, each with what may bring it.
+    /// Missing paths that an earlier action may create, each with that action's description.
     pub(crate) paths: BTreeMap<PathBuf, String>,
-    /// Paths where the host has nothing, whether or not anything may come.
+    /// All missing paths that were looked up, whether or not anything may create them.
     pub(crate) asked: BTreeSet<PathBuf>,
-    /// Paths that are to be directories, if anything is there.
+    /// Paths that are assumed to be directories, if they exist.
     pub(crate) directories: BTreeSet<PathBuf>,
-    /// Files of which only a part is known, each with what the rest depends on.
+    /// Partly known files, each with a description of what the rest depends on.
     pub(crate) parts: BTreeMap<PathBuf, String>,
-    /// How often that was done.
+    /// The number of assumptions made.
     pub(crate) taken: usize,
-    /// What is to come first, where nothing can be asked of it before.
+    /// The earlier action that must run first, if the program or server to query is not available
+    /// yet.
     pub(crate) blank: Option<String>,
-    /// What becomes of such a file, in words, where that depends on what it holds.
+    /// A description of the edit to a partly known file, for when the result depends on its
+    /// content.
     pub(crate) told: Option<String>,
 }
 

@@ -1,4 +1,5 @@
-//! What a plan would run without knowing all that comes of it, and what that may be: only this is unknown to later tasks.
+//! Planned actions whose effects are not fully known, and what each may create. Only those objects
+//! are unknown to later tasks.
 
 use super::{Bringer, FileLists, Likeness, PackageName, files_of_archive};
 use crate::formats::path_serialization;
@@ -8,59 +9,61 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-/// Something that a plan would do, and that may make more than the plan tells.
+/// A planned action that may create more than the plan shows.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Maker {
-    /// What it is, as a noun for messages: `the package nginx`.
+    /// A noun phrase for messages, such as `the package nginx`.
     pub(crate) what: String,
-    /// What may come of it.
+    /// What the action may create.
     pub(crate) makes: PossibleEffects,
     /// For a command: its line and working directory.
     #[serde(default)]
     pub(crate) command: Option<String>,
 }
 
-/// What may come of something whose effect is not known in full.
+/// What an action with partly unknown effects may create.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum PossibleEffects {
-    /// Anything: a program.
+    /// Anything at all, as for an arbitrary command.
     Anything,
-    /// What the installation of this package brings.
+    /// Whatever installing this package creates.
     Package(Package),
-    /// Files of its own: a service that starts. What only asks whether something is there hears that it is not; what would fail without it
-    /// may succeed.
+    /// The files that a service creates when it starts. Existence checks still report them as
+    /// missing, but a task that would fail without them may succeed.
     Started,
-    /// A user or group of this name, with what bears it: a home folder, a mailbox.
+    /// A user or group with this name, and paths named after it, such as a home directory or
+    /// mailbox.
     Account(String),
-    /// Nothing but what is no file, unit, account or program.
+    /// Only objects that are not files, units, accounts or programs.
     Other,
-    /// Nothing but what is at these paths, below them, and the folders that they stand in.
+    /// Only these paths, their descendants and their parent directories.
     Paths(#[serde(with = "path_serialization::set")] BTreeSet<PathBuf>),
-    /// Nothing but what is at this path and below it.
+    /// Only this path and its descendants.
     Within(#[serde(with = "path_serialization")] PathBuf),
 }
 
-/// A package that a plan would install anew.
+/// A package that a plan would newly install.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Package {
     name: PackageName,
-    /// Whether it need not keep to the rules of a distribution.
+    /// True if the package may not follow a distribution's packaging rules.
     homemade: bool,
-    /// Its archive, where the host has kept one.
+    /// The package file, if the host has it cached.
     archive: Option<PathBuf>,
-    /// The lists that its manager has of it, and of all that comes with it.
+    /// The package manager's file lists for the package and everything installed with it.
     lists: Option<FileLists>,
-    /// What it holds on other hosts of the run.
+    /// The package's paths on other hosts of the run.
     #[serde(default, with = "path_serialization::set")]
     elsewhere: BTreeSet<PathBuf>,
-    /// What that holds outside `/usr`, once somebody asks; empty where it is not known. Reading it takes longer than planning the package.
+    /// The package's paths outside `/usr`, or an empty set if unknown. Loaded lazily, because that
+    /// takes longer than planning the package.
     #[serde(skip)]
     files: OnceLock<BTreeSet<PathBuf>>,
 }
 
 impl Package {
-    /// Describes a package to be installed. `homemade`: it need not keep to the rules of a distribution; `archive`: its cached package
-    /// file, if any.
+    /// Describes a package to be installed. `homemade` means that it may not follow a
+    /// distribution's packaging rules. `archive` is its cached package file, if any.
     pub(crate) fn new(name: &str, homemade: bool, archive: Option<PathBuf>) -> Package {
         Package { name: PackageName::of(name), homemade, archive, lists: None, elsewhere: BTreeSet::new(), files: OnceLock::new() }
     }
@@ -85,14 +88,15 @@ impl Package {
         })
     }
 
-    /// Returns how likely installing the package creates the object in question, or `None` if it does not.
+    /// Returns how likely the package is to create the queried object, or `None` if it does not
+    /// create it.
     pub(crate) fn may_bring(&self, question: &Question<'_>) -> Option<Likeness> {
-        // Its scripts may make more than it holds.
+        // Match by name first: maintainer scripts may create files that the package does not list.
         let by_name = question.bringer().likeness(&self.name).filter(|_| !self.name.is_code || !question.is_of_settings());
         if by_name.is_some() {
             return by_name;
         }
-        // A distribution's packages leave some places alone.
+        // Distribution packages never use certain locations.
         let may_hold = self.homemade || *question.bringer() != Bringer::None;
         let is_listed = || matches!(question.thing, HostObject::Path(path) if self.files().contains(path));
         if may_hold && is_listed() {
@@ -102,12 +106,12 @@ impl Package {
     }
 }
 
-/// What a host lacks now, and may have when the plan comes to it.
+/// An object that a host lacks now, but may have at a later point in the plan.
 #[derive(Debug, Clone, Copy)]
 pub enum HostObject<'a> {
-    /// A file, directory or link, by its path without links on the way.
+    /// A file, directory or link, by resolved path.
     Path(&'a Path),
-    /// A unit of systemd or a service of another init, by name.
+    /// A systemd unit or a service of another init system, by name.
     Unit(&'a str),
     /// A user, by name.
     User(&'a str),
@@ -115,14 +119,14 @@ pub enum HostObject<'a> {
     Group(&'a str),
     /// A program on the search path, by name.
     Program(&'a str),
-    /// Anything else: a database, a container, a device, what a server answers.
+    /// Anything else, such as a database, a container, a device or a server's response.
     Other,
 }
 
-/// The question who may make a thing, for many to answer.
+/// A query for whether an action may create an object, reused across many actions.
 pub(crate) struct Question<'a> {
     thing: HostObject<'a>,
-    /// Found out once: plans of hundreds of packages ask for thousands of files.
+    /// Computed once, because a plan with hundreds of packages may query thousands of files.
     bringer: OnceCell<Bringer>,
 }
 
@@ -144,7 +148,7 @@ impl<'a> Question<'a> {
 }
 
 impl PossibleEffects {
-    /// Returns true if these effects may create the object in question.
+    /// Returns true if these effects may create the queried object.
     pub(crate) fn may_make(&self, question: &Question<'_>) -> bool {
         match self {
             PossibleEffects::Anything => true,
@@ -172,7 +176,7 @@ impl PossibleEffects {
     }
 }
 
-/// The package that most likely brings a thing; of several the first one.
+/// Returns the package that most likely provides the queried object. Ties go to the first package.
 pub(crate) fn likeliest_package<'m>(makers: &'m [Maker], question: &Question<'_>) -> Option<&'m Maker> {
     let mut best: Option<(Likeness, &Maker)> = None;
     for maker in makers {

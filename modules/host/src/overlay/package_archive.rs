@@ -1,24 +1,25 @@
-//! What the archive of a package of Debian holds.
+//! Lists the files in a Debian package archive.
 
 use crate::command::{Children, Command, Surroundings, run};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// Returns the paths outside `/usr` in a `.deb`; empty on failure. `whole` reads the full contents; otherwise only `conffiles` and
-/// `md5sums` are read, which omit links and empty folders but are a hundred times as fast.
+/// Returns the paths outside `/usr` in a `.deb`, or an empty set on failure. If `whole` is true,
+/// reads the full contents. Otherwise reads only `conffiles` and `md5sums`, which omit links and
+/// empty directories but are a hundred times faster.
 pub(crate) fn files_of_archive(archive: &Path, whole: bool) -> BTreeSet<PathBuf> {
     let archive = archive.to_string_lossy();
     let argv =
         if whole { vec!["dpkg-deb", "--contents", &*archive] } else { vec!["dpkg-deb", "--info", &*archive, "conffiles", "md5sums"] };
     let around = Surroundings { environment: &[], deadline: None, children: &Children::default() };
     let command = Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) };
-    // Without its list, its name has to tell.
+    // Without a file list, callers fall back to the package's name.
     let listed = run(&command, &around).map(|output| output.text()).unwrap_or_default();
     if whole { parse_contents(&listed) } else { parse_lists(&listed) }
 }
 
-/// Reads lines such as `lrwxrwxrwx root/root 0 2026-01-31 12:00 ./etc/x -> y`; what is in `/usr` may be anyone's anyway. Every archive has
-/// at least `/`.
+/// Parses lines such as `lrwxrwxrwx root/root 0 2026-01-31 12:00 ./etc/x -> y`. Skips `/usr`, where
+/// any package is assumed to create anything. Every archive contains at least `/`.
 fn parse_contents(text: &str) -> BTreeSet<PathBuf> {
     let path = |line: &str| {
         let path = line.split_once(" ./")?.1;
@@ -28,7 +29,8 @@ fn parse_contents(text: &str) -> BTreeSet<PathBuf> {
     text.lines().filter_map(path).collect()
 }
 
-/// Reads `/etc/x.conf` of `conffiles` and `d41d8cd98f00b204e9800998ecf8427e  etc/x` of `md5sums`, and adds the folders above.
+/// Parses `conffiles` lines (`/etc/x.conf`) and `md5sums` lines
+/// (`d41d8cd98f00b204e9800998ecf8427e  etc/x`), and adds the parent directories.
 fn parse_lists(text: &str) -> BTreeSet<PathBuf> {
     let path = |line: &str| {
         let path = line.split_once("  ").map_or(line, |(_, path)| path).trim_start_matches('/');

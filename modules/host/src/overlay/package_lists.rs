@@ -1,5 +1,5 @@
-//! What packages hold, as managers other than dpkg know it: from the lists of their repositories and the archives that they have kept. Nothing
-//! is fetched for it.
+//! Lists the files of packages for managers other than dpkg, using cached repository metadata and
+//! archives. Nothing is downloaded.
 
 use crate::command::{Children, Command, Surroundings, run};
 use crate::state_files::private_folder::PrivateFolder;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// Packages whose lists of files are read once somebody asks for them.
+/// A set of packages whose file lists are read on demand.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct FileLists {
     manager: String,
@@ -16,12 +16,14 @@ pub(crate) struct FileLists {
 }
 
 impl FileLists {
-    /// Creates a handle on the file lists that `manager` has of these packages. Nothing is read before `read`.
+    /// Creates a handle for these packages' file lists in `manager`. Nothing is read until `read`
+    /// is called.
     pub(crate) fn of<'n>(manager: &str, names: impl Iterator<Item = &'n str>) -> FileLists {
         FileLists { manager: manager.to_owned(), names: names.map(str::to_owned).collect() }
     }
 
-    /// What the packages hold outside `/usr`; what is there may be anyone's anyway. Nothing where the manager has no list of them.
+    /// Returns the packages' paths, or an empty set if the manager has no list. Skips `/usr`, where
+    /// any package is assumed to create anything.
     pub(crate) fn read(&self) -> BTreeSet<PathBuf> {
         let asked = match self.manager.as_str() {
             "dnf" => self.query_dnf(),
@@ -33,8 +35,8 @@ impl FileLists {
         paths(&if asked.is_empty() { kept() } else { asked })
     }
 
-    /// Returns the packages' files as `dnf repoquery` prints them from its cache; empty on failure. Uses `--qf`, the only way in dnf 5,
-    /// which dnf 4 knows too.
+    /// Returns the packages' files as `dnf repoquery` prints them from its cache, or an empty
+    /// string on failure. Uses `--qf`, which dnf 5 requires and dnf 4 also supports.
     fn query_dnf(&self) -> String {
         let Ok(private) = PrivateFolder::new() else { return String::new() };
         let Ok(options) = cache_apart(private.path()) else { return String::new() };
@@ -42,7 +44,7 @@ impl FileLists {
         stdout_of(words.chain(["repoquery", "--qf", "%{files}\\n", "--"].map(String::from)), &self.names)
     }
 
-    /// The archives of these packages that the manager has kept.
+    /// Returns the archives of these packages in the manager's cache.
     fn archives(&self) -> Vec<PathBuf> {
         let (folders, ending): (&[&str], &str) = match self.manager.as_str() {
             "apk" => (&["/etc/apk/cache", "/var/cache/apk"], ".apk"),
@@ -79,7 +81,8 @@ impl FileLists {
     }
 }
 
-/// Creates a cache of symlinks to dnf's own in `folder`, and returns the options that make dnf use it and write only there.
+/// Creates a private cache in `folder` with symlinks to dnf's own, and returns the options that
+/// make dnf use it and write only there.
 pub(crate) fn cache_apart(folder: &Path) -> Result<[String; 2], ModuleError> {
     let cache = folder.join("cache");
     let link = |entry: std::fs::DirEntry| std::os::unix::fs::symlink(entry.path(), cache.join(entry.file_name()));
@@ -95,7 +98,7 @@ pub(crate) fn cache_of_dnf() -> &'static Path {
     Path::new(if is_dnf5() { "/var/cache/libdnf5" } else { "/var/cache/dnf" })
 }
 
-/// Whether `dnf` is dnf 5.
+/// Returns true if `dnf` is dnf 5.
 pub(crate) fn is_dnf5() -> bool {
     let program = std::fs::canonicalize("/usr/bin/dnf").unwrap_or_default();
     program.file_name().is_some_and(|name| name == "dnf5")

@@ -1,27 +1,33 @@
-//! What the installation of a package may bring to a host, told by its name and by the rules that distributions have for packages.
+//! Estimates what installing a package may create, from its name and the distributions' packaging
+//! rules.
 //!
-//! Debian Policy 9.1 (<https://www.debian.org/doc/debian-policy/ch-opersys.html>), Fedora's Packaging Guidelines and the Filesystem Hierarchy
-//! Standard leave some places to those who run the host. Elsewhere a package's things bear its name, or one that `OTHER_NAMES` tells.
-//! Measured on 400 packages of Debian 12, of which 238 bring something to `/etc` or `/var`: see the test at the end. What is said of
-//! families of packages, and of the folders at the root, holds for 99 of 100 packages that the lists of all files of Debian 12 name
-//! (`dists/bookworm/main/Contents-*`).
+//! Debian Policy 9.1 (<https://www.debian.org/doc/debian-policy/ch-opersys.html>), Fedora's
+//! Packaging Guidelines and the Filesystem Hierarchy Standard reserve some locations for the
+//! administrator. Elsewhere, a package's files, units and accounts are named after the package or
+//! an alias in `NAME_ALIASES`.
+//!
+//! The heuristic was measured on 400 Debian 12 packages, of which 238 install something in `/etc`
+//! or `/var`; see the last test. The rules for package families and top-level directories hold for
+//! 99% of the packages in Debian 12's file index (`dists/bookworm/main/Contents-*`).
 
 use crate::overlay::makers::HostObject;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
-/// Where no package puts anything: a package manager may not touch what users keep there.
-const NEVER: &[&str] = &["/media", "/mnt", "/root", "/run/user", "/tmp", "/var/tmp"];
+/// Locations that no package writes to, because they are reserved for users' data.
+const USER_DIRECTORIES: &[&str] = &["/media", "/mnt", "/root", "/run/user", "/tmp", "/var/tmp"];
 
-/// The folders at the root of which packages hold something, or whose scripts make something there: no package makes others.
-const AT_THE_ROOT: &[&str] =
+/// The only top-level directories in which packages or their scripts create anything.
+const TOP_LEVEL_DIRECTORIES: &[&str] =
     &["bin", "boot", "dev", "etc", "home", "lib", "lib32", "lib64", "libx32", "opt", "proc", "run", "sbin", "srv", "sys", "usr", "var"];
 
-/// Where anything may come from any package: programs and libraries bear other names than their packages, and the rest is the kernel's.
-const ALWAYS: &[&str] = &["/bin", "/boot", "/dev", "/etc/alternatives", "/lib", "/lib32", "/lib64", "/proc", "/sbin", "/sys", "/usr"];
+/// Locations in which any package may create anything. Programs and libraries are not named after
+/// their packages, and the other locations belong to the kernel.
+const ANY_PACKAGE_DIRECTORIES: &[&str] = &["/bin", "/boot", "/dev", "/etc/alternatives", "/lib", "/lib32", "/lib64", "/proc", "/sbin", "/sys", "/usr"];
 
-/// Folders that hold files of many packages: whose a file is, only the rest of its path tells.
-const SHARED: &[&str] = &[
+/// Directories shared by many packages. Only the rest of a path indicates which package a file
+/// belongs to.
+const SHARED_DIRECTORIES: &[&str] = &[
     "/etc",
     "/etc/apt",
     "/etc/apt/apt.conf.d",
@@ -82,8 +88,9 @@ const SHARED: &[&str] = &[
     "/var/www",
 ];
 
-/// Folders that packages make for other software, whether or not that is there: `nginx-common` has rules for `ufw`.
-const FOR_OTHERS: &[&str] = &[
+/// Directories that packages create for other software, whether or not it is installed. For
+/// example, `nginx-common` ships rules for `ufw`.
+const INTEGRATION_DIRECTORIES: &[&str] = &[
     "/etc/X11",
     "/etc/NetworkManager/dispatcher.d",
     "/etc/apache2/conf-available",
@@ -121,15 +128,15 @@ const FOR_OTHERS: &[&str] = &[
     "/var/log/runit",
 ];
 
-/// Words that tell nothing of what a package, or a file, is about.
+/// Words that are too generic to identify a package or file.
 const COMMON_WORDS: &[&str] = &[
     "all", "and", "base", "bin", "client", "common", "conf", "config", "core", "daemon", "data", "default", "dev", "doc", "extra",
     "extras", "for", "full", "info", "lib", "light", "local", "main", "manager", "module", "modules", "perl", "plugin", "plugins",
     "python", "sbin", "server", "service", "standard", "support", "system", "the", "tool", "tools", "usr", "util", "utils",
 ];
 
-/// Words in the names of packages whose things go by other names, and those.
-const OTHER_NAMES: &[(&str, &[&str])] = &[
+/// Maps a word in a package name to other names that the package's files, units and accounts use.
+const NAME_ALIASES: &[(&str, &[&str])] = &[
     ("agent", &["dd"]), // datadog-agent runs as dd-agent
     ("apache", &["html", "httpd"]),
     ("at", &["atd", "cron"]),
@@ -179,19 +186,19 @@ const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("wireguard", &["wg"]),
 ];
 
-/// Which packages may bring a thing that a host lacks.
+/// The packages that may create an object that a host lacks.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Bringer {
-    /// Every package.
+    /// Any package.
     Any,
-    /// No package at all.
+    /// No package.
     None,
-    /// One whose words are near one of these.
+    /// Packages with a name word similar to one of these.
     Named(Vec<String>),
 }
 
 impl Bringer {
-    /// Which packages may bring this.
+    /// Determines which packages may create `thing`.
     pub(crate) fn of(thing: HostObject<'_>) -> Bringer {
         match thing {
             HostObject::Path(path) => Bringer::of_path(path),
@@ -202,14 +209,15 @@ impl Bringer {
         }
     }
 
-    /// Returns how well a package's name matches the object that is looked for, or `None` if that package cannot create it.
+    /// Returns how well a package's name matches the object, or `None` if that package cannot
+    /// create it.
     pub(crate) fn likeness(&self, package: &PackageName) -> Option<Likeness> {
         let Bringer::Named(names) = self else { return (*self == Bringer::Any).then_some(Likeness::Alike) };
-        // A letter alone tells nothing: `libx1` does not bring `conf.x`.
+        // A single letter is not evidence: `libx1` does not create `conf.x`.
         if names.iter().any(|name| package.words.contains(name) && (name.len() > 1 || !package.is_library)) {
             return Some(Likeness::Same);
         }
-        let is_near = || names.iter().any(|name| package.words.iter().any(|word| are_near(word, name)));
+        let is_near = || names.iter().any(|name| package.words.iter().any(|word| are_similar(word, name)));
         (!package.is_library && is_near()).then_some(Likeness::Alike)
     }
 
@@ -222,28 +230,28 @@ impl Bringer {
 
     /// Returns which packages may create a path: none, any, or those named like it.
     fn of_path(path: &Path) -> Bringer {
-        // Only whoever runs the host changes units by files in a folder `NAME.service.d`.
+        // Only administrators create drop-ins in a `NAME.service.d` directory.
         let is_drop_in = || path.starts_with("/etc/systemd") && path.iter().any(|part| part.to_string_lossy().ends_with(".d"));
-        let is_elsewhere = || path.iter().nth(1).is_some_and(|top| !AT_THE_ROOT.iter().any(|known| top == *known));
-        if NEVER.iter().any(|place| path.starts_with(place)) || is_elsewhere() || is_drop_in() {
+        let is_elsewhere = || path.iter().nth(1).is_some_and(|top| !TOP_LEVEL_DIRECTORIES.iter().any(|known| top == *known));
+        if USER_DIRECTORIES.iter().any(|place| path.starts_with(place)) || is_elsewhere() || is_drop_in() {
             return Bringer::None;
         }
-        if SHARED.iter().chain(FOR_OTHERS).any(|folder| Path::new(folder).starts_with(path)) {
+        if SHARED_DIRECTORIES.iter().chain(INTEGRATION_DIRECTORIES).any(|folder| Path::new(folder).starts_with(path)) {
             return Bringer::Any;
         }
-        let shared = SHARED.iter().filter(|folder| path.starts_with(folder)).max_by_key(|folder| folder.len());
+        let shared = SHARED_DIRECTORIES.iter().filter(|folder| path.starts_with(folder)).max_by_key(|folder| folder.len());
         let depth = |place: &str| Path::new(place).iter().count();
-        if ALWAYS.iter().any(|place| path.starts_with(place) && shared.is_none_or(|shared| depth(shared) < depth(place))) {
+        if ANY_PACKAGE_DIRECTORIES.iter().any(|place| path.starts_with(place) && shared.is_none_or(|shared| depth(shared) < depth(place))) {
             return Bringer::Any;
         }
         let own = shared.and_then(|shared| path.strip_prefix(shared).ok()).unwrap_or(path);
         let mut parts: Vec<String> = own.iter().map(|part| part.to_string_lossy().into_owned()).collect();
         if let Some(last) = parts.last_mut() {
-            // What keeps an empty folder, or tells what it is for, is the owner's.
+            // Placeholder and README files have generic names, so any package may own them.
             if last.starts_with("README") || last == ".placeholder" {
                 return Bringer::Any;
             }
-            // `shop.conf`, but not `usr.sbin.named` nor `conf.d`.
+            // Strip the extension of `shop.conf`, but not of `usr.sbin.named` or `conf.d`.
             if let Some((stem, ending)) = last.split_once('.')
                 && !stem.is_empty()
                 && ending != "d"
@@ -256,30 +264,32 @@ impl Bringer {
     }
 }
 
-/// How much the name of a thing is like that of a package.
+/// How strongly an object matches a package.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Likeness {
-    /// They are near, or the thing may come from any package.
+    /// The names are similar, or any package may create the object.
     Alike,
-    /// They share a word.
+    /// The names share a word.
     Same,
-    /// The package has a list of files, and the thing is in it.
+    /// The object is in the package's file list.
     Listed,
 }
 
-/// What the name of a package tells of its things.
+/// What a package's name implies about the objects that it creates.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct PackageName {
-    /// The words that its things may bear.
+    /// The words that those objects may be named after.
     words: Vec<String>,
-    /// Whether it is a shared library: the few of them that have settings call these by their own names.
+    /// True for a shared library. The few libraries that have configuration files name them exactly
+    /// after themselves.
     is_library: bool,
-    /// Whether all its files are programs, libraries and the like, as those of headers and of modules for languages.
+    /// True if the package contains only programs, libraries and similar files, as header packages
+    /// and language modules do.
     pub(crate) is_code: bool,
 }
 
 impl PackageName {
-    /// Reads the name of a package.
+    /// Analyses a package name.
     pub(crate) fn of(name: &str) -> PackageName {
         let is_code = ["-dev", "-doc", "-dbg", "-dbgsym", "-devel"].iter().any(|ending| name.ends_with(ending))
             || name.starts_with("lib") && name.ends_with("-perl")
@@ -294,19 +304,21 @@ fn own_words(package: &str) -> Vec<String> {
     let all: Vec<&str> = words(package.strip_prefix("lib").unwrap_or(&package)).collect();
     let telling: Vec<&str> = all.iter().copied().filter(|word| !COMMON_WORDS.contains(word)).collect();
     let own = if telling.is_empty() { all } else { telling };
-    let others = OTHER_NAMES.iter().filter(|(of, _)| own.contains(of)).flat_map(|(_, names)| names.iter().copied());
+    let others = NAME_ALIASES.iter().filter(|(of, _)| own.contains(of)).flat_map(|(_, names)| names.iter().copied());
     own.iter().copied().chain(others).map(str::to_owned).collect()
 }
 
-/// The runs of letters in a name.
+/// Splits a name into its runs of lowercase letters.
 fn words(name: &str) -> impl Iterator<Item = &str> {
     name.split(|letter: char| !letter.is_ascii_lowercase()).filter(|word| !word.is_empty())
 }
 
-/// Whether two words may stand for the same software: `ssh` and `openssh`, `glusterd` and `glusterfs`, `ntpd` and `ntpsec`.
-fn are_near(one: &str, other: &str) -> bool {
+/// Returns true if two words may refer to the same software, such as `ssh` and `openssh`,
+/// `glusterd` and `glusterfs`, or `ntpd` and `ntpsec`.
+fn are_similar(one: &str, other: &str) -> bool {
     let (short, long) = if one.len() <= other.len() { (one, other) } else { (other, one) };
-    // Two thirds of the shorter one, so that `backup` is no `backend`.
+    // Require a common substring of over two thirds of the shorter word, so that `backup` does not
+    // match `backend`.
     let part = (short.len() * 2 / 3 + 1).max(4);
     let shares_part = || short.as_bytes().windows(part).any(|part| long.as_bytes().windows(part.len()).any(|other| other == part));
     match short.len() {
@@ -408,7 +420,8 @@ mod tests {
         assert!(!may_bring("postgresql-15", HostObject::User("shop")) && !may_bring("postgresql-15", HostObject::Group("deploy")));
     }
 
-    /// What packages of Debian 12 put into `/etc` and `/var`: each line a package and its places there.
+    /// The paths that Debian 12 packages install in `/etc` and `/var`. Each line has a package name
+    /// followed by its paths.
     const DEBIAN: &str = include_str!("package_names/debian-12.txt");
 
     #[test]

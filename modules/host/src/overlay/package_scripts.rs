@@ -1,4 +1,4 @@
-//! Existing files that the maintainer scripts of other packages rewrite. No file list names them.
+//! Existing files that other packages' maintainer scripts rewrite. They appear in no file list.
 
 use super::Overlay;
 use std::path::Path;

@@ -1,8 +1,9 @@
-//! Which planned commands plausibly create a path.
+//! Estimates which planned commands plausibly create a path.
 //!
-//! An unknown program could create anything, and a plan never *fails* for a file that one might create. But a plan that doubted every new
-//! file after the first command would be useless. So it notes "may do this already" only if the command has something to do with the path.
-//! If that is wrong, the apply of a reviewed plan stops before it touches the file.
+//! An unknown program could create anything, so a plan never *fails* because of a file that one
+//! might create. But a plan that doubted every new file after the first command would be useless,
+//! so it notes "may do this already" only if the command seems related to the path. If that
+//! estimate is wrong, applying a reviewed plan stops before it touches the file.
 
 use super::Overlay;
 use super::makers::{HostObject, Maker, PossibleEffects, Question};
@@ -33,7 +34,7 @@ const INSTALLERS: [&str; 20] = [
     "zypper",
 ];
 
-/// Parts of paths and command lines that do not connect the two.
+/// Words that are too generic to link a command line to a path.
 const COMMON_WORDS: [&str; 14] =
     ["bash", "bin", "conf", "config", "etc", "home", "lib", "local", "opt", "sbin", "share", "srv", "usr", "var"];
 
@@ -67,7 +68,7 @@ impl Overlay {
         self.plausible_maker_since(self.makers_before(path), path)
     }
 
-    /// Returns what `plausible_maker_of` does, skipping the first `before` actions.
+    /// Like `plausible_maker_of`, but skips the first `before` actions.
     pub(crate) fn plausible_maker_since(&self, before: usize, path: &Path) -> Option<&str> {
         let question = Question::of(HostObject::Path(path));
         let first = self.makers.get(before..)?.iter().find(|maker| maker.plausibly_makes(path, &question))?;
@@ -87,7 +88,7 @@ impl Overlay {
         };
         let may_appear = self.open.iter().find(|(path, _)| is_inside(path) && !self.nodes.contains_key(*path) && !path.exists());
         let named = || self.makers[self.makers_before(&entry)..].iter().find(creates_inside).map(|maker| maker.what.as_str());
-        // A directory that the plan takes for new may have been filled before.
+        // An earlier action may have populated a directory that is only presumed to be new.
         let since = if directory.ancestors().any(|above| self.presumed.contains(above)) { 0 } else { self.makers_before(&entry) };
         may_appear.map(|(_, what)| what.as_str()).or_else(named).or_else(|| self.plausible_maker_since(since, &entry))
     }

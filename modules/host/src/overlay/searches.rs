@@ -1,5 +1,5 @@
-//! What searches of the disk have found in a plan. Nothing is written there, so the same search finds the same until a task would change
-//! something.
+//! Caches file system searches during a plan. A plan writes nothing, so a result stays valid until
+//! a task would change something.
 
 use super::Overlay;
 use crate::Host;
@@ -7,14 +7,14 @@ use crate::command::TRUE_FOR;
 use protocol::outcome::{ModuleError, Outcome};
 use std::time::Instant;
 
-/// How many results are kept: each may list very many files.
-const MOST: usize = 8;
+/// The maximum number of cached results. Each may list a very large number of files.
+const MAX_CACHED_SEARCHES: usize = 8;
 
 /// A search and its result.
 #[derive(Debug, Clone)]
 pub(crate) struct Search {
     question: String,
-    /// The [`Overlay::extent`] at the time.
+    /// The [`Overlay::extent`] at the time of the search.
     extent: [usize; 3],
     since: Instant,
     outcome: Outcome,
@@ -22,29 +22,30 @@ pub(crate) struct Search {
 }
 
 impl Overlay {
-    /// How much the plan knows of files and leaves open. A task that only may run adds to it without recording a change.
+    /// Returns the overlay's size, which detects modifications. A task that may or may not run
+    /// grows the overlay without recording a change.
     fn extent(&self) -> [usize; 3] {
         [self.nodes.len(), self.open.len(), self.makers.len()]
     }
 }
 
 impl Host {
-    /// Has the next search look at the disk again.
+    /// Clears the search cache.
     pub fn forget_searches(&mut self) {
         self.overlay.searches.clear();
     }
 
-    /// Returns what `search` finds, which only reads files. A plan answers the same `question` from memory, for a few seconds and as long as
-    /// no task would change anything.
+    /// Returns the result of `search`, which must only read files. A plan caches it under the key
+    /// `question` for a few seconds, or until a task would change something.
     ///
     /// # Errors
-    /// Those of `search`.
+    /// Returns any error from `search`.
     pub fn search_once(
         &mut self,
         question: String,
         search: impl FnOnce(&mut Host) -> Result<Outcome, ModuleError>,
     ) -> Result<Outcome, ModuleError> {
-        // What rests on a guess has to be marked as such while it is found.
+        // Under `guess`, the search has to run so that its assumptions are recorded.
         if self.live || self.guesses.is_some() {
             return search(self);
         }
@@ -55,7 +56,7 @@ impl Host {
             return Ok(known.outcome);
         }
         let outcome = search(self)?;
-        if self.overlay.searches.len() == MOST {
+        if self.overlay.searches.len() == MAX_CACHED_SEARCHES {
             self.overlay.searches.remove(0);
         }
         let warnings = self.warnings.clone();

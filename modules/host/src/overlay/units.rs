@@ -7,10 +7,11 @@ use protocol::value::{GAP, Value};
 
 const UNIT: &str = "unit";
 
-/// The kind of the states that map a pattern of unit names to the task that may change those units.
+/// The overlay state kind that maps a unit name pattern to the task that may change those units.
 const UNCERTAIN_UNITS: &str = "uncertain units";
 
-/// Returns true if a unit's name matches a pattern, in which gaps stand for any text. Both may omit `.service`.
+/// Returns true if a unit's name matches a pattern, in which placeholders for unknown values match
+/// any text. Both may omit `.service`.
 fn matches(pattern: &str, name: &str) -> bool {
     let (pattern, name) = (pattern.trim_end_matches(".service"), name.trim_end_matches(".service"));
     match pattern.split_once(GAP).zip(pattern.rsplit_once(GAP)) {

@@ -1,5 +1,6 @@
-//! Tasks that go on after the answer: each in a process and session of its own, which neither the end of the agent nor that
-//! of the connection ends. What came of one stands in a file, in the form of Ansible's.
+//! Async tasks, which continue after the agent has responded. Each runs in its own process and
+//! session, and survives both the agent and the connection. Its result is written to a file in
+//! Ansible's format.
 
 use crate::Host;
 use crate::command::{scope, words_of};
@@ -17,39 +18,41 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-/// The name under which a request asks the agent to go on without it; `args` are `jid`, `folder`, `seconds`, `module`, `args`.
+/// The module name of a request that starts an async job. Its arguments are `jid`, `folder`,
+/// `seconds`, `module` and `args`.
 pub const STARTER: &str = "async_wrapper";
 
-/// Where results stand unless the task names another folder.
+/// The default directory for results files.
 pub const FOLDER: &str = "~/.ansible_async";
 
-/// A task on its own.
+/// An async job.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Job {
-    /// Its name, and that of its file.
+    /// The job ID, which is also the name of its results file.
     pub id: String,
-    /// Where its result is to stand.
+    /// The path of the results file.
     pub file: PathBuf,
-    /// How long it may take.
+    /// The timeout in seconds.
     pub seconds: u64,
-    /// What it does.
+    /// The module request to run.
     pub request: Request,
-    /// File content that its module wants: later there is nobody to ask for it.
+    /// The file content that the module needs, fetched in advance because the job cannot reach the
+    /// controller.
     pub contents: Vec<Content>,
 }
 
-/// File content that came along.
+/// File content bundled with a job.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Content {
-    /// Its digest in hex.
+    /// The hex digest of the content.
     pub hash: String,
     /// The bytes.
     #[serde(with = "messages::bytes")]
     pub data: Vec<u8>,
 }
 
-/// Arguments that name file content by its digest.
-const CONTENTS: [&str; 2] = ["_blob", "_support"];
+/// The arguments that reference file content by digest.
+const CONTENT_ARGUMENTS: [&str; 2] = ["_blob", "_support"];
 
 /// Returns true if `id` is a valid async job id, and so safe as a file name.
 pub fn is_name(id: &str) -> bool {
@@ -67,7 +70,7 @@ impl Job {
         let seconds = request.args.get("seconds").and_then(Value::as_int).unwrap_or(0).unsigned_abs();
         let args = request.args.get("args").and_then(Value::as_map).cloned().unwrap_or_default();
         let file = host.expand_home(&text("folder")).join(&id);
-        let hashes = CONTENTS.iter().filter_map(|name| args.get(*name)?.as_str().map(str::to_owned));
+        let hashes = CONTENT_ARGUMENTS.iter().filter_map(|name| args.get(*name)?.as_str().map(str::to_owned));
         let contents =
             hashes.map(|hash| Ok(Content { data: host.content(&hash)?.into_vec(), hash })).collect::<Result<_, ModuleError>>()?;
         Ok(Job { id, file, seconds, contents, request: Request { module: text("module"), args, timeout: 0, ..request } })
@@ -86,8 +89,9 @@ impl Job {
         let mut process = std::process::Command::new(program);
         process.args(["agent", "--job"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
         let alone = || rustix::process::setsid().map(drop).map_err(io::Error::from);
-        // SAFETY: between fork and exec only async-signal-safe calls are allowed: the closure makes one plain system call. It
-        // is needed because a session's end ends all processes that belong to it.
+        // SAFETY: Only async-signal-safe calls are allowed between fork and exec. The closure makes
+        // one plain system call. It is needed because all processes in a session are terminated
+        // when the session ends.
         unsafe {
             process.pre_exec(alone);
         }
@@ -95,23 +99,24 @@ impl Job {
         if let Some(mut stdin) = child.stdin.take() {
             messages::write_frame(&mut stdin, self).map_err(|e| refuse("instruct", program, &e))?;
         }
-        // Someone has to hear of its end, or it stays as a zombie as long as the agent lives.
+        // Reap the child, or it would remain a zombie for as long as the agent runs.
         std::thread::spawn(move || child.wait());
         Ok(self.state(false))
     }
 
-    /// Reads the job that this process is to do.
+    /// Reads the job that this process should run.
     ///
     /// # Errors
-    /// When there is none to read.
+    /// Fails if no job can be read.
     pub fn receive(mut from: impl Read) -> io::Result<Job> {
         messages::read_frame(&mut from)?.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))
     }
 
-    /// Locks the job's results file to show that the job is running, for as long as the returned file stays open.
+    /// Locks the job's results file to show that the job is running, for as long as the returned
+    /// file stays open.
     ///
     /// # Errors
-    /// The file is gone or is locked already.
+    /// Fails if the file is missing or already locked.
     pub fn hold(&self) -> io::Result<File> {
         let file = File::open(&self.file)?;
         rustix::fs::flock(&file, FlockOperation::NonBlockingLockExclusive)?;
@@ -168,11 +173,11 @@ impl Job {
     }
 }
 
-/// What a job has come to.
+/// The status of an async job.
 pub struct Progress {
-    /// Its file's entries.
+    /// The fields of its results file.
     pub state: Map,
-    /// What it changed, once it is done.
+    /// The changes that the job made, once it has finished.
     pub changes: Vec<Change>,
 }
 
@@ -180,7 +185,7 @@ impl Host {
     /// Reads the status and changes of the async job `id` from its results file in `folder`.
     ///
     /// # Errors
-    /// When there is none, or its file cannot be read.
+    /// Fails if the job does not exist or its file cannot be read.
     pub fn job(&self, folder: &str, id: &str) -> Result<Progress, ModuleError> {
         let file = self.job_file(folder, id)?;
         let text = match fs::read_to_string(&file) {
@@ -206,10 +211,11 @@ impl Host {
         state["finished"] == true || File::open(file).is_ok_and(is_held)
     }
 
-    /// Deletes the results file of an async job and returns its path. A plan only checks that it exists.
+    /// Deletes the results file of an async job and returns its path. A plan only checks that it
+    /// exists.
     ///
     /// # Errors
-    /// When there is none, or its file cannot be removed.
+    /// Fails if the job does not exist or its file cannot be removed.
     pub fn forget_job(&mut self, folder: &str, id: &str) -> Result<PathBuf, ModuleError> {
         let file = self.job_file(folder, id)?;
         let removed = if self.live { fs::remove_file(&file) } else { fs::symlink_metadata(&file).map(drop) };

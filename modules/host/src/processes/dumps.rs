@@ -1,19 +1,20 @@
-//! Dumps of databases as SQL: whether one is whole. What broke off reads as well as what did not, so that half of the data would count as all.
+//! Checks that an SQL dump is complete. A truncated dump imports without errors, so partial data
+//! could otherwise be mistaken for a full restore.
 
 use crate::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
 use std::io::{Read, Seek, SeekFrom};
 use std::path::Path;
 
-/// How the programs that dump begin, and what they write last.
-const ENDS: [(&str, &str); 4] = [
+/// The header line and closing line that each dump program writes.
+const DUMP_MARKERS: [(&str, &str); 4] = [
     ("-- PostgreSQL database cluster dump", "-- PostgreSQL database cluster dump complete"),
     ("-- PostgreSQL database dump", "-- PostgreSQL database dump complete"),
     ("-- MySQL dump", "-- Dump completed"),
     ("-- MariaDB dump", "-- Dump completed"),
 ];
-/// How much is read of both ends.
-const PART: u64 = 4096;
+/// The number of bytes read from each end of a dump.
+const SAMPLE_BYTES: u64 = 4096;
 
 impl Host {
     /// Fails if an SQL dump is truncated, that is, lacks the closing line that its dump program writes. `unpack` is the command that
@@ -23,10 +24,11 @@ impl Host {
             None => head_and_tail(file).map_err(|e| ModuleError::failed(format!("cannot read {}: {e}", file.display())))?,
             Some(unpack) => {
                 let place = file.display().to_string();
-                let first = self.query(&Command::new(["sh", "-c", &format!("{unpack} -- \"$0\" | head -c {PART}"), &place]))?.text();
-                // The shell tells the status of the last program alone.
+                let first = self.query(&Command::new(["sh", "-c", &format!("{unpack} -- \"$0\" | head -c {SAMPLE_BYTES}"), &place]))?.text();
+                // A pipeline's status is that of its last command, so capture the decompressor's
+                // separately.
                 let whole = format!(
-                    "exec 4>&1; s=$( {{ {{ {unpack} -- \"$0\" 3>&-; echo $? >&3; }} | tail -c {PART} >&4 3>&-; }} 3>&1 ); exit \"$s\""
+                    "exec 4>&1; s=$( {{ {{ {unpack} -- \"$0\" 3>&-; echo $? >&3; }} | tail -c {SAMPLE_BYTES} >&4 3>&-; }} 3>&1 ); exit \"$s\""
                 );
                 let output = self.query(&Command::new(["sh", "-c", &whole, &place]))?;
                 (first, output.require(&format!("{place} cannot be unpacked, and nothing of it is read"))?.text())
@@ -43,27 +45,28 @@ impl Host {
     }
 }
 
-/// Returns the closing line that a dump should have, judging by its head `first`, if its tail `last` lacks it. `None` also for unknown
-/// formats.
+/// Returns the closing line that a dump's head `first` calls for, if its tail `last` lacks it.
+/// Returns `None` for unknown formats.
 fn missing_end(first: &str, last: &str) -> Option<&'static str> {
-    let (_, end) = ENDS.iter().find(|(begin, _)| first.lines().any(|line| line.starts_with(begin)))?;
+    let (_, end) = DUMP_MARKERS.iter().find(|(begin, _)| first.lines().any(|line| line.starts_with(begin)))?;
     (!last.lines().any(|line| line.starts_with(end))).then_some(end)
 }
 
-/// Returns the first and the last `PART` bytes of a file as text; both empty if it is no regular file.
+/// Returns the first and last `SAMPLE_BYTES` bytes of a file as text. Both are empty if it is not a regular
+/// file.
 fn head_and_tail(file: &Path) -> std::io::Result<(String, String)> {
     let mut open = std::fs::File::open(file)?;
     let read = |open: &mut std::fs::File| {
         let mut part = Vec::new();
-        open.take(PART).read_to_end(&mut part).map(|_| String::from_utf8_lossy(&part).into_owned())
+        open.take(SAMPLE_BYTES).read_to_end(&mut part).map(|_| String::from_utf8_lossy(&part).into_owned())
     };
     let first = read(&mut open)?;
     let length = open.metadata()?.len();
-    // A pipe has no end to look at.
+    // A pipe cannot be seeked to its end.
     if !open.metadata()?.is_file() {
         return Ok((String::new(), String::new()));
     }
-    open.seek(SeekFrom::Start(length.saturating_sub(PART)))?;
+    open.seek(SeekFrom::Start(length.saturating_sub(SAMPLE_BYTES)))?;
     Ok((first, read(&mut open)?))
 }
 

@@ -1,5 +1,6 @@
-//! What commands may leave on a host that a plan, which does not run them, cannot tell: nothing where they only look, only what they are
-//! told to write where that is known of their programs, anything else otherwise.
+//! Estimates what a command may create on a host, since a plan does not run it. A read-only command
+//! creates nothing, a known program creates only the paths in its arguments, and any other program
+//! may create anything.
 
 mod containers;
 mod line;
@@ -11,16 +12,17 @@ use std::path::{Component, Path, PathBuf};
 #[doc(hidden)]
 pub use CommandEffects as Left;
 
-/// What may be there after a command that was not there before.
+/// What a command may create.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct CommandEffects {
-    /// Anything.
+    /// True if it may create anything.
     pub anything: bool,
-    /// What services make when they start.
+    /// True if it may start services, which create their own files.
     pub starts: bool,
-    /// What is no file: containers, databases, what a cluster holds.
+    /// True if it may create objects other than files, such as containers, databases or cluster
+    /// resources.
     pub others: bool,
-    /// Files at these paths, and below them.
+    /// The paths at or below which it may create files.
     pub paths: BTreeSet<PathBuf>,
 }
 
@@ -41,14 +43,14 @@ impl CommandEffects {
         self.paths.extend(other.paths);
     }
 
-    /// Notes that the command writes to the path `name`, a shell word relative to `folder`. A name with a variable or `~` counts as any
-    /// effect.
+    /// Records that the command writes to the path `name`, a shell word relative to `folder`. A
+    /// name with a variable or `~` could be anything.
     fn write(&mut self, name: &str, folder: &Path) {
         match name {
             _ if name.contains('$') || name.starts_with('~') || name.contains(GAP) => self.anything = true,
             "/dev/stdout" | "/dev/stderr" | "/dev/null" | "-" => {}
             _ => {
-                // A pattern stands for what is in its folder.
+                // Treat a glob as its parent directory.
                 let known =
                     Path::new(name).components().take_while(|part| !part.as_os_str().to_string_lossy().contains(['*', '?', '[', '{']));
                 let mut path = PathBuf::new();
@@ -61,24 +63,25 @@ impl CommandEffects {
     }
 }
 
-/// When a program changes nothing. Lists are texts with commas.
+/// The condition under which a program is read-only. Lists are comma-separated strings.
 enum Looks {
-    /// Whatever it is told.
+    /// With any arguments.
     Always,
-    /// With one of these as its first words, options before them left out.
+    /// If its arguments start with one of these subcommands, ignoring preceding options.
     As(&'static str),
-    /// Unless one of these is among its words. `--out` stands for `--out=x` too, `-o` for `-o`, `-ox` and `-vo`.
+    /// Unless it has one of these options. `--out` also matches `--out=x`, and `-o` also matches
+    /// `-ox` and `-vo`.
     Without(&'static str),
-    /// With one of the words first, and without the options.
+    /// If it has one of the subcommands and none of the options.
     AsWithout(&'static str, &'static str),
-    /// Without the options, and if none of these texts stands in what it is told to do.
+    /// If it has none of the options, and its script contains none of these strings.
     Scripted(&'static str, &'static [&'static str]),
 }
 
 use Looks::{Always, As, AsWithout, Scripted, Without};
 
-/// Programs, and when they only look.
-const PROGRAMS: &[(&str, Looks)] = &[
+/// Programs and the conditions under which they are read-only.
+const READ_ONLY_PROGRAMS: &[(&str, Looks)] = &[
     ("cat, cmp, cut, df, diff, dirname, basename, du, echo, egrep, false, fgrep, file, findmnt, free, getcap, getconf, getenforce", Always),
     ("getent, grep, groups, head, id, jq, locale, ls, lsattr, lsblk, lscpu, lsmod, lsof, lspci, lsb_release, md5sum, mountpoint", Always),
     ("netstat, nproc, pgrep, pidof, printenv, printf, ps, pwd, readlink, realpath, sestatus, sha1sum, sha256sum, sha512sum, ss", Always),
@@ -145,17 +148,17 @@ fn list_contains(list: &str, name: &str) -> bool {
     list.split(", ").any(|known| known == name)
 }
 
-/// Those of [`WRITE_WHAT_IS_NAMED`] that also write into the folder in which they start.
-const WRITE_WHERE_THEY_ARE: [&str; 5] = ["curl", "git", "tar", "unzip", "wget"];
+/// The programs in [`WRITES_NAMED_PATHS`] that also write to their working directory.
+const WRITES_WORKING_DIRECTORY: [&str; 5] = ["curl", "git", "tar", "unzip", "wget"];
 
-/// Programs that only write the files that are named to them.
-const WRITE_WHAT_IS_NAMED: [&str; 21] = [
+/// Programs that write only to the paths in their arguments.
+const WRITES_NAMED_PATHS: [&str; 21] = [
     "bunzip2", "bzip2", "cp", "curl", "dd", "git", "gunzip", "gzip", "ln", "mkdir", "mv", "openssl", "sed", "sort", "tar", "tee", "touch",
     "truncate", "unzip", "wget", "xz",
 ];
 
-/// Programs that make no files: they remove, or change what is there.
-const MAKE_NOTHING: [&str; 16] = [
+/// Programs that create no files, but only remove or modify existing things.
+const CREATES_NOTHING: [&str; 16] = [
     "chattr",
     "chgrp",
     "chmod",
@@ -193,7 +196,7 @@ pub fn left_by_task(module: &str, args: &Map) -> CommandEffects {
 
 /// Predicts what the command with the argv `words` may create when it runs in `folder`.
 pub fn left_by(words: &[String], folder: &Path) -> CommandEffects {
-    if let Some(line) = line_of(words) {
+    if let Some(line) = shell_script_of(words) {
         return line::left_by(line, folder);
     }
     if is_read_only(words) {
@@ -215,20 +218,20 @@ pub fn left_by(words: &[String], folder: &Path) -> CommandEffects {
         }
         "docker" | "podman" | "nerdctl" => containers::left_by(rest, folder),
         "kubectl" if !matches!(rest, ["cp", ..]) => CommandEffects { others: true, ..CommandEffects::default() },
-        _ if MAKE_NOTHING.contains(&name) => CommandEffects::default(),
-        // A script may stand for anything, and a hook run after all.
+        _ if CREATES_NOTHING.contains(&name) => CommandEffects::default(),
+        // A sed script can write or run anything, and other git subcommands may run hooks.
         "sed" if rest.iter().any(|word| ["w ", "W ", "e ", "/e"].iter().any(|text| word.contains(text))) => CommandEffects::anything(),
         "git" if !matches!(rest, ["clone" | "init" | "fetch", ..]) => CommandEffects::anything(),
-        _ if WRITE_WHAT_IS_NAMED.contains(&name) => {
+        _ if WRITES_NAMED_PATHS.contains(&name) => {
             let mut left = CommandEffects::default();
-            if WRITE_WHERE_THEY_ARE.contains(&name) && (name != "curl" || has_any(rest, "-O, --remote-name, --remote-name-all")) {
+            if WRITES_WORKING_DIRECTORY.contains(&name) && (name != "curl" || has_any(rest, "-O, --remote-name, --remote-name-all")) {
                 left.paths.insert(folder.to_path_buf());
             }
-            // Of several names the last one is the place, unless an option names it.
+            // The last argument is the destination, unless an option specifies it.
             let is_last = matches!(name, "cp" | "ln" | "mv") && !has_any(rest, "-t, --target-directory");
             let named = if is_last { rest.last().map_or(&[][..], std::slice::from_ref) } else { rest };
             for word in named.iter().filter(|word| !word.contains("://")) {
-                // `-o/x`, `--output=/x`, `of=/x` and `-C /x`.
+                // Handles `-o/x`, `--output=/x`, `of=/x` and `-C /x`.
                 let value = word.split_once('=').map_or(*word, |(_, value)| value);
                 let value = if value.starts_with('-') { value.find('/').map_or("-", |at| &value[at..]) } else { value };
                 left.write(value, folder);
@@ -239,8 +242,8 @@ pub fn left_by(words: &[String], folder: &Path) -> CommandEffects {
     }
 }
 
-/// The line that a shell is told to run: `bash -c LINE`, perhaps as `-lc`.
-fn line_of(words: &[String]) -> Option<&str> {
+/// Returns the script of a shell invocation such as `bash -c LINE` or `bash -lc LINE`.
+fn shell_script_of(words: &[String]) -> Option<&str> {
     let [program, option, line, ..] = words else { return None };
     let name = program.rsplit('/').next().unwrap_or(program);
     let is_shell = matches!(name, "sh" | "bash" | "dash" | "ash" | "ksh" | "zsh");
@@ -252,16 +255,16 @@ fn is_read_only(words: &[String]) -> bool {
     let words: Vec<&str> = words.iter().map(String::as_str).skip_while(|word| is_assignment(word)).collect();
     let Some((program, rest)) = words.split_first() else { return true };
     let name = program.rsplit('/').next().unwrap_or(program);
-    // Whatever it is: it tells of itself.
+    // Any program is assumed to be read-only with just `--version` or `--help`.
     if let ["--version" | "--help"] = rest {
         return true;
     }
-    let Some((_, looks)) = PROGRAMS.iter().find(|(names, _)| list_contains(names, name)) else { return false };
+    let Some((_, looks)) = READ_ONLY_PROGRAMS.iter().find(|(names, _)| list_contains(names, name)) else { return false };
     match looks {
         Always => true,
-        As(beginnings) => begins(rest, beginnings),
+        As(beginnings) => starts_with_subcommand(rest, beginnings),
         Without(options) => !has_any(rest, options),
-        AsWithout(beginnings, options) => begins(rest, beginnings) && !has_any(rest, options),
+        AsWithout(beginnings, options) => starts_with_subcommand(rest, beginnings) && !has_any(rest, options),
         Scripted(options, texts) => !has_any(rest, options) && !rest.iter().any(|word| texts.iter().any(|text| word.contains(text))),
     }
 }
@@ -281,7 +284,7 @@ fn is_assignment(word: &str) -> bool {
 
 /// Returns true if `words` start with one of the comma-separated subcommands `beginnings`. Options among the words are skipped unless that
 /// subcommand contains one.
-fn begins(words: &[&str], beginnings: &str) -> bool {
+fn starts_with_subcommand(words: &[&str], beginnings: &str) -> bool {
     beginnings.split(", ").any(|beginning| {
         let wanted: Vec<&str> = beginning.split(' ').collect();
         let given: Vec<&str> = match wanted.iter().any(|word| word.starts_with('-')) {
@@ -292,7 +295,7 @@ fn begins(words: &[&str], beginnings: &str) -> bool {
     })
 }
 
-/// Whether one of these options is among the words.
+/// Returns true if `words` contains one of the comma-separated `options`.
 fn has_any(words: &[&str], options: &str) -> bool {
     let is = |word: &str, option: &str| {
         let short = option.strip_prefix('-').filter(|letter| letter.len() == 1);

@@ -1,4 +1,5 @@
-//! What programs of tasks need around them: the task's environment, home folders, scripts sent along, the host's clock.
+//! The context of a task's programs: environment variables, home directories, transferred scripts
+//! and the host's time zone.
 
 pub use crate::formats::calendar::{Moment, civil};
 use crate::overlay::makers::PossibleEffects;
@@ -12,21 +13,22 @@ use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 
 impl Host {
-    /// A variable of the environment that the task's programs see.
+    /// Returns an environment variable as the task's programs see it.
     pub fn variable(&self, name: &str) -> Option<String> {
         self.environment.iter().rev().find(|(n, _)| n == name).map(|(_, v)| v.clone()).or_else(|| std::env::var(name).ok())
     }
 
-    /// Returns the task's environment variables and the home folders of users that this plan makes or changes, for expanding `$VAR` and
-    /// `~user` in paths.
+    /// Returns the task's environment variables and the home directories of users that this plan
+    /// creates or changes, for expanding `$VAR` and `~user` in paths.
     pub fn path_names(&mut self) -> PathNames {
         let variables = self.environment.clone();
         let homes = if self.is_live() { Vec::new() } else { self.overlay().homes() };
         PathNames { variables, homes }
     }
 
-    /// Splits a colon-separated environment variable into paths, with `~` expanded; `None` if it is unset or empty. Relative paths start
-    /// from the agent's initial directory, unless the task itself sets the variable.
+    /// Splits a colon-separated environment variable into paths, with `~` expanded. Returns `None`
+    /// if it is unset or empty. Relative paths are resolved against the agent's initial directory,
+    /// unless the task itself sets the variable.
     pub fn paths_of_variable(&self, name: &str) -> Option<Vec<PathBuf>> {
         let list = self.variable(name).filter(|list| !list.is_empty())?;
         let is_of_task = self.environment.iter().any(|(own, _)| own == name);
@@ -39,13 +41,14 @@ impl Host {
         if self.is_live() { None } else { self.overlay().state(kind, name).cloned() }
     }
 
-    /// Whether this user may read what is at a path; what only the plan has made counts as readable.
+    /// Returns true if this user may read a path. A path that exists only in the plan counts as
+    /// readable.
     pub fn may_read(&self, path: &Path) -> bool {
         use rustix::fs::{Access, AtFlags, CWD, accessat};
         !matches!(accessat(CWD, path, Access::READ_OK, AtFlags::EACCESS), Err(rustix::io::Errno::ACCESS))
     }
 
-    /// A path with `~` and `~user` replaced by the home folder.
+    /// Expands a leading `~` or `~user` in a path to the home directory.
     pub fn expand_home(&self, path: &str) -> PathBuf {
         let Some(rest) = path.strip_prefix('~') else {
             return PathBuf::from(std::ffi::OsString::from_vec(protocol::byte_text::restored(path)));
@@ -66,8 +69,9 @@ impl Host {
         }
     }
 
-    /// Runs a script that came along as content: written to a private folder, run with `arguments` (after `interpreter`,
-    /// if there is one), and removed. Recorded as `script NAME`; `None` under the overlay, as with `execute`.
+    /// Runs the script with the content hash `blob`: writes it to a private directory, runs it with
+    /// `arguments` (through `interpreter`, if given), and removes it. The change is recorded as
+    /// `script NAME`. Like `execute`, returns `None` in a plan.
     pub fn execute_script(
         &mut self,
         name: &str,
@@ -94,8 +98,8 @@ impl Host {
         self.perform(&Command { cwd, ..Command::new(argv) })
     }
 
-    /// Writes `content` to a temporary file that only this user can read, calls `work` with its path, and removes it. For secrets that a
-    /// program has to read from a file.
+    /// Writes `content` to a temporary file that only this user can read, calls `work` with its
+    /// path, and removes it. Intended for secrets that a program has to read from a file.
     pub fn with_private_file<T>(
         &mut self,
         name: &str,
@@ -108,8 +112,9 @@ impl Host {
         work(self, &file)
     }
 
-    /// Records a change and runs the commands that make it, each of which must succeed. A plan runs none, and from then on treats as
-    /// unknown what is missing at the change's path or, if it names no path, any missing thing that is not a file.
+    /// Records a change and runs the commands that implement it, each of which must succeed. A plan
+    /// runs none of them. It then treats anything missing at the change's path as unknown or, if
+    /// the change names no path, any missing object that is not a file.
     pub fn carry_out(&mut self, change: Change, steps: &[Command]) -> Result<(), ModuleError> {
         if !self.is_live() && !steps.is_empty() {
             let path = Path::new(&change.name);
@@ -123,8 +128,8 @@ impl Host {
         self.carry_out_quietly(steps)
     }
 
-    /// Runs commands without recording a change, because that is recorded elsewhere or there is none. Each must succeed and is not
-    /// interrupted; a plan runs none.
+    /// Runs uninterruptible commands without recording a change, because it is recorded elsewhere
+    /// or there is none. Each must succeed. A plan runs none of them.
     pub fn carry_out_quietly(&mut self, steps: &[Command]) -> Result<(), ModuleError> {
         for step in steps {
             if let Some(output) = self.perform(&step.clone().whole())? {
@@ -134,7 +139,7 @@ impl Host {
         Ok(())
     }
 
-    /// Minutes east of UTC and the zone's abbreviation, as the host's clock shows time.
+    /// Returns the host's UTC offset in minutes and its time zone abbreviation.
     pub fn time_zone(&mut self) -> (i64, String) {
         let zone = std::fs::read_link("/etc/localtime").ok();
         let utc = zone.as_ref().is_none_or(|z| ["UTC", "Etc/UTC", "UCT", "Universal", "Zulu"].iter().any(|n| z.ends_with(n)));
@@ -146,7 +151,7 @@ impl Host {
     }
 }
 
-/// Reads what `date "+%z %Z"` prints.
+/// Parses the output of `date "+%z %Z"`.
 fn parse_zone(text: &str) -> Option<(i64, String)> {
     let (offset, name) = text.split_once(' ')?;
     let (sign, digits) = (if offset.starts_with('-') { -1 } else { 1 }, offset.get(1..)?);

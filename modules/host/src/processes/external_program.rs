@@ -1,4 +1,5 @@
-//! Programs that come along with a file of arguments: written to a private folder, run, and removed.
+//! Runs external modules. The program and its arguments file are written to a private directory,
+//! run, and removed.
 
 use crate::overlay::makers::PossibleEffects;
 use crate::state_files::private_folder::{PrivateFolder, write_program};
@@ -7,25 +8,25 @@ use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
 
-/// What to run.
+/// An external module to run.
 pub struct Program<'a> {
-    /// What it is called in changes and messages.
+    /// The name used in changes and messages.
     pub name: &'a str,
-    /// Its file.
+    /// The content of the program file.
     pub source: &'a [u8],
-    /// What stands in the file whose path it is given.
+    /// The content of the arguments file, whose path is passed to the program.
     pub arguments: &'a [u8],
     /// The Python library that it imports, as a zip archive.
     pub support: Option<&'a [u8]>,
-    /// The Python package that it belongs to.
+    /// The Python package that the module belongs to.
     pub package: &'a str,
-    /// The Python that the user wants.
+    /// The Python interpreter that the user configured.
     pub python: Option<&'a str>,
 }
 
-/// Starts a module with its library in the way that Ansible's developer guide shows for tests of modules.
-/// Relative imports start from the package that the module belongs to.
-const START: &str = r#"import json, sys, traceback, types
+/// Launches a module with its library, using the method that Ansible's developer guide describes
+/// for testing modules. Relative imports resolve against the module's package.
+const LAUNCHER_SCRIPT: &str = r#"import json, sys, traceback, types
 folder, package = sys.argv[1:]
 sys.path.insert(0, folder + "/support.zip")
 import ansible.module_utils.basic as basic
@@ -44,12 +45,13 @@ except Exception as error:
     sys.exit(1)
 "#;
 
-/// Where Python may be.
-const PYTHONS: [&str; 4] = ["/usr/bin/python3", "/usr/local/bin/python3", "/usr/libexec/platform-python", "/usr/bin/python"];
+/// The usual paths of the Python interpreter.
+const PYTHON_PATHS: [&str; 4] = ["/usr/bin/python3", "/usr/local/bin/python3", "/usr/libexec/platform-python", "/usr/bin/python"];
 
 impl Host {
-    /// Runs an external module from a temporary folder and returns its output. A plan only records it and returns `None`, unless the module
-    /// supports check mode (`aware`) and the plan has changed nothing yet.
+    /// Runs an external module from a temporary directory and returns its output. A plan only
+    /// records it and returns `None`, unless the module supports check mode (`aware`) and the plan
+    /// has changed nothing yet.
     pub fn run_program(&mut self, program: &Program<'_>, aware: bool) -> Result<Option<Output>, ModuleError> {
         let may_run = self.is_live() || aware && self.overlay().is_pristine();
         if !may_run {
@@ -66,7 +68,7 @@ impl Host {
             Some(support) => {
                 write_program(&folder.path().join("support.zip"), support)?;
                 let start = folder.path().join("start.py");
-                write_program(&start, START.as_bytes())?;
+                write_program(&start, LAUNCHER_SCRIPT.as_bytes())?;
                 vec![python(program)?, shown(&start), shown(folder.path()), program.package.to_string()]
             }
             None => {
@@ -99,7 +101,7 @@ fn python(program: &Program<'_>) -> Result<String, ModuleError> {
     if let Some(python) = program.python {
         return Ok(python.to_string());
     }
-    let found = PYTHONS.iter().find(|path| Path::new(path).exists());
+    let found = PYTHON_PATHS.iter().find(|path| Path::new(path).exists());
     found.map(ToString::to_string).ok_or_else(|| {
         Failure::new(format!("the module `{}` is written in Python, which this host has not", program.name))
             .hint("install python3 there, or say where it is with `ansible_python_interpreter`")

@@ -22,7 +22,8 @@ const SYSTEM_QUERIES: [(&[&str], &[&str]); 5] = [
 ];
 
 impl Host {
-    /// Returns true if the command `line` of a task with these arguments may print something else after the changes in `plan`.
+    /// Returns true if the command `line` of a task with these arguments may print different output
+    /// after the changes in `plan`.
     pub fn may_answer_differently(&self, plan: &Overlay, line: &str, args: &Map) -> bool {
         let directory = args.get("chdir").map(|directory| self.expand_home(&directory.to_string()));
         let search_path: Vec<PathBuf> = self.variable("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
@@ -44,10 +45,11 @@ impl Host {
         is_volatile(line) || words(line).any(is_affected) || plan.ran_same_program(line)
     }
 
-    /// Checks that another program finds the same below `path` now as it will during the apply.
+    /// Checks that an external program sees the same files below `path` now as it will during the
+    /// apply.
     ///
     /// # Errors
-    /// `ModuleError::Unknown` in a plan whose earlier tasks change something there.
+    /// Returns `ModuleError::Unknown` in a plan whose earlier tasks change something there.
     pub fn require_unaffected_by_plan(&self, path: &Path) -> Result<(), ModuleError> {
         if !self.live && is_affected_path(&self.overlay, path, true) {
             return Err(ModuleError::Unknown(format!("earlier tasks change {}", path.display())));
@@ -56,10 +58,11 @@ impl Host {
     }
 }
 
-/// Returns true if a plan changes a path or may create it. With `recursive`, changes below it count too. A pattern stands for its directory.
+/// Returns true if a plan changes a path or may create it. If `recursive` is true, changes below it
+/// count too. A glob is treated as its parent directory.
 fn is_affected_path(plan: &Overlay, path: &Path, recursive: bool) -> bool {
     let path: PathBuf = path.components().take_while(|part| !part.as_os_str().to_string_lossy().contains(['*', '?', '['])).collect();
-    // The overlay holds paths without symbolic links.
+    // The overlay is keyed by resolved paths.
     let path = path.ancestors().find_map(|known| Some(known.canonicalize().ok()?.join(path.strip_prefix(known).ok()?))).unwrap_or(path);
     let has_changes_below = || plan.nodes.range(path.clone()..).next().is_some_and(|(changed, _)| changed.starts_with(&path));
     let may_be_created =

@@ -1,4 +1,4 @@
-//! Programs that tasks run, and what they need around them.
+//! Runs the programs of tasks, and predicts their effects in plans.
 
 pub mod background;
 pub mod dumps;

@@ -1,4 +1,4 @@
-//! Programs that ask on a terminal, and what they are answered.
+//! Runs interactive programs on a pseudo-terminal and answers their prompts.
 
 use crate::calls::new_terminal;
 use crate::command::{Surroundings, spawn, words_of};
@@ -18,48 +18,49 @@ use std::process::Child;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
-/// How much of what a program said last is searched for a question.
-const WINDOW: usize = 2000;
+/// The number of most recent output bytes that are searched for a prompt.
+const SEARCH_WINDOW_BYTES: usize = 2000;
 
-/// What a program may ask.
+/// A prompt that a program may show, with its responses.
 #[derive(Debug)]
 pub struct Question {
-    /// How it sounds.
+    /// The pattern that matches the prompt.
     pub pattern: Pattern,
-    /// What it is answered: once each, or always the same.
+    /// The responses, used once each in order unless `always` is true.
     pub answers: Vec<String>,
-    /// Whether the one answer serves as often as it asks.
+    /// If true, the first response is used every time.
     pub always: bool,
-    /// The pattern as the task has it.
+    /// The pattern as written in the task.
     pub shown: String,
 }
 
-/// How a dialogue goes.
+/// The settings for an interactive session.
 #[derive(Debug)]
 pub struct Dialogue {
-    /// What may be asked.
+    /// The expected prompts.
     pub questions: Vec<Question>,
-    /// Whether answers show in what the terminal shows.
+    /// If true, the terminal echoes the responses.
     pub echo: bool,
-    /// How long to wait for the next question or the end; `None`: as long as it takes.
+    /// The timeout for the next prompt or the program's exit, or `None` for no timeout.
     pub patience: Option<Duration>,
 }
 
-/// How a dialogue ended.
+/// The result of an interactive session.
 #[derive(Debug)]
 pub struct Ended {
-    /// The program's output; its streams are one on a terminal.
+    /// The program's output. A terminal merges stdout and stderr.
     pub output: Output,
-    /// Whether nothing more came in time, so that it was ended.
+    /// True if the program timed out and was killed.
     pub late: bool,
 }
 
 impl Host {
-    /// Runs a program on a terminal and answers its questions; records a change as [`Host::execute`] does. `None` under the
-    /// overlay.
+    /// Runs a program on a terminal and answers its prompts. Records a change as [`Host::execute`]
+    /// does. Returns `None` in a plan.
     ///
     /// # Errors
-    /// When it cannot be started, and when it asks more often than there are answers.
+    /// Fails if the program cannot be started, or a prompt appears more often than it has
+    /// responses.
     pub fn converse(&mut self, command: &Command, dialogue: &Dialogue) -> Result<Option<Ended>, ModuleError> {
         self.record(Change::new(Action::Run, "command", command.line()));
         if !self.is_live() {
@@ -76,13 +77,13 @@ impl Host {
 
 /// Starts a command on a new pseudo-terminal and answers its prompts until it exits or times out.
 fn run_on_terminal(command: &Command, dialogue: &Dialogue, around: &Surroundings<'_>) -> Result<Ended, ModuleError> {
-    let (ours, theirs) = terminal(dialogue.echo).map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))?;
+    let (ours, theirs) = open_terminal(dialogue.echo).map_err(|e| ModuleError::failed(format!("cannot open a terminal: {e}")))?;
     let mut child = spawn(command, around, Some(&theirs))?;
     drop(theirs);
     let talked = answer_prompts(&mut child, dialogue, around, File::from(ours));
     if talked.is_err() {
         around.children.signal(rustix::process::Signal::KILL);
-        // What became of it is told already.
+        // Only reap the child; the error is already in `talked`.
         let _ = child.wait();
     }
     *around.children.running() = None;
@@ -93,7 +94,7 @@ fn run_on_terminal(command: &Command, dialogue: &Dialogue, around: &Surroundings
 }
 
 /// Opens a pseudo-terminal and returns its master and slave sides.
-fn terminal(echo: bool) -> rustix::io::Result<(OwnedFd, OwnedFd)> {
+fn open_terminal(echo: bool) -> rustix::io::Result<(OwnedFd, OwnedFd)> {
     let ours = new_terminal()?;
     grantpt(&ours)?;
     unlockpt(&ours)?;
@@ -107,8 +108,8 @@ fn terminal(echo: bool) -> rustix::io::Result<(OwnedFd, OwnedFd)> {
     Ok((ours, theirs))
 }
 
-/// Reads the child's output from the terminal master `ours` and answers its prompts until it exits; kills it on timeout. Fails if a prompt
-/// has no answer left.
+/// Reads the child's output from the terminal master `ours` and answers its prompts until it exits,
+/// killing it on timeout. Fails if a prompt has no response left.
 fn answer_prompts(child: &mut Child, dialogue: &Dialogue, around: &Surroundings<'_>, mut ours: File) -> Result<Ended, ModuleError> {
     let broken = |e: std::io::Error| ModuleError::failed(format!("cannot talk to the program: {}", words_of(&e)));
     let said = spawn_reader(ours.try_clone().map_err(broken)?);
@@ -135,12 +136,12 @@ fn answer_prompts(child: &mut Child, dialogue: &Dialogue, around: &Surroundings<
                 pending.extend_from_slice(&bytes);
                 let room = super::command::KEPT.saturating_sub(all.len());
                 all.extend_from_slice(&bytes[..bytes.len().min(room)]);
-                let spare = pending.len().saturating_sub(4 * WINDOW);
+                let spare = pending.len().saturating_sub(4 * SEARCH_WINDOW_BYTES);
                 pending.drain(..spare);
                 continue;
             }
             Err(RecvTimeoutError::Disconnected) => break,
-            // A daemon that it left behind may keep the terminal open.
+            // The program has exited, but a leftover daemon may keep the terminal open.
             Err(RecvTimeoutError::Timeout) if ended.is_some() => break,
             Err(RecvTimeoutError::Timeout) => ended = child.try_wait().map_err(broken)?,
         }
@@ -177,7 +178,7 @@ fn wait_for_exit(
 
 /// Finds the earliest prompt in the pending output. Returns its index in `dialogue.questions` and the output that follows it.
 fn question(dialogue: &Dialogue, pending: &[u8]) -> Option<(usize, Vec<u8>)> {
-    let text = encoding::lossless(&pending[pending.len().saturating_sub(WINDOW)..]);
+    let text = encoding::lossless(&pending[pending.len().saturating_sub(SEARCH_WINDOW_BYTES)..]);
     let found = dialogue.questions.iter().enumerate().filter_map(|(number, question)| {
         let found = question.pattern.search(&text)?.get(0)?;
         Some((found.start(), number, found.end()))
@@ -191,7 +192,7 @@ fn spawn_reader(mut ours: File) -> Receiver<Vec<u8>> {
     let (sender, said) = channel();
     std::thread::spawn(move || {
         let mut buffer = vec![0; 8 << 10];
-        // Linux answers EIO when the last program has closed its side.
+        // On Linux, the read fails with `EIO` once the last program has closed the slave side.
         while let Ok(length @ 1..) = ours.read(&mut buffer) {
             if sender.send(buffer[..length].to_vec()).is_err() {
                 return;

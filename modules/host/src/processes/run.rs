@@ -1,4 +1,4 @@
-//! Programs that a module runs: to look, or to change something.
+//! Runs programs for modules, either as read-only queries or to make changes.
 
 use crate::Host;
 use crate::command::gate::{Gate, Passage};
@@ -12,18 +12,19 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 impl Host {
-    /// Runs a program that changes nothing; in plans too.
+    /// Runs a read-only program, in plans too.
     ///
     /// # Errors
-    /// When it cannot be started. A non-zero exit is not an error: see [`Output::require`].
+    /// Fails if the program cannot be started. A non-zero exit code is not an error; see
+    /// [`Output::require`].
     pub fn query(&mut self, command: &Command) -> Result<Output, ModuleError> {
         self.run(command)
     }
 
-    /// Runs a slow read-only command as `query` does, but in a plan caches its output for `TRUE_FOR`.
+    /// Like `query`, but a plan caches the output for `TRUE_FOR`. Intended for slow commands.
     ///
     /// # Errors
-    /// Those of [`Host::query`].
+    /// See [`Host::query`].
     pub fn query_once(&mut self, command: &Command) -> Result<Output, ModuleError> {
         let remembers = !self.live;
         self.answers.retain(|answer| answer.since.elapsed() < TRUE_FOR);
@@ -58,12 +59,15 @@ impl Host {
         Ok(output)
     }
 
-    /// Runs a program that may change anything, and records a change of kind `command`, named by its line.
-    /// Under the overlay it does not run and the answer is `None`: known after apply. From then on, what is missing
-    /// on this host is *unknown*, not absent, because the program may make it.
+    /// Runs a program that may change anything, and records a `command` change named after its
+    /// command line.
+    ///
+    /// A plan does not run the program and returns `None`. From then on, missing objects that the
+    /// program may create are *unknown* instead of absent.
     pub fn execute(&mut self, command: &Command) -> Result<Option<Output>, ModuleError> {
         let change = Change::new(protocol::change::Action::Run, "command", command.line());
-        // A plan has no entry for a command that cannot start. Its apply must report that failure, and not a refusal.
+        // A plan has no entry for a command that cannot start. The apply must report that failure
+        // instead of refusing an unapproved change.
         if !self.live || self.needs_approval(&change) {
             self.require_startable(command)?;
         }
@@ -76,7 +80,8 @@ impl Host {
         done
     }
 
-    /// In a plan: fails as the apply would where the program, or the folder that it is to run in, is missing and nothing before may bring it.
+    /// In a plan, fails as the apply would if the program or its working directory is missing and
+    /// no earlier task may create it.
     pub(crate) fn require_startable(&mut self, command: &Command) -> Result<(), ModuleError> {
         let Some(program) = command.argv.first().filter(|_| !self.supposes()) else { return Ok(()) };
         let is_folder = |stat: Stat| stat.kind == FileKind::Directory;
@@ -90,13 +95,13 @@ impl Host {
         Err(crate::command::cannot_start(command, &self.surroundings(), program, &std::io::ErrorKind::NotFound.into()))
     }
 
-    /// In a plan: whether a program is certain to be missing.
+    /// In a plan, returns true if a program is certain to be missing.
     fn lacks_program(&mut self, program: &str, from: Option<&Path>) -> bool {
         if program.contains('/') {
             let path = from.unwrap_or(&self.start.clone()).join(program);
             return matches!(self.files().stat_followed(&path), Ok(None));
         }
-        // What the plan has put there is not on the disk yet.
+        // Also check the overlay, because programs that the plan installs are not on disk yet.
         let folders: Vec<PathBuf> = self.variable("PATH").unwrap_or_default().split(':').map(PathBuf::from).collect();
         !self.has_program(program)
             && self.may_still_come(HostObject::Program(program)).is_none()
@@ -112,7 +117,7 @@ impl Host {
         let line = command.line();
         let what = format!("`{line}`");
         self.overlay.may_stop_units(&line, &what);
-        // These programs only read some of the files that they name.
+        // Some of the paths in these programs' arguments are only read.
         if !words(&line).any(|word| matches!(word, "git" | "ln" | "openssl" | "tar" | "touch" | "unzip")) {
             for path in &paths {
                 if self.files().look(path).is_ok_and(|stat| stat.is_some_and(|stat| stat.kind == FileKind::File)) {
@@ -130,15 +135,16 @@ impl Host {
         makes.into_iter().filter(|(may, _)| *may).for_each(|(_, makes)| self.overlay.add_command(what.clone(), line.clone(), makes));
     }
 
-    /// Removes the last recorded change if `done` says that its command could not even be started.
+    /// Removes the last recorded change if `done` shows that its command could not be started.
     pub(crate) fn take_back_unbegun<T>(&mut self, done: &Result<T, ModuleError>) {
         if matches!(done, Err(ModuleError::Failed(failure)) if failure.before_anything) {
             self.take_back();
         }
     }
 
-    /// Runs a changing command for which the caller records the change. A plan does not run it and returns `None`; unlike with `execute`,
-    /// nothing becomes unknown, as the caller updates the overlay itself.
+    /// Runs a modifying command whose change the caller records. A plan does not run it and returns
+    /// `None`. Unlike with `execute`, nothing becomes unknown, because the caller updates the
+    /// overlay itself.
     pub fn perform(&mut self, command: &Command) -> Result<Option<Output>, ModuleError> {
         if !self.live {
             return Ok(None);
@@ -150,8 +156,9 @@ impl Host {
         self.run(command).map(Some)
     }
 
-    /// In an apply: runs an uninterruptible command that stops at `gate` before it changes anything. `decide` gets what it tells there,
-    /// records the changes, and returns whether it may go on.
+    /// In an apply, runs an uninterruptible command that pauses at `gate` before it changes
+    /// anything. `decide` receives the command's report, records the changes, and returns whether
+    /// it may continue.
     pub(crate) fn perform_through(
         &mut self,
         gate: Gate,
@@ -220,7 +227,7 @@ mod tests {
             assert!(refused(host, &command), "{command:?}");
         }
         assert!(!refused(host, &in_folder("")) && !refused(host, &Command::new(["true"])));
-        // What the plan has run before, or mounts, may bring it.
+        // An earlier planned command or mount may provide the missing path.
         for command in [in_folder("data/none"), tool("data/none")] {
             host.execute(&Command::new(["true"])).expect("planned");
             host.execute(&Command::new(["sh", "-c", "make"])).expect("planned");

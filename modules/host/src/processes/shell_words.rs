@@ -1,9 +1,10 @@
 //! Splits a command line into words as a POSIX shell does, without expanding anything.
 
-/// The words of a line: quotes and backslashes are honoured and removed; nothing is expanded.
+/// Splits a line into words. Quotes and backslashes are honoured and removed, and nothing is
+/// expanded.
 ///
 /// # Errors
-/// When a quotation is not closed, or the line ends with a backslash.
+/// Fails on an unclosed quote or a trailing backslash.
 pub fn split(line: &str) -> Result<Vec<String>, String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;

@@ -1,4 +1,5 @@
-//! Waiting until something is so: a plan looks once, since earlier tasks may make it so.
+//! Waits for conditions. A plan checks only once, and treats an unmet condition as unknown because
+//! earlier tasks may satisfy it.
 
 use crate::Host;
 use protocol::outcome::ModuleError;
@@ -8,23 +9,24 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// How to wait.
+/// The timing of a polling loop.
 #[derive(Debug, Clone, Copy)]
 pub struct Patience {
-    /// Before looking for the first time.
+    /// The delay before the first check.
     pub delay: Duration,
-    /// For how long, from the beginning.
+    /// The overall timeout, including the delay.
     pub timeout: Duration,
-    /// Between two looks.
+    /// The interval between checks.
     pub interval: Duration,
 }
 
 impl Host {
-    /// Polls `check` until it returns a value; returns `None` on timeout. A plan checks only once; `what` completes its message "not known
-    /// before …".
+    /// Polls `check` until it returns a value, and returns `None` on timeout. A plan checks only
+    /// once; `what` completes its message "not known before …".
     ///
     /// # Errors
-    /// `ModuleError::Unknown` in a plan when the first look finds nothing; errors of `check`.
+    /// Returns any error from `check`. In a plan, returns `ModuleError::Unknown` if the condition
+    /// is not met yet.
     pub fn wait_until<T>(
         &mut self,
         patience: Patience,
@@ -58,17 +60,17 @@ impl Host {
         connect(address, port, timeout).is_some()
     }
 
-    /// Returns the addresses that a host's name, or an address as text, stands for.
+    /// Resolves a host name or IP address literal to IP addresses.
     ///
     /// # Errors
-    /// The name does not resolve.
+    /// Fails if the name does not resolve.
     pub fn addresses_of(&mut self, name: &str) -> Result<Vec<std::net::IpAddr>, ModuleError> {
         let found = (name, 0).to_socket_addrs().map_err(|e| ModuleError::failed(format!("cannot find the address of {name}: {e}")))?;
         Ok(found.map(|address| address.ip().to_canonical()).collect())
     }
 
-    /// Connects by TCP and reads what the server sends unprompted, until `enough` accepts it, the connection ends or `timeout` expires.
-    /// Returns `None` if it cannot connect.
+    /// Connects over TCP and reads what the server sends unprompted, until `enough` accepts it, the
+    /// connection closes or `timeout` expires. Returns `None` if it cannot connect.
     pub fn hear(&mut self, address: &str, port: u16, timeout: Duration, mut enough: impl FnMut(&[u8]) -> bool) -> Option<Vec<u8>> {
         let end = Instant::now() + timeout;
         let mut stream = connect(address, port, timeout)?;

@@ -5,12 +5,12 @@
 
 use super::{Flags, control_character, octal};
 
-/// Python counts the ASCII separators as white space. Unicode does not.
+/// Python treats the ASCII separator characters as whitespace, but Unicode does not.
 const SPACE: &str = r"\s\x1c-\x1f";
 const ASCII_SPACE: &str = r"\x20\x09-\x0d";
 const ASCII_WORD: &str = "0-9A-Za-z_";
 
-/// The flags in force at a place in the pattern.
+/// The flags in effect at a position in the pattern.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Mode {
     ascii: bool,
@@ -57,7 +57,7 @@ struct Translator<'s> {
     global_mode: Mode,
     previous: Previous,
     open: Vec<OpenGroup>,
-    /// The name of each capturing group that has begun.
+    /// The name, if any, of each capturing group opened up to this point.
     names: Vec<Option<&'s str>>,
     /// The number of atoms that have been read, without those in finished lookarounds.
     atoms: usize,
@@ -273,7 +273,7 @@ impl<'s> Translator<'s> {
     fn class(&mut self) -> Result<(), String> {
         let negation = if self.eat("^") { "^" } else { "" };
         let mut members = String::new();
-        // A `]` in the first place is a member.
+        // A leading `]` is a literal member of the class.
         while members.is_empty() || !self.eat("]") {
             let first = self.class_member()?;
             let last = if !self.rest.starts_with("-]") && self.eat("-") { Some(self.class_member()?) } else { None };

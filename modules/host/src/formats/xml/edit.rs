@@ -1,17 +1,18 @@
-//! Changes to XML documents, at what an XPath expression finds; with what it names and the document lacks made first.
+//! Edits the parts of an XML document that an XPath expression selects, creating missing nodes if
+//! needed.
 
 use super::evaluate::{Found, Item, Spaces, evaluate, space_of};
 use super::tree::{Id, Kind, Name, Reading, Tree, is_name};
 use super::xpath::{Axis, Expression, Path, Step, Test};
 use protocol::value::Value;
 
-/// A document with the namespaces that names may use.
+/// A document being edited, with the namespace prefixes that names may use.
 pub struct Editor<'a> {
     /// The document.
     pub tree: Tree,
-    /// Namespaces by their prefixes.
+    /// Namespace URIs, keyed by prefix.
     pub spaces: &'a Spaces,
-    /// The expression as the task has it, for messages.
+    /// The expression as written in the task, for messages.
     pub shown: &'a str,
 }
 
@@ -43,7 +44,7 @@ impl Editor<'_> {
     /// Deletes the nodes and attributes that an XPath expression selects. Fails for the root element.
     pub fn delete(&mut self, expression: &Expression) -> Result<(), String> {
         let items = self.items(expression)?;
-        // From the last, so that numbers of attributes stay true.
+        // Delete in reverse order, so that the attribute indices stay valid.
         for Item { node, attribute } in items.into_iter().rev() {
             match attribute {
                 Some(at) => self.tree.attributes_mut(node).map(|all| drop(all.remove(at))).unwrap_or_default(),
@@ -71,8 +72,8 @@ impl Editor<'_> {
         format!("Can't process Xpath {} in order to spawn nodes!", self.shown)
     }
 
-    /// Creates nodes and sets values until an expression holds at the element `at`. Only paths, `and` and `path = literal` can be made
-    /// true.
+    /// Creates nodes and sets values until an expression is true at the element `at`. Supports only
+    /// paths, `and` and `path = literal`.
     fn satisfy(&mut self, expression: &Expression, at: Id) -> Result<(), String> {
         match (expression, self.evaluate_at(expression, at)?) {
             (_, Found::Bool(true)) => Ok(()),
@@ -99,7 +100,7 @@ impl Editor<'_> {
         if is_text {
             path.steps.pop();
         }
-        // None of the elements has the text: there is to be another one, not one less.
+        // No element has this text, so add a new element instead of overwriting an existing one.
         if let Some(last) = if is_text { path.steps.pop() } else { None } {
             let parents = if path.steps.is_empty() && !path.absolute {
                 vec![Item { node: at, attribute: None }]
@@ -136,7 +137,7 @@ impl Editor<'_> {
         let mut above = path.clone();
         let Some(step) = above.steps.pop() else { return Err(self.cannot_create_message()) };
         let Test::Name(_, local) = &step.test else { return Err(self.cannot_create_message()) };
-        // `//name` names no parent.
+        // `//name` does not identify a parent.
         let homeless = above.steps.last().map_or(above.absolute, |last| last.axis == Axis::DescendantOrSelf && last.test == Test::Node);
         if local == "*" || homeless || !matches!(step.axis, Axis::Child | Axis::Attribute) {
             return Err(self.cannot_create_message());
@@ -165,7 +166,8 @@ impl Editor<'_> {
         Ok(Name { prefix: prefix.clone(), local: local.clone(), space })
     }
 
-    /// Appends to `parent` the element that a step names, makes the step's predicates true of it, and returns it.
+    /// Appends the element that a step names to `parent`, makes it satisfy the step's predicates,
+    /// and returns it.
     fn spawn(&mut self, parent: Id, step: &Step) -> Result<Id, String> {
         let child = self.name_of(step)?;
         let child = self.tree.add_element(child);
@@ -194,7 +196,7 @@ impl Editor<'_> {
                     let parent = parent.ok_or_else(|| format!("Xpath {}: nothing stands beside the outermost element", self.shown))?;
                     let siblings = &self.tree.nodes[parent].children;
                     let at = siblings.iter().position(|child| *child == target).unwrap_or(0);
-                    // What follows an element as text belongs to it.
+                    // Text that follows an element is its tail and stays with it.
                     let is_text = |id: &&Id| matches!(self.tree.nodes[**id].kind, Kind::Text(_) | Kind::Cdata(_));
                     (parent, if after { at + 1 + siblings[at + 1..].iter().take_while(is_text).count() } else { at })
                 }
@@ -221,8 +223,8 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Returns true if two elements have equal names, attributes, leading text and child elements. What lies between child elements is
-    /// ignored.
+    /// Returns true if two elements have equal names, attributes, leading text and child elements.
+    /// Content between child elements is ignored.
     fn same(&self, one: Id, other: Id) -> bool {
         let elements =
             |id: Id| -> Vec<Id> { self.tree.nodes[id].children.iter().copied().filter(|c| self.tree.name(*c).is_some()).collect() };

@@ -1,15 +1,15 @@
-//! What an XPath expression finds in a document.
+//! Evaluates XPath expressions against a document.
 
 use super::tree::{Id, Kind, Name, Tree};
 use super::xpath::{Axis, Expression, Path, Step, Test};
 use std::cmp::Ordering;
 
-/// A node, or one attribute of it.
+/// A node or one of its attributes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Item {
     /// The node.
     pub node: Id,
-    /// Which of its attributes, if it is one.
+    /// The attribute's index, if this item is an attribute.
     pub attribute: Option<usize>,
 }
 
@@ -19,40 +19,42 @@ impl Item {
     }
 }
 
-/// What an expression comes to.
+/// The value of an XPath expression.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Found {
-    /// Nodes, in the document's order.
+    /// A node set, in document order.
     Items(Vec<Item>),
-    /// A text.
+    /// A string.
     Text(String),
     /// A number.
     Number(f64),
-    /// Whether something holds.
+    /// A boolean.
     Bool(bool),
 }
 
-/// Namespaces by the prefixes that expressions use.
+/// Pairs of a prefix used in expressions and its namespace URI.
 pub(crate) type Spaces = [(String, String)];
 
 /// Evaluates an XPath expression with `from` as the context node.
 ///
 /// # Errors
-/// An unknown prefix or function, wrong arguments, or another type where a node set is needed.
+/// Fails on an unknown prefix or function, on invalid arguments, or if a value that must be a node
+/// set is not.
 pub fn evaluate(tree: &Tree, spaces: &Spaces, expression: &Expression, from: Id) -> Result<Found, String> {
     let mut order = vec![0; tree.nodes.len()];
     number(tree, 0, &mut 0, &mut order);
     Evaluator { tree, spaces, order }.value(expression, &Context { item: Item::of(from), position: 1, size: 1 })
 }
 
-/// Writes the document-order position of a node and of its descendants into `order`, counting on from `next`.
+/// Stores the document-order positions of a node and its descendants in `order`, starting at
+/// `next`.
 fn number(tree: &Tree, id: Id, next: &mut usize, order: &mut [usize]) {
     order[id] = *next;
     *next += 1;
     tree.nodes[id].children.iter().for_each(|child| number(tree, *child, next, order));
 }
 
-/// The namespace of a prefix.
+/// Resolves a prefix to its namespace URI.
 pub(crate) fn space_of<'a>(spaces: &'a Spaces, prefix: &str) -> Result<Option<&'a str>, String> {
     match prefix {
         "" => Ok(None),
@@ -74,7 +76,7 @@ struct Context {
 struct Evaluator<'a> {
     tree: &'a Tree,
     spaces: &'a Spaces,
-    /// The place of each node in the document.
+    /// The document-order position of each node.
     order: Vec<usize>,
 }
 
@@ -178,7 +180,7 @@ impl Evaluator<'_> {
         Ok(kept)
     }
 
-    /// The nodes of an axis, the nearest first.
+    /// Returns the nodes on an axis, nearest first.
     fn axis(&self, axis: Axis, from: Item) -> Vec<Item> {
         let node = from.node;
         let parent = if from.attribute.is_some() { Some(node) } else { self.tree.nodes[node].parent };
@@ -301,7 +303,7 @@ impl Evaluator<'_> {
 
     fn compare(&self, operator: &str, left: &Found, right: &Found) -> bool {
         match (left, right) {
-            // One pair that compares is enough.
+            // A comparison with a node set is true if it is true for any node.
             (Found::Items(items), other) if !matches!(other, Found::Bool(_)) => {
                 items.iter().any(|item| self.compare(operator, &Found::Text(self.string_of(*item)), other))
             }

@@ -1,4 +1,4 @@
-//! XML: read, found by XPath, and edited without a change to the rest.
+//! Parses XML, queries it with XPath, and edits it while preserving the rest of the document.
 
 pub mod edit;
 pub mod evaluate;

@@ -1,4 +1,4 @@
-//! XML documents as trees, read and written as libxml2 does.
+//! XML document trees, parsed and serialised as libxml2 does.
 
 mod doctype;
 mod reader;
@@ -8,22 +8,22 @@ use reader::Reader;
 use std::collections::HashMap;
 use std::fmt::Write;
 
-/// How deep elements may stand in one another, as in libxml2.
+/// The maximum nesting depth of elements, as in libxml2.
 const DEPTH: usize = 256;
-/// The prefix that needs no declaration.
-const XML: &str = "http://www.w3.org/XML/1998/namespace";
+/// The namespace of the predeclared `xml` prefix.
+const XML_NAMESPACE: &str = "http://www.w3.org/XML/1998/namespace";
 
-/// A node by its place in the tree's store.
+/// A node's index in the tree's arena.
 pub type Id = usize;
 
-/// A name with the namespace that its prefix stands for.
+/// A qualified name with its resolved namespace.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Name {
-    /// What stands before the colon, or nothing.
+    /// The prefix, or an empty string.
     pub prefix: String,
-    /// What stands after it.
+    /// The local part.
     pub local: String,
-    /// The namespace.
+    /// The namespace URI.
     pub space: Option<String>,
 }
 
@@ -36,20 +36,20 @@ impl Name {
     pub fn full(&self) -> String {
         self.space.as_ref().map_or_else(|| self.local.clone(), |space| format!("{{{space}}}{}", self.local))
     }
-    /// Returns true if both names have the same local part and namespace, whatever their prefixes.
+    /// Returns true if both names have the same local part and namespace, regardless of prefix.
     pub(crate) fn same(&self, other: &Name) -> bool {
         self.local == other.local && self.space == other.space
     }
 }
 
-/// What a node is.
+/// A node's type and content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the words are those of XML")]
 pub enum Kind {
     Document,
     Element {
         name: Name,
-        /// Namespaces declared here, by prefix.
+        /// The namespaces declared on this element, as pairs of prefix and URI.
         spaces: Vec<(String, String)>,
         attributes: Vec<(Name, String)>,
     },
@@ -59,45 +59,46 @@ pub enum Kind {
     Instruction(String),
 }
 
-/// A node with its neighbours.
+/// A node with links to its parent and children.
 #[derive(Debug, Clone)]
 pub struct Node {
-    /// What it is.
+    /// The node's type and content.
     pub kind: Kind,
-    /// What it stands in.
+    /// The parent node.
     pub parent: Option<Id>,
-    /// What stands in it, in order.
+    /// The child nodes, in order.
     pub children: Vec<Id>,
 }
 
-/// A document. Its first node is the document itself; nodes that were taken out stay in the store without a parent.
+/// An XML document. Node 0 is the document node. Removed nodes stay in the arena without a parent.
 #[derive(Debug, Clone)]
 pub struct Tree {
-    /// All nodes, by [`Id`].
+    /// All nodes, indexed by [`Id`].
     pub nodes: Vec<Node>,
     declaration: Option<String>,
     doctype: Option<String>,
-    /// Texts and attributes (by node and name) with entities of the document: what they say, and how that is written.
+    /// The expanded value and source spelling of each text or attribute that references the
+    /// document's entities, keyed by node and attribute name.
     written: HashMap<(Id, String), (String, String)>,
-    /// The blanks before each child of the document, and after the last.
+    /// The whitespace before each top-level node. `tail` holds the whitespace after the last one.
     gaps: HashMap<Id, String>,
     tail: String,
 }
 
-/// How a document is read.
+/// Parser options.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Reading {
-    /// Leaves out blanks between elements.
+    /// If true, drops whitespace between elements.
     pub no_blanks: bool,
-    /// Takes CDATA sections for plain text.
+    /// If true, converts CDATA sections to plain text.
     pub no_cdata: bool,
 }
 
 impl Tree {
-    /// Reads a document.
+    /// Parses a document.
     ///
     /// # Errors
-    /// What is wrong, with its line.
+    /// Returns a description of the syntax error, with its line number.
     pub fn parse(text: &str, reading: Reading) -> Result<Tree, String> {
         Tree::parse_with(text, reading, Entities::default())
     }
@@ -114,12 +115,12 @@ impl Tree {
         Ok(reader.tree)
     }
 
-    /// The outermost element.
+    /// Returns the root element.
     pub fn root(&self) -> Id {
         self.nodes[0].children.iter().copied().find(|id| self.name(*id).is_some()).unwrap_or(0)
     }
 
-    /// The name of an element.
+    /// Returns an element's name, or `None` for other nodes.
     pub fn name(&self, id: Id) -> Option<&Name> {
         match &self.nodes[id].kind {
             Kind::Element { name, .. } => Some(name),
@@ -127,7 +128,7 @@ impl Tree {
         }
     }
 
-    /// The attributes of an element.
+    /// Returns an element's attributes.
     pub fn attributes(&self, id: Id) -> &[(Name, String)] {
         match &self.nodes[id].kind {
             Kind::Element { attributes, .. } => attributes,
@@ -142,7 +143,7 @@ impl Tree {
         }
     }
 
-    /// Sets an attribute, which keeps its place.
+    /// Sets an attribute. An existing attribute keeps its position.
     pub fn set_attribute(&mut self, id: Id, mut name: Name, value: &str) {
         if let Some(known) = self.attributes_mut(id).and_then(|all| all.iter_mut().find(|(known, _)| known.same(&name))) {
             known.1 = value.to_string();
@@ -158,7 +159,7 @@ impl Tree {
         matches!(self.nodes[id].kind, Kind::Text(_) | Kind::Cdata(_))
     }
 
-    /// The text at the start of an element, before anything else in it.
+    /// Returns an element's leading text, which precedes its other children.
     pub fn text(&self, id: Id) -> Option<String> {
         let own: Vec<&str> = self.nodes[id]
             .children
@@ -171,16 +172,16 @@ impl Tree {
         (!own.is_empty()).then(|| own.concat())
     }
 
-    /// Sets the text at the start of an element; the elements in it stay.
+    /// Sets an element's leading text, keeping its other children.
     pub fn set_text(&mut self, id: Id, text: &str) {
         let from = self.nodes[id].children.iter().take_while(|child| self.is_text(**child)).count();
         self.nodes[id].children.drain(..from);
-        // An empty one shows, too: as `<a></a>`.
+        // Add a node even for empty text, so that the element is written as `<a></a>`.
         let child = self.add(Kind::Text(text.to_string()));
         self.insert(id, 0, child);
     }
 
-    /// All text below a node, as XPath sees it.
+    /// Returns the XPath string value of a node.
     pub fn string(&self, id: Id) -> String {
         match &self.nodes[id].kind {
             Kind::Text(text) | Kind::Cdata(text) | Kind::Comment(text) => text.clone(),
@@ -192,18 +193,18 @@ impl Tree {
         }
     }
 
-    /// A new node, not in the document yet.
+    /// Creates an unattached node.
     pub(crate) fn add(&mut self, kind: Kind) -> Id {
         self.nodes.push(Node { kind, parent: None, children: Vec::new() });
         self.nodes.len() - 1
     }
 
-    /// A new element.
+    /// Creates an unattached element.
     pub fn add_element(&mut self, name: Name) -> Id {
         self.add(Kind::Element { name, spaces: Vec::new(), attributes: Vec::new() })
     }
 
-    /// Puts a node among the children of another.
+    /// Inserts `child` at index `at` among the children of `parent`.
     pub fn insert(&mut self, parent: Id, at: usize, child: Id) {
         self.nodes[child].parent = Some(parent);
         self.nodes[parent].children.insert(at, child);
@@ -215,7 +216,7 @@ impl Tree {
         }
     }
 
-    /// Puts a node behind the last child of another.
+    /// Appends `child` to the children of `parent`.
     pub(crate) fn append(&mut self, parent: Id, child: Id) {
         self.insert(parent, self.nodes[parent].children.len(), child);
     }
@@ -231,7 +232,7 @@ impl Tree {
         copy
     }
 
-    /// Takes an element out, with the text that follows it.
+    /// Removes an element together with its tail text.
     pub(crate) fn remove(&mut self, id: Id) {
         let Some(parent) = self.nodes[id].parent.take() else { return };
         let siblings = &self.nodes[parent].children;
@@ -240,7 +241,8 @@ impl Tree {
         self.nodes[parent].children.drain(at..=at + tail);
     }
 
-    /// Gives an element and its descendants the default namespace in scope at `place`, where they have no namespace, prefix or declaration.
+    /// Gives an element and its descendants the default namespace in scope at `place`, if they have
+    /// no namespace, prefix or declaration of their own.
     pub(crate) fn settle_in(&mut self, id: Id, place: Id) {
         let own = self.space(place, "");
         if let Kind::Element { name, spaces, .. } = &mut self.nodes[id].kind
@@ -253,10 +255,10 @@ impl Tree {
         self.nodes[id].children.clone().into_iter().for_each(|child| self.settle_in(child, place));
     }
 
-    /// The namespace that a prefix stands for at an element.
+    /// Resolves a prefix to its namespace in the scope of an element.
     fn space(&self, id: Id, prefix: &str) -> Option<String> {
         if prefix == "xml" {
-            return Some(XML.to_string());
+            return Some(XML_NAMESPACE.to_string());
         }
         let mut at = Some(id);
         while let Some(id) = at {
@@ -320,7 +322,8 @@ impl Tree {
         format!("{}/{own}{}", self.place(parent), number.unwrap_or_default())
     }
 
-    /// The document as text, with a declaration; `pretty` puts elements on lines of their own where no text stands beside them.
+    /// Serialises the document, with an XML declaration. If `pretty` is true, elements without
+    /// sibling text go on their own lines.
     pub fn write(&self, pretty: bool) -> String {
         let mut out = format!("{}\n", self.declaration.as_deref().unwrap_or("<?xml version='1.0' encoding='UTF-8'?>"));
         let ends = if pretty { "\n" } else { "" };
@@ -331,7 +334,7 @@ impl Tree {
         for (at, child) in self.nodes[0].children.iter().enumerate() {
             if !pretty {
                 let gap = self.gaps.get(child).map_or("", String::as_str);
-                // The first begins a line already.
+                // The first node is already at the start of a line.
                 out.push_str(if at == 0 { gap.strip_prefix('\n').unwrap_or(gap) } else { gap });
             }
             let after = self.nodes[0].children[..at].contains(&root);

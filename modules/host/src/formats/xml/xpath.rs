@@ -1,50 +1,52 @@
-//! XPath 1.0: expressions as trees. Variables and functions of extensions are refused.
+//! Parses XPath 1.0 expressions into syntax trees. Variables and extension functions are not
+//! supported.
+//!
 //! Source: <https://www.w3.org/TR/1999/REC-xpath-19991116/>.
 
 use super::tree::is_name;
 
-/// How deep expressions may stand in one another.
-const DEPTH: usize = 60;
+/// The maximum nesting depth of expressions.
+const MAX_DEPTH: usize = 60;
 
-/// An expression.
+/// An XPath expression.
 #[derive(Debug, Clone, PartialEq)]
 #[expect(missing_docs, reason = "the words are those of XPath")]
 pub enum Expression {
     Text(String),
     Number(f64),
     Path(Path),
-    /// An expression's nodes, filtered, and where to go from there.
+    /// A filter expression: a primary expression, its predicates, and a relative path.
     Filter(Box<Expression>, Vec<Expression>, Path),
     Call(String, Vec<Expression>),
     Binary(&'static str, Box<Expression>, Box<Expression>),
     Minus(Box<Expression>),
 }
 
-/// Where to go, step by step.
+/// A location path.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Path {
-    /// Whether it begins at the document.
+    /// True if the path starts at the document node.
     pub absolute: bool,
-    /// Its steps.
+    /// The location steps.
     pub steps: Vec<Step>,
 }
 
-/// One step of a path.
+/// One location step.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Step {
-    /// Where it goes.
+    /// The axis to search.
     pub axis: Axis,
-    /// What it takes there.
+    /// The node test.
     pub test: Test,
-    /// What must hold of it.
+    /// The predicates that selected nodes must satisfy.
     pub predicates: Vec<Expression>,
 }
 
-/// What a step takes of the nodes on its axis.
+/// A node test.
 #[derive(Debug, Clone, PartialEq)]
 #[expect(missing_docs, reason = "the words are those of XPath")]
 pub enum Test {
-    /// Elements or attributes, by prefix and local name; `*` is any.
+    /// Matches elements or attributes by prefix and local name. `*` matches any.
     Name(String, String),
     Node,
     Text,
@@ -52,7 +54,7 @@ pub enum Test {
     Instruction(Option<String>),
 }
 
-/// Where a step goes.
+/// An XPath axis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the words are those of XPath")]
 pub enum Axis {
@@ -91,7 +93,7 @@ impl Step {
     }
 }
 
-/// Operators, those that bind least first; all bind to the left.
+/// The binary operators, from lowest to highest precedence. All are left-associative.
 const OPERATORS: [&[&str]; 7] = [&["or"], &["and"], &["=", "!="], &["<", "<=", ">", ">="], &["+", "-"], &["*", "div", "mod"], &["|"]];
 
 const SIGNS: [&str; 22] =
@@ -105,10 +107,10 @@ enum Token {
     Number(f64),
 }
 
-/// Reads an expression.
+/// Parses an XPath expression.
 ///
 /// # Errors
-/// What is wrong with it.
+/// Returns a description of the syntax error.
 pub fn parse(text: &str) -> Result<Expression, String> {
     let mut parser = Parser { tokens: tokens(text)?, at: 0, depth: 0 };
     let found = parser.binary(0)?;
@@ -185,12 +187,12 @@ impl Parser {
     /// Parses an expression whose binary operators have at least the precedence `level`, an index into `OPERATORS`.
     fn binary(&mut self, level: usize) -> Result<Expression, String> {
         let Some(operators) = OPERATORS.get(level) else { return self.operand() };
-        // `-` binds weaker than `|` alone.
+        // Only `|` binds tighter than unary minus.
         if level + 1 == OPERATORS.len() && self.take("-") {
             return Ok(Expression::Minus(Box::new(self.binary(level)?)));
         }
         self.depth += usize::from(level == 0);
-        if self.depth > DEPTH {
+        if self.depth > MAX_DEPTH {
             return Err("it is nested too deep".into());
         }
         let mut left = self.binary(level + 1)?;
@@ -265,7 +267,7 @@ impl Parser {
         matches!(self.tokens.get(self.at + ahead), Some(Token::Word(_) | Token::Sign("*" | "@" | "." | "..")))
     }
 
-    /// The steps that follow, each after its slash.
+    /// Parses the remaining steps of a path, each introduced by `/` or `//`.
     fn steps(&mut self, path: &mut Path) -> Result<(), String> {
         loop {
             if self.take("//") {
@@ -336,7 +338,8 @@ impl Parser {
     }
 }
 
-/// Returns true if `word` names an XPath node type, such as `text` or `comment`, and so is no function.
+/// Returns true if `word` names an XPath node type, such as `text` or `comment`, and so is not a
+/// function.
 fn is_node_type(word: &str) -> bool {
     ["text", "comment", "node", "processing-instruction"].contains(&word)
 }

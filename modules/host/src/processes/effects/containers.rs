@@ -1,4 +1,5 @@
-//! What Docker's program and its kin may leave on a host: containers see none of its files but those that they are given.
+//! Estimates what Docker and compatible CLIs may create on a host. Containers can reach only the
+//! host paths that are mounted into them.
 
 use super::CommandEffects;
 use std::path::Path;
@@ -26,16 +27,16 @@ pub(super) fn left_by(words: &[&str], folder: &Path) -> CommandEffects {
             for (at, word) in words.iter().enumerate() {
                 let next = || words.get(at + 1).copied().unwrap_or_default();
                 match *word {
-                    "-v" | "--volume" => volume(next(), folder, &mut left),
-                    "--mount" => mount(next(), folder, &mut left),
+                    "-v" | "--volume" => add_volume(next(), folder, &mut left),
+                    "--mount" => add_mount(next(), folder, &mut left),
                     _ => {
-                        word.strip_prefix("--volume=").into_iter().for_each(|given| volume(given, folder, &mut left));
-                        word.strip_prefix("--mount=").into_iter().for_each(|given| mount(given, folder, &mut left));
+                        word.strip_prefix("--volume=").into_iter().for_each(|given| add_volume(given, folder, &mut left));
+                        word.strip_prefix("--mount=").into_iter().for_each(|given| add_mount(given, folder, &mut left));
                     }
                 }
             }
         }
-        // What it was given when it was made is not told here.
+        // The container's mounts were set when it was created, and are not visible in this command.
         "exec" | "start" | "restart" | "up" | "deploy" => left.starts = true,
         "build" | "pull" | "push" | "tag" | "stop" | "kill" | "rm" | "rmi" | "rename" | "wait" | "pause" | "unpause" | "connect"
         | "disconnect" | "prune" | "down" => {}
@@ -46,7 +47,7 @@ pub(super) fn left_by(words: &[&str], folder: &Path) -> CommandEffects {
 
 /// Adds the host path of a writable `-v SOURCE:TARGET[:OPTIONS]` to the effects `left`. A source without a `/` is a named volume and is
 /// ignored.
-fn volume(given: &str, folder: &Path, left: &mut CommandEffects) {
+fn add_volume(given: &str, folder: &Path, left: &mut CommandEffects) {
     let mut parts = given.split(':');
     let (source, _, options) = (parts.next().unwrap_or_default(), parts.next(), parts.next().unwrap_or_default());
     if source.contains(['/', '$']) && !options.split(',').any(|option| option == "ro") {
@@ -55,7 +56,7 @@ fn volume(given: &str, folder: &Path, left: &mut CommandEffects) {
 }
 
 /// Adds the host path of a writable `--mount type=bind,source=/x,target=/y[,readonly]` to the effects `left`.
-fn mount(given: &str, folder: &Path, left: &mut CommandEffects) {
+fn add_mount(given: &str, folder: &Path, left: &mut CommandEffects) {
     let options: Vec<&str> = given.split(',').collect();
     let source = options.iter().find_map(|option| option.strip_prefix("src=").or_else(|| option.strip_prefix("source=")));
     let is_read_only = options.iter().any(|option| matches!(*option, "ro" | "readonly" | "ro=true" | "readonly=true"));

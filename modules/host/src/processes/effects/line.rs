@@ -1,14 +1,15 @@
-//! Lines for a shell: what all that they run may leave, and the files into which they write.
+//! Estimates the effects of a shell command line: those of its commands, plus the files that it
+//! redirects output to.
 
 use super::CommandEffects;
 use std::path::Path;
 
-/// What a line consists of.
+/// A token of a shell command line.
 enum Part {
     Word(String),
-    /// The next word is a file that is written.
+    /// An output redirection. The next word is the target file.
     Write,
-    /// Ends a command.
+    /// A command separator.
     End,
 }
 
@@ -26,7 +27,7 @@ pub(super) fn left_by(line: &str, folder: &Path) -> CommandEffects {
                 Part::End => {}
             }
         }
-        // Words of the shell around a command.
+        // Skip the shell keywords that precede a command.
         let around = |word: &String| matches!(word.as_str(), "if" | "then" | "else" | "elif" | "while" | "do" | "!" | "{");
         let words: Vec<String> = words.into_iter().skip_while(around).collect();
         match words.first().map(String::as_str) {
@@ -49,7 +50,7 @@ fn parts(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<Par
     while let Some(c) = rest.chars().next() {
         let after = &rest[c.len_utf8()..];
         if let Some(tail) = rest.strip_prefix("&>").or_else(|| rest.strip_prefix('>')) {
-            // The number before it belongs to it.
+            // A preceding number is the redirection's file descriptor.
             parts.extend(word.take().filter(|word| !word.chars().all(|c| c.is_ascii_digit())).map(Part::Word));
             rest = match tail.strip_prefix('&') {
                 Some(other) => other.trim_start_matches(|c: char| c.is_ascii_digit() || c == '-'),
@@ -74,7 +75,7 @@ fn parts(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<Par
                 rest = &after[next.len_utf8()..];
             }
             '$' if after.starts_with('(') => {
-                rest = substituted(after, folder, left)?;
+                rest = command_substitution(after, folder, left)?;
                 word.get_or_insert_default().push('$');
             }
             '`' | '(' | ')' => return None,
@@ -94,7 +95,8 @@ fn parts(line: &str, folder: &Path, left: &mut CommandEffects) -> Option<Vec<Par
     Some(parts)
 }
 
-/// Appends the text up to the closing `"` to `word` and returns the rest of the line; `None` if the quote is unclosed or holds a backtick.
+/// Appends the text up to the closing `"` to `word` and returns the rest of the line. Returns
+/// `None` if the quote is unclosed or contains a backtick.
 fn double_quoted<'a>(mut rest: &'a str, word: &mut String, folder: &Path, left: &mut CommandEffects) -> Option<&'a str> {
     loop {
         let c = rest.chars().next()?;
@@ -103,7 +105,7 @@ fn double_quoted<'a>(mut rest: &'a str, word: &mut String, folder: &Path, left: 
             '"' => return Some(rest),
             '`' => return None,
             '$' if rest.starts_with('(') => {
-                rest = substituted(rest, folder, left)?;
+                rest = command_substitution(rest, folder, left)?;
                 word.push('$');
             }
             '\\' => {
@@ -118,7 +120,7 @@ fn double_quoted<'a>(mut rest: &'a str, word: &mut String, folder: &Path, left: 
 
 /// Adds the effects of the command substitution `(LINE)` that starts `text` to `left`, and returns the text after it; `None` if it is
 /// unclosed.
-fn substituted<'a>(text: &'a str, folder: &Path, left: &mut CommandEffects) -> Option<&'a str> {
+fn command_substitution<'a>(text: &'a str, folder: &Path, left: &mut CommandEffects) -> Option<&'a str> {
     let mut depth = 0;
     for (at, c) in text.char_indices() {
         depth += i32::from(c == '(') - i32::from(c == ')');

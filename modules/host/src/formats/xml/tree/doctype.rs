@@ -1,28 +1,29 @@
-//! What a document type declares in the document itself: its entities. Nothing is fetched from anywhere for them.
+//! Entities declared in a DOCTYPE's internal subset. External entities are never fetched.
 
 use super::{Reading, Tree, escaped};
 use std::cell::Cell;
 use std::collections::HashMap;
 use std::rc::Rc;
 
-/// How much text entities may become in one document, and how deep they may stand in one another.
-const MOST: usize = 8 << 20;
-const DEEPEST: usize = 20;
+/// Limits on entity expansion: the total size per document, and the nesting depth.
+const MAX_EXPANDED_BYTES: usize = 8 << 20;
+const MAX_ENTITY_DEPTH: usize = 20;
 
 /// The entities of a document.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Entities {
-    /// What each stands for; `None` of one whose text is elsewhere.
+    /// The replacement text of each entity, or `None` for an external entity.
     known: Rc<HashMap<String, Option<String>>>,
-    /// Whether more may be declared elsewhere: what is not known then is no mistake.
+    /// True if more entities may be declared externally, so that an unknown entity is not an error.
     more: bool,
-    /// How much text they have become, also within one another.
+    /// The total number of bytes expanded, including nested expansions.
     grown: Rc<Cell<usize>>,
-    /// In how many others the text stands that is read.
+    /// The entity nesting depth of the text being parsed.
     depth: usize,
 }
 
-/// A text with what `&…;` stands for, and how it is written if an entity of the document is in it.
+/// Text with its references expanded, plus its source spelling if it references one of the
+/// document's entities.
 pub(super) struct Resolved {
     pub(super) text: String,
     pub(super) written: Option<String>,
@@ -71,7 +72,7 @@ impl Entities {
         let value = value.trim();
         let quote = value.chars().next().filter(|c| matches!(c, '"' | '\''));
         let value = quote.and_then(|quote| value[1..].split(quote).next()).map(|value| {
-            // Numbers are read where it is declared, names where it is used.
+            // Character references are expanded at declaration, and entity references at use.
             let mut parts = value.split("&#");
             let first = parts.next().unwrap_or_default().to_string();
             parts.fold(first, |text, part| match part.split_once(';').and_then(|(digits, rest)| Some((number(digits)?, rest))) {
@@ -79,12 +80,12 @@ impl Entities {
                 None => format!("{text}&#{part}"),
             })
         });
-        // The first declaration counts.
+        // The first declaration wins.
         Rc::make_mut(&mut self.known).entry(name.to_string()).or_insert(value);
     }
 
-    /// Expands the character and entity references in text content, or in an attribute value if `attribute`, where entities may hold no
-    /// markup.
+    /// Expands the character and entity references in text content, or in an attribute value if
+    /// `attribute` is true. Entities in attribute values must not contain markup.
     pub(super) fn resolve(&self, raw: &str, attribute: bool) -> Result<Resolved, String> {
         self.resolve_at_depth(raw, attribute, self.depth)
     }
@@ -133,7 +134,7 @@ impl Entities {
             None => return Err(format!("Entity '{name}' not defined")),
         };
         self.grown.set(self.grown.get() + value.len());
-        if depth >= DEEPEST || self.grown.get() > MOST {
+        if depth >= MAX_ENTITY_DEPTH || self.grown.get() > MAX_EXPANDED_BYTES {
             return Err(format!("Entity '{name}' grows without end"));
         }
         let markup = value.contains('<');
@@ -143,7 +144,7 @@ impl Entities {
         if !markup {
             return Ok(self.resolve_at_depth(&value, attribute, depth + 1)?.text);
         }
-        // Elements that an entity brings along cannot be edited: only their text is seen.
+        // Elements inside an entity cannot be edited, so only their text is used.
         let inner = Entities { depth: depth + 1, ..self.clone() };
         let tree = Tree::parse_with(&format!("<x>{value}</x>"), Reading::default(), inner)?;
         Ok(tree.string(tree.root()))

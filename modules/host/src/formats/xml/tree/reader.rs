@@ -1,18 +1,18 @@
-//! Reads a document as libxml2 does.
+//! An XML parser that behaves like libxml2.
 
 use super::doctype::{Entities, Resolved};
 use super::*;
 
-/// A document on its way into a tree.
+/// The parser state.
 pub(super) struct Reader<'a> {
     text: &'a str,
     pub(super) at: usize,
     pub(super) tree: Tree,
-    /// The elements that are open, outermost first.
+    /// The stack of open elements, outermost first.
     open: Vec<Id>,
     reading: Reading,
     entities: Entities,
-    /// The blanks since the last node that stands beside the outermost element, or is it.
+    /// The whitespace since the last top-level node.
     gap: String,
 }
 
@@ -53,7 +53,8 @@ impl<'a> Reader<'a> {
     pub(super) fn document(&mut self) -> Result<(), String> {
         if self.rest().starts_with("<?xml") && self.rest()[5..].starts_with(char::is_whitespace) {
             let declaration = self.read_until("?>", "the declaration")?;
-            // It is written in UTF-8: what says so, or says nothing, stays.
+            // Output is always UTF-8, so keep the declaration only if it specifies UTF-8 or no
+            // encoding.
             let encoding = declaration.split_once("encoding").map(|(_, name)| name.to_ascii_lowercase());
             if encoding.is_none_or(|name| name.contains("utf-8")) {
                 self.tree.declaration = Some(format!("{declaration}?>"));
@@ -127,7 +128,8 @@ impl<'a> Reader<'a> {
         let Resolved { text, written } = self.entities.resolve(raw, false)?;
         self.at += length;
         let children = &self.tree.nodes[self.top()].children;
-        // Blanks that lay out a document: not those that are all an element holds, nor those beside text.
+        // Whitespace counts as formatting unless it is an element's only content or has sibling
+        // text.
         let between = match (children.first(), children.last()) {
             (Some(first), Some(last)) => !self.tree.is_text(*first) && !self.tree.is_text(*last),
             _ => !self.rest().starts_with("</"),
