@@ -1,4 +1,4 @@
-//! Module `acl`: entries of access control lists of files and directories.
+//! The `acl` module: manages access control list entries of files and directories.
 
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -22,25 +22,26 @@ crate::arguments! {
     pub struct Args {
         /// The file or directory.
         path ["name"]: PathBuf,
-        /// Whether the entry should be there; `query` only returns the list.
+        /// Whether the entry should exist. `query` only returns the current list.
         state: State = State::Query,
-        /// The user or group that the entry is about.
+        /// The user or group that the entry applies to.
         entity: String = String::new(),
-        /// What the entry is about.
+        /// The type of the entry.
         etype: Option<Etype>,
-        /// What is allowed: letters of `rwxX`, or `-`.
+        /// The permissions: any of the letters `rwxX`, or `-`.
         permissions: Option<String>,
-        /// The whole entry, as `setfacl` takes it: `[default:]user:name:rwx`.
+        /// The whole entry in `setfacl` syntax: `[default:]user:name:rwx`.
         entry: Option<String>,
-        /// The entry is what new files in the directory get.
+        /// If true, manage the directory's default ACL, which new files inherit.
         default: bool = false,
-        /// Everything in the directory too.
+        /// If true, also apply to everything in the directory.
         recursive ["recurse"]: bool = false,
-        /// Follow a link at the path.
+        /// If true, follow a symlink at `path`.
         follow: bool = true,
-        /// Whether the mask is computed anew: by `setfacl`'s own rules, always, or never.
+        /// When to recalculate the mask: by `setfacl`'s own rules (`default`), always (`mask`) or
+        /// never (`no_mask`).
         recalculate_mask: Mask = Mask::Default,
-        /// Lists of NFSv4, which this module does not know: `true` is refused.
+        /// Must be false: NFSv4 ACLs are not supported.
         use_nfsv4_acls: bool = false,
     }
 }
@@ -66,7 +67,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let option = if args.state == State::Present { "-m" } else { "-x" };
         let tested = host.query(&Command::new(words(args, &["--test", option, &entry])))?;
         let tested = tested.require("`setfacl` refuses the entry")?;
-        // Lists that stay as they are show as stars.
+        // `setfacl --test` prints `*` for an unchanged list.
         if tested.text().lines().any(|line| !line.trim_end().ends_with("*,*")) {
             let (before, after) = if args.state == State::Present { (None, Some(entry.clone())) } else { (Some(entry.clone()), None) };
             let change = Change::new(Action::Update, "acl", args.path.display().to_string()).field("entry", before, after);
@@ -74,7 +75,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
     }
     let listed = host.query(&Command::new(list(args)))?.text();
-    // Blank lines stand between files.
+    // Blank lines separate the files.
     let lines = listed.trim_end().lines().map(|line| Value::str(line.trim()));
     Ok(Outcome::new().with("acl", Value::list(lines)).with("msg", msg))
 }
@@ -112,7 +113,7 @@ fn entry(args: &Args) -> Result<String, ModuleError> {
             return wrong("'entry' MUST NOT be set when 'entity', 'etype' or 'permissions' are set.");
         }
         let prefix = if args.default && !entry.starts_with("default:") && !entry.starts_with("d:") { "default:" } else { "" };
-        // What goes is told without permissions: `[default:]user:name`.
+        // An entry to remove has no permissions: `[default:]user:name`.
         let parts = if entry.starts_with("default:") || entry.starts_with("d:") { 3 } else { 2 };
         let entry = if removes { entry.splitn(parts + 1, ':').take(parts).collect::<Vec<_>>().join(":") } else { entry.clone() };
         return Ok(format!("{prefix}{entry}"));

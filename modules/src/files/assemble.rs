@@ -1,4 +1,4 @@
-//! `assemble`: one file out of the fragments in a directory.
+//! The `assemble` module: builds one file from the fragments in a directory.
 
 use host::Host;
 use host::files::{Content, Desired, FileKind, Mode};
@@ -10,25 +10,27 @@ use std::path::PathBuf;
 
 crate::arguments! {
     pub struct Args {
-        /// The directory of the fragments, on the host.
+        /// The directory that contains the fragments. It is on the host unless `remote_src` is
+        /// false.
         src: PathBuf,
         /// The file to write.
         dest: PathBuf,
-        /// Keep the old file aside before replacing it.
+        /// If true, back up the file before replacing it.
         backup: bool = false,
-        /// What stands between two fragments.
+        /// A line to insert between fragments.
         delimiter: Option<String>,
-        /// Fragments are on the host.
+        /// If true, `src` is on the host. If false, it is on the controller.
         remote_src: bool = true,
         /// A regular expression that a fragment's name must match.
         regexp: Option<String>,
-        /// Leave out fragments whose name begins with a dot.
+        /// If true, skip fragments whose names begin with a dot.
         ignore_hidden: bool = false,
-        /// Decrypt vaulted fragments.
+        /// If true, decrypt Vault-encrypted fragments.
         decrypt: bool = true,
-        /// A command that must accept the new content before it is put in place; `%s` is its path.
+        /// A command that validates the new content before it is installed. `%s` is replaced with
+        /// the path of the file to check.
         validate: Option<String>,
-        /// The fragments of the controller, by path and SHA-256; set by `engine`.
+        /// The controller's fragments, by path and SHA-256. Set by `engine`.
         _tree: Option<Vec<Map>>,
     } with file attributes
 }
@@ -36,7 +38,7 @@ crate::arguments! {
 crate::module! {
     name: "assemble", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "Joins the files of a directory, in the order of their names, into one file.",
+    doc: "Concatenates the files in a directory, sorted by name, into one file.",
     examples: [r#"{"src": "/scratch/app.conf.d", "dest": "/scratch/app.conf", "regexp": "\\.conf$", "mode": "0644"}"#],
 }
 
@@ -57,7 +59,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         append(&mut out, &bytes, args.delimiter.as_deref());
     }
     let mut desired = Desired { follow: false, ..args.desired() };
-    // What takes a link's place is for the same people as what that led to.
+    // A file that replaces a symlink inherits the owner, group and mode of the link's target.
     if let Some(old) = host.files().stat_followed(&args.dest)?.filter(|_| rustix::process::geteuid().is_root()) {
         desired.owner.get_or_insert(old.uid.to_string());
         desired.group.get_or_insert(old.gid.to_string());
@@ -74,7 +76,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.describe(&args.dest, outcome)
 }
 
-/// The fragments with their names, in the order of these.
+/// Returns the fragments with their names, sorted by name.
 fn fragments(args: &Args, host: &mut Host) -> Result<Vec<(String, Content)>, ModuleError> {
     if let Some(tree) = &args._tree {
         let text = |item: &Map, key: &str| item.get(key).and_then(Value::as_str).map(str::to_string);
@@ -99,7 +101,8 @@ fn fragments(args: &Args, host: &mut Host) -> Result<Vec<(String, Content)>, Mod
     Ok(found)
 }
 
-/// Adds a fragment; each begins on a line of its own, and the delimiter stands on one between two of them.
+/// Appends a fragment, starting on a new line. The delimiter goes on its own line between
+/// fragments.
 fn append(out: &mut Vec<u8>, fragment: &[u8], delimiter: Option<&str>) {
     let end_line = |out: &mut Vec<u8>| {
         if !out.is_empty() && !out.ends_with(b"\n") {
@@ -112,7 +115,7 @@ fn append(out: &mut Vec<u8>, fragment: &[u8], delimiter: Option<&str>) {
     }
     end_line(out);
     if let Some(delimiter) = delimiter {
-        // As in Ansible, `\n` and its like in a delimiter are escapes.
+        // As in Ansible, `\n` and `\t` in a delimiter are escape sequences.
         let text = delimiter.replace("\\n", "\n").replace("\\t", "\t");
         out.extend(byte_text::restored(&text));
         end_line(out);

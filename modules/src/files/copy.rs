@@ -1,4 +1,5 @@
-//! `copy`: a file or a tree from the controller, from the task itself, or from elsewhere on the host.
+//! The `copy` module: copies a file or directory tree from the controller or from elsewhere on the
+//! host, or writes inline content.
 
 mod tree;
 
@@ -17,12 +18,12 @@ use std::io::Write;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
-/// A mode, or the one that the original has.
+/// An explicit mode, or the source's mode.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CopyMode {
-    /// As the original.
+    /// Use the source's mode.
     Preserve,
-    /// This one.
+    /// Use this mode.
     Exactly(Mode),
 }
 
@@ -42,61 +43,70 @@ impl FromValue for CopyMode {
 
 crate::arguments! {
     pub struct Args {
-        /// Where the file goes. If it ends with `/` or is a directory, the file goes into it under its own name.
+        /// The destination path. If it ends with `/` or is a directory, the file is copied into it
+        /// under its own name.
         dest: PathBuf,
-        /// The file or directory to copy: on the controller, or on the host with `remote_src`. A directory that ends with `/`
-        /// gives its content, otherwise itself.
+        /// The file or directory to copy, on the controller or, with `remote_src`, on the host. If
+        /// a directory ends with `/`, only its contents are copied; otherwise the directory itself
+        /// is.
         src: Option<String>,
         /// The file's content, instead of `src`. Dictionaries and lists are written as JSON.
         content: Option<Value>,
-        /// Keep the old file aside before replacing it.
+        /// If true, back up the file before replacing it.
         backup: bool = false,
-        /// Replace a file whose content differs; otherwise only make it when it is not there.
+        /// If true, replace a file whose content differs. If false, only create the file if it is
+        /// missing.
         force ["thirsty"]: bool = true,
-        /// `src` is on the host.
+        /// If true, `src` is on the host.
         remote_src: bool = false,
-        /// SHA-1 that the content must have.
+        /// The expected SHA-1 of the content.
         checksum: Option<String>,
-        /// A command that must accept the new content before it is put in place; `%s` is its path.
+        /// A command that validates the new content before it is installed. `%s` is replaced with
+        /// the path of the file to check.
         validate: Option<String>,
-        /// Permissions of directories that are made.
+        /// The permissions of created directories.
         directory_mode: Option<Mode>,
-        /// Write to the target of `dest` if that is a link, instead of replacing the link.
+        /// If true and `dest` is a symlink, write to its target instead of replacing the link.
         follow: bool = false,
-        /// Follow links inside `src`; unless given, those of the controller are followed and those of the host stay links.
+        /// If true, follow symlinks inside `src`. By default, symlinks on the controller are
+        /// followed and symlinks on the host are copied as links.
         local_follow: Option<bool>,
-        /// Decrypt a vaulted `src`.
+        /// If true, decrypt a Vault-encrypted `src`.
         decrypt: bool = true,
-        /// Permissions: octal as text (`"0644"`), symbolic (`u+rwx,g-w`), or `preserve` for those of the original.
+        /// The permissions: an octal string (`"0644"`), a symbolic mode (`u+rwx,g-w`), or
+        /// `preserve` to use the source's.
         mode: Option<CopyMode>,
-        /// Name or number of the user who owns it.
+        /// The owner, as a name or UID.
         owner: Option<String>,
-        /// Name or number of the group that owns it.
+        /// The group, as a name or GID.
         group: Option<String>,
-        /// User part of the SELinux context; without effect where SELinux is not.
+        /// The user part of the SELinux context. Ignored on hosts without SELinux.
         seuser: Option<String>,
-        /// Role part of the SELinux context; without effect where SELinux is not.
+        /// The role part of the SELinux context. Ignored on hosts without SELinux.
         serole: Option<String>,
-        /// Type part of the SELinux context; without effect where SELinux is not.
+        /// The type part of the SELinux context. Ignored on hosts without SELinux.
         setype: Option<String>,
-        /// Level part of the SELinux context; without effect where SELinux is not.
+        /// The level part of the SELinux context. Ignored on hosts without SELinux.
         selevel: Option<String>,
-        /// Attributes as `chattr` sets them: letters after `+`, `-` or `=`; without a sign these and no others.
+        /// File attributes in `chattr` syntax: letters after `+`, `-` or `=`. Without an operator,
+        /// exactly these attributes are set.
         attributes ["attr"]: Option<Flags>,
-        /// Writes a file where it stands if it cannot be replaced at once, as where a container engine has mounted it; else
-        /// `ANSIBLE_UNSAFE_WRITES`. A failure meanwhile leaves half of it.
+        /// If true, write the file in place if it cannot be replaced atomically, e.g. because a
+        /// container engine has mounted it. This is unsafe: a failure can leave the file half
+        /// written. Defaults to `ANSIBLE_UNSAFE_WRITES`.
         unsafe_writes: Option<bool>,
-        /// Set by the program: what the content to write is called.
+        /// The hash of the content to write. Set by `engine`.
         blob as "_blob": Option<String>,
-        /// Set by the program: the name of the file beneath a directory.
+        /// The file name to use if `dest` is a directory. Set by `engine`.
         source_name as "_source_name": Option<String>,
-        /// Set by the program: what a directory holds, each with `path`, `kind` (`file`, `directory`, `link`), and `blob`, `mode`, `target`.
+        /// A directory's entries, each with `path`, `kind` (`file`, `directory` or `link`), and
+        /// `blob`, `mode` or `target`. Set by `engine`.
         tree as "_tree": Option<Vec<Map>>,
-        /// Set by the program: the same as a listing.
+        /// A directory's entries as a listing. Set by `engine`.
         listing as "_listing": Option<Listing>,
-        /// Set by the program: the mode that the original has.
+        /// The source's mode. Set by `engine`.
         source_mode as "_mode": Option<Mode>,
-        /// Set by the program: whether the content must not be shown.
+        /// True if the content must not be shown. Set by `engine`.
         secret as "_secret": bool = false,
     }
 }
@@ -138,7 +148,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
 }
 
-/// JSON as Python writes it on one line: a space after commas and colons.
+/// Formats JSON on one line as Python does, with a space after commas and colons.
 struct Spaced;
 
 impl Formatter for Spaced {
@@ -171,8 +181,8 @@ fn ends_with_slash(path: &Path) -> bool {
     path.as_os_str().as_bytes().ends_with(b"/")
 }
 
-/// Returns the path that a single file is written to: `dest`, or `name` beneath it if it is a directory. Creates the directories that a
-/// trailing slash asks for.
+/// Returns the path that a single file is written to: `dest`, or `name` beneath it if it is a
+/// directory. Creates missing directories if `dest` has a trailing slash.
 fn resolve_dest(args: &Args, host: &mut Host, name: Option<&str>) -> Result<PathBuf, ModuleError> {
     let is_directory = host.files().stat_followed(&args.dest)?.is_some_and(|stat| stat.kind == FileKind::Directory);
     if !is_directory && !ends_with_slash(&args.dest) {
@@ -210,7 +220,7 @@ fn followed(args: &Args, host: &mut Host, path: PathBuf) -> Result<PathBuf, Modu
     }
 }
 
-/// The attributes of directories made on the way.
+/// Returns the attributes for created directories.
 fn directories(args: &Args) -> Desired {
     Desired {
         entry: Some(Entry::Directory),
@@ -274,11 +284,12 @@ fn copy_one_file(
     {
         return Err(ModuleError::failed(format!("{} is a directory, a file cannot take its place", dest.display())));
     }
-    // Asked for one by one below: a large file is read once for both. What speaks against reading it is said there.
+    // Compute both digests now, so that a large file is read only once. Read errors are reported
+    // below, where the digests are used.
     if !host.unseen {
         let _ = host.files().digests(&dest, &[digest::CONTENT, "sha1"]);
     }
-    // Where `follow` leads is the path by now.
+    // `dest` has already been resolved if `follow` is set.
     let desired = Desired { follow: false, ..attributes(args, original) };
     let kept = host.edit(&dest, content, desired, args.backup, args.validate.as_deref())?;
     outcome = host.with_copy(outcome, kept);
@@ -286,7 +297,8 @@ fn copy_one_file(
     if !host.changes().iter().any(writes) {
         outcome = outcome.with("path", dest.display().to_string());
     }
-    // To tell them takes longer than to write the file.
+    // Computing the digests takes longer than writing the file, so skip them if the result is
+    // unused.
     let outcome = if host.unseen { outcome } else { with_digests(host, &dest, outcome)? };
     host.describe(&dest, outcome)
 }
@@ -296,15 +308,16 @@ fn with_digests(host: &mut Host, path: &Path, outcome: Outcome) -> Result<Outcom
     let (fields, algorithms) = (["checksum", "md5sum"], ["sha1", "md5"]);
     let wanted = if host.changed() { 2 } else { 1 };
     let digests = match host.files().digests(path, &algorithms[..wanted]) {
-        // What is too much for a plan to be sent.
+        // The content is too large to be sent for a plan.
         Err(ModuleError::Unknown(why)) => vec![Value::unknown(why); wanted],
         found => found?.into_iter().flatten().map(Value::from).collect(),
     };
     Ok(fields.into_iter().zip(digests).fold(outcome, |outcome, (field, digest)| outcome.with(field, digest)))
 }
 
-/// Refuses to copy a directory to a place inside of it: the copy would be copied too, deeper each time.
-fn refuse_within(host: &mut Host, source: &Path, dest: &Path) -> Result<(), ModuleError> {
+/// Refuses to copy a directory into itself, because each run would copy the previous copy one level
+/// deeper.
+fn refuse_copy_into_itself(host: &mut Host, source: &Path, dest: &Path) -> Result<(), ModuleError> {
     let (from, to) = (host.files().followed(source)?, host.files().followed(dest)?);
     if to == from || !to.starts_with(&from) {
         return Ok(());
@@ -319,7 +332,7 @@ fn copy_remote_src(args: &Args, host: &mut Host, src: &str) -> Result<Outcome, M
         return Err(Failure::new(format!("Source {src} not found")).hint("with `remote_src: true`, `src` is a path on the host").into());
     };
     if stat.kind == FileKind::Directory {
-        refuse_within(host, &path, &args.dest)?;
+        refuse_copy_into_itself(host, &path, &args.dest)?;
     }
     let name = path.file_name().map(|name| name.to_string_lossy().into_owned());
     if !matches!(stat.kind, FileKind::Directory | FileKind::File) {

@@ -1,4 +1,4 @@
-//! `file`: files, directories and links, and their attributes.
+//! The `file` module: manages files, directories and links, and their attributes.
 
 use host::Host;
 use host::files::edit::whole_file::normal;
@@ -26,27 +26,32 @@ crate::arguments! {
     pub struct Args {
         /// The path to manage.
         path ["dest", "name"]: PathBuf,
-        /// What should be there: `absent` removes (directories with what they hold), `directory` makes it and its parents,
-        /// `file` only sets attributes of a file that exists, `hard` and `link` link to `src`, `touch` makes an empty file or
-        /// renews its times. By default what is there, else `directory` with `recurse`, else `file`.
+        /// The desired state. `absent` removes the path, including a directory's contents.
+        /// `directory` creates a directory and its parents. `file` only sets the attributes of an
+        /// existing file. `hard` and `link` create a link to `src`. `touch` creates an empty file
+        /// or updates its timestamps. Defaults to the path's current state or, if it does not
+        /// exist, to `directory` with `recurse` and `file` without.
         state: Option<State>,
-        /// What a link leads to; relative to the link for `state: link`.
+        /// The link's target. For `state: link`, a relative path is relative to the link.
         src: Option<String>,
-        /// Set owner, group and mode of everything beneath a directory too.
+        /// If true, also set the owner, group and mode of everything beneath a directory.
         recurse: bool = false,
-        /// Make a link even when its target does not exist, or in the place of a file or an empty directory.
+        /// If true, create a link even if its target does not exist, or if it has to replace a file
+        /// or an empty directory.
         force: bool = false,
-        /// Whether attributes are set on the target of a link.
+        /// If true, set attributes on a symlink's target instead of the link.
         follow: bool = true,
-        /// `preserve`, `now` or a time in the format below; `now` by default for `touch`.
+        /// The modification time: `preserve`, `now`, or a time in `modification_time_format`.
+        /// Defaults to `now` for `touch`.
         modification_time: Option<String>,
-        /// How `modification_time` is written.
+        /// The `strptime` format of `modification_time`.
         modification_time_format: String = "%Y%m%d%H%M.%S".to_string(),
-        /// `preserve`, `now` or a time in the format below; `now` by default for `touch`.
+        /// The access time: `preserve`, `now`, or a time in `access_time_format`. Defaults to `now`
+        /// for `touch`.
         access_time: Option<String>,
-        /// How `access_time` is written.
+        /// The `strptime` format of `access_time`.
         access_time_format: String = "%Y%m%d%H%M.%S".to_string(),
-        /// Only tells whether the file looks binary, as `appears_binary`.
+        /// If true, only report whether the file looks binary, as `appears_binary`.
         _diff_peek: Option<bool>,
     } with file attributes
 }
@@ -54,7 +59,7 @@ crate::arguments! {
 crate::module! {
     name: "file", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "Makes, removes and links files and directories, and sets their owner, group and mode.",
+    doc: "Creates, removes and links files and directories, and sets their owner, group and mode.",
     examples: [
         r#"{"path": "/scratch/etc/loom/keys", "state": "directory", "mode": "0750"}"#,
         r#"{"path": "/scratch/stamp", "state": "touch", "mode": "u=rw,go=", "modification_time": "preserve", "access_time": "preserve"}"#,
@@ -123,17 +128,18 @@ fn peek(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.describe(&path, Outcome::new().with("path", lossless_path(&args.path)).with("appears_binary", binary))
 }
 
-/// The most paths that are listed of a directory that goes.
-const LISTED: usize = 10_000;
+/// The maximum number of paths listed in the diff of a removed directory.
+const MAX_LISTED_PATHS: usize = 10_000;
 
-/// Lists the `directories` and `files` beneath a directory for the diff, stopping once past `LISTED`; `None` if the path is no directory.
+/// Lists the `directories` and `files` beneath a directory for the diff, stopping once past
+/// `MAX_LISTED_PATHS`. Returns `None` if the path is not a directory.
 fn list_tree(host: &mut Host, path: &Path) -> Result<Option<Value>, ModuleError> {
     if host.files().stat(path)?.is_none_or(|stat| stat.kind != FileKind::Directory) {
         return Ok(None);
     }
     let (mut directories, mut files, mut pending) = (Vec::new(), Vec::new(), vec![path.to_path_buf()]);
     while let Some(dir) = pending.pop() {
-        // What cannot be read shows when it is removed.
+        // Ignore read errors here; the removal reports them.
         for name in host.files().names(&dir).ok().flatten().unwrap_or_default() {
             let path = dir.join(name);
             let is_directory = host.files().stat(&path)?.is_some_and(|stat| stat.kind == FileKind::Directory);
@@ -143,7 +149,7 @@ fn list_tree(host: &mut Host, path: &Path) -> Result<Option<Value>, ModuleError>
                 pending.push(path);
             }
         }
-        if directories.len() + files.len() > LISTED {
+        if directories.len() + files.len() > MAX_LISTED_PATHS {
             break;
         }
     }
@@ -196,7 +202,7 @@ fn kind_word(stat: &Stat) -> &'static str {
     }
 }
 
-/// The attributes declared, with the times that the task wants set.
+/// Returns the attributes and timestamps that the task asks for.
 fn desired(args: &Args, touch: bool) -> Result<Desired, ModuleError> {
     let default = if touch { "now" } else { "preserve" };
     let time = |given: &Option<String>, format: &str| match given.as_deref().unwrap_or(default) {
@@ -211,7 +217,8 @@ fn desired(args: &Args, touch: bool) -> Result<Desired, ModuleError> {
     Ok(Desired { follow: args.follow, times: (access, modification), ..args.desired() })
 }
 
-/// Parses a UTC time in a `strptime` format of `%Y %m %d %H %M %S %%` into seconds since 1970; `None` if it does not fit.
+/// Parses a UTC time in a `strptime` format with `%Y %m %d %H %M %S %%` into seconds since the Unix
+/// epoch. Returns `None` if it does not match.
 fn parse_time(text: &str, format: &str) -> Option<f64> {
     let (mut year, mut rest) = ([1970i64, 1, 1, 0, 0, 0], text);
     let mut chars = format.chars();
@@ -233,7 +240,7 @@ fn parse_time(text: &str, format: &str) -> Option<f64> {
             }
             _ => return None,
         };
-        // As in C, all but the year may go without their leading zero.
+        // As in C, every field except the year may omit its leading zero.
         let found = rest.bytes().take(digits).take_while(u8::is_ascii_digit).count();
         let digits = if slot == 0 { digits } else { found };
         year[slot] = rest.get(..digits)?.parse().ok()?;
@@ -258,7 +265,7 @@ fn directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let attributes = desired(args, false)?;
     let made = Desired { entry: Some(Entry::Directory), ..attributes.clone() };
-    // Parents that are missing get the same attributes, as in Ansible.
+    // Missing parents get the same attributes, as in Ansible.
     let mut missing = Vec::new();
     for parent in path.ancestors().skip(1).filter(|p| !p.as_os_str().is_empty()) {
         if host.files().stat_followed(parent)?.is_some() {
@@ -271,7 +278,7 @@ fn directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     host.files().converge(&path, &made)?;
     if args.recurse {
-        host.untracked(|host| beneath(host, &path, &attributes, args.follow, &mut BTreeSet::new()))?;
+        host.untracked(|host| set_attributes_recursively(host, &path, &attributes, args.follow, &mut BTreeSet::new()))?;
         let all = [args.owner.clone(), args.group.clone(), args.mode.as_ref().map(Mode::shown)];
         let all: Vec<String> = all.into_iter().flatten().collect();
         if !all.is_empty() {
@@ -281,8 +288,8 @@ fn directory(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.describe(&path, Outcome::new().with("path", lossless_path(&path)))
 }
 
-/// Sets attributes of all that a directory holds; `seen` stops links that lead back.
-fn beneath(host: &mut Host, dir: &Path, desired: &Desired, follow: bool, seen: &mut BTreeSet<PathBuf>) -> Result<(), ModuleError> {
+/// Recursively sets the attributes of a directory's contents. `seen` guards against symlink loops.
+fn set_attributes_recursively(host: &mut Host, dir: &Path, desired: &Desired, follow: bool, seen: &mut BTreeSet<PathBuf>) -> Result<(), ModuleError> {
     if !seen.insert(dir.to_path_buf()) {
         return Ok(());
     }
@@ -294,7 +301,7 @@ fn beneath(host: &mut Host, dir: &Path, desired: &Desired, follow: bool, seen: &
             if !follow {
                 continue;
             }
-            // Whoever may place a link here would be given what it leads to.
+            // Following another user's symlink would let that user gain access to its target.
             if let Some(lure) = host.files().lure(&path, true)? {
                 let (link, target) = (lure.link.display(), lure.target.display());
                 host.warn(format!("{link} is not followed: the link is another user's, and {target}, to which it leads, is not"));
@@ -304,12 +311,12 @@ fn beneath(host: &mut Host, dir: &Path, desired: &Desired, follow: bool, seen: &
             let Some(leads_to) = host.files().stat(&target)? else { continue };
             host.files().converge(&target, desired)?;
             if leads_to.kind == FileKind::Directory {
-                beneath(host, &target, desired, follow, seen)?;
+                set_attributes_recursively(host, &target, desired, follow, seen)?;
             }
         } else {
             host.files().converge(&path, desired)?;
             if stat.kind == FileKind::Directory {
-                beneath(host, &path, desired, follow, seen)?;
+                set_attributes_recursively(host, &path, desired, follow, seen)?;
             }
         }
     }
@@ -348,8 +355,8 @@ fn touch(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.describe(&args.path, Outcome::new().with("dest", lossless_path(&args.path)))
 }
 
-/// Refuses to put a link in the place of something else, unless forced.
-fn replaceable(args: &Args, host: &mut Host, there: Option<&Stat>) -> Result<(), ModuleError> {
+/// Refuses to replace a file or directory with a symlink, unless `force` is set.
+fn require_replaceable(args: &Args, host: &mut Host, there: Option<&Stat>) -> Result<(), ModuleError> {
     let Some(stat) = there.filter(|stat| stat.kind != FileKind::Link) else {
         return Ok(());
     };
@@ -373,12 +380,12 @@ fn link(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, Mo
     let base = if is_directory { args.path.as_path() } else { args.path.parent().unwrap_or(Path::new("/")) };
     let leads_to = normal(&base.join(&src));
     let guessed = host.taken();
-    // What may still come is taken for being there: apply fails if it is not.
+    // Assume that a target which an earlier task may create exists. The apply fails if it does not.
     if !args.force && args.src.is_some() && host.files().stat_followed(&leads_to)?.is_none() && host.taken() == guessed {
         let message = format!("src file does not exist, use 'force=yes' if you really want to create the link: {}", shown(&leads_to));
         return Err(Failure::new(message).with("path", lossless_path(&args.path)).with("src", src.as_str()).into());
     }
-    replaceable(args, host, there.as_ref())?;
+    require_replaceable(args, host, there.as_ref())?;
     let mut outcome = Outcome::new().with("dest", lossless_path(&args.path)).with("src", src.as_str());
     let made = Desired { entry: Some(Entry::Link(PathBuf::from(&src))), ..Desired::default() };
     host.files().converge(&args.path, &made)?;
@@ -391,7 +398,7 @@ fn link(args: &Args, host: &mut Host, there: Option<Stat>) -> Result<Outcome, Mo
             shown(&args.path)
         ));
     } else if given {
-        // Linux keeps no mode for a link of its own.
+        // On Linux, a symlink has no mode of its own.
         let mode: Option<Mode> = attributes.mode.clone().filter(|_| args.follow);
         host.files().converge(&args.path, &Desired { mode, ..attributes })?;
     }

@@ -1,4 +1,4 @@
-//! Module `filesize`: files of a size, as swap or the ground of file systems.
+//! The `filesize` module: creates or resizes a file, e.g. for swap or a file system image.
 
 use crate::{arguments, module};
 use host::files::{Content, Desired, Entry, FileKind};
@@ -8,29 +8,32 @@ use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use std::path::{Path, PathBuf};
 
-/// What files are written in unless `blocksize` says otherwise.
-const BLOCK: u64 = 4096;
+/// The default for `blocksize`, in bytes.
+const DEFAULT_BLOCK_BYTES: u64 = 4096;
 
 arguments! {
     pub struct Args {
         /// The file.
         path: PathBuf,
-        /// Its size: a number of blocks, or with a unit: `10G` and `10GiB` by 1024, `10GB` by 1000.
+        /// The file size, as a number of blocks or with a unit. `10G` and `10GiB` use powers of
+        /// 1024; `10GB` uses powers of 1000.
         size: Value,
-        /// The size of the blocks that it is counted in; unless given 4096 bytes, or the unit of `size` where those do not fit.
+        /// The block size. Defaults to 4096 bytes, or to the unit of `size` if the size is not a
+        /// multiple of 4096.
         blocksize: Option<Value>,
-        /// Where what it holds comes from.
+        /// The file or device to read new content from.
         source: PathBuf = PathBuf::from("/dev/zero"),
-        /// Writes it anew, each time.
+        /// If true, discard the file's content and rewrite it on every run.
         force: bool = false,
-        /// Makes holes instead of zeros: they take no room until they are written to.
+        /// If true, create a sparse file, which uses no disk space until it is written to.
         sparse: bool = false,
     } with file attributes
 }
 
 module! {
     name: "filesize", collection: "community.general", aliases: [], effects: Local,
-    doc: "Files of a size, made longer or shorter where they stand, as for swap or for the ground of a file system.",
+    doc: "Creates a file of a given size, or grows or shrinks an existing file in place, e.g. for \
+          swap or a file system image.",
     examples: [r#"{"path": "/scratch/swapfile", "size": "1M", "mode": "0600"}"#, r#"{"path": "/scratch/disk", "size": "8TB", "sparse": true}"#],
 }
 
@@ -43,7 +46,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         FRACTION => invalid_size("blocksize", args.blocksize.as_ref(), "invalid blocksize value: bytes require an integer value"),
         why => invalid_size("blocksize", args.blocksize.as_ref(), why),
     })?;
-    let size = read(&args.size, given.unwrap_or(BLOCK)).map_err(|why| invalid_size("size", Some(&args.size), why))?;
+    let size = read(&args.size, given.unwrap_or(DEFAULT_BLOCK_BYTES)).map_err(|why| invalid_size("size", Some(&args.size), why))?;
     let block = given.unwrap_or_else(|| default_block_size(&args.size.to_string(), size));
     let path = host.resolve(&args.path)?;
     let there = host.files().stat(&path)?;
@@ -57,7 +60,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let shown = path.display().to_string();
     let empty = there.is_none().then(|| Entry::File(Content::of(Vec::new())));
     host.files().converge(&path, &Desired { entry: empty, ..args.desired() })?;
-    // A plan does not write what the file is to hold, only how much.
+    // A plan tracks only the file's size, not its content.
     let before = match host.remembered("sized file", &shown).and_then(|size| size.as_int()) {
         Some(planned) => planned as u64,
         None => there.as_ref().map_or(0, |stat| stat.size),
@@ -84,20 +87,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         ("blocks", Value::from(size / block)),
         ("blocksize", Value::from(block)),
         ("bytes", Value::from(size)),
-        ("iec", Value::from(human(size, 1024, "iB"))),
-        ("si", Value::from(human(size, 1000, "B"))),
+        ("iec", Value::from(format_size(size, 1024, "iB"))),
+        ("si", Value::from(format_size(size, 1000, "B"))),
     ]);
     let difference = size as i64 - before as i64;
     let outcome = host.describe(&path, outcome.with("path", shown).with("filesize", sizes).with("size_diff", difference))?;
     Ok(outcome.with("size", size))
 }
 
-/// Why something is no size.
+/// Error messages for invalid sizes.
 const UNREADABLE: &str = "invalid size: not a number with a unit";
 const NO_UNIT: &str = "invalid size unit";
 const FRACTION: &str = "byte is the smallest unit and requires an integer value";
 
-/// Returns the error for the argument `name`, whose value is no valid size.
+/// Returns the error for the argument `name`, whose value is not a valid size.
 fn invalid_size(name: &str, given: Option<&Value>, why: &str) -> ModuleError {
     let given = given.map(Value::to_string).unwrap_or_default();
     let failure = Failure::new(format!("{name}: `{given}` is no size: {why}")).with("msg", why);
@@ -138,14 +141,15 @@ fn steps(args: &Args, path: &Path, from: u64, size: u64, block: u64) -> Vec<Comm
     steps
 }
 
-/// Picks the block size if `blocksize` is not given: the first of `BLOCK`, the unit in `text` (1 MB at most) and 1 that divides `size`.
+/// Picks the block size if `blocksize` is not given: the first of `DEFAULT_BLOCK_BYTES`, the unit
+/// in `text` (1 MB at most) and 1 that divides `size`.
 fn default_block_size(text: &str, size: u64) -> u64 {
     let unit = text.trim().trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-    let unit = bytes(&format!("1{unit}"), BLOCK).unwrap_or(BLOCK).min(1_000_000);
-    [BLOCK, unit].into_iter().find(|block| size.is_multiple_of(*block)).unwrap_or(1)
+    let unit = bytes(&format!("1{unit}"), DEFAULT_BLOCK_BYTES).unwrap_or(DEFAULT_BLOCK_BYTES).min(1_000_000);
+    [DEFAULT_BLOCK_BYTES, unit].into_iter().find(|block| size.is_multiple_of(*block)).unwrap_or(1)
 }
 
-/// A size in bytes; a number without a unit counts blocks.
+/// Parses a size into bytes. A number without a unit counts blocks.
 fn bytes(text: &str, block: u64) -> Result<u64, &'static str> {
     let text = text.trim();
     let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
@@ -171,8 +175,9 @@ fn bytes(text: &str, block: u64) -> Result<u64, &'static str> {
     if (0.0..1.8e19).contains(&size) { Ok(size.round() as u64) } else { Err("invalid size: too large") }
 }
 
-/// Formats a size for people, such as `1.5 GiB`; `base` is 1000 or 1024, and `ending` follows the unit's letter.
-fn human(size: u64, base: u64, ending: &str) -> String {
+/// Formats a human-readable size, such as `1.5 GiB`. `base` is 1000 or 1024, and `ending` follows
+/// the unit's letter.
+fn format_size(size: u64, base: u64, ending: &str) -> String {
     let (mut number, mut power) = (size as f64, 0);
     while number >= base as f64 && power < 8 {
         number /= base as f64;
@@ -207,8 +212,8 @@ mod tests {
         ] {
             assert_eq!(bytes(text, 4096), size, "{text}");
         }
-        assert_eq!((human(3 << 30, 1024, "iB"), human(1500, 1000, "B")), ("3.0 GiB".into(), "1.5 kB".into()));
-        let blocks = |text: &str| default_block_size(text, bytes(text, BLOCK).unwrap_or_default());
+        assert_eq!((format_size(3 << 30, 1024, "iB"), format_size(1500, 1000, "B")), ("3.0 GiB".into(), "1.5 kB".into()));
+        let blocks = |text: &str| default_block_size(text, bytes(text, DEFAULT_BLOCK_BYTES).unwrap_or_default());
         assert_eq!(["3", "1M", "100kB", "5GB", "9B", "1KiB"].map(blocks), [4096, 4096, 1000, 1_000_000, 1, 1024]);
     }
 

@@ -1,4 +1,4 @@
-//! `find`: files beneath directories, by name, kind, age, size, content and mode.
+//! The `find` module: searches directories by name, type, age, size, content and mode.
 
 use crate::files::stat::{Algorithm, listed, names};
 use host::Host;
@@ -21,45 +21,49 @@ crate::choices! {
 
 crate::arguments! {
     pub struct Args {
-        /// The directories to look into.
+        /// The directories to search.
         paths ["name", "path"]: Vec<PathBuf>,
-        /// Shell patterns, or with `use_regex` regular expressions, of which a file's name must match one.
+        /// Glob patterns, or regular expressions with `use_regex`. A file's name must match at
+        /// least one.
         patterns ["pattern"]: Vec<String> = Vec::new(),
-        /// Patterns of which a file's name must match none.
+        /// Patterns for file names to exclude.
         excludes ["exclude"]: Vec<String> = Vec::new(),
-        /// A regular expression that must match a line of the file from its beginning.
+        /// A regular expression that must match at the start of a line in the file.
         contains: Option<String>,
-        /// Match `contains` against the whole file.
+        /// If true, match `contains` against the whole file instead of line by line.
         read_whole_file: bool = false,
-        /// What to look for.
+        /// The type of file to find.
         file_type: FileType = FileType::File,
-        /// Only what is at least this old; with a minus sign at most. Seconds, or with a unit: `s`, `m`, `h`, `d`, `w`.
+        /// The minimum age, or the maximum if negative. In seconds, or with a unit: `s`, `m`, `h`,
+        /// `d` or `w`.
         age: Option<String>,
-        /// Which time `age` speaks of.
+        /// The timestamp that `age` is compared with.
         age_stamp: Stamp = Stamp::Mtime,
-        /// Only what is at least this large; with a minus sign at most. Bytes, or with a unit: `b`, `k`, `m`, `g`, `t`.
+        /// The minimum size, or the maximum if negative. In bytes, or with a unit: `b`, `k`, `m`,
+        /// `g` or `t`.
         size: Option<String>,
-        /// Look into directories beneath too.
+        /// If true, also search subdirectories.
         recurse: bool = false,
-        /// Find files whose name begins with a dot too.
+        /// If true, include files whose names begin with a dot.
         hidden: bool = false,
-        /// Follow links to directories.
+        /// If true, follow symlinks to directories.
         follow: bool = false,
-        /// Return `checksum` of files.
+        /// If true, return each file's `checksum`.
         get_checksum: bool = false,
-        /// The digest that `checksum` holds.
+        /// The hash algorithm for `checksum`.
         checksum_algorithm ["checksum", "checksum_algo"]: Algorithm = Algorithm::Sha1,
-        /// `patterns` and `excludes` are regular expressions.
+        /// If true, `patterns` and `excludes` are regular expressions.
         use_regex: bool = false,
-        /// How many levels deep to look.
+        /// The maximum number of directory levels to search.
         depth: Option<u64>,
-        /// Only files with this mode.
+        /// Only return files with this mode.
         mode: Option<Mode>,
-        /// `mode` must be equal; otherwise its bits must be among the file's.
+        /// If true, a file's mode must equal `mode`. If false, it must include all of the bits of
+        /// `mode`.
         exact_mode: bool = true,
-        /// How many files to return at most.
+        /// The maximum number of files to return.
         limit: Option<u64>,
-        /// How the files that `contains` is looked for in are encoded, UTF-8 by default.
+        /// The encoding of the files searched with `contains`. Defaults to UTF-8.
         encoding: Option<String>,
     }
 }
@@ -67,11 +71,12 @@ crate::arguments! {
 crate::module! {
     name: "find", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Reads,
-    doc: "Finds files beneath directories of the host; `files` lists them as `stat` describes them.",
+    doc: "Searches directories on the host and returns the matches as `files`, with the same \
+          fields as `stat`.",
     examples: [r#"{"paths": "/etc", "patterns": "pass*"}"#, r#"{"paths": ["/scratch"], "file_type": "any", "recurse": true}"#],
 }
 
-/// The conditions of a search, read once.
+/// A search's parsed filters and its results.
 struct Search<'a> {
     args: &'a Args,
     patterns: Vec<Name>,
@@ -100,12 +105,12 @@ impl Name {
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    // Relative paths lead elsewhere from another folder.
+    // Include the working directory in the cache key, because relative paths depend on it.
     let question = format!("{args:?} {:?}", std::env::current_dir().ok());
     host.search_once(question, |host| search(args, host))
 }
 
-/// Walks through the task's paths, and returns what fits.
+/// Walks the task's paths and returns the matches.
 fn search(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let names = |sources: &[String]| -> Result<Vec<Name>, ModuleError> {
         let read = |source: &String| match args.use_regex {
@@ -172,13 +177,13 @@ impl Search<'_> {
         self.args.limit.is_some_and(|limit| self.found.len() as u64 >= limit)
     }
 
-    /// Leaves a path out and says why.
+    /// Records a skipped path and warns with the reason.
     fn skip(&mut self, host: &mut Host, path: &Path, why: String) {
         host.warn(format!("Skipped '{}' path due to this access issue: {why}", path.display()));
         self.skipped.insert(Value::str(path.display().to_string()), why.into());
     }
 
-    /// Looks through a directory; the inner error says why the whole search in its path is given up.
+    /// Searches a directory. The inner error says why the search of this whole path was abandoned.
     fn directory(&mut self, host: &mut Host, dir: &Path, level: u64) -> Result<Result<(), String>, ModuleError> {
         let mut below = Vec::new();
         host.files().require_known_entries(dir)?;
@@ -190,7 +195,7 @@ impl Search<'_> {
             }
             Err(unknown) => return Err(unknown),
         };
-        // What lies deeper than asked for is only counted.
+        // Entries beyond `depth` are only counted.
         if self.args.depth.is_some_and(|depth| level > depth) {
             self.examined += names.len();
             return Ok(Ok(()));
@@ -246,7 +251,7 @@ impl Search<'_> {
                 if exact { stat.mode == bits } else { stat.mode & bits == bits }
             }
         };
-        // As in Ansible, size and content are asked of files only.
+        // As in Ansible, the size and content filters only apply to regular files.
         let is_file = stat.kind == FileKind::File;
         let fits = kind
             && mode
@@ -279,7 +284,7 @@ impl Search<'_> {
         Ok(Ok(if self.args.read_whole_file { pattern.found(&text) } else { text.split_inclusive('\n').any(|line| pattern.found(line)) }))
     }
 
-    /// Adds a match to the results, with its stat fields, owner names and, if asked for, checksum.
+    /// Adds a match to the results, with its stat fields, owner names and, if requested, checksum.
     fn add(&mut self, host: &mut Host, path: &Path, stat: &Stat) -> Result<(), ModuleError> {
         let mut entry = listed(path, stat);
         names(host, stat, &mut entry)?;

@@ -1,4 +1,4 @@
-//! Files and folders.
+//! Modules for files and directories.
 
 pub mod acl;
 pub mod archives;

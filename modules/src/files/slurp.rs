@@ -1,4 +1,4 @@
-//! `slurp`: brings a file's content back as Base64.
+//! The `slurp` module: returns a file's content as Base64.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -15,13 +15,16 @@ crate::arguments! {
     pub struct Args {
         /// The file to read.
         src ["path"]: PathBuf,
-        /// Bring the content as Base64; without it as text, which a file in another encoding than UTF-8 is not.
+        /// If true, return the content as Base64. If false, return it as text, which requires a
+        /// UTF-8 file.
         armor: bool = true,
-        /// Set by the program: the first byte wanted, where a large file comes in pieces.
+        /// The offset of the first byte to read, if a large file is transferred in chunks. Set by
+        /// `engine`.
         from as "_from": u64 = 0,
-        /// Set by the program: how many bytes are wanted.
+        /// The maximum number of bytes to read. Set by `engine`.
         most as "_most": Option<u64>,
-        /// Set by the program: whether content comes compressed where that makes it smaller; `packed` then says so.
+        /// If true, compress the content if that makes it smaller, and report this as `packed`. Set
+        /// by `engine`.
         packs as "_packs": bool = false,
     }
 }
@@ -29,7 +32,8 @@ crate::arguments! {
 crate::module! {
     name: "slurp", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Reads,
-    doc: "Reads a file of the host; `content` holds it as Base64, for `b64decode`.",
+    doc: "Reads a file on the host and returns it as Base64 in `content`. Use the `b64decode` \
+          filter to decode it.",
     examples: [r#"{"src": "/etc/passwd"}"#],
 }
 
@@ -66,7 +70,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(packed) => outcome.with("content", STANDARD.encode(packed)).with("packed", true),
         None => outcome.with("content", STANDARD.encode(part)),
     };
-    // Once for all pieces.
+    // Return the size and checksum only with the first chunk.
     if args.from > 0 {
         return Ok(outcome);
     }

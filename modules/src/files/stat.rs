@@ -1,4 +1,4 @@
-//! `stat`: what is at a path.
+//! The `stat` module: returns a path's metadata.
 
 use host::Host;
 use host::files::encoding;
@@ -21,21 +21,22 @@ crate::choices! {
 
 crate::arguments! {
     pub struct Args {
-        /// The path to look at.
+        /// The path to inspect.
         path ["dest", "name"]: PathBuf,
-        /// Look at what a link leads to instead of the link.
+        /// If true, inspect a symlink's target instead of the link.
         follow: bool = false,
-        /// Whether `checksum` is returned for files.
+        /// If true, return the `checksum` of a regular file.
         get_checksum: bool = true,
-        /// The digest that `checksum` holds.
+        /// The hash algorithm for `checksum`.
         checksum_algorithm ["checksum", "checksum_algo"]: Algorithm = Algorithm::Sha1,
-        /// Whether `mimetype` and `charset` are returned.
+        /// If true, return `mimetype` and `charset`.
         get_mime ["mime", "mime_type", "mime-type"]: bool = true,
-        /// Whether attributes as `lsattr` shows them are returned.
+        /// If true, return the file attributes that `lsattr` shows.
         get_attributes ["attr", "attributes"]: bool = true,
-        /// Return user, role, type and level of SELinux, as `selinux_context`.
+        /// If true, return the SELinux user, role, type and level as `selinux_context`.
         get_selinux_context: bool = false,
-        /// Return the MD5 digest too, as `md5`, as Ansible did until version 2.13: `checksum` serves better, a warning says so.
+        /// If true, also return the MD5 digest as `md5`, as Ansible did until version 2.13. Prints
+        /// a warning; use `checksum` instead.
         get_md5: bool = false,
     }
 }
@@ -43,7 +44,8 @@ crate::arguments! {
 crate::module! {
     name: "stat", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Reads,
-    doc: "Returns what is at a path as `stat`: `stat.exists`, kind, mode, owner, size, times and checksum.",
+    doc: "Returns a path's metadata as `stat`: whether it exists (`stat.exists`), its type, mode, \
+          owner, size, timestamps and checksum.",
     examples: [r#"{"path": "/etc/passwd", "checksum_algorithm": "sha256"}"#, r#"{"path": "/scratch/none"}"#],
 }
 
@@ -60,7 +62,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for (name, value) in fields(&stat) {
         add(name, value);
     }
-    // Who asks whether a link may be read means what it leads to.
+    // Access checks on a symlink apply to its target.
     let target = match stat.kind {
         FileKind::Link => match host.files().stat_followed(&args.path) {
             Err(ModuleError::Failed(_)) => None,
@@ -72,7 +74,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         add(name, target.as_ref().is_some_and(|stat| accessible(stat, bit)).into());
     }
     if let Some(target) = &stat.target {
-        // A link that leads to itself leads nowhere else.
+        // A symlink loop cannot be resolved, so use the link's own path.
         let source = match host.resolve(&args.path) {
             Err(ModuleError::Failed(_)) => host::files::edit::whole_file::normal(&args.path),
             resolved => resolved?,
@@ -126,7 +128,7 @@ fn digest_or_unknown(digest: Result<Option<String>, ModuleError>) -> Result<Valu
     }
 }
 
-/// Adds the names of owner and group, where the host has them.
+/// Adds the owner's and group's names, if the host can resolve them.
 pub(crate) fn names(host: &mut Host, stat: &Stat, found: &mut Map) -> Result<(), ModuleError> {
     if let Some(name) = host.user_name(stat.uid)? {
         found.insert(Value::str("pw_name"), name.into());
@@ -137,12 +139,12 @@ pub(crate) fn names(host: &mut Host, stat: &Stat, found: &mut Map) -> Result<(),
     Ok(())
 }
 
-/// The fields that come from the inode alone, by Ansible's names.
+/// Returns the fields that come from the inode alone, under Ansible's names.
 pub(crate) fn fields(stat: &Stat) -> Vec<(&'static str, Value)> {
     let kind = |kind: FileKind| Value::Bool(stat.kind == kind);
     let bit = |bit: u32| Value::Bool(stat.mode & bit != 0);
     vec![
-        // Without the zero before four digits that other modules return.
+        // Unlike in other modules, a four-digit mode gets no leading zero.
         ("mode", format!("{:04o}", stat.mode).into()),
         ("isdir", kind(FileKind::Directory)),
         ("ischr", kind(FileKind::CharDevice)),
@@ -155,7 +157,7 @@ pub(crate) fn fields(stat: &Stat) -> Vec<(&'static str, Value)> {
         ("gid", stat.gid.into()),
         ("size", stat.size.into()),
         ("blocks", stat.blocks.0.into()),
-        // The kernel counts blocks of 512 bytes, whatever those of the file system are.
+        // The kernel counts 512-byte blocks, regardless of the file system's block size.
         ("disk_usage_bytes", (stat.blocks.0 * 512).into()),
         ("inode", stat.inode.into()),
         ("dev", stat.device.into()),
@@ -177,8 +179,8 @@ pub(crate) fn fields(stat: &Stat) -> Vec<(&'static str, Value)> {
     ]
 }
 
-/// Returns true if the mode grants the effective user `bit` (4 read, 2 write, 1 execute). Root reads and writes all, and executes what
-/// anyone may.
+/// Returns true if the mode grants the effective user `bit` (4 read, 2 write, 1 execute). Root can
+/// read and write everything, and execute any file that has an execute bit.
 fn accessible(stat: &Stat, bit: u32) -> bool {
     let user = rustix::process::geteuid().as_raw();
     if user == 0 {

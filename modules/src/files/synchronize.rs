@@ -1,4 +1,4 @@
-//! Module `synchronize`: folders made alike by rsync, which runs where the files come from.
+//! The `synchronize` module: synchronizes directories with rsync, which runs on the source side.
 
 use crate::{arguments, choices, module};
 use host::{Command, Host};
@@ -10,82 +10,84 @@ use std::time::Duration;
 
 choices! { pub enum Mode { Push = "push", Pull = "pull" } }
 
-/// What stands before each line that tells of a change.
-const MARK: &str = "<<CHANGED>>";
-/// How many changes are told one by one.
-const MOST: usize = 500;
+/// The prefix of each line in rsync's output that reports a change.
+const CHANGE_PREFIX: &str = "<<CHANGED>>";
+/// The maximum number of changes that are reported individually.
+const MAX_REPORTED_CHANGES: usize = 500;
 
 arguments! {
     pub struct Args {
-        /// Where the files come from.
+        /// The source path.
         src: String,
-        /// Where they go.
+        /// The destination path.
         dest: String,
-        /// From the controller to the host (`push`), or the other way.
+        /// `push` copies from the controller to the host; `pull` copies from the host to the
+        /// controller.
         mode: Mode = Mode::Push,
-        /// Keeps links, permissions, times, owner, group and devices, and takes folders with all in them.
+        /// If true, copy directories recursively and preserve symlinks, permissions, times, owner,
+        /// group and devices.
         archive: bool = true,
-        /// Removes what the source has not.
+        /// If true, delete files in `dest` that are not in `src`.
         delete: bool = false,
-        /// Compares contents instead of size and time.
+        /// If true, compare files by checksum instead of size and modification time.
         checksum: bool = false,
-        /// Compresses on the way.
+        /// If true, compress data in transit.
         compress: bool = true,
-        /// Makes no new files.
+        /// If true, only update existing files and create no new ones.
         existing_only: bool = false,
-        /// Puts new files in their places all at the end.
+        /// If true, move all updated files into place at the end of the transfer.
         delay_updates: bool = true,
-        /// Takes folders without what is in them.
+        /// If true, copy directories without their contents.
         dirs: bool = false,
-        /// Takes folders with what is in them; as `archive` unless given.
+        /// If true, copy directories recursively. Defaults to the value of `archive`.
         recursive: Option<bool>,
-        /// Keeps links; as `archive` unless given.
+        /// If true, copy symlinks as symlinks. Defaults to the value of `archive`.
         links: Option<bool>,
-        /// Copies what links lead to.
+        /// If true, copy the targets of symlinks instead of the links.
         copy_links: bool = false,
-        /// Keeps permissions; as `archive` unless given.
+        /// If true, preserve permissions. Defaults to the value of `archive`.
         perms: Option<bool>,
-        /// Keeps times; as `archive` unless given.
+        /// If true, preserve modification times. Defaults to the value of `archive`.
         times: Option<bool>,
-        /// Keeps the owner; as `archive` unless given.
+        /// If true, preserve the owner. Defaults to the value of `archive`.
         owner: Option<bool>,
-        /// Keeps the group; as `archive` unless given.
+        /// If true, preserve the group. Defaults to the value of `archive`.
         group: Option<bool>,
-        /// Keeps what was transferred of a file when it breaks off.
+        /// If true, keep a partially transferred file if the transfer is interrupted.
         partial: bool = false,
-        /// Folders whose files are linked where they are the same.
+        /// Directories to hard-link identical files from instead of copying them.
         link_dest: Option<Vec<String>>,
-        /// More options of rsync.
+        /// Additional rsync options.
         rsync_opts: Vec<String> = Vec::new(),
-        /// The program on the other side.
+        /// The rsync command on the remote side.
         rsync_path: Option<String>,
-        /// Seconds without data until it breaks off.
+        /// How many seconds rsync waits for data before it aborts.
         rsync_timeout: u64 = 0,
-        /// Port of SSH.
+        /// The SSH port.
         dest_port: Option<u16>,
-        /// Key for SSH.
+        /// The SSH private key.
         private_key: Option<String>,
-        /// Whether the user of the inventory logs in.
+        /// If true, log in as the user from the inventory.
         set_remote_user: bool = true,
-        /// Accepted: the connection's own options are used.
+        /// Accepted but ignored: the connection's own SSH options are always used.
         use_ssh_args: bool = false,
-        /// Accepted: the connection that the run has is used.
+        /// Accepted but ignored: the run's existing connection is always used.
         ssh_connection_multiplexing: bool = false,
-        /// Accepted: the host's key is checked as for every connection.
+        /// Accepted but ignored: the host key is checked as for any other connection.
         verify_host: bool = false,
-        /// Set by the program: the other side's address; none where both are here.
+        /// The address of the remote side, or unset if both sides are local. Set by `engine`.
         remote as "_remote": Option<String>,
-        /// Set by the program: the line that reaches it.
+        /// The remote shell command that reaches the remote side. Set by `engine`.
         shell as "_shell": Option<String>,
-        /// Set by the program: the rsync of the other side.
+        /// The rsync command on the remote side. Set by `engine`.
         far as "_far": Option<String>,
     }
 }
 
 module! {
     name: "synchronize", collection: "ansible.posix", aliases: [], effects: World,
-    doc: "Makes a folder of a host like one of the controller, or the other way, by rsync over SSH. rsync's own dry run tells a plan \
-          every file that would change.",
+    doc: "Synchronizes a directory from the controller to a host, or the reverse, with rsync over \
+          SSH. A plan uses rsync's dry run to list every file that would change.",
     examples: [
         r#"{"src": "site/", "dest": "/srv/www", "delete": true, "rsync_opts": ["--exclude=.git"]}"#,
         r#"{"mode": "pull", "src": "/var/log/app/", "dest": "logs/"}"#,
@@ -109,22 +111,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let would = host.query(&look)?;
     if !would.success() {
         let failure = Failure::new(would.errors().trim().to_string()).with("rc", would.code).with("cmd", look.line());
-        // The folder, the program or the way there may come by what stands before.
+        // An earlier task may still provide the directory, rsync or the connection.
         return Err(host.premature(failure.hint("rsync has to be on both sides")));
     }
     let said = would.text();
-    let lines: Vec<&str> = said.lines().filter_map(|line| line.strip_prefix(MARK)).filter(|line| tells(line)).collect();
+    let lines: Vec<&str> = said.lines().filter_map(|line| line.strip_prefix(CHANGE_PREFIX)).filter(|line| tells(line)).collect();
     if args.delete && args.remote.is_none() {
         require_no_mounts(args, &lines, host)?;
     }
-    for line in lines.iter().take(MOST) {
+    for line in lines.iter().take(MAX_REPORTED_CHANGES) {
         host.record(change(line, &args.dest));
     }
-    if lines.len() > MOST {
-        let more = format!("{} more beneath {}", lines.len() - MOST, args.dest);
+    if lines.len() > MAX_REPORTED_CHANGES {
+        let more = format!("{} more beneath {}", lines.len() - MAX_REPORTED_CHANGES, args.dest);
         host.record(Change::new(Action::Update, "file", more));
     }
-    let shown = |text: &str| text.replace(MARK, "");
+    let shown = |text: &str| text.replace(CHANGE_PREFIX, "");
     let command = run(argv);
     let outcome = Outcome::new().with("cmd", command.line()).with("rc", 0);
     if lines.is_empty() {
@@ -156,7 +158,7 @@ fn require_no_mounts(args: &Args, lines: &[&str], host: &mut Host) -> Result<(),
     Ok(())
 }
 
-/// rsync with all that the task says.
+/// Builds the rsync command line from the task's arguments.
 fn argv(args: &Args) -> Vec<String> {
     let mut argv = vec!["rsync".to_string()];
     let mut flag = |on: bool, flag: &str| argv.extend(on.then(|| flag.to_string()));
@@ -189,10 +191,11 @@ fn argv(args: &Args) -> Vec<String> {
         flag(true, "-H");
         flag(true, &format!("--link-dest={other}"));
     }
-    // Only so it tells of files that are linked, and of those that stay as they are.
+    // rsync reports hard-linked files only with `-ii`, which also lists unchanged files.
     flag(args.link_dest.is_some(), "-ii");
     let there = if args.mode == Mode::Push { &args.dest } else { &args.src };
-    // A server of rsync's own is reached as it says itself; with a shell, rsync would start one by it.
+    // Connect to an rsync daemon directly. Given a remote shell, rsync would start a new daemon
+    // through it.
     let remote = args.remote.as_ref().filter(|_| !there.starts_with("rsync://"));
     if let Some(shell) = args.shell.as_ref().filter(|_| remote.is_some()) {
         flag(true, &format!("--rsh={shell}"));
@@ -201,15 +204,16 @@ fn argv(args: &Args) -> Vec<String> {
         flag(true, &format!("--rsync-path={far}"));
     }
     if args.delete && remote.is_some() {
-        // What is mounted in the folder that is made alike is never emptied. Only the side that deletes is told: the other one sends what
-        // is mounted there as well. Between two folders of one machine rsync garbles such options.
+        // Never delete inside file systems mounted beneath the destination. Pass the option only to
+        // the deleting side, so that the sender still crosses mount points. rsync garbles such
+        // options if both sides are local.
         let [here, far] = if args.mode == Mode::Pull { [true, false] } else { [false, true] };
         flag(here, "--one-file-system");
         flag(here, "--remote-option=--no-one-file-system");
         flag(far, "--remote-option=--one-file-system");
     }
     argv.extend(args.rsync_opts.iter().cloned());
-    argv.push(format!("--out-format={MARK}%i %n%L"));
+    argv.push(format!("--out-format={CHANGE_PREFIX}%i %n%L"));
     argv.push("--".into());
     let far = |path: &str| match remote {
         Some(remote) => format!("{remote}:{path}"),
@@ -222,7 +226,7 @@ fn argv(args: &Args) -> Vec<String> {
     argv
 }
 
-/// Whether a line tells of a change: with `-ii` there are lines of what stays as it is.
+/// Returns true if the line reports a change. With `-ii`, rsync also lists unchanged files.
 fn tells(line: &str) -> bool {
     let flags = line.split(' ').next().unwrap_or_default();
     !(flags.starts_with('.') && flags.chars().skip(2).all(|c| c == '.'))
@@ -245,7 +249,7 @@ fn change(line: &str, dest: &str) -> Change {
         let kind = if name.ends_with('/') { "directory" } else { "file" };
         return Change::new(Action::Delete, kind, path).field("state", kind, Value::Null);
     }
-    // What is linked, or has the same attributes in `link_dest`, shows no more than its kind.
+    // A file that is hard-linked, or has the same attributes in `link_dest`, shows only its type.
     if flags.ends_with("+++") || flags.len() == 2 {
         return Change::new(Action::Create, kind, path).field("state", Value::Null, kind);
     }

@@ -1,4 +1,4 @@
-//! `tempfile`: a new, private file or directory with a name of its own.
+//! The `tempfile` module: creates a private temporary file or directory with a unique name.
 
 use host::Host;
 use protocol::outcome::{ModuleError, Outcome};
@@ -10,20 +10,21 @@ crate::choices! {
 
 crate::arguments! {
     pub struct Args {
-        /// What to make.
+        /// Whether to create a file or a directory.
         state: State = State::File,
-        /// The directory to make it in, by default that for temporary files.
+        /// The parent directory. Defaults to the system's temporary directory.
         path: Option<PathBuf>,
-        /// What its name begins with.
+        /// The prefix of the name.
         prefix: String = "ansible.".to_string(),
-        /// What its name ends with.
+        /// The suffix of the name.
         suffix: String = String::new(),
     }
 }
 
 crate::module! {
     name: "tempfile", collection: "ansible.builtin", aliases: [], effects: Local,
-    doc: "Makes a new file (mode 0600) or directory (mode 0700) that no other has the name of. Its `path` is known after apply.",
+    doc: "Creates a file (mode 0600) or directory (mode 0700) with a unique name. Its `path` is \
+          known after apply.",
     examples: [r#"{"state": "directory", "suffix": ".build"}"#],
 }
 

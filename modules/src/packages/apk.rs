@@ -1,4 +1,4 @@
-//! Module `apk`: packages of Alpine.
+//! The `apk` module: manages Alpine packages.
 
 use crate::packages::apt::said;
 use crate::packages::package::State;
@@ -10,32 +10,35 @@ use std::path::Path;
 
 arguments! {
     pub struct Args {
-        /// Packages.
+        /// The package names.
         name: Option<Vec<String>>,
-        /// Whether they are installed.
+        /// The desired state of the packages.
         state: State = State::Present,
-        /// Repositories to use in place of those configured.
+        /// Repositories to use instead of the configured ones.
         repository: Option<Vec<String>>,
-        /// Whether the package lists are fetched first. A plan does not.
+        /// If true, update the package index first. A plan leaves the host's index unchanged.
         update_cache: bool = false,
-        /// Whether nothing is taken from the cache.
+        /// If true, do not use the local cache.
         no_cache: bool = false,
-        /// With `upgrade`: replaces or downgrades what no repository has any more.
+        /// If true, `upgrade` replaces or downgrades packages whose installed version is no longer
+        /// in any repository.
         available: bool = false,
-        /// Upgrades all that is installed.
+        /// If true, upgrade all installed packages.
         upgrade: bool = false,
-        /// Another list of packages that are kept for their own sake, beside apk's own.
+        /// An additional world file that lists explicitly installed packages, read along with apk's
+        /// own.
         world: String = "/etc/apk/world".to_string(),
     }
 }
 
-/// Apk's list of what is wanted: what only others need goes with them.
+/// apk's list of explicitly installed packages. Any other package is removed along with its last
+/// dependent.
 const WORLD: &str = "/etc/apk/world";
 
 module! {
     name: "apk", collection: "community.general", aliases: [], effects: Local,
     one_of: ["name", "update_cache", "upgrade"],
-    doc: "Packages of Alpine: installed, upgraded or removed, one transaction for all that are named.",
+    doc: "Installs, upgrades or removes Alpine packages, all in one transaction.",
     examples: [r#"{"name": ["foo", "bar"], "update_cache": true}"#, r#"{"name": "foo", "state": "absent"}"#],
 }
 
@@ -87,8 +90,8 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    /// Stands in for a manager that knows of a newer version once its lists are fetched.
-    fn stand_in(fetch: &str, option: &str, installed: &str, newer: &str) -> String {
+    /// Returns a mock package manager that offers a newer version once its index is updated.
+    fn mock_manager(fetch: &str, option: &str, installed: &str, newer: &str) -> String {
         format!(
             r#"#!/bin/sh
 here=$(dirname "$0")
@@ -114,11 +117,11 @@ esac
     #[test]
     fn a_plan_knows_what_new_lists_offer_and_leaves_the_old_ones() {
         let managers = [
-            (&MODULE, "apk", stand_in("update", "--cache-dir", "*info*) echo tool-1.0-r0 ;;", "tool-1.0-r0 < 1.1-r0"), "1.1-r0"),
+            (&MODULE, "apk", mock_manager("update", "--cache-dir", "*info*) echo tool-1.0-r0 ;;", "tool-1.0-r0 < 1.1-r0"), "1.1-r0"),
             (
                 &crate::packages::pacman::MODULE,
                 "pacman",
-                stand_in("-Sy", "--dbpath", "*-Q*) echo tool 1.0-1 ;;", "tool 1.0-1 -> 1.1-1"),
+                mock_manager("-Sy", "--dbpath", "*-Q*) echo tool 1.0-1 ;;", "tool 1.0-1 -> 1.1-1"),
                 "1.1-1",
             ),
         ];
@@ -141,7 +144,7 @@ esac
     #[test]
     fn packages_are_wanted_for_their_own_sake() {
         let mut bench = crate::tests::bench::Bench::new();
-        // `dep` is there for others; what is added gets into the list.
+        // `dep` is installed as a dependency. Added packages are appended to the world file.
         let apk = r#"#!/bin/sh
 here=$(dirname "$0")
 case "$*" in

@@ -1,4 +1,4 @@
-//! Module `apt`: packages of Debian and its relatives.
+//! The `apt` module: manages packages on Debian and its derivatives.
 
 use crate::{arguments, choices, module};
 use host::packages::{AptOptions, Retries, Upgrade, Wanted};
@@ -18,63 +18,66 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// Packages; `name=1.2*` and `name>=1.2` ask for a version.
+        /// The package names. Use `name=1.2*` or `name>=1.2` to request a version.
         name ["package", "pkg"]: Option<Vec<String>>,
-        /// Whether they are installed.
+        /// The desired state of the packages.
         state: State = State::Present,
-        /// Whether the package lists are fetched first. A plan looks at new ones beside the host's.
+        /// If true, update the package lists first. A plan fetches separate lists and leaves the
+        /// host's unchanged.
         update_cache ["update-cache"]: Option<bool>,
-        /// Seconds for which fetched lists are good enough.
+        /// Skip the update if the package lists are less than this many seconds old.
         cache_valid_time: u64 = 0,
-        /// How often fetching the lists is tried again.
+        /// How many times to retry updating the package lists.
         update_cache_retries: u64 = 5,
-        /// Seconds at most between the tries.
+        /// The maximum delay between retries, in seconds.
         update_cache_retry_max_delay: u64 = 12,
-        /// Whether packages are removed with their configuration.
+        /// If true, also delete the configuration files of removed packages.
         purge: bool = false,
-        /// The release that wins.
+        /// The release to prefer when choosing versions.
         default_release ["default-release"]: Option<String>,
-        /// Whether recommended packages come too.
+        /// If true, also install recommended packages.
         install_recommends ["install-recommends"]: Option<bool>,
-        /// Accepts unsigned packages and downgrades.
+        /// If true, allow unauthenticated packages, downgrades, changes to held packages and
+        /// removal of essential packages (dangerous).
         force: bool = false,
-        /// Only apt-get is ever used; accepted for playbooks that ask for it.
+        /// Accepted but ignored: apt-get is always used.
         force_apt_get: bool = false,
-        /// Accepts packages that cannot be verified.
+        /// If true, install packages that cannot be authenticated (insecure).
         allow_unauthenticated ["allow-unauthenticated"]: bool = false,
-        /// Accepts older versions than those installed.
+        /// If true, allow downgrading installed packages.
         allow_downgrade ["allow-downgrade", "allow_downgrades", "allow-downgrades"]: bool = false,
-        /// Changes packages that are held at their version.
+        /// If true, allow changes to held packages.
         allow_change_held_packages: bool = false,
-        /// Upgrades all that is installed.
+        /// Upgrade all installed packages: a safe upgrade (`yes`) or a full one (`full`, `dist`).
         upgrade: UpgradeOf = UpgradeOf::No,
-        /// Options of dpkg, comma separated.
+        /// A comma-separated list of dpkg options.
         dpkg_options: String = "force-confdef,force-confold".to_string(),
-        /// A package file on the host, or its address on the web.
+        /// The path on the host or the URL of a `.deb` file to install.
         deb: Option<String>,
-        /// Removes packages that nothing needs any more.
+        /// If true, remove dependencies that are no longer needed.
         autoremove: bool = false,
-        /// Removes downloaded package files that cannot be had any more.
+        /// If true, delete cached package files that can no longer be downloaded.
         autoclean: bool = false,
-        /// Removes all downloaded package files.
+        /// If true, delete all cached package files.
         clean: bool = false,
-        /// Only upgrades what is installed already.
+        /// If true, only upgrade packages that are already installed.
         only_upgrade: bool = false,
-        /// Fails rather than remove any package.
+        /// If true, fail instead of removing any package.
         fail_on_autoremove: bool = false,
-        /// What /usr/sbin/policy-rc.d answers meanwhile; 101 keeps services from starting.
+        /// The exit code that `/usr/sbin/policy-rc.d` returns during the task. 101 prevents
+        /// services from starting.
         policy_rc_d: Option<i64>,
-        /// Seconds to wait for dpkg's lock.
+        /// How many seconds to wait for the dpkg lock.
         lock_timeout: u64 = 60,
-        /// Accepted for playbooks that ask for it; nothing of Python is needed.
+        /// Accepted but ignored: no Python libraries are needed.
         auto_install_module_deps: bool = true,
     }
 }
 
 module! {
     name: "apt", collection: "ansible.builtin", aliases: [], effects: Local,
-    doc: "Packages of Debian, Ubuntu and their relatives. The plan shows each package that would come or go, with versions, as \
-          apt-get itself tells.",
+    doc: "Manages packages on Debian, Ubuntu and their derivatives. The plan shows every package \
+          that apt-get would install or remove, with its version.",
     examples: [
         r#"{"name": ["curl", "ca-certificates"], "update_cache": true, "cache_valid_time": 3600}"#,
         r#"{"name": "telnetd", "state": "absent", "purge": true}"#,
@@ -164,7 +167,7 @@ fn options(args: &Args) -> AptOptions {
         (args.allow_downgrade || args.force, "--allow-downgrades"),
         (args.allow_change_held_packages || args.force, "--allow-change-held-packages"),
         (args.force, "--allow-remove-essential"),
-        // Who removes a package means it.
+        // `state: absent` explicitly asks for a removal.
         (args.fail_on_autoremove && args.state != State::Absent, "--no-remove"),
     ] {
         flags.extend(given.then(|| flag.to_string()));
@@ -185,7 +188,7 @@ fn options(args: &Args) -> AptOptions {
 /// Adds the package manager's stdout and stderr to the result if it ran. In a plan with package changes, marks them as unknown.
 pub(crate) fn said(host: &Host, outcome: Outcome, output: Option<Output>) -> Outcome {
     let Some(output) = output else {
-        // A plan does not run what an apply would quote.
+        // A plan does not run the package manager, so its output is unknown.
         let is_planned = !host.is_live() && host.changes().iter().any(|change| change.kind == "package");
         return if is_planned { outcome.with_unknown("stdout").with_unknown("stderr") } else { outcome };
     };

@@ -1,4 +1,4 @@
-//! `binary`: one program, installed from the controller, the host or the web.
+//! The `binary` module: installs a single program from the controller, the host or a URL.
 
 use crate::files::archives::archive::{Archive, Kind, Member, Unpacked, unpack};
 use crate::web::get_url::Checksum;
@@ -14,39 +14,43 @@ use std::time::Duration;
 
 crate::arguments! {
     pub struct Args {
-        /// The program's name; it goes to `/usr/local/bin` under it.
+        /// The program's name. It is installed under this name in `/usr/local/bin`.
         name: Option<String>,
-        /// Where the program goes, if not there.
+        /// The path to install the program to, instead of `/usr/local/bin`.
         path ["dest"]: Option<PathBuf>,
-        /// The program, or an archive that holds it: on the controller, or with `remote_src` on the host.
+        /// The program, or an archive that contains it, on the controller or, with `remote_src`, on
+        /// the host.
         src: Option<String>,
-        /// `src` is on the host.
+        /// If true, `src` is on the host.
         remote_src: bool = false,
-        /// The address of the program, or of an archive that holds it.
+        /// The URL of the program, or of an archive that contains it.
         url: Option<String>,
-        /// Which member of the archive is the program: a path or a pattern. By default the file with the program's name.
+        /// The path or glob pattern of the program inside the archive. Defaults to the file with
+        /// the program's name.
         member: Option<String>,
-        /// `ALGORITHM:HEX` of what is copied or downloaded.
+        /// The expected checksum of the copied or downloaded file, as `ALGORITHM:HEX`.
         checksum: Option<String>,
-        /// The version that should be there: when the installed program says it, nothing is copied or downloaded.
+        /// The desired version. If the installed program reports this version, nothing is copied or
+        /// downloaded.
         version: Option<String>,
-        /// The arguments that make the program say its version.
+        /// The arguments that make the program print its version.
         version_command: Vec<String> = vec!["--version".to_string()],
-        /// A regular expression for the version in what the program says: its first group, or all of it.
+        /// A regular expression that extracts the version from the program's output. The first
+        /// group is used, or the whole match if there is none.
         version_regex: Option<String>,
-        /// Keep the old program aside before replacing it.
+        /// If true, back up the old program before replacing it.
         backup: bool = false,
-        /// Headers to send.
+        /// HTTP headers to send.
         headers: Option<protocol::value::Map>,
-        /// Whether the server's certificate is checked.
+        /// If false, do not verify the server's TLS certificate (insecure).
         validate_certs: bool = true,
-        /// How many seconds a download may take.
+        /// The download timeout in seconds.
         timeout: u64 = 1800,
-        /// Set by the program: SHA-256 of what is copied.
+        /// The SHA-256 of the source file. Set by `engine`.
         blob as "_blob": Option<String>,
-        /// Set by the program: the name of what is copied.
+        /// The name of the source file. Set by `engine`.
         source_name as "_source_name": Option<String>,
-        /// Set by the program: the mode that the original has.
+        /// The mode of the source file. Set by `engine`.
         source_mode as "_mode": Option<Mode>,
     } with file attributes
 }
@@ -54,8 +58,9 @@ crate::arguments! {
 crate::module! {
     name: "binary", collection: "engine", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Installs one program from a file or an address, out of an archive if it is in one. The new program takes the old one's \
-          place in one step, so a process that runs keeps the old file. Its mode is 0755 unless the task says otherwise.",
+    doc: "Installs a single program from a file or URL, extracting it from an archive if \
+          necessary. The old program is replaced atomically, so running processes keep using the \
+          old file. The mode defaults to 0755.",
     examples: [r#"{"path": "/scratch/bin/true", "src": "/bin/true", "remote_src": true}"#],
 }
 
@@ -95,7 +100,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Completes the result with the installed file's SHA-256, the wanted `version` and the file's attributes.
 fn final_outcome(args: &Args, host: &mut Host, path: &Path, outcome: Outcome) -> Result<Outcome, ModuleError> {
-    // Large programs take a while.
+    // Hashing a large program is slow, so skip it if the result is unused.
     let digest = if host.unseen { None } else { host.files().digest(path, "sha256")? };
     host.describe(path, outcome.with("checksum", digest).with("version", args.version.clone()))
 }
@@ -116,12 +121,12 @@ fn installed_version(args: &Args, host: &mut Host, path: &Path) -> Result<Option
     }
     let argv = std::iter::once(path.display().to_string()).chain(args.version_command.iter().cloned());
     let command = Command { timeout: Some(Duration::from_secs(20)), ..Command::new(argv) };
-    // A program that does not start has no version: it is replaced.
+    // A program that fails to start has no version, so it is replaced.
     let Ok(output) = host.query(&command) else {
         return Ok(None);
     };
     let said = output.text() + "\n" + &output.errors();
-    // Whatever else it says, if the version stands there as a word it is the one.
+    // Accept the desired version if it appears as a word anywhere in the output.
     let word = format!(r"(?<![\w.])[vV]?{}(?![\w.])", fancy_regex::escape(version));
     if args.version_regex.is_none() && Pattern::new(&word, Flags::default()).is_ok_and(|word| word.found(&said)) {
         return Ok(Some(version.clone()));
@@ -130,7 +135,7 @@ fn installed_version(args: &Args, host: &mut Host, path: &Path) -> Result<Option
     Ok(found.map(|version| version.as_str().trim().to_string()))
 }
 
-/// Returns the URL or file name that stands for the source in messages; a password in it is not yet redacted.
+/// Returns the source's URL or file name for messages. A password in it is not yet redacted.
 fn source(args: &Args) -> &str {
     args.url.as_deref().or(args.src.as_deref()).or(args.source_name.as_deref()).unwrap_or("the program")
 }
@@ -161,7 +166,7 @@ fn bytes(args: &Args, host: &mut Host) -> Result<LargeContent, ModuleError> {
     }
 }
 
-/// The program itself, out of its archive or compression.
+/// Returns the program's content, extracted from its archive or decompressed.
 fn program(args: &Args, host: &mut Host, bytes: LargeContent, path: &Path) -> Result<LargeContent, ModuleError> {
     let what = without_password(source(args));
     match unpack(bytes, &what, host)? {

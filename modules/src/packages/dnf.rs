@@ -1,4 +1,4 @@
-//! Module `dnf`: packages of Fedora, RHEL and their relatives.
+//! The `dnf` module: manages packages on Fedora, RHEL and their derivatives.
 
 use crate::packages::package::State;
 use crate::{arguments, module};
@@ -9,84 +9,86 @@ use protocol::value::Value;
 
 arguments! {
     pub struct Args {
-        /// Packages, or paths of package files on the host.
+        /// Package names, or paths of package files on the host.
         name ["pkg"]: Option<Vec<String>>,
-        /// Whether they are installed.
+        /// The desired state of the packages.
         state: Option<State>,
-        /// Changes nothing and answers `results`: the packages that are `installed` or `available`, those with `updates`, the enabled
-        /// `repos`, or the packages of a name.
+        /// Change nothing and return a list as `results`: the `installed` or `available` packages,
+        /// the packages with `updates`, the enabled `repos`, or the packages with a given name.
         list: Option<String>,
-        /// Repositories to use beside those enabled.
+        /// Additional repositories to enable for this task.
         enablerepo: Option<Vec<String>>,
-        /// Repositories not to use.
+        /// Repositories to disable for this task.
         disablerepo: Option<Vec<String>>,
-        /// Packages to leave alone.
+        /// Packages to exclude.
         exclude: Option<Vec<String>>,
-        /// Whether the package lists are fetched first. A plan does not.
+        /// If true, update the package metadata first. A plan leaves the host's metadata unchanged.
         update_cache ["expire-cache"]: bool = false,
-        /// Accepts packages that cannot be verified.
+        /// If true, do not verify package signatures (insecure).
         disable_gpg_check: bool = false,
-        /// Whether weak dependencies come too.
+        /// If true, also install weak dependencies.
         install_weak_deps: bool = true,
-        /// Accepts older versions than those installed.
+        /// If true, allow downgrading installed packages.
         allow_downgrade: bool = false,
-        /// Replaces packages that stand in the way.
+        /// If true, allow removing installed packages to resolve conflicts.
         allowerasing: bool = false,
-        /// Takes nothing but the best version; `false` leaves out what cannot be had in it.
+        /// If true, require the best available version of each package. If false, skip a best
+        /// version that cannot be installed.
         best: Option<bool>,
         /// The opposite of `best`.
         nobest: Option<bool>,
-        /// Leaves out packages whose dependencies cannot be met.
+        /// If true, skip packages whose dependencies cannot be resolved.
         skip_broken: bool = false,
         /// The release to install from.
         releasever: Option<String>,
-        /// Another root folder.
+        /// An alternative root directory to install into.
         installroot: String = "/".to_string(),
-        /// Removes packages that nothing needs any more.
+        /// If true, remove dependencies that are no longer needed.
         autoremove: bool = false,
-        /// With `state: latest`: only what mends errors.
+        /// If true, `state: latest` only applies bug fix updates.
         bugfix: bool = false,
-        /// With `state: latest`: only what mends holes.
+        /// If true, `state: latest` only applies security updates.
         security: bool = false,
-        /// With `state: latest`: only packages that are installed already.
+        /// If true, `state: latest` only upgrades packages that are already installed.
         update_only: bool = false,
-        /// Uses what was fetched before, and fetches nothing.
+        /// If true, use only the local cache and download nothing.
         cacheonly: bool = false,
-        /// Which excludes of the configuration do not count: `all`, `main` or a repository.
+        /// Which configured excludes to ignore: `all`, `main` or a repository ID.
         disable_excludes: Option<String>,
-        /// Plugins not to use.
+        /// Plugins to disable for this task.
         disable_plugin: Option<Vec<String>>,
-        /// Plugins to use.
+        /// Plugins to enable for this task.
         enable_plugin: Option<Vec<String>>,
-        /// Where packages are put that are only fetched.
+        /// The directory that `download_only` saves packages to.
         download_dir: Option<String>,
-        /// Fetches packages and does not install them.
+        /// If true, download the packages without installing them.
         download_only: bool = false,
-        /// Whether certificates of repositories are checked.
+        /// If false, do not verify the TLS certificates of repositories (insecure).
         sslverify: bool = true,
-        /// Whether certificates are checked where packages come by their address.
+        /// If false, do not verify TLS certificates when a package is given as a URL (insecure).
         validate_certs: bool = true,
-        /// Accepted for playbooks that ask for it.
+        /// Accepted but ignored.
         install_repoquery: bool = true,
-        /// The program; by default the one that the host has.
+        /// Accepted but ignored: the package manager that the host has is used.
         backend as "use_backend": Option<String>,
-        /// The same by its older name.
+        /// The older name of `use_backend`.
         older as "use": Option<String>,
-        /// Another configuration file.
+        /// An alternative configuration file.
         conf_file: Option<String>,
-        /// Accepted: dnf waits for its lock as long as it takes.
+        /// Accepted but ignored: dnf waits indefinitely for its lock.
         lock_timeout: u64 = 30,
     }
 }
 
 module! {
     name: "dnf", collection: "ansible.builtin", aliases: ["yum", "dnf5"], effects: Local,
-    doc: "Packages of Fedora, RHEL and their relatives, through dnf or, where there is none, yum.",
+    doc: "Manages packages on Fedora, RHEL and their derivatives with dnf, or with yum if dnf is \
+          not installed.",
     examples: [r#"{"name": ["curl", "tar"]}"#, r#"{"name": "telnet", "state": "absent"}"#],
 }
 
 pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    check(args)?;
+    validate_args(args)?;
     let manager = manager(host)?;
     let (names, options) = (args.name.as_deref().unwrap_or_default(), options(args));
     let mut packages = host.packages();
@@ -110,8 +112,8 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     Ok(Outcome::new().with("msg", message).with("results", results).with("rc", 0))
 }
 
-/// Refuses what does not go together.
-fn check(args: &Args) -> Result<(), ModuleError> {
+/// Rejects mutually exclusive arguments.
+fn validate_args(args: &Args) -> Result<(), ModuleError> {
     let apart = [
         ("best|nobest", args.best.is_some() && args.nobest.is_some()),
         ("name|list", args.name.as_ref().is_some_and(|names| !names.is_empty()) && args.list.is_some()),
@@ -150,7 +152,7 @@ fn options(args: &Args) -> DnfOptions {
     let from_web = args.name.iter().flatten().any(|name| name.contains("://"));
     for (given, flag) in [
         (args.disable_gpg_check, "--nogpgcheck"),
-        // By themselves dnf and yum check only packages that come from repositories.
+        // By default, dnf and yum only verify packages that come from repositories.
         (!args.disable_gpg_check, "--setopt=localpkg_gpgcheck=True"),
         (!args.install_weak_deps, "--setopt=install_weak_deps=False"),
         (args.allowerasing, "--allowerasing"),

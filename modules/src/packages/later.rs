@@ -1,4 +1,5 @@
-//! Packages that waiting tasks ask for, so that a plan can ask the package manager about all of them at once.
+//! Collects the packages of queued tasks, so that a plan can resolve them in one package manager
+//! query.
 
 use host::Host;
 use host::ledger::TaskSecrets;
@@ -10,15 +11,16 @@ use std::collections::VecDeque;
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
-/// What a task says beside the packages that changes nothing in how they are installed.
-const HARMLESS: [&str; 6] =
+/// Task arguments that do not affect how packages are installed.
+const IRRELEVANT_ARGUMENTS: [&str; 6] =
     ["cache_valid_time", "lock_timeout", "update-cache", "update_cache", "update_cache_retries", "update_cache_retry_max_delay"];
-/// How long nothing has to arrive until no more is expected: a package manager takes many times as long for anything.
-const QUIET: Duration = Duration::from_millis(50);
-/// How long further tasks are waited for at most.
-const PATIENCE: Duration = Duration::from_millis(500);
+/// How long to wait for the next request before assuming that no more will arrive. Any package
+/// manager call takes far longer.
+const IDLE_TIMEOUT: Duration = Duration::from_millis(50);
+/// The maximum total time to wait for further requests.
+const MAX_WAIT: Duration = Duration::from_millis(500);
 
-/// The package manager that a module asks.
+/// Returns the package manager that a module uses.
 fn manager(module: &str) -> Option<Manager> {
     match module {
         "apt" => Some(Manager::Apt),
@@ -32,7 +34,7 @@ fn manager(module: &str) -> Option<Manager> {
 }
 
 /// Returns the other arguments and the package names of a task that installs system packages; `None` for any other task.
-fn asked(request: &Request) -> Option<(Map, Vec<String>)> {
+fn install_args(request: &Request) -> Option<(Map, Vec<String>)> {
     manager(&request.module).and_then(|_| split_install_args(request))
 }
 
@@ -53,35 +55,35 @@ fn split_install_args(request: &Request) -> Option<(Map, Vec<String>)> {
     how.shift_remove(TaskSecrets::ARGUMENT);
     let state = how.shift_remove(&Value::str("state")).map(|state| state.to_string());
     let installs = state.is_none_or(|state| matches!(&*state, "present" | "installed"));
-    how.retain(|name, value| !HARMLESS.contains(&name.as_str().unwrap_or_default()) && *value != Value::Null);
+    how.retain(|name, value| !IRRELEVANT_ARGUMENTS.contains(&name.as_str().unwrap_or_default()) && *value != Value::Null);
     (is_plain && installs).then_some((how, names))
 }
 
-/// If a planned task wants new packages, waits for the requests that are on their way, so that all their packages are resolved at once.
-/// Returns true if it has waited.
+/// If a planned task installs new packages, waits for the requests in flight, so that all their
+/// packages are resolved at once. Returns true if it waited.
 pub(crate) fn await_others(request: &Request, host: &mut Host, waiting: &mut VecDeque<ToAgent>, jobs: &Receiver<ToAgent>) -> bool {
     if request.live || request.turn.is_none() || request.guard.is_some() {
         return false;
     }
-    let Some((_, names)) = asked(request).filter(|(_, names)| !host.packages().are_resolved_ahead(names)) else { return false };
-    // A plan asks the other managers only what is installed, which takes no time.
+    let Some((_, names)) = install_args(request).filter(|(_, names)| !host.packages().are_resolved_ahead(names)) else { return false };
+    // For the other managers, a plan only queries the installed packages, which is fast.
     let manager = manager(&request.module).filter(|manager| matches!(manager, Manager::Apt | Manager::Dnf));
     if !manager.is_some_and(|manager| host.packages().may_be_new(manager, &names)) {
         return false;
     }
     let may_follow = |job: &ToAgent| matches!(job, ToAgent::Run(_));
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + MAX_WAIT;
     while Instant::now() < end && waiting.back().is_none_or(may_follow) {
-        let Ok(job) = jobs.recv_timeout(QUIET) else { break };
+        let Ok(job) = jobs.recv_timeout(IDLE_TIMEOUT) else { break };
         waiting.push_back(job);
     }
     true
 }
 
-/// The packages that waiting tasks want installed in the same way as this one.
+/// Returns the packages that queued tasks install with the same options as this one.
 pub(crate) fn wanted_later(request: &Request, waiting: &VecDeque<ToAgent>) -> Vec<String> {
-    let Some((how, _)) = asked(request) else { return Vec::new() };
-    let later = waiting.iter().filter_map(|job| if let ToAgent::Run(next) = job { asked(next) } else { None });
+    let Some((how, _)) = install_args(request) else { return Vec::new() };
+    let later = waiting.iter().filter_map(|job| if let ToAgent::Run(next) = job { install_args(next) } else { None });
     later.filter(|(other, _)| *other == how).flat_map(|(_, names)| names).collect()
 }
 

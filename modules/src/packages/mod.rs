@@ -1,4 +1,4 @@
-//! Packages of the system, and single programs.
+//! Modules for system packages and standalone programs.
 
 pub mod apk;
 pub mod apt;

@@ -1,4 +1,4 @@
-//! Module `package`: packages through whichever manager the host has.
+//! The `package` module: manages packages with the host's package manager.
 
 use crate::module::{Effects, Foresight, Module, converge_with};
 use crate::{arguments, choices};
@@ -25,24 +25,24 @@ impl State {
 }
 
 arguments! {
-    /// What every manager knows.
+    /// The arguments that every package manager supports.
     pub struct Common {
-        /// Packages, by the names they have on this distribution.
+        /// The package names, as used by the host's distribution.
         name ["pkg", "package"]: Vec<String>,
-        /// Whether they are installed.
+        /// The desired state of the packages.
         state: State = State::Present,
-        /// Whether the package lists are fetched first. A plan does not.
+        /// If true, update the package lists first. A plan leaves the host's lists unchanged.
         update_cache ["update-cache"]: bool = false,
     }
 }
 
-/// The module as the registry lists it: its arguments are those of the manager's own module.
+/// The module's registry entry. It accepts the arguments of the package managers' own modules.
 pub const MODULE: Module = Module {
     name: "package",
     collection: "ansible.builtin",
     aliases: &[],
-    doc: "Packages through whichever manager the host has: apt, dnf, yum, zypper, apk or pacman. Arguments of the manager's own \
-          module are handed to it.",
+    doc: "Manages packages with the host's package manager: apt, dnf, yum, zypper, apk or pacman. \
+          Arguments specific to that manager's module are passed through.",
     examples: &[r#"{"name": "curl"}"#, r#"{"name": ["telnet"], "state": "absent"}"#],
     effects: Effects::Local,
     foresight: Foresight::Depends,
@@ -52,7 +52,7 @@ pub const MODULE: Module = Module {
     converge,
 };
 
-/// What any of the managers' modules takes, each name once.
+/// Returns the union of all package manager modules' arguments.
 fn declared() -> &'static [Argument] {
     static ALL: LazyLock<Vec<Argument>> = LazyLock::new(together);
     &ALL
@@ -84,9 +84,9 @@ fn together() -> Vec<Argument> {
     let names: Vec<&str> = all.iter().map(|a| a.name).collect();
     let mut seen: Vec<&str> = Vec::new();
     for argument in &mut all {
-        // Defaults and aliases of one manager need not be another's.
+        // Defaults and aliases can differ between managers.
         argument.default = argument.default.filter(|_| matches!(argument.name, "use" | "state"));
-        // Some only fetch lists or bring all up to date.
+        // Some tasks only update the package lists or upgrade everything.
         argument.required = false;
         if argument.aliases.iter().any(|alias| names.contains(alias) || seen.contains(alias)) {
             argument.aliases = &[];
@@ -96,7 +96,7 @@ fn together() -> Vec<Argument> {
     all
 }
 
-/// Refuses unknown arguments, and a task that gives nothing but `use` and `state`.
+/// Rejects unknown arguments, and a task that sets nothing but `use` and `state`.
 fn check(given: &Map) -> Result<(), ArgumentError> {
     args::refuse_unknown("package", given, declared())?;
     let does = given.keys().any(|name| !matches!(name.as_str(), Some("use" | "state")));

@@ -1,4 +1,4 @@
-//! Module `pacman`: packages of Arch.
+//! The `pacman` module: manages Arch Linux packages.
 
 use crate::packages::apt::said;
 use crate::packages::package::State;
@@ -13,29 +13,30 @@ choices! { pub enum ReasonFor { All = "all", New = "new" } }
 
 arguments! {
     pub struct Args {
-        /// Packages.
+        /// The package names.
         name ["package", "pkg"]: Option<Vec<String>>,
-        /// Whether they are installed.
+        /// The desired state of the packages.
         state: State = State::Present,
-        /// Whether the package lists are fetched first. A plan does not.
+        /// If true, update the package lists first. A plan leaves the host's lists unchanged.
         update_cache: Option<bool>,
-        /// Options for fetching the lists.
+        /// Additional options for updating the package lists.
         update_cache_extra_args: String = String::new(),
-        /// Upgrades all that is installed.
+        /// If true, upgrade all installed packages.
         upgrade: bool = false,
-        /// Options for the upgrade.
+        /// Additional options for the upgrade.
         upgrade_extra_args: String = String::new(),
-        /// Removes packages though others need them; with `update_cache`, fetches lists that are up to date too.
+        /// If true, remove packages even if others depend on them (dangerous). With `update_cache`,
+        /// also download lists that are already up to date.
         force: bool = false,
-        /// Removes packages with their configuration.
+        /// If true, also delete the configuration files of removed packages.
         remove_nosave: bool = false,
-        /// Options for installing and removing.
+        /// Additional options for installing and removing packages.
         extra_args: String = String::new(),
-        /// Another program.
+        /// The `pacman` executable.
         executable: PathBuf = PathBuf::from("pacman"),
-        /// Why they are kept: for their own sake, or for others that need them.
+        /// The install reason to record: explicitly installed, or installed as a dependency.
         reason: Option<Reason>,
-        /// Whether that is set of all of them, or only of those that are new.
+        /// Whether to set `reason` on all named packages or only on newly installed ones.
         reason_for: ReasonFor = ReasonFor::New,
     }
 }
@@ -43,7 +44,7 @@ arguments! {
 module! {
     name: "pacman", collection: "community.general", aliases: [], effects: Local,
     one_of: ["name", "update_cache", "upgrade"],
-    doc: "Packages of Arch and its relatives: installed, upgraded or removed.",
+    doc: "Installs, upgrades or removes packages on Arch Linux and its derivatives.",
     examples: [r#"{"name": ["foo", "bar"], "update_cache": true}"#, r#"{"name": "foo", "state": "absent"}"#],
 }
 
@@ -68,7 +69,7 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
         Some(names) => {
             let mut of_command = words(&args.extra_args);
             if args.state == State::Absent {
-                // Once it would still check whether they are needed.
+                // Pass `--nodeps` twice; with only one, pacman still checks for dependents.
                 let flags = [(args.force, "--nodeps"), (args.force, "--nodeps"), (args.remove_nosave, "--nosave")];
                 of_command.extend(flags.into_iter().filter(|(given, _)| *given).map(|(_, flag)| flag.to_string()));
             }
@@ -103,7 +104,8 @@ mod tests {
     use crate::tests::bench::Bench;
     use serde_json::json;
 
-    /// Stands in for pacman 6: what is installed is in a file, with why. Queries take no options of transactions.
+    /// A mock pacman 6 that stores the installed packages and their install reasons in a file.
+    /// Queries reject transaction options.
     const PACMAN: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 echo "$@" >>"$here/said"

@@ -1,4 +1,4 @@
-//! Module `snap`: packages of Snap.
+//! The `snap` module: manages snaps.
 
 use crate::{arguments, choices, module};
 use host::{Command, Host};
@@ -13,25 +13,26 @@ choices! { pub enum State { Present = "present", Absent = "absent", Enabled = "e
 
 arguments! {
     pub struct Args {
-        /// The snaps: names, or files of the host.
+        /// Snap names, or paths of snap files on the host.
         name: Vec<String>,
-        /// Whether they are there, and whether they may be used.
+        /// Whether the snaps should be installed, removed, enabled or disabled.
         state: State = State::Present,
-        /// Where they come from: `stable`, `latest/edge`, …; only for one snap.
+        /// The channel to track, e.g. `stable` or `latest/edge`. Only valid with a single snap.
         channel: Option<String>,
-        /// Whether it is not confined; only for one snap.
+        /// If true, install the snap with classic confinement, which disables its sandbox. Only
+        /// valid with a single snap.
         classic: bool = false,
-        /// Takes files that nobody signed.
+        /// If true, allow installing unsigned snap files (insecure).
         dangerous: bool = false,
-        /// Settings: `key=value` for all of them, `snap:key=value` for one.
+        /// Snap options, as `key=value` for all named snaps or `snap:key=value` for one.
         options: Vec<String> = Vec::new(),
     }
 }
 
 module! {
     name: "snap", collection: "community.general", aliases: [], effects: World,
-    doc: "Packages of Snap, with the channel that they follow and their settings. It was tried with what `snap` prints, not on a host that \
-          has it.",
+    doc: "Manages snaps, their channels and their options. Tested against sample `snap` output, \
+          not on a real host.",
     examples: [r#"{"name": "hello", "channel": "latest/edge"}"#, r#"{"name": ["hello", "core"], "options": ["hello:greeting=hi"]}"#],
 }
 
@@ -87,9 +88,10 @@ fn snap_name(given: &str) -> &str {
     file.map_or(given, |file| file.split('_').next().unwrap_or(file))
 }
 
-/// Of a snap in `snap list`, its channel and whether it may be used; null where it is not there.
+/// Returns a snap's channel and enabled state from the output of `snap list`, or null if it is not
+/// installed.
 fn parse(listed: &str, name: &str) -> Value {
-    // Name, version, revision, channel, publisher, notes.
+    // The columns are name, version, revision, channel, publisher and notes.
     let words = listed.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
     let Some(words) = words.into_iter().find(|words| words.first() == Some(&name)) else { return Value::Null };
     let disabled = words.last().is_some_and(|notes| notes.split(',').any(|note| note == "disabled"));
@@ -154,7 +156,8 @@ fn set_options(args: &Args, name: &str, host: &mut Host) -> Result<Vec<String>, 
     }
     let known = match host.remembered("snap settings", name) {
         Some(planned) => planned.to_json(),
-        // One that this plan would install has none yet, and `snap get` fails where there are none.
+        // A snap that this plan would install has no options yet, and `snap get` fails if there are
+        // none.
         None if !host.is_settled(KIND, name) => Json::Null,
         None => serde_json::from_slice(&host.query(&Command::new(["snap", "get", "-d", name]))?.stdout).unwrap_or_default(),
     };
@@ -186,7 +189,7 @@ mod tests {
     use protocol::arguments::Arguments;
     use serde_json::json;
 
-    /// As `snap list` prints it.
+    /// Sample output of `snap list`.
     const LISTED: &str = "\
 Name         Version    Rev    Tracking         Publisher   Notes
 core22       20240111   1122   latest/stable    canonical✓  base

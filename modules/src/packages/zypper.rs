@@ -1,4 +1,4 @@
-//! Module `zypper`: packages of SUSE.
+//! The `zypper` module: manages SUSE packages.
 
 use crate::packages::apt::said;
 use crate::{arguments, choices, module};
@@ -28,48 +28,49 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// Packages; `*` with `state: latest` means all that is installed.
+        /// The package names. With `state: latest`, `*` means all installed packages.
         name ["pkg"]: Vec<String>,
-        /// Whether they are installed; `dist-upgrade` makes all that is installed be what the repositories have.
+        /// The desired state of the packages. `dist-upgrade` aligns all installed packages with the
+        /// repositories.
         state: State = State::Present,
-        /// Whether the package lists are fetched first. A plan does not.
+        /// If true, refresh the repositories first. A plan leaves the host's metadata unchanged.
         update_cache ["refresh"]: bool = false,
-        /// Accepts packages that cannot be verified.
+        /// If true, do not verify signatures (insecure).
         disable_gpg_check: bool = false,
-        /// Whether recommended packages stay away.
+        /// If true, do not install recommended packages.
         disable_recommends: bool = true,
-        /// Replaces what stands in the way.
+        /// If true, pass `--force`, which replaces whatever blocks the installation.
         force: bool = false,
-        /// Accepts another vendor's packages and other versions where nothing else helps.
+        /// If true, allow vendor and version changes if dependencies cannot be resolved otherwise.
         force_resolution: bool = false,
-        /// Accepts older versions, as a name with a version does by itself.
+        /// If true, allow downgrades. A name with a version implies this.
         oldpackage: bool = false,
-        /// Removes what nothing needs any more.
+        /// If true, also remove dependencies that are no longer needed.
         clean_deps: bool = false,
-        /// Options for zypper itself.
+        /// Additional global options for zypper.
         extra_args_precommand: Option<String>,
-        /// Options for the command.
+        /// Additional options for the zypper subcommand.
         extra_args: Option<String>,
-        /// Trusts the keys of repositories that are new.
+        /// If true, automatically trust and import the signing keys of new repositories.
         auto_import_keys: bool = false,
-        /// What is meant by the names; this module knows packages alone and refuses others.
+        /// The type of the items in `name`. Only `package` is supported.
         kind as "type": Type = Type::Package,
-        /// With `state: dist-upgrade`: accepts other vendors' packages.
+        /// If true, `state: dist-upgrade` may switch packages to another vendor.
         allow_vendor_change: bool = false,
-        /// Whether it is no failure when only a script of a package failed.
+        /// If true, do not fail if only a package's script failed.
         skip_post_errors: bool = false,
-        /// Takes packages whose files others have already.
+        /// If true, install packages even if they overwrite other packages' files.
         replacefiles: bool = false,
-        /// Accepted; zypper is always asked to be quiet.
+        /// Accepted but ignored: zypper always runs in quiet mode.
         quiet: bool = true,
-        /// Accepted; a failure shows zypper's last lines.
+        /// Accepted but ignored: a failure always shows the last lines of zypper's output.
         simple_errors: bool = false,
     }
 }
 
 module! {
     name: "zypper", collection: "community.general", aliases: [], effects: Local,
-    doc: "Packages of SUSE and openSUSE.",
+    doc: "Manages packages on SUSE and openSUSE.",
     examples: [r#"{"name": "nmap", "update_cache": true}"#, r#"{"name": "nmap", "state": "absent"}"#],
 }
 
@@ -85,7 +86,8 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     options.extend(args.disable_gpg_check.then(|| "--no-gpg-checks".to_string()));
     options.extend(args.auto_import_keys.then(|| "--gpg-auto-import-keys".to_string()));
     options.extend(args.extra_args_precommand.iter().flat_map(|a| a.split_whitespace()).map(str::to_string));
-    // A restart of the machine or of zypper is due; and a script of a package failed.
+    // 102 and 103 mean that the machine or zypper needs a restart; 107 means that a package script
+    // failed.
     let done = [102, 103].into_iter().chain(args.skip_post_errors.then_some(107)).collect();
     let program = Program { of_command: of_command(args), done, ..Program::new(Manager::Zypper, options) };
     let mut packages = host.packages();
@@ -103,15 +105,15 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
 }
 
 impl Args {
-    /// Whether all that is installed is meant.
+    /// Returns true if the task applies to all installed packages.
     fn all(&self) -> bool {
         self.state == State::DistUpgrade || self.state == State::Latest && self.name.iter().any(|name| name == "*")
     }
 }
 
-/// The options of `zypper install`, `remove`, `update` or `dist-upgrade`.
+/// Returns the options for `zypper install`, `remove`, `update` or `dist-upgrade`.
 fn of_command(args: &Args) -> Vec<String> {
-    // Who names a version wants it, also where a newer one is installed.
+    // An explicit version should be installed even if that is a downgrade.
     let is_older = args.oldpackage || args.name.iter().any(|name| name.contains(['=', '<', '>']));
     let comes = args.state != State::Absent;
     let flags = [
@@ -155,7 +157,7 @@ mod tests {
         assert_eq!(line(json!({"name": "x", "state": "absent", "force_resolution": true})), "--force-resolution");
     }
 
-    /// Stands in for zypper and rpm: a file for each package that is there.
+    /// A mock zypper and rpm that keep one file for each installed package.
     const ZYPPER: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 for name; do :; done

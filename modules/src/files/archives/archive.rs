@@ -1,4 +1,4 @@
-//! Archives: tar, plain or compressed, and zip, as lists of members.
+//! Parses tar archives, plain or compressed, and zip archives into lists of members.
 
 pub mod create;
 #[cfg(test)]
@@ -6,7 +6,7 @@ mod names;
 mod pack;
 mod remove;
 
-// The path of release 0.1.0, which programs may use.
+// Keeps the import path from release 0.1.0, which external programs may use.
 use host::files::content::large_content::{Gathering, LargeContent};
 use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError};
@@ -18,32 +18,32 @@ use std::io::{Cursor, Read};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path, PathBuf};
 
-/// The most that an archive may hold unpacked; what claims more is taken for a bomb.
-const LIMIT: u64 = 64 << 30;
-/// The longest target of a link.
-const PATH: u64 = 4096;
+/// The maximum unpacked size of an archive. Anything larger is treated as a decompression bomb.
+const MAX_UNPACKED_BYTES: u64 = 64 << 30;
+/// The maximum length of a symlink target.
+const MAX_LINK_TARGET_BYTES: u64 = 4096;
 
-/// What an archive holds.
+/// A parsed archive.
 #[derive(Debug)]
 pub struct Archive {
-    /// How it is packed, in Ansible's words: `TgzArchive`, `ZipArchive`, …
+    /// The format, by Ansible's handler name: `TgzArchive`, `ZipArchive`, …
     pub handler: &'static str,
-    /// Its members in order.
+    /// The members, in archive order.
     pub members: Vec<Member>,
 }
 
 /// One member of an archive.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Member {
-    /// Its path, without a leading slash and without `..`.
+    /// The path, without a leading slash and without `..`.
     pub path: PathBuf,
-    /// What it is.
+    /// The file type and content.
     pub kind: Kind,
     /// Permission bits.
     pub mode: u32,
-    /// Who owns it, if the archive says: name and id of user and group.
+    /// The owner, if the archive records it.
     pub owner: Option<Owner>,
-    /// Modification time, if the archive says it with a time zone.
+    /// The modification time, if the archive records it with a known time zone.
     pub modified: Option<f64>,
 }
 
@@ -57,7 +57,7 @@ pub struct Owner {
     pub gid: u64,
 }
 
-/// What a member is.
+/// The type of a member.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Kind {
     /// A file with this content.
@@ -70,12 +70,12 @@ pub enum Kind {
     Hard(PathBuf),
 }
 
-/// What some bytes are, unpacked.
+/// The result of unpacking some data.
 #[derive(Debug)]
 pub enum Unpacked {
     /// An archive.
     Archive(Archive),
-    /// One file, of which the compression was taken off if there was one.
+    /// A single file, decompressed if it was compressed.
     File(LargeContent),
 }
 
@@ -113,9 +113,9 @@ pub(super) fn unpack_with_names(
     Ok(Unpacked::File(plain))
 }
 
-/// Reads a stream to its end, cutting it off at `LIMIT` bytes.
+/// Reads a stream to its end, cutting it off at `MAX_UNPACKED_BYTES` bytes.
 fn whole(reader: impl Read) -> std::io::Result<LargeContent> {
-    LargeContent::read(reader.take(LIMIT))
+    LargeContent::read(reader.take(MAX_UNPACKED_BYTES))
 }
 
 fn bunzip(bytes: LargeContent, what: &str, host: &mut Host) -> Result<LargeContent, ModuleError> {
@@ -128,7 +128,8 @@ fn bunzip(bytes: LargeContent, what: &str, host: &mut Host) -> Result<LargeConte
     }
 }
 
-/// Whether it is a tar archive: by its magic word, or, in the oldest form, by its checksum.
+/// Returns true for a tar archive, detected by its magic string or, in the oldest format, by its
+/// header checksum.
 fn is_tar(bytes: &[u8]) -> bool {
     let Some(header) = bytes.get(..512) else { return false };
     if &header[257..262] == b"ustar" {
@@ -183,12 +184,12 @@ fn tar(bytes: &LargeContent, what: &str, stored_names: &mut Vec<PathBuf>) -> Res
                 let end = start.checked_add(size).filter(|end| *end <= bytes.len());
                 Kind::File(bytes.part(start..end.ok_or_else(|| damaged(std::io::ErrorKind::UnexpectedEof.into()))?))
             }
-            // Its holes take no room in the archive, and all of it here.
-            tar::EntryType::GNUSparse if entry.size() > LIMIT => {
+            // A sparse file's holes take no space in the archive, but are expanded here.
+            tar::EntryType::GNUSparse if entry.size() > MAX_UNPACKED_BYTES => {
                 return Err(ModuleError::failed(format!("{what} is damaged: {} claims to have {} bytes", path.display(), entry.size())));
             }
             tar::EntryType::GNUSparse => Kind::File(LargeContent::read(&mut entry).map_err(damaged)?),
-            // Devices and fifos are not made out of archives.
+            // Devices and FIFOs are never extracted.
             _ => continue,
         };
         stored_names.push(stored_name);
@@ -201,11 +202,11 @@ fn tar(bytes: &LargeContent, what: &str, stored_names: &mut Vec<PathBuf>) -> Res
 fn zip(bytes: LargeContent, what: &str, stored_names: &mut Vec<PathBuf>) -> Result<Vec<Member>, ModuleError> {
     let damaged = |e: zip::result::ZipError| ModuleError::failed(format!("{what} cannot be unpacked: {e}"));
     let mut archive = zip::ZipArchive::new(Cursor::new(bytes.clone())).map_err(damaged)?;
-    // What the files hold, one after the other.
+    // `all` holds the concatenated contents of all files.
     let (mut all, mut parts, mut members) = (Gathering::default(), Vec::new(), Vec::new());
     for number in 0..archive.len() {
         let mut file = archive.by_index(number).map_err(damaged)?;
-        let stored_name = name_in(&file, &bytes).map_err(damaged)?;
+        let stored_name = zip_member_name(&file, &bytes).map_err(damaged)?;
         let path = inside(&stored_name, what)?;
         stored_names.push(stored_name);
         let mode = file.unix_mode().filter(|mode| mode & 0o777 != 0).map(|mode| mode & 0o7777);
@@ -213,9 +214,9 @@ fn zip(bytes: LargeContent, what: &str, stored_names: &mut Vec<PathBuf>) -> Resu
         let broken = |e: std::io::Error| ModuleError::failed(format!("{what} is damaged: {e}"));
         let kind = match (directory, link) {
             (true, _) => Kind::Directory,
-            (false, true) => Kind::Link(PathBuf::from(std::io::read_to_string((&mut file).take(PATH)).map_err(broken)?)),
+            (false, true) => Kind::Link(PathBuf::from(std::io::read_to_string((&mut file).take(MAX_LINK_TARGET_BYTES)).map_err(broken)?)),
             (false, false) => {
-                std::io::copy(&mut (&mut file).take(LIMIT), &mut all).map_err(broken)?;
+                std::io::copy(&mut (&mut file).take(MAX_UNPACKED_BYTES), &mut all).map_err(broken)?;
                 Kind::File(LargeContent::default())
             }
         };
@@ -232,9 +233,11 @@ fn zip(bytes: LargeContent, what: &str, stored_names: &mut Vec<PathBuf>) -> Resu
     check_symlinks(members, what)
 }
 
-/// The name of a member: text where the archive says so or Windows packed it, else the bytes that it had on Unix.
-fn name_in<R: Read>(file: &zip::read::ZipFile<'_, R>, archive: &[u8]) -> zip::result::ZipResult<PathBuf> {
-    // "version made by" of the central header, of which the upper byte is the system (APPNOTE.TXT, 4.4.2).
+/// Returns a member's name: the raw bytes if it was packed on Unix or is valid UTF-8, otherwise the
+/// decoded text.
+fn zip_member_name<R: Read>(file: &zip::read::ZipFile<'_, R>, archive: &[u8]) -> zip::result::ZipResult<PathBuf> {
+    // The upper byte of "version made by" in the central header identifies the system (APPNOTE.TXT,
+    // 4.4.2).
     let header = usize::try_from(file.central_header_start()).ok().and_then(|start| archive.get(start..)?.strip_prefix(b"PK\x01\x02"));
     let system = header.and_then(|header| header.get(1));
     let raw = file.name_raw();
@@ -256,7 +259,7 @@ pub(super) fn check_symlinks(mut members: Vec<Member>, what: &str) -> Result<Vec
         if let Some(link) = member.path.ancestors().skip(1).find(is_link) {
             return Err(refuse(link));
         }
-        // Its owner and mode would become those of what the link leads to.
+        // The directory's owner and mode would be applied to the symlink's target.
         if member.kind == Kind::Directory && links.contains_key(&member.path) {
             return Err(ModuleError::failed(format!("{what} holds {path} both as a folder and as a link")));
         }
@@ -264,7 +267,7 @@ pub(super) fn check_symlinks(mut members: Vec<Member>, what: &str) -> Result<Vec
             if let Some(link) = other.ancestors().skip(1).find(is_link) {
                 return Err(refuse(link));
             }
-            // Another name of the link, not of what it leads to.
+            // A hard link to a symlink is another name for the symlink, not for its target.
             if let Some(target) = links.get(other) {
                 member.kind = Kind::Link(target.clone());
             }

@@ -1,4 +1,4 @@
-//! Archives: packed and unpacked.
+//! Modules that create and extract archives.
 
 pub mod archive;
 pub mod unarchive;

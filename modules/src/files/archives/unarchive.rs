@@ -1,4 +1,4 @@
-//! `unarchive`: what an archive holds, in a directory.
+//! The `unarchive` module: extracts an archive into a directory.
 
 mod name_pattern;
 mod options;
@@ -18,38 +18,39 @@ use std::time::Duration;
 
 crate::arguments! {
     pub struct Args {
-        /// The archive: on the controller, or with `remote_src` a path or an address for the host.
+        /// The archive: a path on the controller or, with `remote_src`, a path on the host or a
+        /// URL.
         src: Option<String>,
-        /// The directory to unpack into; it must exist.
+        /// The directory to extract into. It must exist.
         dest: PathBuf,
-        /// Accepted: the opposite of `remote_src`.
+        /// The opposite of `remote_src`, accepted for compatibility.
         copy: bool = true,
-        /// `src` is on the host, or an address.
+        /// If true, `src` is a path on the host or a URL.
         remote_src: bool = false,
-        /// Do nothing if this file exists.
+        /// If this file exists, the task is skipped.
         creates: Option<PathBuf>,
-        /// Return the names of the members as `files`.
+        /// If true, return the names of the members as `files`.
         list_files: bool = false,
-        /// Members to leave out: names or patterns.
+        /// Names or patterns of members to skip.
         exclude: Vec<String> = Vec::new(),
-        /// Members to unpack alone: names or patterns.
+        /// Names or patterns of the only members to extract.
         include: Vec<String> = Vec::new(),
-        /// Leave files that are newer than the archive's.
+        /// If true, keep existing files that are newer than those in the archive.
         keep_newer: bool = false,
         /// Options of tar or unzip, and names of members. Supported are `--strip-components`, `--transform`, `--one-top-level`,
         /// `--exclude`, `--add-file`, `--wildcards` and the other matching options, `--skip-old-files`,
         /// `--keep-newer-files`, `--keep-directory-symlink`, `--no-overwrite-dir`, `--no-same-owner`, `--no-same-permissions`,
         /// `--numeric-owner` and `--touch`; for zip, `-j`, `-n` and `-C`.
         extra_opts: Vec<String> = Vec::new(),
-        /// Whether the server's certificate is checked.
+        /// If false, do not verify the server's TLS certificate (insecure).
         validate_certs: bool = true,
-        /// Accepted; archives are read as a whole.
+        /// Accepted but ignored: archives are read whole.
         io_buffer_size: u64 = 65536,
-        /// Decrypt a vaulted `src`.
+        /// If true, decrypt a Vault-encrypted `src`.
         decrypt: bool = true,
-        /// Set by the program: SHA-256 of the archive.
+        /// The SHA-256 of the archive. Set by `engine`.
         blob as "_blob": Option<String>,
-        /// Set by the program: the archive's name.
+        /// The archive's name. Set by `engine`.
         source_name as "_source_name": Option<String>,
     } with file attributes
 }
@@ -57,7 +58,8 @@ crate::arguments! {
 crate::module! {
     name: "unarchive", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Unpacks an archive (tar; with gzip, xz, zstd or bzip2; zip) into a directory. Only what differs is written.",
+    doc: "Extracts a tar archive (plain, gzip, xz, zstd or bzip2) or a zip archive into a \
+          directory. Only files that differ are written.",
     examples: [r#"{"src": "/nowhere.tar.gz", "dest": "/scratch", "remote_src": true, "creates": "/etc/passwd"}"#],
 }
 
@@ -101,7 +103,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.describe(&args.dest, outcome)
 }
 
-/// What the archive is called in messages and results.
+/// Returns the archive's name for messages and results.
 fn source(args: &Args) -> &str {
     args.src.as_deref().or(args.source_name.as_deref()).unwrap_or("the archive")
 }
@@ -136,7 +138,8 @@ fn name(member: &Member) -> String {
     format!("{}{slash}", member.path.display())
 }
 
-/// Removes a symlink that stands where this directory member goes, as tar does; unzip unpacks into the link's target instead.
+/// Removes a symlink at the path of a directory member, as tar does; unzip extracts into the link's
+/// target instead.
 fn remove_blocking_link(path: &Path, host: &mut Host) -> Result<(), ModuleError> {
     if host.files().stat(path)?.is_some_and(|stat| stat.kind == FileKind::Link) {
         host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
@@ -158,13 +161,13 @@ fn extract_member(args: &Args, host: &mut Host, member: Member, options: &Option
     {
         return host.declare_path(&path);
     }
-    // Only the folders of a zip may be where links lead.
+    // Only directories follow symlinks, as a zip archive's directories may.
     let mut desired = Desired { follow: member.kind == Kind::Directory, packed: true, ..args.desired() };
     if let Some(owner) = member.owner.as_ref().filter(|_| !options.ignore_owner && rustix::process::geteuid().is_root()) {
         inherit_owner(host, &mut desired, owner, options.numeric_owner)?;
     }
     if !matches!(member.kind, Kind::Link(_)) {
-        // What a symbolic mode leaves open is as in the archive.
+        // A symbolic mode is applied on top of the mode in the archive.
         let stored = if options.apply_umask { member.mode & 0o755 } else { member.mode };
         let bits = desired.mode.as_ref().map(|mode| mode.apply(stored, member.kind == Kind::Directory, 0o022));
         desired.mode = Some(Mode::Bits(bits.unwrap_or(stored)));
@@ -184,7 +187,7 @@ fn extract_member(args: &Args, host: &mut Host, member: Member, options: &Option
             Entry::Hard(args.dest.join(target))
         }
     });
-    // Many archives list files alone, without the folders that they are in.
+    // Many archives list files without their parent directories.
     if let Some(folder) = path.parent()
         && host.files().stat_followed(folder)?.is_none()
     {

@@ -1,4 +1,4 @@
-//! Tests of what stands in `copy.rs`.
+//! Tests for `copy.rs`.
 
 use super::*;
 use crate::tests::bench::{Bench, returned};
@@ -128,12 +128,12 @@ fn of_very_many_files_most_are_told_by_their_digests() {
     assert_eq!((changes.len(), content("/00999")), (2500, "999\n".into()));
     assert!(content("/01000").starts_with("blake3:") && content("/01000").ends_with("(5 bytes)"), "{}", content("/01000"));
     assert_eq!(bench.read("to/d/02499").as_deref(), Some("2499\n"));
-    // Later tasks of a plan can read them all the same.
+    // Later tasks in the plan can still read the files.
     bench.host.forget();
     bench.run(false, &MODULE, json!({"dest": "/scratch/new", "_listing": listing.as_str()})).result.unwrap();
     let path = bench.path("new/d/02499");
     assert_eq!(bench.host.files().read(&path).unwrap().as_deref(), Some(&b"2499\n"[..]));
-    // A single difference is what people look for.
+    // A single differing file still gets a full diff.
     bench.write("to/d/02000", "mine\n");
     let ran = bench.run(false, &MODULE, json!({"dest": "/scratch/to", "_listing": listing.as_str()}));
     assert_eq!((ran.changes.len(), ran.changes[0].fields[0].before.to_string()), (1, "mine\n".into()));

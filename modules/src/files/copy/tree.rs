@@ -1,4 +1,4 @@
-//! The things in a copied folder, one after another.
+//! Copies a directory tree, entry by entry.
 
 use super::{Args, attributes, directories};
 use base64::Engine as _;
@@ -13,16 +13,17 @@ use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 
-/// Of so many files of a copied folder, and of so many of their bytes, a change shows what new ones hold; of further ones it tells the digest.
+/// Changes show the content of a copied directory's new files up to this many files and bytes.
+/// Beyond that, they show only the digest.
 const SHOWN_FILES: usize = 1000;
 const SHOWN_BYTES: u64 = 8 << 20;
 
-/// One entry of a tree, relative to where the tree goes.
+/// One entry of a tree, with its path relative to the destination.
 pub(super) struct Item {
     path: PathBuf,
     entry: ItemKind,
     mode: Option<Mode>,
-    /// How many bytes it has, where a plan can do without them.
+    /// The file's size, if a plan does not need its content.
     brief: Option<u64>,
 }
 
@@ -30,7 +31,7 @@ enum ItemKind {
     Directory,
     Link(PathBuf),
     File(Content),
-    /// A file with the content that another one of the host has.
+    /// A file with the same content as this other file on the host.
     As(PathBuf),
 }
 
@@ -40,10 +41,11 @@ fn path_escape_error(path: &Path) -> ModuleError {
 }
 
 impl Item {
-    /// Parses an entry of `_tree`, the format before listings that ledgers still hold. Refuses a path that escapes the tree.
+    /// Parses an entry of `_tree`, the format that preceded listings and that ledgers still
+    /// contain. Refuses a path that escapes the tree.
     pub(super) fn sent(item: &Map) -> Result<Item, ModuleError> {
         let text = |key: &str| item.get(key).and_then(Value::as_str);
-        // What is no text comes as Base64 beside it.
+        // A name that is not UTF-8 is sent as Base64 in a separate key.
         let named = |key: &str| {
             let bytes = text(&format!("{key}_bytes")).and_then(|packed| BASE64.decode(packed).ok());
             bytes.map(|bytes| PathBuf::from(OsString::from_vec(bytes))).or_else(|| text(key).map(PathBuf::from))
@@ -82,7 +84,7 @@ impl Item {
 pub(super) fn put_listed(args: &Args, host: &mut Host, listing: &Listing) -> Result<Outcome, ModuleError> {
     host.files().converge(&args.dest, &directories(args))?;
     host.pass_through(|host| put_each(args, host, listing))?;
-    // Of a folder with one file Ansible returns what became of that file, if it was written.
+    // For a directory with a single file, Ansible returns that file's attributes if it was written.
     let mut files = listing.entries().flatten().filter(|listed| matches!(listed.kind, ListedKind::File { .. }));
     let only = files.next().filter(|_| files.next().is_none()).map(|file| args.dest.join(&file.path));
     let written = only.filter(|_| host.changed()).unwrap_or_else(|| args.dest.clone());
@@ -101,7 +103,7 @@ fn put_each(args: &Args, host: &mut Host, listing: &Listing) -> Result<(), Modul
         if let Some(size) = size {
             let is_far = files >= SHOWN_FILES || bytes + size > SHOWN_BYTES;
             (files, bytes) = (files + 1, bytes + size);
-            // What differs from a file that is there is what people look for: only very many are not shown.
+            // Diffs of existing files matter most, so show them unless there are very many changes.
             let is_told = || host.count_changes() < SHOWN_FILES;
             let is_brief = is_far && (!is_told() || host.files().stat(&args.dest.join(&item.path))?.is_none());
             item.brief = is_brief.then_some(size);
@@ -139,7 +141,7 @@ fn put(args: &Args, host: &mut Host, dest: &Path, item: Item) -> Result<(), Modu
     }
     let content = match item.entry {
         ItemKind::Directory => return host.files().converge(&path, &directories(args)).map(|_| ()),
-        // A tree of the host goes to its owner as a whole, links included, whatever they lead to.
+        // For a tree on the host, set the owner of the symlinks themselves, wherever they point.
         ItemKind::Link(target) => {
             let given = attributes(args, None);
             let entry = Some(Entry::Link(target));

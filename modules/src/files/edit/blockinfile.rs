@@ -1,4 +1,4 @@
-//! `blockinfile`: a block of lines between marker lines.
+//! The `blockinfile` module: manages a block of lines between marker lines.
 
 use crate::files::edit::lineinfile::{EncodedText, parents, plain, split};
 use host::Host;
@@ -17,31 +17,35 @@ crate::arguments! {
     pub struct Args {
         /// The file to edit.
         path ["dest", "destfile", "name"]: PathBuf,
-        /// Whether the block should be there.
+        /// Whether the block should exist.
         state: State = State::Present,
-        /// The marker line; `{mark}` in it becomes `marker_begin` above and `marker_end` below the block.
+        /// The marker line. `{mark}` is replaced with `marker_begin` above the block and with
+        /// `marker_end` below it.
         marker: String = "# {mark} ANSIBLE MANAGED BLOCK".to_string(),
-        /// The lines of the block; an empty block is removed.
+        /// The content of the block. If empty, the block is removed.
         block ["content"]: String = String::new(),
-        /// Where a new block goes: after the last line that matches this regular expression, or `EOF`.
+        /// Insert a new block after the last line that matches this regular expression, or at the
+        /// end of the file (`EOF`).
         insertafter: Option<String>,
-        /// Where a new block goes: before the last line that matches this regular expression, or `BOF`.
+        /// Insert a new block before the last line that matches this regular expression, or at the
+        /// start of the file (`BOF`).
         insertbefore: Option<String>,
-        /// Make the file if it is not there.
+        /// If true, create the file if it does not exist.
         create: bool = false,
-        /// Keep the old file aside before changing it.
+        /// If true, back up the file before changing it.
         backup: bool = false,
-        /// What `{mark}` is above the block.
+        /// The value of `{mark}` in the opening marker.
         marker_begin: String = "BEGIN".to_string(),
-        /// What `{mark}` is below the block.
+        /// The value of `{mark}` in the closing marker.
         marker_end: String = "END".to_string(),
-        /// Keep a blank line after the block, unless the file ends there.
+        /// If true, ensure a blank line after the block, unless it is at the end of the file.
         append_newline: bool = false,
-        /// Keep a blank line before the block, unless the file starts there.
+        /// If true, ensure a blank line before the block, unless it is at the start of the file.
         prepend_newline: bool = false,
-        /// Accepted; text is UTF-8.
+        /// The file's character encoding.
         encoding: String = "utf-8".to_string(),
-        /// A command that must accept the new content before it is put in place; `%s` is its path.
+        /// A command that validates the new content before it is installed. `%s` is replaced with
+        /// the path of the file to check.
         validate: Option<String>,
     } with file attributes
 }
@@ -49,7 +53,7 @@ crate::arguments! {
 crate::module! {
     name: "blockinfile", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
-    doc: "Keeps a block of lines, framed by marker lines, in a text file.",
+    doc: "Inserts, updates or removes a block of lines between marker lines in a text file.",
     examples: [
         r#"{"path": "/scratch/hosts", "block": "10.0.0.1 a\n10.0.0.2 b", "create": true}"#,
         r##"{"path": "/scratch/conf/app", "marker": "; {mark} app", "block": "x = 1", "insertbefore": "BOF", "create": true, "mode": "0640"}"##,
@@ -61,7 +65,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(ModuleError::failed("parameters are mutually exclusive: insertbefore|insertafter"));
     }
     let path = host.resolve(&args.path)?;
-    // Line ends and markers are other bytes in UTF-16 and on mainframes, so the whole text is turned into characters.
+    // Decode the whole file, because line endings and markers have different bytes in UTF-16 and
+    // EBCDIC.
     let stored = EncodedText::read(host, &path, &args.path, &args.encoding)?;
     let before = stored.text.clone();
     if before.is_none() {
@@ -118,7 +123,7 @@ fn apply_block(args: &Args, before: &str) -> Result<String, ModuleError> {
     let present = args.state == State::Present;
     let block: Vec<String> = match present && !args.block.is_empty() {
         true => {
-            // Lines of the block that the task itself ends with CR LF stay so.
+            // Preserve CR LF endings that the task's own block has.
             let written = args.block.split_inclusive('\n');
             let ended = written.map(|line| format!("{}{}", bare(line), if line.ends_with("\r\n") { "\r\n" } else { break_of }));
             let marker = |text: &str| format!("{text}{break_of}");
@@ -240,7 +245,7 @@ mod tests {
         bench.write("f", b"caf\xe9\n");
         bench.law(&MODULE, json!({"path": "/scratch/f", "block": "th\u{e9}", "encoding": "latin-1", "marker": "# {mark}"}));
         assert_eq!(std::fs::read(bench.path("f")).unwrap(), b"caf\xe9\n# BEGIN\nth\xe9\n# END\n");
-        // Both raw bytes and the private-use characters that stand for them survive.
+        // Both raw bytes and the private-use characters that represent them are preserved.
         let block = protocol::byte_text::lossless(b"\xe9 \xf4\x8f\xbf\xa9");
         bench.law(&MODULE, json!({"path": "/scratch/h", "create": true, "block": block, "marker": "# {mark}"}));
         assert_eq!(std::fs::read(bench.path("h")).unwrap(), b"# BEGIN\n\xe9 \xf4\x8f\xbf\xa9\n# END\n");

@@ -1,4 +1,4 @@
-//! `ini_file`: one option of a section of an INI file.
+//! The `ini_file` module: manages options in an INI file.
 
 mod entries;
 
@@ -22,41 +22,44 @@ crate::arguments! {
     pub struct Args {
         /// The file to edit.
         path ["dest"]: PathBuf,
-        /// The section, without its brackets; without one, the options before the first section.
+        /// The section name, without brackets. If omitted, the task applies to the options before
+        /// the first section.
         section: Option<String>,
-        /// Of several sections of the name, the one that has these options: each with `option` and `value` or `values`. Where none
-        /// has them, one is made with them.
+        /// Selects among several sections with the same name by the options they contain. Each item
+        /// has `option`, and `value` or `values`. If no section matches, one is created with these
+        /// options.
         section_has_values: Vec<Map> {
             /// The name of an option.
             option: String,
-            /// Its value.
+            /// The option's value.
             value: Option<String>,
-            /// Several values, if it stands there several times.
+            /// The option's values, if it occurs several times.
             values: Option<Vec<String>>,
         } = Vec::new(),
-        /// The option's name; without one, the section itself.
+        /// The option's name. If omitted, the task applies to the section itself.
         option: Option<String>,
         /// The option's value.
         value: Option<String>,
-        /// Several values: the option stands once for each.
+        /// A list of values. The option is written once for each value.
         values: Option<Vec<String>>,
-        /// Whether the option or section should be there.
+        /// Whether the option or section should exist.
         state: State = State::Present,
-        /// Remove other options of the same name.
+        /// If true, remove other occurrences of the option.
         exclusive: bool = true,
-        /// Write `option=value` without blanks.
+        /// If true, write `option=value` without spaces.
         no_extra_spaces: bool = false,
-        /// Leave out blanks around `=` that the line has not had.
+        /// If true, do not rewrite a line that differs only in the spaces around `=`.
         ignore_spaces: bool = false,
-        /// Allow an option without a value.
+        /// If true, allow an option without a value.
         allow_no_value: bool = false,
-        /// Make the file if it is not there.
+        /// If true, create the file if it does not exist.
         create: bool = true,
-        /// Keep the old file aside before changing it.
+        /// If true, back up the file before changing it.
         backup: bool = false,
-        /// Take over a line of the option that is commented out.
+        /// If true, replace a commented-out line of the option instead of adding a new line.
         modify_inactive_option: bool = true,
-        /// Change what a link leads to; otherwise a file takes the place of the link.
+        /// If true and `path` is a symlink, edit its target. If false, replace the link with a
+        /// regular file.
         follow: bool = false,
     } with file attributes
 }
@@ -65,7 +68,8 @@ crate::module! {
     name: "ini_file", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    doc: "Sets or removes an option in a section of an INI file; the rest of the file stays as it is.",
+    doc: "Sets or removes an option in a section of an INI file, leaving the rest of the file \
+          unchanged.",
     examples: [
         r#"{"path": "/scratch/app.ini", "section": "server", "option": "port", "value": "9999", "mode": "0644"}"#,
         r#"{"path": "/scratch/app.ini", "section": "peers", "option": "peer", "values": ["a", "b"]}"#,
@@ -91,7 +95,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         .hint("is what it is made of empty? `state: absent` removes them")
         .into());
     }
-    let had = args.section_has_values.iter().map(Had::read).collect::<Result<Vec<_>, _>>()?;
+    let had = args.section_has_values.iter().map(SectionCondition::read).collect::<Result<Vec<_>, _>>()?;
     if args.state == State::Absent {
         let section = args.section.as_deref().map_or_else(|| "above all sections".to_string(), |section| format!("in [{section}]"));
         host.in_words(|| {
@@ -110,11 +114,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         }
         parents(host, &path)?;
     }
-    // A mark of the byte order would hide the first section.
+    // A byte order mark would hide the first section.
     let there = before.as_deref().unwrap_or_default();
     let (mark, there) = there.split_at(there.len() - there.trim_start_matches('\u{feff}').len());
     let (entries, message) = apply_edit(args, &had, read(there), &values)?;
-    // Without `exclusive`, the option's other values belong to somebody else.
+    // Without `exclusive`, the task does not own the option's other values.
     if let Some(option) = args.option.as_deref().filter(|_| args.state == State::Present && args.exclusive && had.is_empty()) {
         host.declare_part(&path, there, &Part::setting(args.section.as_deref().filter(|name| !name.is_empty()), option))?;
     }
@@ -149,21 +153,21 @@ fn in_place_of_link(desired: Desired, path: &Path, host: &mut Host) -> Result<De
     })
 }
 
-/// An option that tells a section from others of its name.
-struct Had {
+/// An option that distinguishes a section from others with the same name.
+struct SectionCondition {
     option: String,
     values: Vec<String>,
 }
 
-impl Had {
+impl SectionCondition {
     /// Parses one item of `section_has_values`.
-    fn read(given: &Map) -> Result<Had, ModuleError> {
+    fn read(given: &Map) -> Result<SectionCondition, ModuleError> {
         let wrong = |why: String| ModuleError::failed(format!("section_has_values: {why}"));
         let of = |key: &str| given.get(key).filter(|value| !matches!(value, Value::Null));
         let option = of("option").ok_or_else(|| wrong("each needs an `option`".into()))?.to_string();
         let one = of("value").map(|value| vec![value.to_string()]);
         let values = one.or(of("values").map(Vec::from_value).transpose().map_err(wrong)?);
-        Ok(Had { option, values: values.unwrap_or_default() })
+        Ok(SectionCondition { option, values: values.unwrap_or_default() })
     }
 
     /// Returns true if the entries set this option, not commented out, to each of its values; without values, to anything.
@@ -178,7 +182,7 @@ impl Had {
 
 /// Returns the start and exclusive end of the body of the first section that has this name and all options of `had`. Without a section,
 /// that of the entries before the first heading.
-fn range(entries: &[Entry], section: Option<&str>, had: &[Had]) -> Option<(usize, usize)> {
+fn range(entries: &[Entry], section: Option<&str>, had: &[SectionCondition]) -> Option<(usize, usize)> {
     let to_next = |start: usize| {
         let end = entries[start..].iter().position(|entry| entry.heading().is_some()).map_or(entries.len(), |offset| start + offset);
         (start, end)
@@ -205,10 +209,10 @@ fn line(args: &Args, name: &str, value: Option<&str>, end: &str) -> Result<Entry
 type Edited = (Vec<Entry>, &'static str);
 
 /// Applies the task to the parsed entries, given with the file's line ending. Returns the new entries and the result's `msg`.
-fn apply_edit(args: &Args, had: &[Had], (mut entries, end): Edited, values: &[String]) -> Result<Edited, ModuleError> {
+fn apply_edit(args: &Args, had: &[SectionCondition], (mut entries, end): Edited, values: &[String]) -> Result<Edited, ModuleError> {
     let section = args.section.as_deref().filter(|section| !section.is_empty());
     if entries.is_empty() && args.state == State::Present {
-        // As the original begins a file.
+        // Start a new file with a blank line, as Ansible does.
         entries.push(Entry::line(end.to_string()));
     }
     let found = range(&entries, section, had);
@@ -265,7 +269,7 @@ fn apply_edit(args: &Args, had: &[Had], (mut entries, end): Edited, values: &[St
             (State::Present, false, Some(at)) => {
                 missing.remove(at);
                 let new = if args.ignore_spaces { entry.clone() } else { line(args, name, value, entry.end().unwrap_or(end))? };
-                // The last line of a file may lack its end.
+                // The last line of a file may have no line ending.
                 let equal = entry.lines.concat() == bare(&new.lines.concat()) || new == entry;
                 message = if equal { message } else { "option changed" };
                 body.push(if equal { entry } else { new });
@@ -282,7 +286,7 @@ fn apply_edit(args: &Args, had: &[Had], (mut entries, end): Edited, values: &[St
             (_, true, _) => body.push(entry),
             (State::Absent, false, _) if !args.exclusive && !wanted.contains(&value) => body.push(entry),
             (State::Present, false, None) if !args.exclusive => body.push(entry),
-            // Its place is where the wanted one goes; comments that people wrote among its lines stay.
+            // The new value goes in this option's place. Keep the comments between its lines.
             (_, false, _) => {
                 message = "option changed";
                 spare.get_or_insert(body.len());
@@ -292,7 +296,7 @@ fn apply_edit(args: &Args, had: &[Had], (mut entries, end): Edited, values: &[St
     }
     if args.state == State::Present && !missing.is_empty() {
         message = if message == "OK" && spare.is_none() { "option added" } else { "option changed" };
-        // Comments at a section's end may be the next one's.
+        // Insert before trailing comments, which may belong to the next section.
         let at = spare.unwrap_or(body.len() - body.iter().rev().take_while(|entry| entry.is_idle()).count());
         let is_spare = |entry: &Entry| entry.option.as_ref().is_some_and(is_replaceable);
         if spare.is_some() && body.get(at).is_some_and(is_spare) {
@@ -300,15 +304,15 @@ fn apply_edit(args: &Args, had: &[Had], (mut entries, end): Edited, values: &[St
         }
         let new = missing.into_iter().map(|value| line(args, name, value, end)).collect::<Result<Vec<_>, _>>()?;
         let above = if at == 0 { entries[..start].last_mut() } else { body.get_mut(at - 1) };
-        above.into_iter().for_each(|above| finish(above, end));
+        above.into_iter().for_each(|above| terminate_last_line(above, end));
         body.splice(at..at, new);
     }
     entries.splice(start..start, body);
     Ok((entries, message))
 }
 
-/// Ends an entry's last line, before another one comes.
-fn finish(entry: &mut Entry, end: &str) {
+/// Adds a line ending to the entry's last line if it has none.
+fn terminate_last_line(entry: &mut Entry, end: &str) {
     if let Some(last) = entry.lines.last_mut().filter(|last| !last.ends_with('\n')) {
         last.push_str(end);
     }
@@ -317,7 +321,7 @@ fn finish(entry: &mut Entry, end: &str) {
 /// Appends a section's heading to the entries; `end` is the line ending.
 fn open(entries: &mut Vec<Entry>, section: &str, end: &str) -> Result<(), ModuleError> {
     let heading = format!("[{}]{end}", field(section, |c| c == ']')?);
-    entries.last_mut().into_iter().for_each(|last| finish(last, end));
+    entries.last_mut().into_iter().for_each(|last| terminate_last_line(last, end));
     entries.push(Entry::line(heading));
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! `lineinfile`: one line of a text file, there or not there.
+//! The `lineinfile` module: ensures that a line is present in or absent from a text file.
 
 use host::Host;
 use host::files::edit::lines::{bare, end_of};
@@ -18,30 +18,35 @@ crate::arguments! {
     pub struct Args {
         /// The file to edit.
         path ["dest", "destfile", "name"]: PathBuf,
-        /// Which line to look for, as a regular expression. With `state: present` the last line that matches is replaced,
-        /// with `absent` every one goes.
+        /// A regular expression for the line to find. `state: present` replaces the last matching
+        /// line; `state: absent` removes all matching lines.
         regexp ["regex"]: Option<String>,
-        /// Which line to look for, as plain text within it.
+        /// A literal string that the line to find contains.
         search_string: Option<String>,
-        /// Whether the line should be there.
+        /// Whether the line should exist.
         state: State = State::Present,
-        /// The line; several are looked for, and written, one after the other. They end as those of the file do.
+        /// The line. A multi-line value is matched and written as consecutive lines. It gets the
+        /// file's line endings.
         line ["value"]: Option<String>,
-        /// Fill `\1` and `\g<name>` in `line` with groups of `regexp`; a file where it matches nothing stays as it is.
+        /// If true, replace `\1` and `\g<name>` in `line` with the groups of `regexp`. If `regexp`
+        /// does not match, the file is left unchanged.
         backrefs: bool = false,
-        /// Where a new line goes: after the last line that matches this regular expression, `EOF` or `BOF`.
+        /// Insert a new line after the last line that matches this regular expression, at the end
+        /// of the file (`EOF`) or at its start (`BOF`).
         insertafter: Option<String>,
-        /// Where a new line goes: before the last line that matches this regular expression, or `BOF`.
+        /// Insert a new line before the last line that matches this regular expression, or at the
+        /// start of the file (`BOF`).
         insertbefore: Option<String>,
-        /// Make the file if it is not there.
+        /// If true, create the file if it does not exist.
         create: bool = false,
-        /// Keep the old file aside before changing it.
+        /// If true, back up the file before changing it.
         backup: bool = false,
-        /// Use the first line that matches instead of the last.
+        /// If true, use the first matching line instead of the last.
         firstmatch: bool = false,
-        /// A command that must accept the new content before it is put in place; `%s` is its path.
+        /// A command that validates the new content before it is installed. `%s` is replaced with
+        /// the path of the file to check.
         validate: Option<String>,
-        /// What the file is read and written in.
+        /// The file's character encoding.
         encoding: String = "utf-8".to_string(),
     } with file attributes
 }
@@ -49,7 +54,7 @@ crate::arguments! {
 crate::module! {
     name: "lineinfile", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
-    doc: "Makes sure that one line is, or is not, in a text file.",
+    doc: "Ensures that a line is present in or absent from a text file.",
     examples: [
         r#"{"path": "/scratch/sshd_config", "regexp": "^#?PermitRootLogin", "line": "PermitRootLogin no", "create": true}"#,
         r#"{"path": "/scratch/hosts", "line": "127.0.0.1 localhost", "insertbefore": "BOF", "create": true, "mode": "0644"}"#,
@@ -113,14 +118,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 fn declared_part(args: &Args, lines: &[String]) -> Result<Option<Part>, ModuleError> {
     let text = args.line.as_deref().unwrap_or_default();
     let is_searched = args.regexp.is_some() || args.search_string.is_some();
-    let (spot, filled) = if is_searched { find(args, lines, text)? } else { (Spot::Nowhere, None) };
-    let replaced = if let Spot::At(at) = spot { Some(lines[at].as_str()) } else { None };
+    let (spot, filled) = if is_searched { find(args, lines, text)? } else { (Position::Nowhere, None) };
+    let replaced = if let Position::At(at) = spot { Some(lines[at].as_str()) } else { None };
     let has_line = encoding::is_utf8(&args.encoding) && (replaced.is_some() || !args.backrefs);
     Ok(has_line.then(|| Part::lines(filled.as_deref().unwrap_or(text)).replacing(replaced)))
 }
 
 impl Args {
-    /// The lines that it looks for, in words.
+    /// Describes the lines that the task searches for.
     fn sought(&self) -> String {
         match (&self.regexp, &self.search_string, &self.line) {
             (Some(regexp), ..) => format!("lines that match `{regexp}`"),
@@ -148,11 +153,11 @@ fn refuse_contradictions(args: &Args) -> Result<(), ModuleError> {
     }
 }
 
-/// A file's text in an encoding that the task names.
+/// A file's text, in the encoding that the task specifies.
 pub(crate) struct EncodedText<'a> {
-    /// What is in the file, byte by byte.
+    /// The file's raw bytes, as a lossless string.
     stored: Option<String>,
-    /// Its characters; `None` when it is not there.
+    /// The decoded text, or `None` if the file does not exist.
     pub(crate) text: Option<String>,
     shown: &'a Path,
     encoding: &'a str,
@@ -175,7 +180,7 @@ impl<'a> EncodedText<'a> {
     /// Encodes the edited text in the file's encoding; returns the original bytes if the text is unchanged.
     pub(crate) fn bytes(&self, after: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
         match &self.stored {
-            // Encoding it anew might write another byte order.
+            // Encoding the text again might change the byte order.
             Some(stored) if self.text.as_deref() == Some(after) => Ok(encoding::restored(stored)),
             _ if encoding::is_utf8(self.encoding) => Ok(encoding::restored(after)),
             _ => encoding::encode(after, self.encoding, host).map_err(|why| encoding::misread(self.shown, self.encoding, why)),
@@ -183,7 +188,7 @@ impl<'a> EncodedText<'a> {
     }
 }
 
-/// The text of a file; `None` when it is not there. `shown` is the path in messages.
+/// Reads a file's text, or returns `None` if it does not exist. `shown` is the path in messages.
 pub(crate) fn read_text(host: &mut Host, path: &Path, shown: &Path, encoding: &str) -> Result<Option<String>, ModuleError> {
     let Some(stat) = host.files().stat_followed(path)? else {
         return Ok(None);
@@ -192,7 +197,7 @@ pub(crate) fn read_text(host: &mut Host, path: &Path, shown: &Path, encoding: &s
         return Err(Failure::new(format!("Path {} is a directory !", shown.display())).with("rc", 256).into());
     }
     if stat.kind == FileKind::CharDevice {
-        // There is no text in it; nor can one be put there.
+        // A character device contains no text and cannot store any.
         return Ok(Some(String::new()));
     }
     let bytes = host.files().read(path)?.unwrap_or_default();
@@ -202,7 +207,7 @@ pub(crate) fn read_text(host: &mut Host, path: &Path, shown: &Path, encoding: &s
     Ok(Some(encoding::lossless(&bytes)))
 }
 
-/// Makes the directories above a file that is made.
+/// Creates the missing parent directories of a new file.
 pub(crate) fn parents(host: &mut Host, path: &Path) -> Result<(), ModuleError> {
     let parent = path.parent().filter(|p| !p.as_os_str().is_empty());
     let Some(parent) = parent else { return Ok(()) };
@@ -214,7 +219,7 @@ pub(crate) fn parents(host: &mut Host, path: &Path) -> Result<(), ModuleError> {
     Ok(())
 }
 
-/// A text in lines, each with its end.
+/// Splits text into lines, keeping their line endings.
 pub(crate) fn split(text: &str) -> Vec<String> {
     text.split_inclusive('\n').map(str::to_string).collect()
 }
@@ -248,13 +253,13 @@ fn with_line_endings(wanted: &[&str], end: &str) -> Vec<String> {
     wanted.iter().map(|text| if text.ends_with('\r') { format!("{text}\n") } else { format!("{text}{end}") }).collect()
 }
 
-/// Where the wanted line stands or belongs.
-enum Spot {
-    /// It takes the place of this line.
+/// Where the wanted line is, or where to insert it.
+enum Position {
+    /// Replace this line.
     At(usize),
-    /// It goes before this line.
+    /// Insert before this line.
     Before(usize),
-    /// Nothing says where.
+    /// No pattern matched.
     Nowhere,
 }
 
@@ -265,12 +270,12 @@ fn ensure_line(args: &Args, mut lines: Vec<String>) -> Result<(Vec<String>, &'st
     let end = end_of(&lines.concat());
     let (spot, filled) = find(args, &lines, &text)?;
     let at = match spot {
-        Spot::At(at) => {
+        Position::At(at) => {
             let filled = filled.as_deref().map(wanted);
             let wanted = filled.as_ref().unwrap_or(&own);
             let there = &lines[at][bare(&lines[at]).len()..];
             let new = with_line_endings(wanted, if there.is_empty() { end } else { there });
-            // Of several lines the one that was found may be any.
+            // For a multi-line value, the match may be on any of its lines.
             let stands = |from: usize| lines.get(from..from + new.len()) == Some(&new);
             if (at.saturating_sub(new.len() - 1)..=at).any(stands) {
                 return Ok((lines, ""));
@@ -279,8 +284,8 @@ fn ensure_line(args: &Args, mut lines: Vec<String>) -> Result<(Vec<String>, &'st
             return Ok((lines, "line replaced"));
         }
         _ if args.backrefs => return Ok((lines, "")),
-        Spot::Before(at) => {
-            // A line that already stands where it would go is not repeated.
+        Position::Before(at) => {
+            // Do not repeat a line that is already at the insertion point.
             let neighbour = if args.insertafter.is_some() && at < lines.len() { at } else { at.saturating_sub(own.len()) };
             let searched = args.regexp.is_some() || args.search_string.is_some();
             if lines_match_at(&lines, neighbour, &own) && (args.insertafter.is_some() || !searched) {
@@ -288,8 +293,8 @@ fn ensure_line(args: &Args, mut lines: Vec<String>) -> Result<(Vec<String>, &'st
             }
             at
         }
-        Spot::Nowhere if args.insertbefore.as_deref() == Some("BOF") || args.insertafter.as_deref() == Some("BOF") => 0,
-        Spot::Nowhere => lines.len(),
+        Position::Nowhere if args.insertbefore.as_deref() == Some("BOF") || args.insertafter.as_deref() == Some("BOF") => 0,
+        Position::Nowhere => lines.len(),
     };
     if at == lines.len()
         && let Some(last) = lines.last_mut().filter(|last| !last.ends_with('\n'))
@@ -300,8 +305,9 @@ fn ensure_line(args: &Args, mut lines: Vec<String>) -> Result<(Vec<String>, &'st
     Ok((lines, "line added"))
 }
 
-/// Finds the spot, and the line with its back-references filled if it takes the place of a match.
-fn find(args: &Args, lines: &[String], line: &str) -> Result<(Spot, Option<String>), ModuleError> {
+/// Finds the line's position. With `backrefs`, also returns the line with its back-references
+/// expanded.
+fn find(args: &Args, lines: &[String], line: &str) -> Result<(Position, Option<String>), ModuleError> {
     let pick = |matches: &mut dyn Iterator<Item = usize>| if args.firstmatch { matches.next() } else { matches.last() };
     let numbered = || lines.iter().enumerate();
     if let Some(regexp) = &args.regexp {
@@ -311,13 +317,13 @@ fn find(args: &Args, lines: &[String], line: &str) -> Result<(Spot, Option<Strin
                 (true, Some(captures)) => Some(pattern.expand(&captures, line).map_err(ModuleError::failed)?),
                 _ => None,
             };
-            return Ok((Spot::At(at), filled));
+            return Ok((Position::At(at), filled));
         }
     }
     if let Some(text) = &args.search_string
         && let Some(at) = pick(&mut numbered().filter(|(_, l)| l.contains(text.as_str())).map(|(i, _)| i))
     {
-        return Ok((Spot::At(at), None));
+        return Ok((Position::At(at), None));
     }
     let (anchor, step) = match (&args.insertafter, &args.insertbefore) {
         (Some(after), _) if after != "EOF" && after != "BOF" => (Some(compile(after)?), 1),
@@ -336,7 +342,7 @@ fn find(args: &Args, lines: &[String], line: &str) -> Result<(Spot, Option<Strin
             }
         }
     }
-    Ok((exact.map(Spot::At).or(near.map(Spot::Before)).unwrap_or(Spot::Nowhere), None))
+    Ok((exact.map(Position::At).or(near.map(Position::Before)).unwrap_or(Position::Nowhere), None))
 }
 
 /// Removes the matching lines for `state: absent`. Returns the remaining lines and how many were removed.

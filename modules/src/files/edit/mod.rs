@@ -1,4 +1,4 @@
-//! Parts of text files.
+//! Modules that edit parts of text files.
 
 pub mod blockinfile;
 pub mod genesis;

@@ -1,4 +1,4 @@
-//! `replace`: every match of a regular expression in a file.
+//! The `replace` module: replaces every match of a regular expression in a file.
 
 use crate::files::edit::lineinfile::read_text;
 use host::Host;
@@ -12,19 +12,23 @@ crate::arguments! {
     pub struct Args {
         /// The file to edit.
         path ["dest", "destfile", "name"]: PathBuf,
-        /// What to look for; `^` and `$` match at every line.
+        /// The regular expression to search for. `^` and `$` match at the start and end of every
+        /// line.
         regexp: String,
-        /// What to put in its place, with `\1` and `\g<name>` for its groups.
+        /// The replacement. `\1` and `\g<name>` refer to capture groups.
         replace: String = String::new(),
-        /// Only look behind the first match of this regular expression, where `.` matches line ends too.
+        /// Only search after the first match of this regular expression, in which `.` also matches
+        /// newlines.
         after: Option<String>,
-        /// Only look before the first match of this regular expression, where `.` matches line ends too.
+        /// Only search before a match of this regular expression, in which `.` also matches
+        /// newlines. The last match is used or, with `after`, the first one that follows it.
         before: Option<String>,
-        /// Keep the old file aside before changing it.
+        /// If true, back up the file before changing it.
         backup: bool = false,
-        /// A command that must accept the new content before it is put in place; `%s` is its path.
+        /// A command that validates the new content before it is installed. `%s` is replaced with
+        /// the path of the file to check.
         validate: Option<String>,
-        /// What the file is read and written in.
+        /// The file's character encoding.
         encoding: String = "utf-8".to_string(),
     } with file attributes
 }
@@ -42,14 +46,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(Failure::new(format!("Path {} does not exist !", args.path.display())).with("rc", 257).into());
     };
     host.in_words(|| format!("each match of `{}` becomes {:?}", args.regexp, args.replace));
-    // What is not UTF-8 is no letter to the pattern, and stays.
+    // Bytes that are not valid UTF-8 do not match as letters and are preserved.
     let utf8 = encoding::is_utf8(&args.encoding);
     let text = match utf8 {
         true => text,
         false => encoding::decode(&encoding::restored(&text), &args.encoding, host)
             .map_err(|why| encoding::misread(&args.path, &args.encoding, why))?,
     };
-    // Where all lines end in CR LF, `$` means their ends too.
+    // If all lines end in CR LF, convert them so that `$` matches at their ends.
     let marked = text.contains('\n') && text.matches('\n').count() == text.matches("\r\n").count();
     let marked = marked && !args.regexp.contains("\\r") && !args.regexp.contains('\r');
     let text = if marked { text.replace("\r\n", "\n") } else { text };
@@ -57,7 +61,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let pattern = bounds(args).unwrap_or_default();
         let message = format!("Pattern for before/after params did not match the given file: {pattern}");
         if host.supposes() {
-            // The part between them may come.
+            // The text between `after` and `before` may exist by the time of the apply.
             host.edit(&path, Content::of(encoding::restored(&text)), args.desired(), false, None)?;
         }
         return Ok(Outcome::new().with("msg", message).with("rc", 0));
@@ -78,7 +82,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(host.with_copy(outcome, kept))
 }
 
-/// The pattern whose group `subsection` is the part of the file to look at; `None` for all of it.
+/// Returns the pattern whose group `subsection` is the part of the file to search, or `None` to
+/// search the whole file.
 fn bounds(args: &Args) -> Option<String> {
     match (&args.after, &args.before) {
         (Some(after), Some(before)) => Some(format!("{after}(?P<subsection>.*?){before}")),

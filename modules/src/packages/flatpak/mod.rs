@@ -1,4 +1,4 @@
-//! Module `flatpak`: applications of Flatpak, and where they come from.
+//! The `flatpak` module: manages Flatpak applications.
 
 pub mod remote;
 
@@ -20,24 +20,26 @@ impl Method {
 
 arguments! {
     pub struct Args {
-        /// Applications and runtimes: `org.gimp.GIMP`, one of its branches as `org.gimp.GIMP//stable`, or the address of a `flatpakref` file.
+        /// Applications and runtimes, each as an ID (`org.gimp.GIMP`), an ID with a branch
+        /// (`org.gimp.GIMP//stable`), or the URL of a `flatpakref` file.
         name: Vec<String>,
-        /// Whether they are there, or the newest that there are.
+        /// Whether the applications should be installed, up to date or removed.
         state: State = State::Present,
-        /// The remote that they come from; an address names its own.
+        /// The remote to install from. A `flatpakref` file specifies its own remote.
         remote: String = "flathub".to_string(),
-        /// Whether they are for the whole host or for the user alone.
+        /// Whether to use the system-wide installation or the current user's.
         method: Method = Method::System,
-        /// Leaves out the runtimes that they need.
+        /// If true, do not install the required runtimes.
         no_dependencies: bool = false,
-        /// The program.
+        /// The `flatpak` executable.
         executable: String = "flatpak".to_string(),
     }
 }
 
 module! {
     name: "flatpak", collection: "community.general", aliases: [], effects: World,
-    doc: "Applications of Flatpak, for the whole host or a user. Whether there is anything newer is asked of the remotes, in plans too.",
+    doc: "Manages Flatpak applications, system-wide or for one user. Both plan and apply query \
+          the remotes for updates.",
     examples: [r#"{"name": "org.gimp.GIMP"}"#, r#"{"name": ["org.inkscape.Inkscape"], "state": "latest", "method": "user"}"#],
 }
 
@@ -86,16 +88,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(if lines.is_empty() { outcome } else { outcome.with("command", lines.join("; ")) })
 }
 
-/// What a task means by a name.
+/// A parsed entry of `name`.
 struct Reference {
-    /// Without architecture and branch.
+    /// The ID, without architecture and branch.
     id: String,
     branch: Option<String>,
-    /// With both, as far as they are known.
+    /// The ID with architecture and branch, if known.
     label: String,
-    /// What flatpak is told to install.
+    /// The argument for `flatpak install`.
     told: String,
-    /// Whether that is the address of a file, which names its remote itself.
+    /// True if `told` is the URL of a `flatpakref` file, which specifies its own remote.
     is_address: bool,
 }
 
@@ -108,7 +110,7 @@ impl Reference {
             let branch = parts.nth(1).filter(|branch| !branch.is_empty()).map(str::to_string);
             return Ok(Reference { id, branch, label: name.to_string(), told: name.to_string(), is_address: false });
         }
-        // What is to go may be gone from there as well: then the file's own name has to do.
+        // For a removal, the file may no longer exist. Fall back to its file name as the ID.
         let text = match host.download(name) {
             Ok(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
             Err(_) if args.state == State::Absent => String::new(),
@@ -129,11 +131,11 @@ impl Reference {
     }
 }
 
-/// What flatpak is told to do, without questions.
+/// Builds a non-interactive `flatpak` command.
 fn command(args: &Args, verb: &str, what: &Reference) -> Command {
     let mut argv = vec![args.executable.clone(), verb.to_string(), format!("--{}", args.method.word()), "--noninteractive".to_string()];
     argv.extend((args.no_dependencies && verb != "uninstall").then(|| "--no-deps".to_string()));
-    // Only `install` takes addresses, which name their remote.
+    // Only `install` accepts URLs, which specify their own remote.
     argv.extend((verb == "install" && !what.is_address).then(|| args.remote.clone()));
     argv.push(if verb == "install" { &what.told } else { &what.label }.clone());
     Command::new(argv)
@@ -153,7 +155,7 @@ mod tests {
     use crate::tests::bench::Bench;
     use serde_json::json;
 
-    /// Stands in for flatpak: a list of what is there, and a log of what it did.
+    /// A mock `flatpak` that keeps a list of installed applications and logs its calls.
     const FLATPAK: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 case "$1" in

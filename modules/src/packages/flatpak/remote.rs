@@ -1,4 +1,4 @@
-//! Module `flatpak_remote`: where Flatpak takes applications from.
+//! The `flatpak_remote` module: manages Flatpak remotes.
 
 use super::Method;
 use crate::{arguments, choices, module};
@@ -13,22 +13,22 @@ arguments! {
     pub struct Args {
         /// The remote's name.
         name: String,
-        /// Whether it is there; one that is there keeps its address.
+        /// Whether the remote should exist. An existing remote's URL is not changed.
         state: State = State::Present,
-        /// The address of its `flatpakrepo` file; needed for `state: present`.
+        /// The URL of the remote's `flatpakrepo` file. Required to add a remote.
         flatpakrepo_url: Option<String>,
-        /// Whether anything comes from it.
+        /// If true, enable the remote. If false, disable it.
         enabled: bool = true,
-        /// Whether it is for the whole host or for the user alone.
+        /// Whether to use the system-wide installation or the current user's.
         method: Method = Method::System,
-        /// The program.
+        /// The `flatpak` executable.
         executable: String = "flatpak".to_string(),
     }
 }
 
 module! {
     name: "flatpak_remote", collection: "community.general", aliases: [], effects: World,
-    doc: "Remotes of Flatpak: where it takes applications from.",
+    doc: "Manages Flatpak remotes, the repositories that applications are installed from.",
     examples: [
         r#"{"name": "flathub", "flatpakrepo_url": "https://dl.flathub.org/repo/flathub.flatpakrepo"}"#,
         r#"{"name": "flathub", "state": "absent", "method": "user"}"#,
@@ -94,7 +94,7 @@ mod tests {
     use crate::tests::bench::Bench;
     use serde_json::json;
 
-    /// Stands in for flatpak: its one remote in a file, and a log of what it did.
+    /// A mock `flatpak` that stores its only remote in a file and logs its calls.
     const FLATPAK: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 [ "$1" = remotes ] && { cat "$here/remotes"; exit; }

@@ -1,4 +1,4 @@
-//! Module `homebrew_cask`: applications for macOS from Homebrew.
+//! The `homebrew_cask` module: manages macOS applications with Homebrew.
 
 use super::formula::dashed;
 use super::{Brew, FOLDERS, Options, Wanted, told};
@@ -15,28 +15,29 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The casks.
+        /// The cask names.
         name ["cask", "package", "pkg"]: Vec<String> = Vec::new(),
-        /// Whether they are there, or the newest that there are.
+        /// Whether the casks should be installed, up to date or removed.
         state: State = State::Present,
-        /// Fetches the newest lists first. A plan does not.
+        /// If true, run `brew update` first. A plan skips this.
         update_homebrew: bool = false,
-        /// Upgrades all that is installed.
+        /// If true, upgrade all installed casks.
         upgrade_all ["upgrade"]: bool = false,
-        /// Options for installing.
+        /// Options for `brew install`.
         install_options ["options"]: Vec<String> = Vec::new(),
-        /// Leaves alone what was installed by other means, instead of failing.
+        /// If true, adopt an application that was installed by other means instead of failing.
         accept_external_apps: bool = false,
-        /// Upgrades also what renews itself.
+        /// If true, also upgrade casks that update themselves.
         greedy: bool = false,
-        /// The folders in which `brew` is looked for, before those of the task's PATH.
+        /// The directories to search for `brew` before the task's `PATH`.
         path: String = FOLDERS.to_string(),
     }
 }
 
 module! {
     name: "homebrew_cask", collection: "community.general", aliases: [], effects: World,
-    doc: "Applications for macOS from Homebrew. It was tried with what `brew` prints, not on a Mac.",
+    doc: "Manages macOS applications with Homebrew. Tested against sample `brew` output, not on a \
+          Mac.",
     examples: [r#"{"name": "firefox"}"#, r#"{"name": ["alfred"], "state": "absent"}"#],
 }
 
@@ -57,7 +58,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let mut install: Vec<String> = args.install_options.iter().map(|option| dashed(option)).collect();
     if args.accept_external_apps {
-        // brew(1): it takes over an application that is the same, and leaves the rest.
+        // brew(1): `--adopt` takes over an identical application and leaves others alone.
         install.push("--adopt".into());
     }
     let options = Options { install: &install, upgrade: &greedy };

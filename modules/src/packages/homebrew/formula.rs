@@ -1,4 +1,4 @@
-//! Module `homebrew`: formulae of Homebrew.
+//! The `homebrew` module: manages Homebrew formulae.
 
 use super::{Brew, FOLDERS, Options, Wanted, told};
 use crate::{arguments, choices, module};
@@ -14,29 +14,30 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The formulae; those of a tap as `user/tap/formula`.
+        /// The formula names. Use `user/tap/formula` for a formula from a tap.
         name ["formula", "package", "pkg"]: Vec<String> = Vec::new(),
-        /// Whether they are there, the newest that there are, or linked into the folder of all programs. `head` builds the newest source.
+        /// Whether the formulae should be installed, up to date, removed, or linked into Homebrew's
+        /// prefix. `head` builds from the latest source.
         state: State = State::Present,
-        /// Fetches the newest lists first. A plan does not.
+        /// If true, run `brew update` first. A plan skips this.
         update_homebrew: bool = false,
-        /// Upgrades all that is installed.
+        /// If true, upgrade all installed formulae.
         upgrade_all ["upgrade"]: bool = false,
-        /// Options for installing.
+        /// Options for `brew install`.
         install_options ["options"]: Vec<String> = Vec::new(),
-        /// Options for upgrading.
+        /// Options for `brew upgrade`.
         upgrade_options: Vec<String> = Vec::new(),
-        /// Accepted without effect: names always mean formulae here, also where a cask is called the same.
+        /// Accepted but ignored: names always refer to formulae, even if a cask has the same name.
         force_formula: bool = false,
-        /// The folders in which `brew` is looked for, before those of the task's PATH.
+        /// The directories to search for `brew` before the task's `PATH`.
         path: String = FOLDERS.to_string(),
     }
 }
 
 module! {
     name: "homebrew", collection: "community.general", aliases: [], effects: World,
-    doc: "Formulae of Homebrew, on macOS and Linux. Homebrew refuses root: name its user by `become_user`. It was tried with what `brew` \
-          prints, not on a Mac.",
+    doc: "Manages Homebrew formulae on macOS and Linux. Homebrew does not run as root, so set \
+          `become_user` to its owner. Tested against sample `brew` output, not on a Mac.",
     examples: [r#"{"name": "jq"}"#, r#"{"name": ["git", "neovim"], "state": "latest", "update_homebrew": true}"#],
 }
 

@@ -1,4 +1,4 @@
-//! Homebrew, on macOS and Linux: what its modules share.
+//! Code shared by the Homebrew modules, for macOS and Linux.
 
 pub mod cask;
 pub mod formula;
@@ -10,27 +10,28 @@ use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 use serde_json::Value as Json;
 
-/// Where Homebrew puts its program: on Macs with Intel's and Apple's processors, and on Linux (docs.brew.sh/Installation).
+/// Where Homebrew installs `brew` on Intel Macs, on Apple silicon and on Linux
+/// (docs.brew.sh/Installation).
 const FOLDERS: &str = "/usr/local/bin:/opt/homebrew/bin:/home/linuxbrew/.linuxbrew/bin";
 
-/// Homebrew's program on a host.
+/// The `brew` executable on a host.
 struct Brew {
     program: String,
 }
 
-/// What Homebrew knows of a formula or a cask.
-struct Known {
-    /// The version that is there, if any.
+/// The state of a formula or cask, from `brew info`.
+struct PackageInfo {
+    /// The installed version, if any.
     installed: Option<String>,
-    /// The version that would come.
+    /// The version that would be installed.
     newest: String,
-    /// Whether the installed version is an older one.
+    /// True if a newer version is available.
     outdated: bool,
-    /// Whether its programs are linked into the folder of all.
+    /// True if it is linked into Homebrew's prefix.
     linked: bool,
 }
 
-/// What a task makes of a package.
+/// The desired state of a package.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Wanted {
     Present,
@@ -61,8 +62,9 @@ impl Brew {
         Command::new([self.program.as_str()].into_iter().chain(words.iter().copied()))
     }
 
-    /// Returns what `brew info` says of a package; `None` if there is none of this name. `kind` is `--cask` or `--formula`.
-    fn known(&self, kind: &str, name: &str, host: &mut Host) -> Result<Option<Known>, ModuleError> {
+    /// Queries `brew info` for a package. Returns `None` if there is no such package. `kind` is
+    /// `--cask` or `--formula`.
+    fn known(&self, kind: &str, name: &str, host: &mut Host) -> Result<Option<PackageInfo>, ModuleError> {
         let output = host.query(&self.look(&["info", "--json=v2", kind, name]))?;
         if !output.success() && String::from_utf8_lossy(&output.stderr).contains("No available ") {
             return Ok(None);
@@ -116,7 +118,7 @@ impl Brew {
     }
 
     /// Links an installed formula if `wanted` is true, else unlinks it. Returns true if something changed.
-    fn link(&self, name: &str, wanted: bool, is_there: bool, known: &Known, host: &mut Host) -> Result<bool, ModuleError> {
+    fn link(&self, name: &str, wanted: bool, is_there: bool, known: &PackageInfo, host: &mut Host) -> Result<bool, ModuleError> {
         if !is_there {
             return Err(Failure::new(format!("{name} is not installed")).hint("`state: present` installs it").into());
         }
@@ -130,7 +132,7 @@ impl Brew {
         Ok(true)
     }
 
-    /// Upgrades whatever has a newer version. Returns the names.
+    /// Upgrades all outdated packages and returns their names.
     fn upgrade_all(&self, kind: &str, options: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
         let greedy: Vec<&str> = options.iter().map(String::as_str).filter(|option| option.starts_with("--greedy")).collect();
         let output = host.query(&self.look(&[&["outdated", "--json=v2", kind], &greedy[..]].concat()))?;
@@ -157,7 +159,7 @@ impl Brew {
         Ok(names)
     }
 
-    /// Fetches the newest lists of packages; a plan does not.
+    /// Runs `brew update`. Does nothing in a plan.
     fn update(&self, host: &mut Host) -> Result<(), ModuleError> {
         host.carry_out_quietly(&[self.act(&["update"])])
     }
@@ -175,13 +177,13 @@ fn text(json: &Json, path: &str) -> Option<String> {
 }
 
 /// Reads the state of a formula from its entry in `brew info --json=v2`.
-fn parse_formula(formula: &Json) -> Known {
+fn parse_formula(formula: &Json) -> PackageInfo {
     let kept = formula.get("installed").and_then(Json::as_array).and_then(|all| all.last()).and_then(|last| text(last, "/version"));
     let linked = text(formula, "/linked_keg");
-    // A formula that was changed without a new version of its program has a revision.
+    // A formula that changed without a new upstream version has a revision.
     let revision = formula.get("revision").and_then(Json::as_u64).filter(|revision| *revision > 0);
     let newest = text(formula, "/versions/stable").unwrap_or_else(|| "HEAD".into());
-    Known {
+    PackageInfo {
         newest: revision.map_or_else(|| newest.clone(), |revision| format!("{newest}_{revision}")),
         outdated: formula.get("outdated").and_then(Json::as_bool) == Some(true),
         linked: linked.is_some(),
@@ -190,8 +192,8 @@ fn parse_formula(formula: &Json) -> Known {
 }
 
 /// Reads the state of a cask from its entry in `brew info --json=v2`.
-fn parse_cask(cask: &Json) -> Known {
-    Known {
+fn parse_cask(cask: &Json) -> PackageInfo {
+    PackageInfo {
         installed: text(cask, "/installed"),
         newest: text(cask, "/version").unwrap_or_default(),
         outdated: cask.get("outdated").and_then(Json::as_bool) == Some(true),
@@ -199,7 +201,7 @@ fn parse_cask(cask: &Json) -> Known {
     }
 }
 
-/// What a module returns: the packages that changed, and those that did not.
+/// Builds the result, which lists the changed and unchanged packages.
 fn told(changed: Vec<String>, unchanged: Vec<String>) -> Outcome {
     let message = format!("{} changed, {} unchanged", changed.len(), unchanged.len());
     Outcome::new().with("msg", message).with("changed_pkgs", changed).with("unchanged_pkgs", unchanged)
@@ -207,7 +209,8 @@ fn told(changed: Vec<String>, unchanged: Vec<String>) -> Outcome {
 
 #[cfg(test)]
 pub(super) mod tests {
-    /// Stands in for brew: each package is a file with the versions that are there and that there are; a log tells what it did.
+    /// A mock `brew`. Each package is a file with its installed and available versions, and calls
+    /// are logged.
     pub(crate) const BREW: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 for name; do :; done

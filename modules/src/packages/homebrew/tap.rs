@@ -1,4 +1,4 @@
-//! Module `homebrew_tap`: where Homebrew finds further formulae.
+//! The `homebrew_tap` module: manages Homebrew taps.
 
 use super::{Brew, FOLDERS};
 use crate::{arguments, choices, module};
@@ -11,20 +11,21 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The taps: `user/repository`.
+        /// The taps, as `user/repository`.
         name ["tap"]: Vec<String>,
-        /// Where the repository of a single tap is, if not on GitHub.
+        /// The repository URL, if it is not on GitHub. Only valid with a single tap.
         url: Option<String>,
-        /// Whether they are used.
+        /// Whether the taps should be added or removed.
         state: State = State::Present,
-        /// The folders in which `brew` is looked for, before those of the task's PATH.
+        /// The directories to search for `brew` before the task's `PATH`.
         path: String = FOLDERS.to_string(),
     }
 }
 
 module! {
     name: "homebrew_tap", collection: "community.general", aliases: [], effects: World,
-    doc: "Repositories in which Homebrew finds further formulae and casks. It was tried with what `brew` prints, not on a Mac.",
+    doc: "Manages Homebrew taps, which are additional repositories of formulae and casks. Tested \
+          against sample `brew` output, not on a Mac.",
     examples: [r#"{"name": "hashicorp/tap"}"#, r#"{"name": "shop/tools", "url": "https://git.example.org/shop/homebrew-tools.git"}"#],
 }
 
@@ -35,7 +36,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let brew = Brew::find(&args.path, host)?;
     let there = Value::str("tapped");
     for name in &args.name {
-        // `brew tap` lists them without the prefix that repositories have, in small letters.
+        // `brew tap` lists names in lower case and without the `homebrew-` prefix.
         let short = name.to_lowercase().replace("/homebrew-", "/");
         let observe = |host: &mut Host| {
             let listed = host.query(&brew.look(&["tap"]))?.require("brew does not list its taps")?.text();

@@ -1,4 +1,4 @@
-//! Module `composer`: libraries of PHP.
+//! The `composer` module: manages PHP dependencies.
 
 use host::overlay::makers::HostObject;
 use host::processes::command::words;
@@ -11,50 +11,51 @@ use std::path::{Path, PathBuf};
 
 crate::arguments! {
     pub struct Args {
-        /// What Composer does: `install`, `update`, `require`, …
+        /// The Composer command, e.g. `install`, `update` or `require`.
         command: String = "install".to_string(),
-        /// Words after it, e.g. a library with its version.
+        /// Arguments for the command, e.g. a package and its version.
         arguments: String = String::new(),
-        /// The folder of the project; needed unless `global_command`.
+        /// The project directory. Required unless `global_command` is set.
         working_dir: Option<PathBuf>,
-        /// Does it for the user's own libraries.
+        /// If true, run the command on the user's global packages.
         global_command: bool = false,
-        /// The program `composer`, if it is not in PATH.
+        /// The path of `composer`, if it is not in `PATH`.
         composer_executable: Option<PathBuf>,
-        /// The program `php`, if it is not in PATH.
+        /// The path of `php`, if it is not in `PATH`.
         executable ["php_path"]: Option<PathBuf>,
-        /// Takes sources where it can.
+        /// If true, install from source where possible.
         prefer_source: bool = false,
-        /// Takes archives, of versions in development too.
+        /// If true, install from archives, even for development versions.
         prefer_dist: bool = false,
-        /// Leaves out what only developers need.
+        /// If true, skip development dependencies.
         no_dev: bool = true,
-        /// Runs no scripts of composer.json.
+        /// If true, do not run the scripts in `composer.json`.
         no_scripts: bool = false,
-        /// Loads no plugins.
+        /// If true, disable plugins.
         no_plugins: bool = false,
-        /// Makes a map of all classes, which loads faster.
+        /// If true, generate a class map for faster autoloading.
         optimize_autoloader: bool = true,
-        /// Loads classes of that map alone.
+        /// If true, autoload classes only from the class map.
         classmap_authoritative: bool = false,
-        /// Remembers in APCu where classes are.
+        /// If true, cache class locations in APCu.
         apcu_autoloader: bool = false,
-        /// Does not mind what PHP itself lacks.
+        /// If true, ignore requirements on PHP and its extensions.
         ignore_platform_reqs: bool = false,
     }
 }
 
 crate::module! {
     name: "composer", collection: "community.general", aliases: [], effects: World,
-    doc: "Libraries of PHP, by Composer. Whether `install` and `update` have anything to do is asked of Composer itself, in plans too; \
-          `require` and `remove` compare composer.json.",
+    doc: "Manages PHP dependencies with Composer. For `install` and `update`, both plan and apply \
+          ask Composer whether there is anything to do. For `require` and `remove`, the task is \
+          compared with `composer.json`.",
     examples: [
         r#"{"command": "install", "working_dir": "/srv/app"}"#,
         r#"{"command": "require", "arguments": "monolog/monolog:^3", "working_dir": "/srv/app"}"#,
     ],
 }
 
-const NOTHING: &str = "Nothing to install, update or remove";
+const NOTHING_TO_DO: &str = "Nothing to install, update or remove";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.command.contains(char::is_whitespace) {
@@ -77,14 +78,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let words = words(&args.arguments).map_err(|why| ModuleError::failed(format!("arguments: {why}")))?;
     let options = options(args, host)?;
     let command = command(args, &words, &options, false);
-    // What goes wrong is told by the run itself, with its own words.
+    // Ignore a failed dry run: the real run reports the error.
     let foretold = match args.command.as_str() {
         "install" | "update" => Some(host.query(&self::command(args, &words, &options, true))?).filter(Output::success),
         _ => None,
     };
     let text = foretold.as_ref().map(said).unwrap_or_default();
-    if text.contains(NOTHING) || matches!(args.command.as_str(), "require" | "remove") && is_required(args, &words, host)? {
-        let text = if text.is_empty() { NOTHING.to_string() } else { text };
+    if text.contains(NOTHING_TO_DO) || matches!(args.command.as_str(), "require" | "remove") && is_satisfied(args, &words, host)? {
+        let text = if text.is_empty() { NOTHING_TO_DO.to_string() } else { text };
         return Ok(Outcome::new().with("msg", one_line(&text)).with("stdout", text));
     }
     let steps = steps(&text);
@@ -103,13 +104,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !output.success() {
         return Err(Failure::new(format!("`{}` failed: {}", command.line(), one_line(&text))).with("stdout", text).into());
     }
-    if text.contains(NOTHING) {
+    if text.contains(NOTHING_TO_DO) {
         host.take_back();
     }
     Ok(Outcome::new().with("msg", one_line(&text)).with("stdout", text))
 }
 
-/// What Composer says that it would install, upgrade or remove.
+/// Extracts the install, upgrade and removal steps from Composer's output.
 fn steps(text: &str) -> Vec<String> {
     let lines = text.lines().filter_map(|line| line.trim().strip_prefix("- "));
     lines.filter(|line| !line.starts_with("Locking ")).map(str::to_string).collect()
@@ -128,7 +129,7 @@ fn one_line(text: &str) -> String {
 fn program(args: &Args) -> Vec<String> {
     let composer = args.composer_executable.as_ref().map_or_else(|| "composer".to_string(), |path| path.display().to_string());
     match &args.executable {
-        // PHP wants the program's path, which `env` finds as a shell would.
+        // PHP needs the full path of `composer`, so look it up in a shell.
         Some(php) if args.composer_executable.is_none() => {
             vec![
                 "sh".into(),
@@ -143,7 +144,7 @@ fn program(args: &Args) -> Vec<String> {
     }
 }
 
-/// Asks `composer help` for the names of the options that the task's command accepts.
+/// Queries `composer help` for the names of the options that the task's command accepts.
 fn options(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let argv = program(args).into_iter().chain(["help", &args.command, "--format=json", "--no-interaction"].map(str::to_string));
     let output = host.query(&Command::new(argv))?.require(&format!("Composer has no command `{}`", args.command))?;
@@ -152,8 +153,8 @@ fn options(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     Ok(json["definition"]["options"].as_object().into_iter().flatten().map(|(name, _)| name.clone()).collect())
 }
 
-/// Builds the Composer command with the task's flags, as far as they are among `known`, and the arguments `words`. With `look` it is a dry
-/// run.
+/// Builds the Composer command with the arguments `words` and those of the task's flags that are in
+/// `known`. `look` makes it a dry run.
 fn command(args: &Args, words: &[String], known: &[String], look: bool) -> Command {
     let mut argv = program(args);
     argv.extend(args.global_command.then(|| "global".to_string()));
@@ -179,13 +180,14 @@ fn command(args: &Args, words: &[String], known: &[String], look: bool) -> Comma
         argv.extend(["--working-dir".to_string(), folder.display().to_string()]);
     }
     argv.extend(words.iter().cloned());
-    // Looking leaves nothing behind.
+    // A dry run must not write to the cache.
     let environment = look.then(|| ("COMPOSER_CACHE_DIR".to_string(), "/dev/null".to_string()));
     Command { environment: environment.into_iter().collect(), ..Command::new(argv).whole() }
 }
 
-/// Whether composer.json, and what is installed, are already as `require` or `remove` would make them.
-fn is_required(args: &Args, given: &[String], host: &mut Host) -> Result<bool, ModuleError> {
+/// Returns true if `composer.json` and the installed packages already satisfy the `require` or
+/// `remove`.
+fn is_satisfied(args: &Args, given: &[String], host: &mut Host) -> Result<bool, ModuleError> {
     let folder = match args.working_dir.as_ref().filter(|_| !args.global_command) {
         Some(folder) => folder.clone(),
         None => {
@@ -216,7 +218,7 @@ mod tests {
     use crate::tests::bench::{Bench, returned};
     use serde_json::json;
 
-    /// Stands in for Composer, which test machines may lack; its texts are those of 2.5.
+    /// A mock Composer, which test machines may lack. Its messages are those of version 2.5.
     const COMPOSER: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 case "$*" in

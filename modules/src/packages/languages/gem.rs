@@ -1,4 +1,4 @@
-//! Module `gem`: libraries of Ruby.
+//! The `gem` module: manages Ruby gems.
 
 use crate::{arguments, choices, module};
 use host::processes::command::words;
@@ -14,44 +14,45 @@ choices! { pub enum State { Present = "present", Absent = "absent", Latest = "la
 
 arguments! {
     pub struct Args {
-        /// The library.
+        /// The gem name.
         name: String,
-        /// Whether it is there.
+        /// Whether the gem should be installed, up to date or removed.
         state: State = State::Present,
-        /// Its version.
+        /// The gem version.
         version: Option<String>,
-        /// A file on the host that it is installed from.
+        /// A gem file on the host to install from.
         gem_source: Option<PathBuf>,
-        /// Where it comes from.
+        /// The repository to install from.
         repository ["source"]: Option<String>,
-        /// Whether it is for the user alone.
+        /// If true, install the gem for the current user only.
         user_install: bool = true,
-        /// A folder for it; only without `user_install`.
+        /// The installation directory. Requires `user_install: false`.
         install_dir: Option<PathBuf>,
-        /// A folder for its programs.
+        /// The directory for the gem's executables.
         bindir: Option<PathBuf>,
-        /// Whether what it needs is installed too.
+        /// If true, also install the gem's dependencies.
         include_dependencies: bool = true,
-        /// Whether its documentation is installed.
+        /// If true, install the gem's documentation.
         include_doc: bool = false,
-        /// Takes versions that are not finished.
+        /// If true, allow pre-release versions.
         pre_release: bool = false,
-        /// Lets its programs find Ruby by `env`.
+        /// If true, the gem's executables find Ruby through `env`.
         env_shebang: bool = false,
-        /// Words for its build.
+        /// Flags for building the gem's native extensions.
         build_flags: Option<String>,
-        /// Does not mind what it needs, or what needs it.
+        /// If true, skip dependency checks when installing or removing the gem.
         force: bool = false,
-        /// Reads no `.gemrc`.
+        /// If true, do not read `.gemrc`.
         norc: bool = true,
-        /// The program `gem`.
+        /// The `gem` executable.
         executable: Option<PathBuf>,
     }
 }
 
 module! {
     name: "gem", collection: "community.general", aliases: [], effects: World,
-    doc: "Libraries of Ruby, for a user or the whole host. What is there is asked of gem itself.",
+    doc: "Manages Ruby gems, for one user or system-wide. The installed versions are queried from \
+          `gem`.",
     examples: [r#"{"name": "vagrant", "version": "1.0"}"#, r#"{"name": "rake", "state": "latest", "user_install": false}"#],
 }
 
@@ -102,16 +103,16 @@ fn program(args: &Args, verb: &str) -> Vec<String> {
     [program, verb.to_string()].into_iter().chain(norc).collect()
 }
 
-/// The versions that are installed.
+/// Returns the installed versions of the gem.
 fn installed(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
-    // All of them: other tasks ask for others.
+    // List all gems, so that other tasks can reuse the cached output.
     let argv = program(args, "list").into_iter().chain(["--local".to_string()]);
     let output =
         host.query_once(&Command { environment: home(args), ..Command::new(argv) })?.require("gem cannot list what is installed")?;
     Ok(parse_versions(&output.text(), &args.name))
 }
 
-/// The newest version that there is.
+/// Returns the latest available version of the gem.
 fn newest(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let mut argv = program(args, "list");
     argv.extend(["--remote".to_string(), format!("^{}$", args.name)]);
@@ -164,7 +165,7 @@ fn uninstall(args: &Args) -> Command {
     Command { environment: home(args), ..Command::new(argv) }
 }
 
-/// Returns the options `--install-dir` and `--bindir` with their values, as far as the task gives them.
+/// Returns the options `--install-dir` and `--bindir` with their values, if the task sets them.
 fn folder_options(args: &Args) -> impl Iterator<Item = String> {
     let given = [("--install-dir", &args.install_dir), ("--bindir", &args.bindir)];
     given.into_iter().filter_map(|(option, folder)| Some([option.to_string(), folder.as_ref()?.display().to_string()])).flatten()
@@ -189,7 +190,7 @@ mod tests {
         }
     }
 
-    /// Stands in for gem, with its one library in a file.
+    /// A mock `gem` that stores its only gem in a file.
     const GEM: &str = "#!/bin/sh\nfile=$(dirname \"$0\")/installed\ncase \"$*\" in\n  list*--remote*) echo 'rake (2.0)' ;;\n  list*) cat \"$file\" 2>/dev/null; true ;;\n  \
                        install*) echo 'rake (2.0)' >\"$file\" ;;\n  uninstall*) rm \"$file\" ;;\nesac\n";
 

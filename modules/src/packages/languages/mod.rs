@@ -1,4 +1,4 @@
-//! Packages of programming languages.
+//! Modules for programming language package managers.
 
 pub mod composer;
 pub mod gem;

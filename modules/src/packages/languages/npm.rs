@@ -1,4 +1,4 @@
-//! Module `npm`: libraries of Node.js.
+//! The `npm` module: manages Node.js packages.
 
 use crate::{arguments, choices, module};
 use host::files::{Desired, Entry};
@@ -14,40 +14,42 @@ choices! { pub enum State { Present = "present", Absent = "absent", Latest = "la
 
 arguments! {
     pub struct Args {
-        /// The library; without one, those that package.json of `path` asks for.
+        /// The package name. If omitted, the task applies to the dependencies in the `package.json`
+        /// in `path`.
         name: Option<String>,
-        /// Whether it is there.
+        /// Whether the package should be installed, up to date or removed.
         state: State = State::Present,
-        /// Its version.
+        /// The package version.
         version: Option<String>,
-        /// The folder whose libraries they are.
+        /// The project directory.
         path: Option<PathBuf>,
-        /// Whether it is for the whole host.
+        /// If true, install the package globally.
         global: bool = false,
-        /// Leaves out what only developers need.
+        /// If true, skip development dependencies.
         production: bool = false,
-        /// Installs exactly what the lock file says.
+        /// If true, run `npm ci`, which installs exactly what the lock file specifies.
         ci: bool = false,
-        /// Where it comes from.
+        /// The registry to install from.
         registry: Option<String>,
-        /// The program.
+        /// The `npm` executable.
         executable: Option<PathBuf>,
-        /// Runs no scripts of the library.
+        /// If true, do not run package scripts.
         ignore_scripts: bool = false,
-        /// Lets scripts run as this user.
+        /// If true, run package scripts as the current user instead of dropping privileges.
         unsafe_perm: bool = false,
-        /// Leaves out what is optional.
+        /// If true, skip optional dependencies.
         no_optional: bool = false,
-        /// Makes no links to programs.
+        /// If true, do not create symlinks to the package's executables.
         no_bin_links: bool = false,
-        /// Does what npm would refuse.
+        /// If true, pass `--force`, which overrides npm's safety checks.
         force: bool = false,
     }
 }
 
 module! {
     name: "npm", collection: "community.general", aliases: [], effects: World,
-    doc: "Libraries of Node.js, in a folder or for the whole host. What is there is asked of npm itself.",
+    doc: "Manages Node.js packages, in a project directory or globally. The installed versions \
+          are queried from npm.",
     examples: [r#"{"name": "coffee-script", "version": "1.6.1", "global": true}"#, r#"{"path": "/srv/app", "ci": true}"#],
 }
 
@@ -63,7 +65,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program("npm", "install the package `npm`"));
     }
     if args.ci {
-        // It removes what is there and installs all of it anew.
+        // `npm ci` always removes and reinstalls all packages.
         let command = command(args, &program, &["ci"], &[]);
         host.execute(&command.whole())?.map(|o| o.require("npm ci failed")).transpose()?;
         return Ok(Outcome::new());
@@ -135,7 +137,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new())
 }
 
-/// A library's name and the version behind it; names of scopes begin with `@`.
+/// Splits `name@version` into its parts. A scoped name also begins with `@`.
 fn split(label: &str) -> (&str, Option<&str>) {
     match label.get(1..).and_then(|rest| rest.find('@')) {
         Some(at) => (&label[..=at], Some(&label[at + 2..])),
@@ -148,7 +150,7 @@ fn command(args: &Args, program: &str, verb: &[&str], what: &[String]) -> Comman
     argv.extend(verb.iter().map(|v| v.to_string()));
     for (on, flag) in [
         (args.global, "--global"),
-        // Newer ones call it `--omit=dev`, which older ones do not know.
+        // Newer npm versions call this `--omit=dev`, which older versions do not support.
         (args.production && !matches!(verb, ["list"] | ["outdated"]), "--production"),
         (args.ignore_scripts, "--ignore-scripts"),
         (args.unsafe_perm, "--unsafe-perm"),

@@ -1,4 +1,4 @@
-//! Module `pip`: packages of Python, in the system or in a virtual environment.
+//! The `pip` module: manages Python packages, system-wide or in a virtual environment.
 
 use crate::{arguments, choices, module};
 use host::overlay::makers::HostObject;
@@ -15,33 +15,35 @@ choices! { pub enum State { Present = "present", Absent = "absent", Latest = "la
 
 arguments! {
     pub struct Args {
-        /// Packages, with versions where need be (`bottle==0.11`), or addresses of version control.
+        /// Package names, optionally with version specifiers (`bottle==0.11`), or version control
+        /// URLs.
         name: Option<Vec<String>>,
-        /// The version, where `name` is one package.
+        /// The version to install, if `name` is a single package.
         version: Option<String>,
-        /// A file of requirements on the host.
+        /// A requirements file on the host.
         requirements: Option<String>,
-        /// A folder of a virtual environment; made when it is missing.
+        /// The directory of a virtual environment. It is created if it does not exist.
         virtualenv: Option<PathBuf>,
-        /// Whether a new environment sees the system's packages.
+        /// If true, a new virtual environment can access the system's packages.
         virtualenv_site_packages: bool = false,
-        /// What makes the environment.
+        /// The command that creates the virtual environment.
         virtualenv_command: String = "virtualenv".to_string(),
-        /// The Python of a new environment.
+        /// The Python interpreter for a new virtual environment.
         virtualenv_python: Option<String>,
-        /// Whether the packages are installed.
+        /// The desired state of the packages.
         state: State = State::Present,
-        /// Options for pip.
+        /// Additional options for pip.
         extra_args: Option<String>,
-        /// Whether packages are installed in place.
+        /// If true, install the packages in editable mode.
         editable: bool = false,
-        /// The folder in which pip runs.
+        /// The working directory for pip.
         chdir: Option<PathBuf>,
-        /// The pip to use, e.g. `pip3.11`.
+        /// The pip executable, e.g. `pip3.11`.
         executable: Option<PathBuf>,
-        /// The umask that pip runs with, and what makes the environment.
+        /// The umask for running pip and creating the virtual environment.
         umask: Option<String>,
-        /// Whether pip may change a Python that the distribution manages.
+        /// If true, allow pip to modify a Python installation that the distribution manages. This
+        /// can break system tools.
         break_system_packages: bool = false,
     }
 }
@@ -50,31 +52,33 @@ module! {
     name: "pip", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Declares,
     one_of: ["name", "requirements", "virtualenv"],
-    doc: "Packages of Python, through the host's pip. The version that pip chooses for a name without one is known after apply.",
+    doc: "Manages Python packages with the host's pip. If a package has no pinned version, the \
+          version that pip chooses is known after apply.",
     examples: [
         r#"{"name": "bottle==0.12"}"#,
         r#"{"requirements": "/my_app/requirements.txt", "virtualenv": "/my_app/venv", "virtualenv_command": "python3 -m venv"}"#,
     ],
 }
 
-/// Kind and field of what it changes.
+/// The resource kind and field name of this module's changes.
 const CHANGES: (&str, &str) = ("python package", "version");
 
-/// Resolves a relative `virtualenv` against `chdir`, where pip runs, so that all steps mean the same directory.
+/// Resolves a relative `virtualenv` against `chdir`, where pip runs, so that all steps use the same
+/// directory.
 fn with_virtualenv_in_chdir(args: &Args) -> Args {
     let resolved = args.virtualenv.as_ref().zip(args.chdir.as_ref()).and_then(|(path, chdir)| std::path::absolute(chdir.join(path)).ok());
     Args { virtualenv: resolved.or_else(|| args.virtualenv.clone()), ..args.clone() }
 }
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
-    check(args)?;
+    validate_args(args)?;
     let args = &with_virtualenv_in_chdir(args);
     if let Some(folder) = &args.virtualenv {
         make_environment(args, folder, host)?;
     }
     let mut specs = specs(args);
     if let Some(file) = &args.requirements {
-        specs.extend(required(args, file, host)?);
+        specs.extend(read_requirements(args, file, host)?);
     }
     let outcome = Outcome::new()
         .with("name", args.name.clone())
@@ -86,7 +90,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome);
     }
     let pip = pip(args, host)?;
-    // An environment that is only planned has nothing installed and no pip to ask.
+    // An environment that exists only in the plan has no packages and no pip to query.
     let unborn = match &args.virtualenv {
         Some(folder) => host.files().stat_followed(&folder.join("bin/pip"))?.is_none(),
         None => false,
@@ -115,8 +119,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     })
 }
 
-/// Refuses options that conflict.
-fn check(args: &Args) -> Result<(), ModuleError> {
+/// Rejects conflicting arguments.
+fn validate_args(args: &Args) -> Result<(), ModuleError> {
     if args.name.is_some() && args.requirements.is_some() {
         return Err(ModuleError::failed("parameters are mutually exclusive: name|requirements"));
     }
@@ -134,7 +138,7 @@ fn check(args: &Args) -> Result<(), ModuleError> {
     Ok(())
 }
 
-/// Makes a virtual environment that is missing.
+/// Creates the virtual environment if it does not exist.
 fn make_environment(args: &Args, folder: &Path, host: &mut Host) -> Result<(), ModuleError> {
     let activate = folder.join("bin/activate");
     let there = Value::str("present");
@@ -183,7 +187,7 @@ fn pip(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
         }
     }
     let module = ["python3", "-m", "pip"].map(String::from).to_vec();
-    if host.has_program("python3") && host.query_once(&Command::new(elsewhere([&module[..], &["--version".into()]].concat())))?.success() {
+    if host.has_program("python3") && host.query_once(&Command::new(without_cwd_on_path([&module[..], &["--version".into()]].concat())))?.success() {
         return Ok(module);
     }
     Err(match host.may_still_come(HostObject::Program("pip3")) {
@@ -192,13 +196,13 @@ fn pip(args: &Args, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     })
 }
 
-/// One package that is asked for.
+/// A parsed requirement.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Spec {
     written: String,
-    /// By which pip lists it; `None` of an address or a path.
+    /// The normalised name that pip lists the package under; `None` for a URL or path.
     name: Option<String>,
-    /// Conditions on its version: sign and version.
+    /// The version specifiers, as pairs of operator and version.
     versions: Vec<(String, String)>,
 }
 
@@ -219,13 +223,14 @@ impl Spec {
             (at > 0).then(|| (part[..at].to_string(), part[at..].trim().to_string()))
         };
         let versions = rest.split(',').filter_map(condition).collect();
-        Spec { written: text.into(), name: Some(normal(name)).filter(|n| !n.is_empty()), versions }
+        Spec { written: text.into(), name: Some(normalize_name(name)).filter(|n| !n.is_empty()), versions }
     }
 
     /// Returns true if `version` satisfies all the requirement's version specifiers.
     fn accepts(&self, version: &str) -> bool {
         self.versions.iter().all(|(sign, wanted)| {
-            // A local label, as in `1.0+cpu`, counts only where one is asked for (PEP 440).
+            // A local version label, as in `1.0+cpu`, is only compared if the specifier has one
+            // (PEP 440).
             let is_local = wanted.contains('+') || sign == "===";
             let version = if is_local { version } else { version.split('+').next().unwrap_or(version) };
             let order = compare(version, wanted.trim_end_matches(".*"));
@@ -250,12 +255,13 @@ impl Spec {
     }
 }
 
-/// A project's name as PEP 503 compares it.
-fn normal(name: &str) -> String {
+/// Normalises a project name according to PEP 503.
+fn normalize_name(name: &str) -> String {
     name.to_lowercase().split(['-', '_', '.']).filter(|p| !p.is_empty()).collect::<Vec<_>>().join("-")
 }
 
-/// Compares releases: numbers between dots; what follows them makes a version older (`1.0rc1`) unless it is `post`.
+/// Compares versions by their dotted numbers. A suffix makes a version older (`1.0rc1`), unless it
+/// is `post`.
 fn compare(a: &str, b: &str) -> Ordering {
     let split = |v: &str| {
         let end = v.find(|c: char| !(c.is_ascii_digit() || c == '.')).unwrap_or(v.len());
@@ -273,7 +279,7 @@ fn compare(a: &str, b: &str) -> Ordering {
         _ => 2,
     };
     let ((na, ra), (nb, rb)) = (split(a), split(b));
-    // `rc10` comes after `rc2`.
+    // Compare suffix numbers numerically: `rc10` is newer than `rc2`.
     let parts = |rest: &str| {
         let (word, number) = rest.split_at(rest.find(|c: char| c.is_ascii_digit()).unwrap_or(rest.len()));
         (word.to_owned(), number.split(|c: char| !c.is_ascii_digit()).next().and_then(|digits| digits.parse::<u64>().ok()))
@@ -295,7 +301,7 @@ fn specs(args: &Args) -> Vec<Spec> {
 fn named<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Spec> {
     let mut specs: Vec<Spec> = Vec::new();
     for name in names.filter(|n| !n.trim().is_empty()) {
-        // `a>=1,<2` splits at its comma where it was given as text.
+        // If `name` was a string, `a>=1,<2` has been split at its comma.
         match specs.last_mut().filter(|_| name.trim().starts_with(['<', '>', '=', '!', '~'])) {
             Some(last) => *last = Spec::parse(&format!("{},{}", last.written, name.trim())),
             None => specs.push(Spec::parse(name)),
@@ -306,7 +312,7 @@ fn named<'a>(names: impl Iterator<Item = &'a String>) -> Vec<Spec> {
 
 /// Reads a requirements file on the host, skipping comments and `--` options. Lines that name no package (URLs, paths, `-e`) never count as
 /// satisfied.
-fn required(args: &Args, file: &str, host: &mut Host) -> Result<Vec<Spec>, ModuleError> {
+fn read_requirements(args: &Args, file: &str, host: &mut Host) -> Result<Vec<Spec>, ModuleError> {
     let path = args.chdir.as_deref().unwrap_or(Path::new("/")).join(file);
     let Some(content) = host.files().read(&path)? else {
         return Err(Failure::new(format!("there is no file of requirements {} on the host", path.display())).into());
@@ -316,10 +322,11 @@ fn required(args: &Args, file: &str, host: &mut Host) -> Result<Vec<Spec>, Modul
     Ok(lines.filter(|l| !l.starts_with("--")).map(Spec::parse).collect())
 }
 
-/// The version of each installed package; `None` in a plan in which pip may still come.
+/// Returns the version of each installed package, or `None` in a plan in which an earlier task may
+/// install pip.
 fn installed(pip: &[String], host: &mut Host) -> Result<Option<BTreeMap<String, String>>, ModuleError> {
     let argv = [pip, &["list", "--format=freeze", "--disable-pip-version-check"].map(String::from)[..]].concat();
-    match host.query_once(&Command::new(elsewhere(argv))) {
+    match host.query_once(&Command::new(without_cwd_on_path(argv))) {
         Ok(output) => Ok(Some(parse_freeze(&output.require("pip cannot list packages")?.text()))),
         Err(_) if host.may_still_come(HostObject::Program("pip3")).is_some() => Ok(None),
         Err(halt) => Err(halt),
@@ -327,7 +334,7 @@ fn installed(pip: &[String], host: &mut Host) -> Result<Option<BTreeMap<String, 
 }
 
 fn parse_freeze(text: &str) -> BTreeMap<String, String> {
-    text.lines().filter_map(|l| l.trim().split_once("==")).map(|(n, v)| (normal(n), v.to_string())).collect()
+    text.lines().filter_map(|l| l.trim().split_once("==")).map(|(n, v)| (normalize_name(n), v.to_string())).collect()
 }
 
 /// Returns the packages that have to change, each as (pip command and package name, version before, version after); null means not
@@ -343,11 +350,11 @@ fn steps(
         State::Latest if !before.is_empty() => {
             let words = ["list", "--outdated", "--format=json", "--disable-pip-version-check"].map(String::from);
             let argv = [pip, &words[..], &sources(&extra(args)?)].concat();
-            let said = host.query_once(&Command { cwd: args.chdir.clone(), ..Command::new(elsewhere(argv)) })?.text();
+            let said = host.query_once(&Command { cwd: args.chdir.clone(), ..Command::new(without_cwd_on_path(argv)) })?.text();
             let found: serde_json::Value = serde_json::from_str(&said).unwrap_or_default();
             let text = |entry: &serde_json::Value, key: &str| entry[key].as_str().unwrap_or_default().to_string();
             let list = found.as_array().cloned().unwrap_or_default();
-            list.iter().map(|entry| (normal(&text(entry, "name")), text(entry, "latest_version"))).collect()
+            list.iter().map(|entry| (normalize_name(&text(entry, "name")), text(entry, "latest_version"))).collect()
         }
         _ => BTreeMap::new(),
     };
@@ -384,18 +391,18 @@ fn extra(args: &Args) -> Result<Vec<String>, ModuleError> {
     words.map_err(|why| ModuleError::failed(format!("cannot split `extra_args`: {why}")))
 }
 
-/// The options that say where packages are looked for: `pip list` takes them too.
+/// Extracts the options that select package sources, which `pip list` also accepts.
 fn sources(extra: &[String]) -> Vec<String> {
-    const ALONE: [&str; 2] = ["--no-index", "--pre"];
-    const VALUED: [&str; 9] =
+    const FLAGS: [&str; 2] = ["--no-index", "--pre"];
+    const OPTIONS_WITH_VALUE: [&str; 9] =
         ["-i", "--index-url", "--extra-index-url", "-f", "--find-links", "--trusted-host", "--proxy", "--cert", "--client-cert"];
     let mut found = Vec::new();
     let mut rest = extra.iter();
     while let Some(word) = rest.next() {
         let name = word.split('=').next().unwrap_or(word);
-        if ALONE.contains(&name) || (VALUED.contains(&name) && name != word) {
+        if FLAGS.contains(&name) || (OPTIONS_WITH_VALUE.contains(&name) && name != word) {
             found.push(word.clone());
-        } else if VALUED.contains(&name) {
+        } else if OPTIONS_WITH_VALUE.contains(&name) {
             found.extend([word.clone()].into_iter().chain(rest.next().cloned()));
         }
     }
@@ -421,12 +428,13 @@ fn command(args: &Args, pip: &[String], specs: &[Spec]) -> Result<Command, Modul
     Ok(under_umask(args, argv))
 }
 
-/// Runs a module as `-m` does, but for that it looks for none in the current folder, which others may write to.
+/// Runs a module like `-m`, but without searching the current directory, which other users may be
+/// able to write to.
 const AS_MODULE: &str = "import sys; sys.path[:] = filter(None, sys.path); import runpy; \
                       runpy.run_module(sys.argv.pop(1), run_name='__main__', alter_sys=True)";
 
 /// Rewrites a `python -m MODULE` command line so that the current directory is not on `sys.path`; returns others unchanged.
-fn elsewhere(mut argv: Vec<String>) -> Vec<String> {
+fn without_cwd_on_path(mut argv: Vec<String>) -> Vec<String> {
     let is_python = argv.first().is_some_and(|program| program.rsplit('/').next().is_some_and(|name| name.starts_with("python")));
     if is_python && argv.get(1).is_some_and(|word| word == "-m") {
         argv.splice(1..2, ["-c".to_string(), AS_MODULE.to_string()]);
@@ -436,7 +444,7 @@ fn elsewhere(mut argv: Vec<String>) -> Vec<String> {
 
 /// Builds a command that runs `argv` in `chdir` with the task's `umask`.
 fn under_umask(args: &Args, argv: Vec<String>) -> Command {
-    let command = Command { cwd: args.chdir.clone(), ..Command::new(elsewhere(argv)) };
+    let command = Command { cwd: args.chdir.clone(), ..Command::new(without_cwd_on_path(argv)) };
     match &args.umask {
         Some(umask) => {
             let script = format!("umask {} && exec {}", host::processes::command::quoted(umask), command.line());
@@ -453,7 +461,7 @@ fn verify(args: &Args, specs: &[Spec], pip: &[String], host: &mut Host) -> Resul
         let version = spec.name.as_ref().and_then(|n| now.get(n));
         match args.state {
             State::Absent => version.is_some(),
-            // Markers (`; python_version < "3"`) may leave a package out.
+            // An environment marker (`; python_version < "3"`) may exclude a package.
             _ => spec.name.is_some() && !spec.written.contains(';') && !version.is_some_and(|v| spec.accepts(v)),
         }
     };

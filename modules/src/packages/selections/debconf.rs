@@ -1,4 +1,4 @@
-//! Module `debconf`: answers to the questions of packages, before they ask.
+//! The `debconf` module: preseeds answers to Debian package configuration questions.
 
 use crate::{arguments, choices, module};
 use host::files::edit::lines::{one, word};
@@ -17,15 +17,15 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The package.
+        /// The package name.
         name ["pkg"]: String,
-        /// The question; without one, the answers that are there are returned.
+        /// The debconf question. If omitted, the package's current answers are returned.
         question ["selection", "setting"]: Option<String>,
-        /// What kind of answer it is.
+        /// The type of the answer.
         vtype: Option<Kind>,
-        /// The answer; a list for `multiselect`.
+        /// The answer. Use a list for `multiselect`.
         value ["answer"]: Option<Value>,
-        /// Leaves the question as one that was not asked yet.
+        /// If true, do not mark the question as seen.
         unseen: bool = false,
     }
 }
@@ -34,8 +34,8 @@ module! {
     name: "debconf", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    doc: "Answers to the questions of Debian's packages, given before they ask. A package that is there already takes them up when \
-          it is configured anew.",
+    doc: "Preseeds answers to the configuration questions of Debian packages. A package that is \
+          already installed applies them when it is reconfigured.",
     examples: [r#"{"name": "tzdata", "question": "tzdata/Areas", "vtype": "select", "value": "Europe"}"#],
 }
 
@@ -76,7 +76,7 @@ fn answer_outcome(args: &Args, question: &str, value: Value, mut before: Map, ho
     if !host.changed() {
         return Ok(outcome.with("current", answers(host, &args.name)?));
     }
-    // As Ansible tells it: the old answer, or, where there was none, the others.
+    // As in Ansible, `previous` holds the old answer or, if there was none, all other answers.
     match before.get(question).cloned() {
         Some(old) => before = Map::from_iter([(question.into(), old)]),
         None => drop(before.insert(question.into(), "".into())),
@@ -84,15 +84,16 @@ fn answer_outcome(args: &Args, question: &str, value: Value, mut before: Map, ho
     Ok(outcome.with("current", Value::map([(question, value)])).with("previous", before))
 }
 
-/// Sets a password answer if it differs, never showing it. It is read by `debconf-communicate`, since debconf keeps passwords apart, for
-/// root alone.
+/// Sets a password answer if it differs, without ever showing it. It is read with
+/// `debconf-communicate`, because debconf stores passwords separately, readable only by root.
 fn password(args: &Args, question: &str, value: &str, host: &mut Host) -> Result<(), ModuleError> {
     let setting = Setting { kind: "answer", name: question, field: "value" };
     let (package, asked) = (args.name.clone(), question.to_string());
     let observe = move |host: &mut Host| {
         let stdin = Some(format!("GET {asked}\n").into_bytes());
         let output = host.query(&Command { stdin, ..Command::new(["debconf-communicate", &package]) })?;
-        // `0 ANSWER`, and `0` alone of an empty one; other codes where the question is not known.
+        // The reply is `0 ANSWER`, or just `0` for an empty answer. Other codes mean an unknown
+        // question.
         let text = output.text();
         let (code, answer) = text.trim_end().split_once(' ').unwrap_or((text.trim_end(), ""));
         Ok(if code == "0" { Value::str(answer).into_secret() } else { Value::Null })
@@ -105,7 +106,7 @@ fn password(args: &Args, question: &str, value: &str, host: &mut Host) -> Result
 /// Converts `value` to debconf's text: a multiselect list comma-separated, a boolean as `true` or `false`.
 fn text(kind: Kind, value: &Value) -> Result<String, ModuleError> {
     match (kind, value.reveal()) {
-        (Kind::Multiselect, Value::List(items)) if mixed(items) => {
+        (Kind::Multiselect, Value::List(items)) if has_mixed_types(items) => {
             Err(ModuleError::failed("Invalid value provided for 'multiselect': some of the list's items are text and some are not"))
         }
         (Kind::Multiselect, Value::List(items)) => Ok(items.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")),
@@ -115,7 +116,7 @@ fn text(kind: Kind, value: &Value) -> Result<String, ModuleError> {
 }
 
 /// Returns true if some items are strings and some are not.
-fn mixed(items: &[Value]) -> bool {
+fn has_mixed_types(items: &[Value]) -> bool {
     items.iter().any(|item| item.as_str().is_some()) && items.iter().any(|item| item.as_str().is_none())
 }
 
@@ -136,7 +137,7 @@ fn plain(kind: Kind, listed: bool, value: &str) -> String {
 fn selection(args: &Args, question: &str, kind: Kind, value: &str) -> Command {
     let unseen = args.unseen.then(|| "-u".to_string());
     let line = format!("{} {question} {} {value}\n", args.name, kind.word());
-    // On standard input, as it may be a secret.
+    // Pass the answer on standard input, because it may be a secret.
     Command { stdin: Some(line.into_bytes()), ..Command::new(std::iter::once("debconf-set-selections".to_string()).chain(unseen)) }
 }
 
@@ -147,7 +148,7 @@ fn seen(host: &mut Host, question: &str) -> Result<bool, ModuleError> {
     Ok(output.text().trim().ends_with("true"))
 }
 
-/// The answers that a package has, by question.
+/// Returns a package's current answers, by question.
 fn answers(host: &mut Host, package: &str) -> Result<Map, ModuleError> {
     if !host.has_program("debconf-show") {
         return Err(host.missing_program("debconf-show", "is this a host of Debian's family?"));
@@ -156,7 +157,7 @@ fn answers(host: &mut Host, package: &str) -> Result<Map, ModuleError> {
     Ok(parse(&output.text()))
 }
 
-/// Lines `* question: answer`, the star for those that were seen.
+/// Parses lines of the form `* question: answer`, where the star marks a seen question.
 fn parse(text: &str) -> Map {
     let pairs = text.lines().filter_map(|line| line.trim_start_matches(['*', ' ']).split_once(':'));
     pairs.map(|(question, answer)| (Value::str(question.trim()), Value::str(answer.trim()))).collect()

@@ -1,4 +1,5 @@
-//! Module `dpkg_divert`: files of packages that go elsewhere, so that the host can have its own.
+//! The `dpkg_divert` module: diverts a package's file to another path, so that the host can use its
+//! own version.
 
 pub mod debops;
 
@@ -13,28 +14,28 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The file as packages call it.
+        /// The path of the file, as packages install it.
         path: PathBuf,
-        /// Whether it goes elsewhere.
+        /// Whether the diversion should exist.
         state: State = State::Present,
-        /// Where it goes; the same with `.distrib` unless given.
+        /// The path to divert the file to. Defaults to `path` with `.distrib` appended.
         divert: Option<PathBuf>,
-        /// The package whose file is not diverted; none is the host itself.
+        /// The package whose copy of the file is not diverted. If omitted, the diversion is local.
         holder: Option<String>,
-        /// Whether the file that is there moves too.
+        /// If true, also move the existing file.
         rename: bool = false,
-        /// Lets it take the place of what is where it goes.
+        /// If true, overwrite an existing file when moving the file.
         force: bool = false,
     }
 }
 
 module! {
     name: "dpkg_divert", collection: "community.general", aliases: [], effects: Local,
-    doc: "Diversions of packages' files, on hosts of Debian's family.",
+    doc: "Manages diversions of package files on Debian and its derivatives.",
     examples: [r#"{"path": "/usr/bin/busybox"}"#, r#"{"path": "/usr/bin/foobar", "state": "absent", "rename": true, "force": true}"#],
 }
 
-/// Where a file goes, and who keeps the original.
+/// A diversion's target path, and the package that keeps the original path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Diversion {
     divert: String,
@@ -71,10 +72,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let mut steps = Vec::new();
     match (&there, &wanted) {
-        // What the package has stands where it went: from there it goes to its new place.
+        // The package's file is at the old diversion path; move it to the new one.
         (Some(old), Some(new)) => {
-            steps.push(diverted(&path, old, false, false));
-            steps.push(diverted(&path, new, true, false));
+            steps.push(divert_command(&path, old, false, false));
+            steps.push(divert_command(&path, new, true, false));
             if moves(args, &old.divert, &new.divert, host)? {
                 steps.push(Command::new(["mv", "-f", "--", &old.divert, &new.divert]));
             }
@@ -124,12 +125,12 @@ fn look(path: &str, host: &mut Host) -> Result<Option<Diversion>, ModuleError> {
     Ok(Some(Diversion { divert: ask("--truename", host)?, holder }))
 }
 
-/// The programs that add or remove a diversion, with the files that move.
+/// Returns the commands that add or remove a diversion and move the file.
 fn step(args: &Args, path: &str, diversion: &Diversion, add: bool, host: &mut Host) -> Result<Vec<Command>, ModuleError> {
     let (from, to) = if add { (path, diversion.divert.as_str()) } else { (diversion.divert.as_str(), path) };
     let taken = args.rename && moves(args, from, to, host)? && host.files().stat(Path::new(to))?.is_some();
     let mut steps: Vec<Command> = taken.then(|| Command::new(["rm", "-f", "--", to])).into_iter().collect();
-    steps.push(diverted(path, diversion, add, args.rename));
+    steps.push(divert_command(path, diversion, add, args.rename));
     Ok(steps)
 }
 
@@ -145,7 +146,7 @@ fn moves(args: &Args, from: &str, to: &str, host: &mut Host) -> Result<bool, Mod
 }
 
 /// Builds the `dpkg-divert` command that adds or removes the diversion.
-fn diverted(path: &str, diversion: &Diversion, add: bool, rename: bool) -> Command {
+fn divert_command(path: &str, diversion: &Diversion, add: bool, rename: bool) -> Command {
     let mut argv: Vec<String> = vec!["dpkg-divert".into(), if rename { "--rename" } else { "--no-rename" }.into()];
     match diversion.holder.as_str() {
         "LOCAL" => argv.push("--local".into()),

@@ -1,4 +1,4 @@
-//! Module `dpkg_selections`: what dpkg is to do with a package.
+//! The `dpkg_selections` module: sets a package's dpkg selection state.
 
 use crate::{arguments, choices, module};
 use host::files::edit::lines::word;
@@ -12,9 +12,9 @@ choices! { pub enum Selection { Install = "install", Hold = "hold", Deinstall = 
 
 arguments! {
     pub struct Args {
-        /// The package.
+        /// The package name.
         name: String,
-        /// What dpkg is to do with it; `hold` keeps its version.
+        /// The selection state. `hold` keeps the package at its current version.
         selection: Selection,
     }
 }
@@ -23,7 +23,8 @@ module! {
     name: "dpkg_selections", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    doc: "What dpkg is to do with a package: keep it, hold it at its version, remove it. Nothing is installed or removed by it.",
+    doc: "Marks a package in dpkg to be installed, held at its version or removed. The module \
+          itself installs and removes nothing.",
     examples: [r#"{"name": "python3", "selection": "hold"}"#],
 }
 

@@ -1,4 +1,4 @@
-//! What a package manager is told about single packages.
+//! Modules for per-package settings of package managers.
 
 pub mod debconf;
 pub mod dpkg_divert;

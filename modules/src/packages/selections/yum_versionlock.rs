@@ -1,4 +1,4 @@
-//! Module `yum_versionlock`: packages that yum and dnf keep at their version.
+//! The `yum_versionlock` module: locks packages to their version in yum and dnf.
 
 use crate::{arguments, choices, module};
 use host::{Command, Host};
@@ -12,17 +12,17 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// Packages: a name, one with its version, or a pattern.
+        /// The packages, each as a name, a name with a version, or a glob pattern.
         name: Vec<String>,
-        /// Whether they are kept.
+        /// Whether the packages should be locked.
         state: State = State::Present,
     }
 }
 
 module! {
     name: "yum_versionlock", collection: "community.general", aliases: [], effects: Local,
-    doc: "Packages that yum and dnf keep at their version, by their plugin `versionlock`. It was tried with what that prints, not on a host \
-          that has it.",
+    doc: "Locks packages to their version with the `versionlock` plugin of yum and dnf. Tested \
+          against sample output of the plugin, not on a real host.",
     examples: [r#"{"name": ["httpd", "nginx"]}"#, r#"{"name": "httpd", "state": "absent"}"#],
 }
 
@@ -36,7 +36,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     for name in &args.name {
         let locked = match host.remembered(KIND, &format!("{name} state")) {
             Some(planned) => planned != Value::Null,
-            None => text.lines().any(|line| is_of(line, name)),
+            None => text.lines().any(|line| lock_matches(line, name)),
         };
         names.extend((locked != wanted).then_some(name));
     }
@@ -50,10 +50,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("packages", args.name.clone()).with("state", args.state.word()))
 }
 
-/// Whether a line of the list, `httpd-0:2.4.57-2.el9.*` or the older `0:httpd-2.4.6-1.el7.*`, is a package's.
-fn is_of(line: &str, name: &str) -> bool {
+/// Returns true if a line of the lock list, `httpd-0:2.4.57-2.el9.*` or the older
+/// `0:httpd-2.4.6-1.el7.*`, matches the package.
+fn lock_matches(line: &str, name: &str) -> bool {
     let line = line.trim().trim_end_matches(".*");
-    // Name, version and release; the epoch may stand before the one or the other.
+    // The line is name, version and release. The epoch may precede either the name or the version.
     let plain = line.split_once(':').filter(|(epoch, _)| epoch.chars().all(|c| c.is_ascii_digit())).map_or(line, |(_, rest)| rest);
     let mut parts = plain.rsplitn(3, '-');
     let package = parts.nth(2).unwrap_or(plain);
@@ -62,7 +63,7 @@ fn is_of(line: &str, name: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::is_of;
+    use super::lock_matches;
 
     #[test]
     fn locks_are_found_by_name_version_and_pattern() {
@@ -74,7 +75,7 @@ mod tests {
             ("httpd-tools-0:2.4.57-2.el9.*", "httpd*", true),
             ("Last metadata expiration check: 0:01:02 ago", "httpd", false),
         ] {
-            assert_eq!(is_of(line, name), found, "{line} {name}");
+            assert_eq!(lock_matches(line, name), found, "{line} {name}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Module `apt_key`: keys that apt trusts for every repository.
+//! The `apt_key` module: manages the keys that apt trusts for all repositories.
 
 use crate::{arguments, choices, module};
 use host::files::content::large_content::LargeContent;
@@ -14,22 +14,23 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The key's id: the whole fingerprint, or its last 8 or 16 digits.
+        /// The key ID: the full fingerprint, or its last 8 or 16 digits.
         id: Option<String>,
-        /// The key itself.
+        /// The key data.
         data: Option<String>,
-        /// A file on the host that holds the key.
+        /// A file on the host that contains the key.
         file: Option<PathBuf>,
-        /// Where the key is on the web.
+        /// The URL to download the key from.
         url: Option<String>,
-        /// A server of keys that has the key `id`.
+        /// The keyserver to fetch the key `id` from.
         keyserver: Option<String>,
-        /// The keyring; by default /etc/apt/trusted.gpg, and any of /etc/apt/trusted.gpg.d when looking for a key. From apt 2.9.24 on, which
-        /// does not trust the first any more, a file of its own in the second.
+        /// The keyring file. By default, keys are added to `/etc/apt/trusted.gpg` and also looked
+        /// up in `/etc/apt/trusted.gpg.d`. apt 2.9.24 and later no longer trust `trusted.gpg`, so
+        /// there a new key gets its own file in `trusted.gpg.d`.
         keyring: Option<PathBuf>,
-        /// Whether apt trusts it.
+        /// Whether to add or remove the key.
         state: State = State::Present,
-        /// Whether the certificate of `url` is checked.
+        /// If false, do not verify the TLS certificate of `url` (insecure).
         validate_certs: bool = true,
     }
 }
@@ -37,16 +38,16 @@ arguments! {
 module! {
     name: "apt_key", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "Keys that apt trusts for every repository. Neither gpg nor apt-key is needed. Newer playbooks give a repository its own \
-          key, with `deb822_repository` or `signed-by`.",
+    doc: "Manages the keys that apt trusts for all repositories. Needs neither gpg nor apt-key. \
+          Prefer giving each repository its own key, with `deb822_repository` or `signed-by`.",
     examples: [
         r#"{"id": "36A1D7869245C8950F966E92D8576A8BA88D21E9", "state": "absent"}"#,
         r#"{"url": "https://example.com/key.asc", "keyring": "/etc/apt/trusted.gpg.d/example.gpg"}"#,
     ],
 }
 
-const TRUSTED: &str = "/etc/apt/trusted.gpg";
-const FOLDER: &str = "/etc/apt/trusted.gpg.d";
+const LEGACY_KEYRING: &str = "/etc/apt/trusted.gpg";
+const KEYRING_DIR: &str = "/etc/apt/trusted.gpg.d";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let given = [args.data.is_some(), args.file.is_some(), args.url.is_some(), args.keyserver.is_some()];
@@ -84,7 +85,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// For a plan that cannot fetch the keys yet: shows the keyring as written, with unknown results. Returns `ModuleError::Unknown` if it is
 /// not certain which keyring that is.
 fn plan_unknown_keys(args: &Args, host: &mut Host, rings: &[PathBuf], why: String) -> Result<Outcome, ModuleError> {
-    let Some(ring) = rings.first().filter(|ring| args.keyring.is_some() || *ring == Path::new(TRUSTED)) else {
+    let Some(ring) = rings.first().filter(|ring| args.keyring.is_some() || *ring == Path::new(LEGACY_KEYRING)) else {
         return Err(ModuleError::Unknown(why));
     };
     host.foresee_file(ring, Desired { mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() }, "the keys that are fetched")?;
@@ -92,23 +93,23 @@ fn plan_unknown_keys(args: &Args, host: &mut Host, rings: &[PathBuf], why: Strin
     Ok(open.into_iter().fold(Outcome::new(), |outcome, (name, value)| outcome.with(name, value)))
 }
 
-/// The keyrings to look at.
+/// Returns the keyrings to search.
 fn rings(args: &Args, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
     if let Some(ring) = &args.keyring {
         return Ok(vec![ring.clone()]);
     }
-    // What nobody trusts any more may still be removed.
-    let mut rings: Vec<PathBuf> = (args.state == State::Absent || trusts_one(host)).then(|| TRUSTED.into()).into_iter().collect();
-    let names = host.files().list(Path::new(FOLDER))?.unwrap_or_default();
-    rings.extend(names.into_iter().filter(|n| n.ends_with(".gpg") || n.ends_with(".asc")).map(|n| Path::new(FOLDER).join(n)));
+    // Keys can still be removed from a keyring that apt no longer trusts.
+    let mut rings: Vec<PathBuf> = (args.state == State::Absent || trusts_legacy_keyring(host)).then(|| LEGACY_KEYRING.into()).into_iter().collect();
+    let names = host.files().list(Path::new(KEYRING_DIR))?.unwrap_or_default();
+    rings.extend(names.into_iter().filter(|n| n.ends_with(".gpg") || n.ends_with(".asc")).map(|n| Path::new(KEYRING_DIR).join(n)));
     Ok(rings)
 }
 
-/// Returns true if apt still trusts `/etc/apt/trusted.gpg`, or cannot be asked. It then has the setting `Dir::Etc::trusted`, which went
-/// with apt 2.9.24 (its NEWS).
-fn trusts_one(host: &mut Host) -> bool {
+/// Returns true if apt still trusts `/etc/apt/trusted.gpg`, or cannot be queried. Checks for the
+/// setting `Dir::Etc::trusted`, which apt 2.9.24 removed (see its NEWS file).
+fn trusts_legacy_keyring(host: &mut Host) -> bool {
     let ask = Command::new(["apt-config", "shell", "found", "Dir::Etc::trusted"]);
-    // Where there is no apt, nobody can tell.
+    // Without apt, assume that the keyring is trusted.
     host.query(&ask).map_or(true, |output| !output.success() || !output.text().trim().is_empty())
 }
 
@@ -149,10 +150,10 @@ fn add(args: &Args, host: &mut Host, rings: &mut Vec<PathBuf>) -> Result<Option<
     if more.is_empty() {
         return Ok(first);
     }
-    let is_own = args.keyring.is_some() || rings.first().is_some_and(|ring| ring == Path::new(TRUSTED));
+    let is_own = args.keyring.is_some() || rings.first().is_some_and(|ring| ring == Path::new(LEGACY_KEYRING));
     if !is_own {
         let name = first.as_deref().map_or("", |fingerprint| &fingerprint[fingerprint.len().saturating_sub(16)..]);
-        rings.insert(0, Path::new(FOLDER).join(format!("{name}.gpg")));
+        rings.insert(0, Path::new(KEYRING_DIR).join(format!("{name}.gpg")));
     }
     let ring = &rings[0];
     if host.files().read(ring)?.is_some_and(|there| !there.trim_ascii().is_empty() && keys(&there).is_none()) {
@@ -179,7 +180,7 @@ fn remove(host: &mut Host, ring: &Path, id: &str) -> Result<(), ModuleError> {
 }
 
 fn write(host: &mut Host, ring: &Path, packets: Vec<u8>) -> Result<(), ModuleError> {
-    // apt tells the two forms of keyrings by their names (apt-key(8)).
+    // apt distinguishes armored from binary keyrings by their extension (apt-key(8)).
     let content = if ring.extension().is_some_and(|ending| ending == "asc") { armored(&packets).into_bytes() } else { packets };
     let entry = Some(Entry::File(Content::of(content)));
     host.files().converge(ring, &Desired { entry, mode: Some(Mode::Bits(0o644)), follow: true, ..Desired::default() })?;

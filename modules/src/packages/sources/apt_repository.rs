@@ -1,4 +1,4 @@
-//! Module `apt_repository`: lines of apt's sources.
+//! The `apt_repository` module: manages one-line apt sources.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -14,25 +14,26 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The source: `deb http://… SUITE COMPONENT…`, or `ppa:OWNER/NAME`.
+        /// The source, as `deb http://… SUITE COMPONENT…` or `ppa:OWNER/NAME`.
         repo: String,
-        /// Whether it is there.
+        /// Whether the source should exist.
         state: State = State::Present,
-        /// The file in sources.list.d, without `.list`; by default named by the address.
+        /// The name of the file in `sources.list.d`, without `.list`. Defaults to a name derived
+        /// from the URL.
         filename: Option<String>,
-        /// Permissions of a new file.
+        /// The permissions of a new file.
         mode: Option<Mode>,
-        /// The release's name, for a PPA.
+        /// The release codename to use for a PPA.
         codename: Option<String>,
-        /// Whether the package lists are fetched after a change.
+        /// If true, update the package lists after a change.
         update_cache ["update-cache"]: bool = true,
-        /// How often fetching the lists is tried again.
+        /// How many times to retry updating the package lists.
         update_cache_retries: u64 = 5,
-        /// Seconds at most between the tries.
+        /// The maximum delay between retries, in seconds.
         update_cache_retry_max_delay: u64 = 12,
-        /// Accepted; apt itself checks certificates.
+        /// Accepted but ignored: apt verifies certificates itself.
         validate_certs: bool = true,
-        /// Accepted for playbooks that ask for it; nothing of Python is needed.
+        /// Accepted but ignored: no Python libraries are needed.
         install_python_apt: bool = true,
     }
 }
@@ -41,15 +42,16 @@ module! {
     name: "apt_repository", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    doc: "A line of apt's sources, in a file of /etc/apt/sources.list.d; one that is there already, in whatever file, stays there.",
+    doc: "Manages a one-line apt source in a file in `/etc/apt/sources.list.d`. A source that \
+          already exists in any file is left there.",
     examples: [
         r#"{"repo": "deb http://archive.canonical.com/ubuntu hardy partner", "state": "present"}"#,
         r#"{"repo": "ppa:nginx/stable", "codename": "jammy"}"#,
     ],
 }
 
-const MAIN: &str = "/etc/apt/sources.list";
-const FOLDER: &str = "/etc/apt/sources.list.d";
+const SOURCES_LIST: &str = "/etc/apt/sources.list";
+const SOURCES_DIR: &str = "/etc/apt/sources.list.d";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.repo.trim().is_empty() {
@@ -60,7 +62,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         Some(ppa) => resolve_ppa(args, ppa, host)?,
         None => (repo.to_string(), file_name(repo)),
     };
-    // Only a line that is to be written has to be one that apt accepts.
+    // Only validate a line that will be written.
     let Some(source) = Source::parse(&line).filter(|source| args.state == State::Absent || source.is_complete()) else {
         return Err(ModuleError::failed(format!("Invalid repository string: {}", args.repo)));
     };
@@ -70,7 +72,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Present => {
             let name = args.filename.clone().map(|n| n.trim_end_matches(".list").to_string()).unwrap_or(default);
             let name = name.chars().map(|c| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' }).collect::<String>();
-            (add(args, host, &source, &files, &Path::new(FOLDER).join(format!("{name}.list")))?, Vec::new())
+            (add(args, host, &source, &files, &Path::new(SOURCES_DIR).join(format!("{name}.list")))?, Vec::new())
         }
         State::Absent => (Vec::new(), remove(host, &source, &files)?),
     };
@@ -78,7 +80,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let retries = Retries { times: args.update_cache_retries, longest: args.update_cache_retry_max_delay };
         let options = AptOptions { lock_timeout: 60, ..AptOptions::default() };
         if let Err(why) = host.packages().fetch_lists(0, retries, &options, false) {
-            // A source that cannot be reached would make every later fetch fail.
+            // Roll back, because an unreachable source would break every later update.
             restore(host, &before, &added)?;
             return Err(why);
         }
@@ -87,7 +89,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(outcome.with("sources_added", added).with("sources_removed", removed))
 }
 
-/// One source of a line, compared without its spaces and comment.
+/// A parsed source line. `line` has normalised whitespace and no comment, for comparison.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Source {
     enabled: bool,
@@ -130,9 +132,9 @@ impl Source {
 
 /// Returns `/etc/apt/sources.list` and the `.list` files in sources.list.d.
 fn files(host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
-    let names = host.files().list(Path::new(FOLDER))?.unwrap_or_default();
-    let lists = names.into_iter().filter(|n| n.ends_with(".list")).map(|n| Path::new(FOLDER).join(n));
-    Ok(std::iter::once(PathBuf::from(MAIN)).chain(lists).collect())
+    let names = host.files().list(Path::new(SOURCES_DIR))?.unwrap_or_default();
+    let lists = names.into_iter().filter(|n| n.ends_with(".list")).map(|n| Path::new(SOURCES_DIR).join(n));
+    Ok(std::iter::once(PathBuf::from(SOURCES_LIST)).chain(lists).collect())
 }
 
 /// Reads a file as lossy UTF-8; empty if it is missing.
@@ -141,7 +143,7 @@ fn text(host: &mut Host, file: &Path) -> Result<String, ModuleError> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// What the files of sources hold.
+/// Returns the content of each sources file that exists.
 fn contents(host: &mut Host, files: &[PathBuf]) -> Result<Vec<(PathBuf, Vec<u8>)>, ModuleError> {
     let mut all = Vec::new();
     for file in files {
@@ -150,7 +152,7 @@ fn contents(host: &mut Host, files: &[PathBuf]) -> Result<Vec<(PathBuf, Vec<u8>)
     Ok(all)
 }
 
-/// Makes the files of sources as they were, without those that were made.
+/// Restores the sources files to their content in `before`, and deletes newly created ones.
 fn restore(host: &mut Host, before: &[(PathBuf, Vec<u8>)], made: &[String]) -> Result<(), ModuleError> {
     for path in made.iter().map(Path::new).filter(|path| !before.iter().any(|(file, _)| file == path)) {
         host.files().converge(path, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
@@ -162,8 +164,8 @@ fn restore(host: &mut Host, before: &[(PathBuf, Vec<u8>)], made: &[String]) -> R
     Ok(())
 }
 
-/// Enables the source: uncomments it where it is commented out, else appends it to the file `own`. Returns the file written; nothing if it
-/// was enabled already.
+/// Enables the source: uncomments it if it is commented out, otherwise appends it to the file
+/// `own`. Returns the file written, or nothing if the source was already enabled.
 fn add(args: &Args, host: &mut Host, source: &Source, files: &[PathBuf], own: &Path) -> Result<Vec<String>, ModuleError> {
     let mut disabled = None;
     for file in files {
@@ -207,7 +209,7 @@ fn remove(host: &mut Host, source: &Source, files: &[PathBuf]) -> Result<Vec<Str
         if left == old {
             continue;
         }
-        let gone = left.texts().all(|line| line.trim().is_empty()) && file != Path::new(MAIN);
+        let gone = left.texts().all(|line| line.trim().is_empty()) && file != Path::new(SOURCES_LIST);
         let entry = if gone { Entry::Absent } else { Entry::File(Content::of(left.bytes())) };
         host.files().converge(file, &Desired { entry: Some(entry), follow: !gone, ..Desired::default() })?;
         if gone {
@@ -217,7 +219,7 @@ fn remove(host: &mut Host, source: &Source, files: &[PathBuf]) -> Result<Vec<Str
     Ok(removed)
 }
 
-/// The file's name for a source: its address with `_` for what is neither letter nor digit.
+/// Derives a file name from a source's URL, replacing every non-alphanumeric character with `_`.
 fn file_name(line: &str) -> String {
     let address = line.split_whitespace().find(|w| w.contains("://")).unwrap_or(line);
     let bare = address.split("://").last().unwrap_or(address);

@@ -1,4 +1,4 @@
-//! Module `deb822_repository`: apt's sources in the form of deb822.
+//! The `deb822_repository` module: manages apt sources in deb822 format.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -13,55 +13,55 @@ choices! { pub enum Type { Deb = "deb", Source = "deb-src" } }
 
 arguments! {
     pub struct Args {
-        /// The repository's name; its files are named by it.
+        /// The repository's name, from which its file names are derived.
         name: String,
-        /// Whether it is there.
+        /// Whether the repository should exist.
         state: State = State::Present,
-        /// Kinds of packages.
+        /// The package types: binary (`deb`) or source (`deb-src`).
         types: Vec<Type> = vec![Type::Deb],
-        /// Addresses.
+        /// The repository's base URLs.
         uris: Option<Vec<String>>,
-        /// Suites; one that ends with `/` is a path.
+        /// The suites. A suite that ends with `/` is an exact path.
         suites: Option<Vec<String>>,
-        /// Components, e.g. `main`.
+        /// The components, e.g. `main`.
         components: Option<Vec<String>>,
-        /// The key: an armored block, an address, a path on the host, or fingerprints.
+        /// The signing key: an ASCII-armored block, a URL, a path on the host, or fingerprints.
         signed_by: Option<String>,
-        /// Whether apt uses it.
+        /// If false, apt ignores the repository.
         enabled: Option<bool>,
-        /// Architectures.
+        /// The architectures to download.
         architectures: Option<Vec<String>>,
-        /// Languages of descriptions.
+        /// The languages to download package descriptions for.
         languages: Option<Vec<String>>,
-        /// What apt fetches from it.
+        /// The index targets to download.
         targets: Option<Vec<String>>,
-        /// Whether packages need no key.
+        /// If true, trust the repository without verifying signatures (insecure).
         trusted: Option<bool>,
-        /// Allows repositories without signatures.
+        /// If true, allow an unsigned repository (insecure).
         allow_insecure: Option<bool>,
-        /// Allows keys with weak digests.
+        /// If true, allow signatures with weak digests (insecure).
         allow_weak: Option<bool>,
-        /// Allows a repository that was signed to be no longer.
+        /// If true, allow a previously signed repository to become unsigned (insecure).
         allow_downgrade_to_insecure: Option<bool>,
-        /// Whether indexes are fetched by their hash.
+        /// If true, download indexes by their hash.
         by_hash: Option<bool>,
-        /// Whether the clock is believed.
+        /// If true, trust the host's clock and check the dates of indexes.
         check_date: Option<bool>,
-        /// Whether old indexes are refused.
+        /// If true, reject expired indexes.
         check_valid_until: Option<bool>,
-        /// Seconds that an index may be from the future.
+        /// How many seconds in the future an index's date may be.
         date_max_future: Option<i64>,
-        /// Path of the file `InRelease`.
+        /// The path of the `InRelease` file.
         inrelease_path: Option<String>,
-        /// Whether indexes are patched.
+        /// If true, update indexes by applying diffs.
         pdiffs: Option<bool>,
-        /// Packages of it that alone are used.
+        /// Use only these packages from the repository.
         include: Option<Vec<String>>,
-        /// Packages of it that are not used.
+        /// Packages to ignore in the repository.
         exclude: Option<Vec<String>>,
-        /// Permissions of the files.
+        /// The permissions of the files.
         mode: Mode = Mode::Bits(0o644),
-        /// Accepted for playbooks that ask for it; nothing of Python is needed.
+        /// Accepted but ignored: no Python libraries are needed.
         install_python_debian: bool = false,
     }
 }
@@ -70,19 +70,20 @@ module! {
     name: "deb822_repository", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    doc: "A repository of apt in the form of deb822, with its key. The package lists are not fetched: use `apt` with `update_cache`.",
+    doc: "Manages an apt repository in deb822 format, along with its signing key. It does not \
+          update the package lists; use `apt` with `update_cache` for that.",
     examples: [
         r#"{"name": "debian", "uris": "http://deb.debian.org/debian", "suites": "stable", "components": ["main", "contrib"]}"#,
         r#"{"name": "debian", "state": "absent"}"#,
     ],
 }
 
-const FOLDER: &str = "/etc/apt/sources.list.d";
+const SOURCES_DIR: &str = "/etc/apt/sources.list.d";
 const KEYRINGS: &str = "/etc/apt/keyrings";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let slug = slug(&args.name);
-    let dest = Path::new(FOLDER).join(format!("{slug}.sources"));
+    let dest = Path::new(SOURCES_DIR).join(format!("{slug}.sources"));
     let shown = dest.display().to_string();
     if args.state == State::Absent {
         let keys = [format!("{KEYRINGS}/{slug}.gpg"), format!("{KEYRINGS}/{slug}.asc")];
@@ -104,7 +105,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.describe(&dest, outcome)
 }
 
-/// The name of the files: lower case, `-` for spaces, without other signs.
+/// Derives the base file name: lower case, with `-` for spaces and without special characters.
 fn slug(name: &str) -> String {
     let lower = name.to_lowercase().split_whitespace().collect::<Vec<_>>().join("-");
     lower.chars().filter(|c| c.is_alphanumeric() || "._-".contains(*c)).collect()
@@ -114,7 +115,7 @@ fn slug(name: &str) -> String {
 /// block is inlined.
 fn key(args: &Args, given: &str, slug: &str, host: &mut Host) -> Result<(Option<String>, Option<PathBuf>), ModuleError> {
     if given.contains("-----BEGIN PGP") {
-        // A block within a field: lines are indented, and an empty one is a dot.
+        // In a multi-line field, lines are indented and an empty line is written as a dot.
         let lines = given.trim().lines().map(|l| if l.trim().is_empty() { "    .".to_string() } else { format!("    {}", l.trim()) });
         return Ok((Some(format!("\n{}", lines.collect::<Vec<_>>().join("\n"))), None));
     }
@@ -136,7 +137,8 @@ fn key(args: &Args, given: &str, slug: &str, host: &mut Host) -> Result<(Option<
     Ok((Some(file.display().to_string()), Some(file)))
 }
 
-/// The whole file, its fields in the order of the arguments' names, and written as Ansible writes them: apt reads them in any case.
+/// Returns the file's content. Fields are sorted by argument name and capitalised as in Ansible;
+/// apt ignores their case.
 fn text(args: &Args, signed_by: Option<&str>) -> Result<String, ModuleError> {
     let list = |values: &Option<Vec<String>>| values.as_ref().filter(|v| !v.is_empty()).map(|v| v.join(" "));
     let flag = |value: Option<bool>| value.map(|v| if v { "yes" } else { "no" }.to_string());
@@ -168,7 +170,7 @@ fn text(args: &Args, signed_by: Option<&str>) -> Result<String, ModuleError> {
     let mut lines = String::new();
     for (name, value) in fields.into_iter().filter_map(|(name, value)| Some((name, value?))) {
         match value.strip_prefix('\n') {
-            // A block whose lines are indented.
+            // A multi-line value with indented lines.
             Some(block) if block.lines().all(|line| line.starts_with(' ')) => lines.push_str(&format!("{name}:{value}\n")),
             _ => lines.push_str(&format!("{name}: {}\n", one(&value)?)),
         }

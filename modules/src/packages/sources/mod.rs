@@ -1,4 +1,4 @@
-//! Where packages come from, and the keys that sign them.
+//! Modules for package repositories and their signing keys.
 
 pub mod apt_key;
 pub mod apt_repository;

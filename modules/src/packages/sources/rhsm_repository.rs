@@ -1,4 +1,4 @@
-//! Module `rhsm_repository`: repositories of Red Hat's subscriptions.
+//! The `rhsm_repository` module: enables and disables Red Hat subscription repositories.
 
 use crate::{arguments, choices, module};
 use host::{Command, Host};
@@ -12,23 +12,24 @@ choices! { pub enum State { Enabled = "enabled", Disabled = "disabled" } }
 
 arguments! {
     pub struct Args {
-        /// The repositories, by their numbers; `*` stands for any part.
+        /// The repository IDs. `*` is a wildcard.
         name: Vec<String>,
-        /// Whether packages are taken from them.
+        /// Whether to enable or disable the repositories.
         state: State = State::Enabled,
-        /// Disables all others that are enabled.
+        /// If true, disable all repositories that are not listed in `name`.
         purge: bool = false,
     }
 }
 
 module! {
     name: "rhsm_repository", collection: "community.general", aliases: [], effects: Local,
-    doc: "Repositories that a subscription of Red Hat brings, by `subscription-manager`. The host has to be registered. It was tried with what \
-          that prints, not on a host with a subscription.",
+    doc: "Enables and disables the repositories of a Red Hat subscription with \
+          `subscription-manager`. The host must be registered. Tested against sample output, not \
+          on a subscribed host.",
     examples: [r#"{"name": "rhel-9-for-x86_64-appstream-rpms"}"#, r#"{"name": "*", "state": "disabled"}"#],
 }
 
-/// A repository as the subscription lists it.
+/// A repository listed by `subscription-manager`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Repository {
     id: String,
@@ -42,7 +43,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(host.missing_program("subscription-manager", "only hosts of Red Hat have it"));
     }
     if args.purge && args.name.iter().all(|name| name.trim().is_empty()) {
-        // It would take every repository from the host.
+        // This would disable every repository on the host.
         let failure = Failure::new("argument `name` of `rhsm_repository` names no repository, and `purge` would disable all");
         return Err(failure.hint("is the list that it is made of empty? `name: '*'` with `state: disabled` means all").into());
     }
@@ -74,7 +75,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("repositories", Value::list(told)))
 }
 
-/// Lists the subscription's repositories, each enabled or not as the plan so far would leave it.
+/// Lists the subscription's repositories, taking earlier tasks of a plan into account.
 fn list(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
     let environment = vec![("LC_ALL".to_string(), "C".to_string())];
     let output = host.query(&Command { environment, ..Command::new(["subscription-manager", "repos", "--list"]) })?;
@@ -87,7 +88,7 @@ fn list(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
     Ok(all)
 }
 
-/// Blocks of `Repo ID:`, `Repo Name:`, `Repo URL:`, `Enabled:`.
+/// Parses blocks of `Repo ID:`, `Repo Name:`, `Repo URL:` and `Enabled:` lines.
 fn parse(text: &str) -> Vec<Repository> {
     let block = |block: &str| {
         let field = |name: &str| block.lines().find_map(|line| line.strip_prefix(name)).map(|rest| rest.trim().to_string());
@@ -107,7 +108,7 @@ mod tests {
     use crate::tests::bench::Bench;
     use serde_json::json;
 
-    /// As `subscription-manager` 1.29 prints it.
+    /// Sample output of `subscription-manager` 1.29.
     const LIST: &str = "+----------------------------------------------------------+\n    Available Repositories in /etc/yum.repos.d/redhat.repo\n\
                         +----------------------------------------------------------+\nRepo ID:   rhel-9-baseos\nRepo Name: Base\nRepo URL:  https://cdn/base\n\
                         Enabled:   1\n\nRepo ID:   rhel-9-extras\nRepo Name: Extras\nRepo URL:  https://cdn/extras\nEnabled:   0\n\n";

@@ -1,4 +1,4 @@
-//! Module `rpm_key`: keys in rpm's database.
+//! The `rpm_key` module: manages signing keys in the rpm database.
 
 use crate::{arguments, choices, module};
 use host::formats::openpgp::{keys, plain_id};
@@ -13,20 +13,20 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The key: an address, a file on the host, or the id of one that rpm knows.
+        /// The key: a URL, a file on the host, or the ID of an imported key.
         key: String,
-        /// Whether rpm knows it.
+        /// Whether to import or remove the key.
         state: State = State::Present,
-        /// Fingerprints, one of which it must have.
+        /// Expected fingerprints. The key must match one of them.
         fingerprint: Option<Vec<String>>,
-        /// Whether the certificate of an address is checked.
+        /// If false, do not verify the TLS certificate when `key` is a URL (insecure).
         validate_certs: bool = true,
     }
 }
 
 module! {
     name: "rpm_key", collection: "ansible.builtin", aliases: [], effects: Local,
-    doc: "Keys with which rpm checks packages. No gpg is needed.",
+    doc: "Manages the keys that rpm uses to verify packages. Does not need gpg.",
     examples: [r#"{"key": "https://example.com/RPM-GPG-KEY"}"#, r#"{"key": "DEADB33F", "state": "absent"}"#],
 }
 

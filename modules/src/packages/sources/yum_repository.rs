@@ -1,4 +1,4 @@
-//! Module `yum_repository`: repositories of yum and dnf.
+//! The `yum_repository` module: manages yum and dnf repositories.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -13,105 +13,105 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The repository's id, by which its section is named.
+        /// The repository ID, which is also the name of its section.
         name: String,
-        /// What it is, in words.
+        /// A human-readable description of the repository.
         description: Option<String>,
-        /// Whether it is there.
+        /// Whether the repository should exist.
         state: State = State::Present,
-        /// The file's name without `.repo`; by default the id.
+        /// The file name, without `.repo`. Defaults to the repository ID.
         file: Option<String>,
-        /// The folder of the files.
+        /// The directory that contains the `.repo` files.
         reposdir: PathBuf = PathBuf::from("/etc/yum.repos.d"),
-        /// Addresses of it.
+        /// The repository's base URLs.
         baseurl: Option<Vec<String>>,
-        /// The address of a list of its addresses.
+        /// The URL of a list of mirrors.
         mirrorlist: Option<String>,
-        /// The address of its metalink.
+        /// The URL of a metalink file.
         metalink: Option<String>,
-        /// Whether it is used.
+        /// If false, the repository is disabled.
         enabled: Option<bool>,
-        /// Whether packages' signatures are checked.
+        /// If false, do not verify package signatures (insecure).
         gpgcheck: Option<bool>,
-        /// Addresses of its keys.
+        /// The URLs of the repository's signing keys.
         gpgkey: Option<Vec<String>>,
-        /// The address of the key that signs its keys.
+        /// The URL of the CA key that signs the repository's keys.
         gpgcakey: Option<String>,
-        /// Whether the signature of its own data is checked.
+        /// If true, verify the signature of the repository's metadata.
         repo_gpgcheck: Option<bool>,
-        /// Whether it is fetched beside others.
+        /// If true, download from this repository in parallel with others.
         parallel as "async": Option<bool>,
-        /// How much of the line it may take.
+        /// The available network bandwidth, which `throttle` can refer to.
         bandwidth: Option<String>,
-        /// Its cost against others.
+        /// The cost of using this repository, relative to others.
         cost: Option<String>,
-        /// Whether the host is counted.
+        /// If true, let the repository's servers count this host.
         countme: Option<bool>,
-        /// When differences of metadata are not used.
+        /// The relative size above which metadata deltas are not used.
         deltarpm_metadata_percentage: Option<String>,
-        /// When differences of packages are not used.
+        /// The relative size above which package deltas are not used.
         deltarpm_percentage: Option<String>,
-        /// Whether groups of packages are used.
+        /// If true, allow package groups from this repository.
         enablegroups: Option<bool>,
-        /// Packages to leave alone.
+        /// Packages to exclude.
         exclude ["excludepkgs"]: Option<Vec<String>>,
-        /// How the next address is chosen.
+        /// How to choose the next URL if one fails.
         failovermethod: Option<String>,
-        /// What caches on the way may keep.
+        /// Which downloads HTTP caches may store.
         http_caching: Option<String>,
-        /// Another file of settings.
+        /// An additional configuration file to include.
         include: Option<String>,
-        /// Packages to use alone.
+        /// Use only these packages from the repository.
         includepkgs: Option<Vec<String>>,
-        /// Which kind of addresses names resolve to.
+        /// Whether host names resolve to IPv4 or IPv6 addresses.
         ip_resolve: Option<String>,
-        /// Whether connections are kept.
+        /// If true, use HTTP keep-alive.
         keepalive: Option<bool>,
-        /// Whether what was fetched is kept.
+        /// Whether to keep downloaded files in the cache.
         keepcache: Option<String>,
-        /// Seconds until its data is old.
+        /// How many seconds until the metadata expires.
         metadata_expire: Option<String>,
-        /// For which commands it may be old.
+        /// Which commands may use expired metadata.
         metadata_expire_filter: Option<String>,
-        /// Seconds until the list of addresses is old.
+        /// How many seconds until the mirror list expires.
         mirrorlist_expire: Option<String>,
-        /// Whether modules do not hide its packages.
+        /// If true, module streams do not hide this repository's packages.
         module_hotfixes: Option<bool>,
-        /// Password.
+        /// The password for the repository.
         password: Option<String>,
-        /// Its place among others, from 1.
+        /// The repository's priority, starting at 1.
         priority: Option<String>,
-        /// Whether others do not update its packages.
+        /// If true, other repositories cannot update this repository's packages.
         protect: Option<bool>,
-        /// A proxy's address.
+        /// The URL of a proxy.
         proxy: Option<String>,
-        /// The proxy's password.
+        /// The password for the proxy.
         proxy_password: Option<String>,
-        /// The proxy's user.
+        /// The user name for the proxy.
         proxy_username: Option<String>,
-        /// How often fetching is tried again.
+        /// How many times to retry a download.
         retries: Option<String>,
-        /// Whether it is in S3.
+        /// If true, the repository is hosted on S3.
         s3_enabled: Option<bool>,
-        /// Whether all goes on when it cannot be reached.
+        /// If true, continue without this repository if it is unreachable.
         skip_if_unavailable: Option<bool>,
-        /// Whether permissions of certificates are checked.
+        /// If true, check the permissions of certificate files.
         ssl_check_cert_permissions: Option<bool>,
-        /// The authorities that are trusted.
+        /// The CA certificates to trust.
         sslcacert ["ca_cert"]: Option<String>,
-        /// The client's certificate.
+        /// The client certificate.
         sslclientcert ["client_cert"]: Option<String>,
-        /// The client's key.
+        /// The private key for the client certificate.
         sslclientkey ["client_key"]: Option<String>,
-        /// Whether certificates are checked.
+        /// If false, do not verify TLS certificates (insecure).
         sslverify ["validate_certs"]: Option<bool>,
-        /// How much of the bandwidth it may take.
+        /// The download rate limit.
         throttle: Option<String>,
-        /// Seconds to wait for a connection.
+        /// The connection timeout in seconds.
         timeout: Option<String>,
-        /// Variables shown beside its id.
+        /// Variables to display next to the repository ID.
         ui_repoid_vars: Option<String>,
-        /// User.
+        /// The user name for the repository.
         username: Option<String>,
     } with file attributes
 }
@@ -120,8 +120,8 @@ module! {
     name: "yum_repository", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    doc: "A repository of yum and dnf: a section of a file in /etc/yum.repos.d. Other sections of the file stay as they are; a file \
-          without sections goes.",
+    doc: "Manages a yum or dnf repository, which is a section of a file in `/etc/yum.repos.d`. \
+          Other sections of the file are left unchanged. A file that becomes empty is deleted.",
     examples: [
         r#"{"name": "epel", "description": "EPEL", "baseurl": "https://example.com/epel/$releasever", "gpgcheck": false, "reposdir": "/scratch"}"#,
         r#"{"name": "epel", "state": "absent"}"#,
@@ -143,7 +143,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let path = args.reposdir.join(format!("{}.repo", args.file.as_ref().unwrap_or(&args.name)));
     let before = host.lines(&path)?.whole();
     let section = if present { Some(section(args)?) } else { None };
-    let after = replaced(&before, &args.name, section.as_deref());
+    let after = replace_section(&before, &args.name, section.as_deref());
     if present {
         host.declare_part(&path, &before, &Part::new(PartKind::Section, &args.name, "repository", &args.name))?;
     }
@@ -156,8 +156,9 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("repo", args.name.as_str()).with("state", args.state.word()))
 }
 
-/// The file's text with one section as given, or without it; one that is new comes last. Other sections keep their every byte.
-fn replaced(text: &str, name: &str, section: Option<&str>) -> String {
+/// Returns `text` with the section `name` replaced, or removed if `section` is `None`. A new
+/// section is appended. Other sections are preserved byte for byte.
+fn replace_section(text: &str, name: &str, section: Option<&str>) -> String {
     let end = end_of(text);
     let section = section.map(|section| section.replace('\n', end));
     let mut parts: Vec<String> = Vec::new();
@@ -183,7 +184,7 @@ fn replaced(text: &str, name: &str, section: Option<&str>) -> String {
     out
 }
 
-/// The repository's section, its settings sorted by name.
+/// Formats the repository's section, with its settings sorted by name.
 fn section(args: &Args) -> Result<String, ModuleError> {
     let flag = |value: Option<bool>| value.map(|v| if v { "1" } else { "0" }.to_string());
     let lines = |value: &Option<Vec<String>>| value.as_ref().map(|v| v.join("\n"));
@@ -239,7 +240,7 @@ fn section(args: &Args) -> Result<String, ModuleError> {
     settings.sort_by_key(|(name, _)| *name);
     let mut lines = format!("[{}]\n", field(&args.name, |c| c == ']')?);
     for (name, value) in settings.into_iter().filter_map(|(name, value)| Some((name, value?))) {
-        // What has several lines goes on in those that begin with a blank.
+        // A multi-line value continues on indented lines.
         let parts = value.split('\n').map(|part| one(part.trim())).collect::<Result<Vec<_>, _>>()?;
         lines.push_str(&format!("{name} = {}\n", parts.join("\n\t")));
     }

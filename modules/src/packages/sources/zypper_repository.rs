@@ -1,4 +1,4 @@
-//! Module `zypper_repository`: a repository of SUSE and openSUSE.
+//! The `zypper_repository` module: manages SUSE and openSUSE repositories.
 
 use crate::{arguments, choices, module};
 use host::formats::xml::tree::{Id, Reading, Tree};
@@ -12,41 +12,44 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The repository's alias; a `.repo` file names it itself.
+        /// The repository's alias. Optional with a `.repo` file, which defines its own alias.
         name: Option<String>,
-        /// Where it is: an address, or an address or path of a `.repo` file.
+        /// The repository's URL, or the URL or path of a `.repo` file.
         repo: Option<String>,
-        /// Whether it is there.
+        /// Whether the repository should exist.
         state: State = State::Present,
-        /// Its name for people.
+        /// A human-readable name for the repository.
         description: Option<String>,
-        /// Accept packages without checking who signed them.
+        /// If true, do not verify package signatures (insecure).
         disable_gpg_check: bool = false,
-        /// Whether its lists are fetched before packages are.
+        /// If true, refresh the repository's metadata automatically before using it.
         autorefresh ["refresh"]: bool = true,
-        /// Which of several repositories packages come from: the lowest number.
+        /// The repository's priority. If several repositories provide a package, the lowest number
+        /// wins.
         priority: Option<i64>,
-        /// Take the place of several repositories that have this alias or this address.
+        /// If true, replace all repositories that have this alias or URL, even if there are
+        /// several.
         overwrite_multiple: bool = false,
-        /// Accept the key of a new repository.
+        /// If true, automatically trust and import a new repository's signing key.
         auto_import_keys: bool = false,
-        /// Fetch its lists; with `repo: "*"` those of all.
+        /// If true, refresh the repository's metadata. With `repo: "*"`, refresh all repositories.
         runrefresh: bool = false,
-        /// Whether packages are taken from it.
+        /// If false, the repository is disabled.
         enabled: bool = true,
     }
 }
 
 module! {
     name: "zypper_repository", collection: "community.general", aliases: [], effects: World,
-    doc: "A repository of SUSE and openSUSE, by zypper. Tested by what zypper 1.14 prints, not on a host that has it.",
+    doc: "Manages SUSE and openSUSE repositories with zypper. Tested against sample output of \
+          zypper 1.14, not on a real host.",
     examples: [
         r#"{"name": "nginx", "repo": "https://nginx.org/packages/sles/15/", "auto_import_keys": true}"#,
         r#"{"name": "nginx", "state": "absent"}"#,
     ],
 }
 
-/// A repository: what is compared of it.
+/// The settings of a repository that are compared.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 struct Repository {
     alias: String,
@@ -134,7 +137,7 @@ fn wanted(args: &Args, host: &mut Host) -> Result<Repository, ModuleError> {
                 host.files().bulk(Path::new(repo))?.ok_or_else(|| Failure::new(format!("Error reading file {repo}: it is not there")))?
             }
         };
-        let (alias, url) = of_file(&String::from_utf8_lossy(&text))
+        let (alias, url) = parse_repo_file(&String::from_utf8_lossy(&text))
             .ok_or_else(|| Failure::new(format!("Invalid format, .repo file {repo} could not be parsed")))?;
         wanted.alias = args.name.clone().unwrap_or(alias);
         wanted.url = normalized_url(&url);
@@ -145,17 +148,17 @@ fn wanted(args: &Args, host: &mut Host) -> Result<Repository, ModuleError> {
     }
 }
 
-/// The alias and the address in a `.repo` file.
-fn of_file(text: &str) -> Option<(String, String)> {
+/// Extracts the alias and URL from a `.repo` file.
+fn parse_repo_file(text: &str) -> Option<(String, String)> {
     let alias = text.lines().find_map(|line| line.trim().strip_prefix('[')?.strip_suffix(']'))?;
     let url = text.lines().find_map(|line| line.split_once('=').filter(|(key, _)| ["baseurl", "url"].contains(&key.trim())))?.1;
     Some((alias.to_string(), url.trim().to_string()))
 }
 
-/// The repositories that the host has.
+/// Returns the repositories configured on the host.
 fn known(host: &mut Host) -> Result<Vec<Repository>, ModuleError> {
     let output = host.query(&Command::new(["zypper", "--quiet", "--non-interactive", "--xmlout", "repos"]))?;
-    // 6: there are none.
+    // Exit code 6 means that there are no repositories.
     if output.code == 6 {
         return Ok(Vec::new());
     }
@@ -226,7 +229,7 @@ mod tests {
     use protocol::arguments::Arguments;
     use serde_json::json;
 
-    /// As zypper 1.14 prints it.
+    /// Sample output of zypper 1.14.
     const REPOS: &str = "<?xml version='1.0'?>\n<stream>\n<repo-list>\n<repo alias=\"repo-oss\" name=\"Main &amp; more\" type=\"rpm-md\" priority=\"99\" enabled=\"1\" autorefresh=\"1\" gpgcheck=\"1\" repo_gpgcheck=\"1\" pkg_gpgcheck=\"0\" raw_gpgcheck=\"1\">\n<url>http://download.opensuse.org/tumbleweed/repo/oss/</url>\n</repo>\n<repo alias=\"own\" name=\"own\" priority=\"50\" enabled=\"0\" autorefresh=\"0\" gpgcheck=\"0\">\n<url>http://x/own</url>\n</repo>\n</repo-list>\n</stream>\n";
 
     #[test]
@@ -269,8 +272,8 @@ mod tests {
             "zypper --quiet --non-interactive removerepo own; zypper --quiet --non-interactive addrepo --priority 5 --name 'A b' --gpgcheck --refresh --disable http://x/a a"
         );
         assert_eq!(lines(json!({"name": "own", "state": "absent"}), &[&known[1]]), "zypper --quiet --non-interactive removerepo own");
-        assert_eq!(of_file("[a b]\nname=x\nbaseurl = http://x/y/\n"), Some(("a b".into(), "http://x/y/".into())));
-        assert_eq!(of_file("no file"), None);
+        assert_eq!(parse_repo_file("[a b]\nname=x\nbaseurl = http://x/y/\n"), Some(("a b".into(), "http://x/y/".into())));
+        assert_eq!(parse_repo_file("no file"), None);
     }
 
     #[test]

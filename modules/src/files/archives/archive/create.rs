@@ -1,4 +1,4 @@
-//! Module `archive`: files and folders of a host, packed into one file.
+//! The `archive` module: packs files and directories on the host into an archive.
 
 use super::pack::{compressed, tar, zip};
 use super::{Kind, Member, Owner, Unpacked, remove, unpack};
@@ -20,27 +20,29 @@ choices! { pub enum Format { Bz2 = "bz2", Gz = "gz", Tar = "tar", Xz = "xz", Zip
 
 arguments! {
     pub struct Args {
-        /// What is packed: paths or patterns.
+        /// The paths or glob patterns to archive.
         path: Vec<PathBuf>,
-        /// The file to make; needed for folders and several files. Otherwise it stands beside the file, with the format as its ending.
+        /// The archive to create. Required for directories and multiple files. For a single file,
+        /// defaults to its path with `format` appended as an extension.
         dest: Option<PathBuf>,
-        /// How it is packed.
+        /// The archive or compression format.
         format: Format = Format::Gz,
-        /// Of the paths, those to leave out: paths or patterns.
+        /// Paths or glob patterns to remove from the list in `path`.
         exclude_path: Vec<PathBuf> = Vec::new(),
-        /// Names within the archive to leave out, as shell patterns.
+        /// Glob patterns for member names to leave out of the archive.
         exclusion_patterns: Vec<String> = Vec::new(),
-        /// Make an archive of a single file too, which is otherwise only compressed.
+        /// If true, put a single file in an archive instead of only compressing it.
         force_archive: bool = false,
-        /// Remove what was packed, and nothing that was left out.
+        /// If true, delete the source files after archiving them. Excluded files are kept.
         remove: bool = false,
     } with file attributes
 }
 
 module! {
     name: "archive", collection: "community.general", aliases: [], effects: Local,
-    doc: "Packs files and folders of the host into a tar archive, plain or with gzip, xz or bzip2, or into a zip archive; a single file is \
-          only compressed. An archive that holds the same stays as it is. A zip archive is put together in memory.",
+    doc: "Packs files and directories on the host into a tar archive (plain, gzip, xz or bzip2) \
+          or a zip archive. A single file is only compressed. An existing archive with the same \
+          contents is left unchanged. Zip archives are built in memory.",
     examples: [
         r#"{"path": "/etc/hostname", "dest": "/scratch/hostname.gz"}"#,
         r#"{"path": ["/etc/passwd", "/etc/group"], "dest": "/scratch/accounts.tgz", "mode": "0600"}"#,
@@ -48,16 +50,16 @@ module! {
     ],
 }
 
-/// What is packed.
+/// The paths to archive.
 #[derive(Debug, Default)]
 struct Sources {
     expanded: Vec<PathBuf>,
     excluded: Vec<PathBuf>,
     targets: Vec<PathBuf>,
     missing: Vec<PathBuf>,
-    /// The folder that names in the archive start at, with a slash at its end.
+    /// The directory that member names are relative to, with a trailing slash.
     root: Vec<u8>,
-    /// Whether a file alone is only compressed.
+    /// True if there is a single file that is only compressed.
     single: bool,
 }
 
@@ -76,7 +78,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.remove {
         sources.require_removable(&dest, host)?;
     }
-    // What is left of a folder that was packed and removed before takes the archive's place no more.
+    // If an earlier run archived and removed the files, the leftover directories must not replace
+    // the archive.
     let done = args.remove && there && members.iter().all(|(_, member)| member.kind == Kind::Directory);
     if !sources.targets.is_empty() && !done {
         let content = packed(args, &sources, &members, &dest, host)?;
@@ -90,7 +93,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let list = |paths: &[PathBuf]| Value::list(paths.iter().map(|path| Value::from(shown_path(path))));
     let state = match (sources.targets.is_empty(), there) {
         (true, false) => "absent",
-        // What was packed is gone: the file itself tells.
+        // The sources are gone, so detect the state from the file itself.
         (true, true) => match unpack(host.files().bulk(&dest)?.unwrap_or_default(), &dest.display().to_string(), host) {
             Ok(Unpacked::Archive(_)) => "archive",
             _ => "compress",
@@ -99,7 +102,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         (false, _) if sources.single => "compress",
         (false, _) => "archive",
     };
-    // Folders of zip archives are not told, as in Ansible.
+    // Like Ansible, do not list the directories of a zip archive.
     let told = members.iter().filter(|(_, member)| args.format != Format::Zip || member.kind != Kind::Directory);
     let archived: Vec<PathBuf> = told.map(|(path, _)| path.clone()).collect();
     let outcome = Outcome::new()
@@ -120,7 +123,7 @@ impl Sources {
         let mut sources = Sources { excluded: expanded(&args.exclude_path, host)?, ..Sources::default() };
         sources.expanded = expanded(&args.path, host)?;
         if let Some(dest) = &args.dest {
-            // A pattern that finds the archive of an earlier run does not mean that.
+            // Do not let a pattern match the archive from an earlier run.
             let at = host.files().followed(dest)?;
             for path in std::mem::take(&mut sources.expanded) {
                 let is_named = args.path.contains(&path);
@@ -162,7 +165,8 @@ impl Sources {
         Ok(false)
     }
 
-    /// What goes into the archive, each with its path on the host; a folder itself only where it stands in another.
+    /// Collects the members, each with its path on the host. A directory is a member only if it is
+    /// inside a target.
     fn members(&self, args: &Args, dest: &Path, host: &mut Host) -> Result<Packed, ModuleError> {
         let mut all = Packed::default();
         let dest = host.files().followed(dest)?;
@@ -187,7 +191,7 @@ impl Sources {
         Ok(all)
     }
 
-    /// Refuses to remove what the archive itself lies in, or what something is mounted in.
+    /// Refuses to remove a directory that contains the archive or a mount point.
     fn require_removable(&self, dest: &Path, host: &mut Host) -> Result<(), ModuleError> {
         let dest = host.files().followed(dest)?;
         for target in self.targets.iter().map(|target| without_trailing_slash(target)) {
@@ -200,7 +204,7 @@ impl Sources {
                 let message = format!("{} is a link to a folder: `remove` would take away the link alone", shown_path(&target));
                 return Err(Failure::new(message).hint("name the folder itself").into());
             }
-            // One folder may show in several places.
+            // The same directory can be visible at several paths.
             if dest.starts_with(&at) || is_folder && dest.ancestors().any(|above| is_one(above, &at)) {
                 let message = format!("the archive {} would lie in {}, which `remove` takes away", dest.display(), shown_path(&target));
                 return Err(Failure::new(message).hint("give `dest` another place, or leave `remove` out").into());
@@ -211,12 +215,12 @@ impl Sources {
     }
 }
 
-/// What was looked at for an archive.
+/// The paths examined for an archive.
 #[derive(Debug, Default)]
 struct Packed {
-    /// What goes into it, each with its path on the host.
+    /// The members, each with its path on the host.
     members: Vec<(PathBuf, Member)>,
-    /// What does not: the task leaves it out, or it is a socket or device.
+    /// The skipped paths: excluded by the task, or sockets and devices.
     left: HashSet<PathBuf>,
 }
 
@@ -255,7 +259,8 @@ fn root(paths: &[PathBuf]) -> Vec<u8> {
     first[..end].to_vec()
 }
 
-/// Lists all paths under a folder recursively, each folder before its content, without following symlinks.
+/// Lists all paths under a directory recursively, each directory before its content, without
+/// following symlinks.
 pub(super) fn below(folder: &Path, host: &mut Host) -> Result<Vec<PathBuf>, ModuleError> {
     let mut all = Vec::new();
     for name in host.files().names(folder)?.unwrap_or_default() {
@@ -273,7 +278,7 @@ pub(super) fn below(folder: &Path, host: &mut Host) -> Result<Vec<PathBuf>, Modu
 /// paths.
 fn member(follows: bool, path: &Path, name: &Path, host: &mut Host) -> Result<Option<Member>, ModuleError> {
     let stat = if follows { host.files().stat_followed(path)? } else { host.files().stat(path)? };
-    // What a link to a folder leads to does not go with it, so the link does.
+    // A symlink to a directory is not traversed, so store the symlink itself.
     let stat = match stat {
         Some(stat) if follows && stat.kind == FileKind::Directory => host.files().stat(path)?,
         stat => stat,
@@ -299,7 +304,8 @@ fn owner(stat: &Stat, host: &mut Host) -> Result<Owner, ModuleError> {
     })
 }
 
-/// Returns the bytes that `dest` should have: its present ones if it already holds the same members, else a newly packed archive.
+/// Returns the desired content of `dest`: its current bytes if it already has the same members,
+/// otherwise a newly packed archive.
 fn packed(
     args: &Args,
     sources: &Sources,
@@ -313,7 +319,7 @@ fn packed(
     };
     let members: Vec<&Member> = members.iter().map(|(_, member)| member).collect();
     if let Some(there) = there
-        // What cannot be unpacked is no archive of these.
+        // A file that cannot be unpacked is simply replaced.
         && let Ok(old) = unpack(there.clone(), &dest.display().to_string(), host)
         && holds(args, sources, &members, &old)
     {
@@ -345,7 +351,7 @@ fn holds(args: &Args, sources: &Sources, members: &[&Member], old: &Unpacked) ->
         Format::Tar => "TarArchive",
         Format::Zip => "ZipArchive",
     };
-    // A zip archive tells neither owners nor exact times.
+    // Zip archives store neither owners nor exact times.
     let same = |one: &Member, other: &Member| {
         let exact = args.format == Format::Zip || one.owner == other.owner && one.modified == other.modified && one.mode == other.mode;
         one.path == other.path && one.kind == other.kind && exact

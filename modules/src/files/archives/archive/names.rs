@@ -1,14 +1,15 @@
-//! Archives as nobody should make them: whatever their bytes are, the readers end, and nothing is written beside where it belongs.
+//! Fuzz tests with malformed archives: for any input, the readers terminate and nothing is written
+//! outside the destination.
 
 use super::{Unpacked, unpack};
 use crate::tests::bench::{Bench, tarball};
 use serde_json::json;
 use std::io::Write;
 
-/// Numbers that look random and are the same at each run (SplitMix64).
-struct Numbers(u64);
+/// A deterministic pseudo-random number generator (SplitMix64).
+struct Rng(u64);
 
-impl Numbers {
+impl Rng {
     fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -42,8 +43,8 @@ const NAMES: [&[u8]; 14] = [
     b"long/long/long/long/long",
 ];
 
-/// A tar archive of members that lead out, links to elsewhere, and sizes that are not those of what follows.
-fn odd_tar(numbers: &mut Numbers) -> Vec<u8> {
+/// Builds a random tar archive with escaping member names, links to other places and wrong sizes.
+fn odd_tar(numbers: &mut Rng) -> Vec<u8> {
     let mut bytes = Vec::new();
     for _ in 0..=numbers.below(5) {
         let mut header = tar::Header::new_gnu();
@@ -68,7 +69,7 @@ fn odd_tar(numbers: &mut Numbers) -> Vec<u8> {
 }
 
 /// Builds a random zip archive with hostile member names and symlinks that point outside it.
-fn odd_zip(numbers: &mut Numbers) -> Vec<u8> {
+fn odd_zip(numbers: &mut Rng) -> Vec<u8> {
     let mut writer = zip::ZipWriter::new(std::io::Cursor::new(Vec::new()));
     for at in 0..=numbers.below(4) {
         let name = format!("{}{at}", String::from_utf8_lossy(numbers.of(&NAMES)));
@@ -84,8 +85,8 @@ fn odd_zip(numbers: &mut Numbers) -> Vec<u8> {
     writer.finish().expect("an archive").into_inner()
 }
 
-/// Changes, doubles or cuts off a few bytes.
-fn damage(bytes: &mut Vec<u8>, numbers: &mut Numbers) {
+/// Randomly changes, duplicates or truncates some bytes.
+fn damage(bytes: &mut Vec<u8>, numbers: &mut Rng) {
     for _ in 0..numbers.below(4) {
         let at = numbers.below(bytes.len());
         match numbers.below(6) {
@@ -101,7 +102,7 @@ fn damage(bytes: &mut Vec<u8>, numbers: &mut Numbers) {
 
 #[test]
 fn readers_come_to_an_end_and_stay_inside() {
-    let mut numbers = Numbers(7);
+    let mut numbers = Rng(7);
     let good = tarball(&[("d/", "", 0o755), ("d/f", "text", 0o600)]);
     for round in 0..400 {
         let mut bytes = match round % 3 {

@@ -1,4 +1,4 @@
-//! Packs members into an archive's bytes.
+//! Serializes members into an archive.
 
 use super::create::Format;
 use super::{Kind, Member};
@@ -9,7 +9,7 @@ use protocol::outcome::{Failure, ModuleError};
 use std::io::{Cursor, Write};
 use std::time::Duration;
 
-/// A plain tar archive.
+/// Builds an uncompressed tar archive.
 pub(super) fn tar(members: &[&Member]) -> std::io::Result<LargeContent> {
     let mut builder = tar::Builder::new(Gathering::default());
     for member in members {
@@ -19,7 +19,7 @@ pub(super) fn tar(members: &[&Member]) -> std::io::Result<LargeContent> {
         if let Some(owner) = &member.owner {
             header.set_uid(owner.uid);
             header.set_gid(owner.gid);
-            // Names that are too long for the format are left out: the numbers tell.
+            // Omit names that are too long for the format; the numeric IDs are enough.
             let _ = (header.set_username(&owner.user), header.set_groupname(&owner.group));
         }
         header.set_size(0);
@@ -30,7 +30,7 @@ pub(super) fn tar(members: &[&Member]) -> std::io::Result<LargeContent> {
             }
             Kind::Directory => {
                 header.set_entry_type(tar::EntryType::Directory);
-                // As tar itself names folders.
+                // Add a trailing slash, as tar does for directories.
                 builder.append_data(&mut header, member.path.join(""), std::io::empty())?;
             }
             Kind::Link(target) | Kind::Hard(target) => {
@@ -42,7 +42,7 @@ pub(super) fn tar(members: &[&Member]) -> std::io::Result<LargeContent> {
     builder.into_inner()?.finish()
 }
 
-/// A zip archive.
+/// Builds a zip archive.
 pub(super) fn zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     let east = host.time_zone().0;
     let broken = |e: zip::result::ZipError| ModuleError::failed(format!("cannot pack: {e}"));
@@ -55,7 +55,7 @@ pub(super) fn zip(members: &[&Member], host: &mut Host) -> Result<Vec<u8>, Modul
         let options = zip::write::SimpleFileOptions::default()
             .compression_method(zip::CompressionMethod::Deflated)
             .unix_permissions(member.mode)
-            // Times before 1980 cannot be told.
+            // Zip cannot represent times before 1980.
             .last_modified_time(time.unwrap_or_default());
         let Some(name) = member.path.to_str() else {
             let failure =

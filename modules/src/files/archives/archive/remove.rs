@@ -1,4 +1,4 @@
-//! Removes what is safely in an archive, and nothing else.
+//! Removes source files once they are safely archived, and nothing else.
 
 use super::create::below;
 use super::{Kind, Member};
@@ -8,10 +8,12 @@ use protocol::outcome::{Failure, ModuleError};
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
-/// Removes the files and folders that were packed: a folder as a whole where nothing in it was left out.
+/// Removes the archived files and directories. A directory is removed whole if nothing in it was
+/// excluded.
 ///
 /// # Errors
-/// When something came or changed since it was packed: then all stays, for the next archive to hold it.
+/// Fails if a file appeared or changed since it was packed. Nothing is removed then, so the next
+/// archive can include it.
 pub(super) fn packed(
     targets: &[PathBuf],
     members: &[(PathBuf, Member)],
@@ -32,7 +34,7 @@ pub(super) fn packed(
             return Err(failure.hint("does something still write there?").into());
         }
     }
-    // The folders that hold what was left out.
+    // Keep the directories that contain excluded paths.
     let kept: HashSet<&Path> = left.iter().flat_map(|path| path.ancestors()).collect();
     let gone = Desired { entry: Some(Entry::Absent), ..Desired::default() };
     for (target, _, inside) in &all {

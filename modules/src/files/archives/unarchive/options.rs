@@ -4,7 +4,7 @@ use super::name_pattern::{Matching, NamePattern};
 use super::transform::Transform;
 use protocol::outcome::{Failure, ModuleError};
 
-/// Options that concern only the output or the compression, or that ask for what happens anyway.
+/// Options that only affect output or compression, or that request the default behaviour.
 const WITHOUT_EFFECT: &str = "-v --verbose -q -qq -z --gzip --gunzip -J --xz --bzip2 --zstd -a --auto-compress -x --extract --overwrite -p \
     --preserve-permissions --same-permissions --same-owner --show-transformed-names --show-stored-names --overwrite-dir --no-acls \
     --no-xattrs --no-selinux --delay-directory-restore --force-local";

@@ -54,7 +54,7 @@ pub(super) fn select_and_rename(
     check_symlinks(selected, archive_name)
 }
 
-/// Returns the path below `dest` for a stored name; `None` if nothing is left of it.
+/// Returns the path below `dest` for a stored name, or `None` if the name becomes empty.
 fn rename(stored: &Path, kind: NameKind, options: &Options, archive_name: &str) -> Result<Option<PathBuf>, ModuleError> {
     let name = transform(to_text(stored).trim_end_matches('/').to_owned(), kind, options)?;
     let components: Vec<&str> = name.split('/').filter(|component| !component.is_empty()).collect();

@@ -1,23 +1,25 @@
-//! An INI file as its readers take it: headings, options with all the lines of their values, and what lies between.
+//! Parses an INI file into headings, options with their continuation lines, and the lines in
+//! between.
 
 use host::files::edit::lines::{bare, end_of};
 
 /// One line, or an option with the lines that continue its value and the comments among them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Entry {
-    /// The lines with their ends.
+    /// The lines, including their line endings.
     pub(super) lines: Vec<String>,
-    /// The option, if it is one.
+    /// The option, if the entry has one.
     pub(super) option: Option<Setting>,
 }
 
-/// An option of a file.
+/// An option parsed from the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Setting {
     pub(super) name: String,
-    /// Its value; of one that goes on in further lines all of them, so that no value of one line is the same.
+    /// The value, including continuation lines, so that a multi-line value never equals a
+    /// single-line one.
     pub(super) value: Option<String>,
-    /// Whether it is commented out.
+    /// True if the option is commented out.
     pub(super) inactive: bool,
 }
 
@@ -27,17 +29,17 @@ impl Entry {
         Entry { option: setting(&text), lines: vec![text] }
     }
 
-    /// The name of the section that begins here.
+    /// Returns the section name if this entry is a heading.
     pub(super) fn heading(&self) -> Option<&str> {
         heading(self.lines.first()?).filter(|_| self.option.is_none())
     }
 
-    /// Whether it is blank or a comment.
+    /// Returns true if the entry is blank or a comment.
     pub(super) fn is_idle(&self) -> bool {
         self.lines.iter().all(|line| is_idle(line))
     }
 
-    /// What stays of it when its option goes: the comments that stand among its lines.
+    /// Returns the comments between the entry's lines, which are kept if its option is removed.
     pub(super) fn comments(self) -> impl Iterator<Item = Entry> {
         self.lines.into_iter().skip(1).filter(|line| is_idle(line)).map(|line| Entry { lines: vec![line], option: None })
     }
@@ -56,11 +58,11 @@ pub(super) fn read(text: &str) -> (Vec<Entry>, &'static str) {
         let mut entry = Entry::line(line.to_string());
         if let Some(setting) = entry.option.as_mut().filter(|setting| !setting.inactive) {
             let mut last = line;
-            // Blank lines and comments belong to the value only if it goes on below them.
+            // Blank lines and comments belong to the value only if it continues below them.
             let mut held = Vec::new();
             let mut rest = lines.clone();
             while let Some(next) = rest.next() {
-                // Nothing follows a backslash on a blank line.
+                // A blank line ends a backslash continuation.
                 if next.trim().is_empty() && last.trim_end().ends_with('\\') {
                     break;
                 }
@@ -84,9 +86,10 @@ pub(super) fn read(text: &str) -> (Vec<Entry>, &'static str) {
     (entries, end_of(text))
 }
 
-/// Whether a line goes on with the value of the option that begins in `first`, whose last line so far is `last`: by a backslash, as in
-/// systemd's units (systemd.syntax(7)), or because it is indented more, as Python's configparser has it. Where people indent the options
-/// themselves, one that looks like an option is one.
+/// Returns true if `next` continues the value of the option that starts at line `first` and
+/// currently ends at line `last`. A line continues after a backslash, as in systemd units
+/// (systemd.syntax(7)), or by deeper indentation, as in Python's configparser. Because some files
+/// indent their options, a line that looks like an option is treated as one.
 fn continues(first: &str, last: &str, next: &str) -> bool {
     let indent = |line: &str| line.len() - line.trim_start().len();
     let named = |name: &str| name.starts_with(char::is_alphabetic) && name.chars().all(|c| c.is_alphanumeric() || " ._-".contains(c));
@@ -94,7 +97,7 @@ fn continues(first: &str, last: &str, next: &str) -> bool {
     let own = section || next.split_once('=').is_some_and(|(name, _)| named(name.trim()));
     let open = last.trim_end();
     if let Some(text) = open.strip_suffix('\\') {
-        // A folder of Windows ends so too.
+        // A Windows directory path can also end with a backslash.
         return !(section && indent(next) == 0) && (!own || text.ends_with(char::is_whitespace));
     }
     indent(next) > indent(first) && (!own || open.ends_with(['=', ',']) || first != last && !has_value(first))
@@ -118,7 +121,7 @@ fn heading(line: &str) -> Option<&str> {
 /// Parses `name = value` or a bare name, also if commented out; `None` for blank lines and headings.
 fn setting(line: &str) -> Option<Setting> {
     let text = line.trim();
-    // Several comment signs mark prose or an example, not an option that is switched off.
+    // Several comment characters mark prose or an example, not a disabled option.
     let plain = text.strip_prefix(['#', ';']).unwrap_or(text).trim_start();
     if plain.is_empty() || plain.starts_with('[') {
         return None;

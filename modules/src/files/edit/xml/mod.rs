@@ -1,4 +1,4 @@
-//! Module `xml`: parts of an XML file, found by XPath.
+//! The `xml` module: queries and edits XML files with XPath.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -20,42 +20,44 @@ choices! { pub enum Input { Xml = "xml", Yaml = "yaml" } }
 
 arguments! {
     pub struct Args {
-        /// The file.
+        /// The XML file.
         path ["dest", "file"]: Option<PathBuf>,
-        /// A text to work on instead of a file; it comes back as `xmlstring`.
+        /// An XML string to use instead of a file. The result is returned as `xmlstring`.
         xmlstring: Option<String>,
-        /// Which elements, attributes or texts, as XPath 1.0.
+        /// An XPath 1.0 expression that selects elements, attributes or text nodes.
         xpath: Option<String>,
-        /// Namespaces by the prefixes that `xpath` and names of elements use.
+        /// Maps the prefixes used in `xpath` and in element names to namespaces.
         namespaces: Map = Map::default(),
-        /// Whether what `xpath` finds is there. What is missing is made, as far as the expression says what.
+        /// Whether the nodes selected by `xpath` should exist. Missing nodes are created if the
+        /// expression describes them precisely enough.
         state ["ensure"]: State = State::Present,
-        /// The attribute that `value` is for.
+        /// The attribute to set to `value`.
         attribute: Option<Value>,
-        /// The text of the elements found, or of their attribute.
+        /// The text to set in the selected elements, or in their `attribute`.
         value: Option<Value>,
-        /// Elements to put behind those in the elements found: names, or `name: text`, or `name: {attribute: value, _: [elements], +value: text}`.
-        /// Each run adds them.
+        /// Children to append to the selected elements. Each is a name, `name: text`, or `name:
+        /// {attribute: value, _: [elements], +value: text}`. Not idempotent: every run adds them
+        /// again.
         add_children: Option<Vec<Value>>,
-        /// The elements in the elements found; others are removed.
+        /// The children that the selected elements should have. All other children are removed.
         set_children: Option<Vec<Value>>,
-        /// Count what is found.
+        /// If true, return the number of matches.
         count: bool = false,
-        /// Return where it stands.
+        /// If true, return the path of each match.
         print_match: bool = false,
-        /// Write each element on a line of its own, indented.
+        /// If true, write each element on its own line, indented.
         pretty_print: bool = false,
-        /// Return the attributes or the texts of the elements found.
+        /// Return the attributes or the text of the selected elements.
         content: Option<Shown>,
-        /// How children are given.
+        /// The format of `add_children` and `set_children`.
         input_type: Input = Input::Yaml,
-        /// Keep the old file aside before changing it.
+        /// If true, back up the file before changing it.
         backup: bool = false,
-        /// Turn CDATA sections into plain text.
+        /// If true, convert CDATA sections to plain text.
         strip_cdata_tags: bool = false,
-        /// Put the elements of `add_children` before the elements found instead of into them.
+        /// If true, insert `add_children` before the selected elements instead of into them.
         insertbefore: bool = false,
-        /// Put them after the elements found.
+        /// If true, insert `add_children` after the selected elements instead of into them.
         insertafter: bool = false,
     }
 }
@@ -63,8 +65,10 @@ arguments! {
 module! {
     name: "xml", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
-    doc: "Elements, attributes and texts of an XML file. XPath 1.0 is understood but for variables; entities that the \
-          document declares itself stay as they are written. What is changed is written as UTF-8 with a declaration; where nothing changes, no byte of the file does.",
+    doc: "Queries and edits the elements, attributes and text of an XML file. Supports XPath 1.0 \
+          except for variables. Entities declared in the document are preserved as written. A \
+          changed file is written as UTF-8 with an XML declaration; an unchanged file is left \
+          byte for byte as it was.",
     examples: [
         r#"{"path": "/nowhere/server.xml", "xpath": "/Server/Service/Connector[@protocol='HTTP/1.1']", "attribute": "port", "value": "8081"}"#,
         r#"{"path": "/nowhere/server.xml", "xpath": "/Server/Listener", "count": true}"#,
@@ -72,11 +76,11 @@ module! {
     ],
 }
 
-/// What a task does.
+/// The kind of operation that a task performs.
 enum Task {
     Look,
     Change,
-    /// Only the layout may change.
+    /// Only the formatting may change.
     Layout,
 }
 
@@ -114,7 +118,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let Some(path) = path else {
         if differs {
-            // Nothing of the host: an answer that is not what was given.
+            // Nothing on the host changes, but the returned string differs from the input.
             let change = Change::new(Action::Run, "text", "xmlstring").field("content", before.as_str(), after.as_str());
             host.record(change);
         }
@@ -170,7 +174,7 @@ fn source(args: &Args, host: &mut Host) -> Result<(Option<PathBuf>, String), Mod
     let missing = || Failure::new(format!("The target XML source '{}' does not exist.", path.display()));
     let real = host.resolve(path)?;
     let bytes = host.files().read(&real)?.ok_or_else(missing)?;
-    // Only ASCII may stand before the name of the encoding.
+    // Everything before the encoding name must be ASCII.
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]).into_owned();
     let declaration =
         head.trim_start_matches('\u{feff}').strip_prefix("<?xml").and_then(|rest| rest.split_once("?>")).map(|(inner, _)| inner);
@@ -249,7 +253,8 @@ fn content(shown: Shown, editor: &Editor<'_>, expression: &Expression, outcome: 
     Ok(outcome.with("count", count).with("msg", count).with("matches", matches))
 }
 
-/// Builds unattached elements from the values of `add_children` or `set_children`, read as `input_type` says.
+/// Builds unattached elements from the values of `add_children` or `set_children`, parsed according
+/// to `input_type`.
 fn children_of(args: &Args, given: &[Value], editor: &mut Editor<'_>) -> Result<Vec<host::formats::xml::tree::Id>, String> {
     let one = |child: &Value| match args.input_type {
         Input::Yaml => editor.child(child),

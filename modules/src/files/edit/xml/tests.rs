@@ -1,4 +1,4 @@
-//! What the module does to documents, as observed of the original.
+//! Tests of the module's edits, based on the observed behaviour of Ansible's module.
 
 use super::*;
 use crate::tests::bench::{Bench, merged, returned};
@@ -7,7 +7,7 @@ use serde_json::json;
 const BEERS: &str = "<business type=\"bar\">\n  <beers>\n    <beer>Rochefort 10</beer>\n    <beer>Schlitz</beer>\n  </beers>\n  <rating subjective=\"true\">10</rating>\n</business>\n";
 const HEAD: &str = "<?xml version='1.0' encoding='UTF-8'?>\n";
 
-/// The document after a task; its answer.
+/// Runs a task on the document `before` and returns the resulting document and the outcome.
 fn after(before: &str, args: serde_json::Value) -> (String, Outcome) {
     let mut bench = Bench::new();
     bench.write("f", before);

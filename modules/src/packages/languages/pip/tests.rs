@@ -1,4 +1,4 @@
-//! Tests of what stands in `pip.rs`.
+//! Tests for `pip.rs`.
 
 use super::*;
 use protocol::arguments::Arguments;

@@ -1,4 +1,4 @@
-//! Module `debops.debops.dpkg_divert`: the same with the arguments that DebOps gives it.
+//! The `debops.debops.dpkg_divert` module: `dpkg_divert` with the arguments that DebOps uses.
 
 use super::State;
 use crate::{arguments, module};
@@ -8,26 +8,28 @@ use std::path::{Path, PathBuf};
 
 arguments! {
     pub struct Args {
-        /// The file as packages call it.
+        /// The path of the file, as packages install it.
         path ["name"]: PathBuf,
-        /// Whether it goes elsewhere.
+        /// Whether the diversion should exist.
         state: State = State::Present,
-        /// The package whose file is not diverted; `LOCAL` is the host itself.
+        /// The package whose copy of the file is not diverted, or `LOCAL` for a local diversion.
         package: String = "LOCAL".to_string(),
-        /// Where it goes; the same with `.dpkg-divert` unless given, or `.distrib` for a package.
+        /// The path to divert the file to. Defaults to `path` with `.dpkg-divert` appended, or
+        /// `.distrib` if `package` names a package.
         divert: Option<PathBuf>,
-        /// Whether the file that is there moves too, where it takes no other's place.
+        /// If true, also move the existing file, unless that would overwrite another file.
         rename: bool = true,
-        /// Removes the host's own file before the package's comes back.
+        /// If true, delete the host's own file before restoring the package's file.
         delete: bool = false,
-        /// Takes a diversion over, or removes it, that is another package's or leads elsewhere.
+        /// If true, take over or remove a diversion that belongs to another package or has another
+        /// target.
         force: bool = false,
     }
 }
 
 module! {
     name: "dpkg_divert", collection: "debops.debops", aliases: [], effects: Local,
-    doc: "Diversions of packages' files, with the arguments that DebOps gives them.",
+    doc: "Manages diversions of package files, with the arguments that DebOps uses.",
     examples: [r#"{"path": "/etc/nginx/nginx.conf"}"#, r#"{"name": "/etc/nginx/nginx.conf", "state": "absent", "delete": true}"#],
 }
 
@@ -46,7 +48,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             return Err(failure.hint("`force: true` does it all the same").into());
         }
     }
-    // The file that moves, and where to.
+    // The source and destination of the move.
     let (from, to) = match (&there, args.state) {
         (Some(there), State::Absent) => (PathBuf::from(&there.divert), args.path.clone()),
         _ => (args.path.clone(), divert.clone()),
@@ -70,7 +72,7 @@ mod tests {
     use crate::tests::bench::{Bench, merged};
     use serde_json::json;
 
-    /// Stands in for dpkg-divert, with its one diversion in a file.
+    /// A mock `dpkg-divert` that stores its only diversion in a file.
     const DIVERT: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 for last; do :; done

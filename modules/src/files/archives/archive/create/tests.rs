@@ -1,4 +1,4 @@
-//! Tests of what stands in `create.rs`.
+//! Tests for `create.rs`.
 
 use super::*;
 use crate::tests::bench::{Bench, returned};
@@ -61,7 +61,7 @@ fn packs_anew_what_differs_and_keeps_the_rest() {
     bench.law(&MODULE, given.clone());
     bench.write("d/a", "longer\n");
     assert_eq!(bench.law(&MODULE, given.clone()).1.len(), 1);
-    // Packed by another program, it holds the same.
+    // The same contents, compressed differently, are not a change.
     let bytes = std::fs::read(bench.path("o.tgz")).unwrap();
     let Unpacked::Archive(_) = unpack(bytes.clone().into(), "x", &mut bench.host).unwrap() else { panic!("no archive") };
     let mut plain = Vec::new();
@@ -107,7 +107,7 @@ fn a_folder_is_packed_by_whatever_link_it_is_named() {
         let given = json!({"path": format!("/scratch/{path}"), "dest": "/scratch/o", "format": format});
         bench.law(&MODULE, given.clone());
         assert_eq!(names(&mut bench, "o"), holds, "{path}");
-        // What goes would be the link.
+        // `remove` would only delete the symlink.
         let mut removes = given;
         removes["remove"] = true.into();
         assert!(bench.failure(&MODULE, removes).contains("is a link to a folder") && bench.path("current").exists());
