@@ -1,13 +1,18 @@
-//! Arguments of modules: as [`protocol`] declares them, with those that several modules share.
+//! Module arguments: re-exports those of [`protocol`] and adds groups of arguments that several
+//! modules share.
 
 pub use protocol::arguments::*;
 
-/// Declares a module's arguments, as [`protocol::arguments!`] does, with more of them where the declaration ends with
+/// Declares a module's arguments like [`protocol::arguments!`]. To add a shared group of arguments,
+/// end the declaration with one of:
 ///
-/// - `with file attributes`: `mode`, `owner`, `group` and their kin, and the method `desired` that carries them;
-/// - `with docker connection`: `docker_host` and its kin, and the method `engine`;
-/// - `with kubernetes connection`: `kubeconfig` and its kin, and the method `cluster`;
-/// - `with mysql login` or `with postgresql login`: `login_user` and its kin, and the method `login`.
+/// - `with file attributes`: adds `mode`, `owner`, `group` and related arguments, and the method
+///   `desired` that returns them;
+/// - `with docker connection`: adds `docker_host` and related arguments, and the method `engine`;
+/// - `with kubernetes connection`: adds `kubeconfig` and related arguments, and the method
+///   `cluster`;
+/// - `with mysql login` or `with postgresql login`: adds `login_user` and related arguments, and
+///   the method `login`.
 #[macro_export]
 macro_rules! arguments {
     ($(#[$meta:meta])* $vis:vis struct $name:ident { $($body:tt)* } with file attributes) => {
@@ -15,29 +20,31 @@ macro_rules! arguments {
             $(#[$meta])*
             $vis struct $name {
                 $($body)*
-                /// Permissions: octal as text (`"0644"`) or symbolic (`u+rwx,g-w`).
+                /// The permissions: an octal string (`"0644"`) or a symbolic mode (`u+rwx,g-w`).
                 mode: Option<$crate::host::files::Mode>,
-                /// Name or number of the user who owns it.
+                /// The owner, as a name or UID.
                 owner: Option<String>,
-                /// Name or number of the group that owns it.
+                /// The group, as a name or GID.
                 group: Option<String>,
-                /// User part of the SELinux context; without effect where SELinux is not.
+                /// The user part of the SELinux context. Ignored on hosts without SELinux.
                 seuser: Option<String>,
-                /// Role part of the SELinux context; without effect where SELinux is not.
+                /// The role part of the SELinux context. Ignored on hosts without SELinux.
                 serole: Option<String>,
-                /// Type part of the SELinux context; without effect where SELinux is not.
+                /// The type part of the SELinux context. Ignored on hosts without SELinux.
                 setype: Option<String>,
-                /// Level part of the SELinux context; without effect where SELinux is not.
+                /// The level part of the SELinux context. Ignored on hosts without SELinux.
                 selevel: Option<String>,
-                /// Attributes as `chattr` sets them: letters after `+`, `-` or `=`; without a sign these and no others.
+                /// File attributes in `chattr` syntax: letters after `+`, `-` or `=`. Without an
+                /// operator, exactly these attributes are set.
                 attributes ["attr"]: Option<$crate::host::files::Flags>,
-                /// Writes a file where it stands if it cannot be replaced at once, as where a container engine has mounted it; else
-                /// `ANSIBLE_UNSAFE_WRITES`. A failure meanwhile leaves half of it.
+                /// If true, write the file in place if it cannot be replaced atomically, e.g.
+                /// because a container engine has mounted it. This is unsafe: a failure can leave
+                /// the file half written. Defaults to `ANSIBLE_UNSAFE_WRITES`.
                 unsafe_writes: Option<bool>,
             }
         }
         impl $name {
-            /// The owner, group and mode that the task declares.
+            /// Returns the file attributes that the task declares.
             $vis fn desired(&self) -> $crate::host::files::Desired {
                 $crate::host::files::Desired {
                     owner: self.owner.clone(),
@@ -56,40 +63,41 @@ macro_rules! arguments {
             $(#[$meta])*
             $vis struct $name {
                 $($body)*
-                /// Who logs in.
+                /// The user to log in as.
                 login_user ["login"]: String = "postgres".to_string(),
-                /// Their password.
+                /// The password for `login_user`.
                 login_password: String = String::new(),
-                /// The server; its socket unless given.
+                /// The server's host. If omitted, the Unix socket is used.
                 login_host ["host"]: String = String::new(),
-                /// Its port.
+                /// The server's port.
                 login_port ["port"]: u16 = 5432,
-                /// The folder of its socket.
+                /// The directory of the server's Unix socket.
                 login_unix_socket ["unix_socket"]: String = String::new(),
-                /// How the connection is encrypted.
+                /// The TLS mode of the connection.
                 ssl_mode: $crate::databases::postgresql::SslMode = $crate::databases::postgresql::SslMode::Prefer,
-                /// Certificates to trust.
+                /// The CA certificates to trust.
                 ca_cert ["ssl_rootcert"]: Option<String>,
-                /// The client's certificate.
+                /// The client certificate.
                 ssl_cert: Option<String>,
-                /// The key of the client's certificate.
+                /// The private key for the client certificate.
                 ssl_key: Option<String>,
-                /// More parameters of the connection.
+                /// Additional connection parameters.
                 connect_params: $crate::protocol::value::Map = $crate::protocol::value::Map::default(),
-                /// The role taken on after the login.
+                /// The role to switch to after logging in.
                 session_role: Option<String>,
-                /// `false` refuses names that look as if they were to end a statement; they are quoted in any case.
+                /// If false, reject names that look like SQL injection. Names are quoted either
+                /// way.
                 trust_input: bool = true,
             }
         }
         impl $name {
-            /// Refuses texts that look like an attack, where the task wants that.
+            /// Rejects strings that look like SQL injection, unless `trust_input` is set.
             fn refuse_suspicious(&self, texts: &[&str]) -> Result<(), $crate::protocol::outcome::ModuleError> {
                 let suspicious = texts.iter().find(|text| !self.trust_input && $crate::databases::postgresql::is_suspicious(text));
                 suspicious.map_or(Ok(()), |text| Err($crate::protocol::outcome::ModuleError::failed(format!("Passed input '{text}' is potentially dangerous"))))
             }
 
-            /// How the task logs in.
+            /// Returns the task's connection settings.
             fn login(&self) -> $crate::databases::postgresql::Login {
                 $crate::databases::postgresql::Login {
                     user: self.login_user.clone(),
@@ -115,32 +123,33 @@ macro_rules! arguments {
             $(#[$meta])*
             $vis struct $name {
                 $($body)*
-                /// Who logs in.
+                /// The user to log in as.
                 login_user: Option<String>,
-                /// Their password.
+                /// The password for `login_user`.
                 login_password: Option<String>,
-                /// The server; `localhost` is reached by its socket.
+                /// The server's host. `localhost` connects through the Unix socket.
                 login_host: String = "localhost".to_string(),
-                /// Its port.
+                /// The server's port.
                 login_port: u16 = 3306,
-                /// Its socket.
+                /// The path of the server's Unix socket.
                 login_unix_socket: Option<String>,
-                /// A file with the client's configuration; none if empty.
+                /// The client option file to read. If empty, none is read.
                 config_file: String = "~/.my.cnf".to_string(),
-                /// Seconds until the server has to answer.
+                /// The connection timeout in seconds.
                 connect_timeout: u64 = 30,
-                /// Certificates to trust.
+                /// The CA certificates to trust.
                 ca_cert ["ssl_ca"]: Option<std::path::PathBuf>,
-                /// The client's certificate.
+                /// The client certificate.
                 client_cert ["ssl_cert"]: Option<std::path::PathBuf>,
-                /// The key of the client's certificate.
+                /// The private key for the client certificate.
                 client_key ["ssl_key"]: Option<std::path::PathBuf>,
-                /// Whether the server's certificate has to have its name.
+                /// If true, the server's certificate must match its host name.
                 check_hostname: Option<bool>,
             }
         }
         impl $name {
-            /// How the task logs in, and with which statements each session begins.
+            /// Returns the task's connection settings. `first` holds the statements that start each
+            /// session.
             fn login(&self, first: String, implicit_admin: bool) -> $crate::databases::mysql::Login {
                 $crate::databases::mysql::Login {
                     user: self.login_user.clone(),
@@ -165,33 +174,36 @@ macro_rules! arguments {
             $(#[$meta])*
             $vis struct $name {
                 $($body)*
-                /// Where the Docker Engine is: `unix:///path/to/socket`, `tcp://host:port` or `ssh://user@host`; else `DOCKER_HOST`,
-                /// else the context that `DOCKER_CONTEXT` names.
+                /// The URL of the Docker Engine: `unix:///path/to/socket`, `tcp://host:port` or
+                /// `ssh://user@host`. Defaults to `DOCKER_HOST`, then to the context named by
+                /// `DOCKER_CONTEXT`.
                 docker_host ["docker_url"]: Option<String>,
-                /// The name in the engine's certificate, if it is not the one in `docker_host`; else `DOCKER_TLS_HOSTNAME`.
+                /// The host name in the Docker Engine's certificate, if it differs from the one in
+                /// `docker_host`. Defaults to `DOCKER_TLS_HOSTNAME`.
                 tls_hostname: Option<String>,
-                /// The version of the API; `auto` is the engine's own.
+                /// The API version. `auto` uses the Docker Engine's own version.
                 api_version ["docker_api_version"]: Option<String>,
-                /// How many seconds the engine may take to answer; 60 unless `DOCKER_TIMEOUT` says otherwise.
+                /// How many seconds to wait for a response from the Docker Engine. Defaults to
+                /// `DOCKER_TIMEOUT`, or 60.
                 timeout: Option<u64>,
-                /// A file with the certificates to trust.
+                /// A file with the CA certificates to trust.
                 ca_path ["ca_cert", "tls_ca_cert", "cacert_path"]: Option<std::path::PathBuf>,
-                /// The client's certificate.
+                /// The client certificate.
                 client_cert ["tls_client_cert", "cert_path"]: Option<std::path::PathBuf>,
-                /// The key of the client's certificate.
+                /// The private key for the client certificate.
                 client_key ["tls_client_key", "key_path"]: Option<std::path::PathBuf>,
-                /// Encrypts the connection without checking the engine's certificate.
+                /// If true, use TLS without verifying the Docker Engine's certificate (insecure).
                 tls: Option<bool>,
-                /// Encrypts the connection and checks the engine's certificate.
+                /// If true, use TLS and verify the Docker Engine's certificate.
                 validate_certs ["tls_verify"]: Option<bool>,
-                /// Accepted: for `ssh://` it is always the host's own `ssh`.
+                /// Accepted but ignored: `ssh://` always uses the host's `ssh` client.
                 use_ssh_client: bool = false,
-                /// Accepted.
+                /// Accepted but ignored.
                 debug: bool = false,
             }
         }
         impl $name {
-            /// The engine that the task is for.
+            /// Returns the Docker Engine that the task connects to.
             $vis fn engine(&self, host: &$crate::host::Host) -> Result<$crate::host::clients::docker::Engine, $crate::protocol::outcome::ModuleError> {
                 $crate::containers::docker::Connection {
                     docker_host: self.docker_host.clone(),
@@ -213,45 +225,49 @@ macro_rules! arguments {
             $(#[$meta])*
             $vis struct $name {
                 $($body)*
-                /// The address of the API server; else what the kubeconfig says, else the cluster that the host is a pod of. With a login beside
-                /// it, no kubeconfig is read but one that the task names. All that is said here of the cluster can stand in the environment
-                /// instead, as `K8S_AUTH_HOST`, `K8S_AUTH_CONTEXT`, ….
+                /// The URL of the API server. Defaults to the server in the kubeconfig, then to the
+                /// cluster that the host runs in as a pod. If credentials are given too, a
+                /// kubeconfig is only read if the task names one. All connection arguments can also
+                /// be set in the environment, as `K8S_AUTH_HOST`, `K8S_AUTH_CONTEXT` and so on.
                 host: Option<String>,
-                /// A token to log in with. A login of the task takes the place of the kubeconfig's, and of the environment's, as a whole.
+                /// A token to authenticate with. Credentials in the task entirely replace those in
+                /// the kubeconfig and the environment.
                 api_key: Option<String>,
-                /// The kubeconfig: a file of the host, several with colons between them, or its content; else `K8S_AUTH_KUBECONFIG`,
-                /// `KUBECONFIG` or `~/.kube/config`.
+                /// The kubeconfig: a file on the host, a colon-separated list of files, or the
+                /// content itself. Defaults to `K8S_AUTH_KUBECONFIG`, `KUBECONFIG` or
+                /// `~/.kube/config`.
                 kubeconfig: Option<$crate::protocol::value::Value>,
-                /// The context of the kubeconfig instead of its current one.
+                /// The kubeconfig context to use instead of the current one.
                 context: Option<String>,
-                /// A user to log in as with a password.
+                /// The user name for password authentication.
                 username: Option<String>,
-                /// Their password.
+                /// The password for `username`.
                 password: Option<String>,
-                /// A file with the client's certificate.
+                /// A file with the client certificate.
                 client_cert ["cert_file"]: Option<std::path::PathBuf>,
-                /// A file with its key.
+                /// A file with the private key for the client certificate.
                 client_key ["key_file"]: Option<std::path::PathBuf>,
-                /// A file with the certificates to trust.
+                /// A file with the CA certificates to trust.
                 ca_cert ["ssl_ca_cert"]: Option<std::path::PathBuf>,
-                /// Whether the server's certificate is checked.
+                /// If false, do not verify the server's TLS certificate (insecure).
                 validate_certs ["verify_ssl"]: Option<bool>,
-                /// A proxy that speaks HTTP; else the kubeconfig's, else that of the environment.
+                /// The URL of an HTTP proxy. Defaults to the kubeconfig's proxy, then to the one in
+                /// the environment.
                 proxy: Option<String>,
-                /// Servers that are reached without a proxy: names and domains with commas between them.
+                /// A comma-separated list of host names and domains to reach without the proxy.
                 no_proxy: Option<String>,
-                /// Accepted without logins: those stand in the address of `proxy`.
+                /// Accepted only without credentials; put those in the `proxy` URL.
                 proxy_headers: Option<$crate::protocol::value::Map>,
-                /// Accepted: nothing is written into the kubeconfig.
+                /// Accepted but ignored: the kubeconfig is never written.
                 persist_config: Option<bool>,
-                /// The user to act as; else the kubeconfig's `as`.
+                /// The user to impersonate. Defaults to the kubeconfig's `as`.
                 impersonate_user: Option<String>,
-                /// The groups to act as.
+                /// The groups to impersonate.
                 impersonate_groups: Vec<String> = Vec::new(),
             }
         }
         impl $name {
-            /// How the task reaches the cluster.
+            /// Returns the task's connection settings for the cluster.
             fn cluster(&self, host: &mut $crate::host::Host) -> Result<$crate::containers::kubernetes::config::Cluster, $crate::protocol::outcome::ModuleError> {
                 $crate::containers::kubernetes::config::Given {
                     host: self.host.as_deref(),

@@ -1,4 +1,4 @@
-//! Module `cron`: entries and variables of crontabs.
+//! The `cron` module: manages crontab entries and variables.
 
 mod entry;
 
@@ -22,17 +22,20 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The entry's name, kept in a comment above it; with `env` the variable's.
+        /// The entry's name, which is stored in a comment above it. With `env`, the variable's
+        /// name.
         name: String,
-        /// What runs; with `env` the variable's value.
+        /// The command to run. With `env`, the variable's value.
         job ["value"]: Option<String>,
-        /// Whether it is there.
+        /// Whether the entry should exist.
         state: State = State::Present,
-        /// Whose crontab; by default that of the user who runs this. With `cron_file` the user who runs the job.
+        /// The user whose crontab is edited. Defaults to the current user. With `cron_file`, the
+        /// user that the job runs as.
         user: Option<String>,
-        /// A file in place of a user's crontab; relative to /etc/cron.d. It goes when its last entry goes.
+        /// A file to edit instead of a user's crontab, relative to `/etc/cron.d`. It is deleted
+        /// when its last entry is removed.
         cron_file: Option<PathBuf>,
-        /// Keeps a copy of the crontab as it was.
+        /// If true, back up the crontab before changing it.
         backup: bool = false,
         /// Minute: `0-59`, `*`, `*/2`, …
         minute: String = "*".to_string(),
@@ -44,15 +47,16 @@ arguments! {
         month: String = "*".to_string(),
         /// Day of the week: `0-6`, `SUN-SAT`, `*`, …
         weekday ["dow"]: String = "*".to_string(),
-        /// When, by a name of its own.
+        /// A named schedule to use instead of the time fields.
         special_time: Option<Special>,
-        /// Whether the entry is commented out.
+        /// If true, comment out the entry.
         disabled: bool = false,
-        /// Whether this is a variable, not a job. New ones come first.
+        /// If true, manage an environment variable instead of a job. New variables are added at the
+        /// top.
         env: bool = false,
-        /// With `env`: the variable after which a new one comes.
+        /// With `env`, insert a new variable after this variable.
         insertafter: Option<String>,
-        /// With `env`: the variable before which a new one comes.
+        /// With `env`, insert a new variable before this variable.
         insertbefore: Option<String>,
     }
 }
@@ -61,8 +65,9 @@ module! {
     name: "cron", collection: "ansible.builtin", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    doc: "Entries and variables of a user's crontab, or of a file in /etc/cron.d. Each entry is known by the comment \
-          `#Ansible: NAME` above it. What cron would refuse is not written, as cron then passes over all of the crontab.",
+    doc: "Manages the entries and variables of a user's crontab or of a file in `/etc/cron.d`. \
+          Each entry is identified by the comment `#Ansible: NAME` above it. Invalid entries are \
+          rejected, because cron would ignore the whole crontab.",
     examples: [
         r#"{"name": "backup", "minute": "5", "hour": "2,5", "job": "backup --all", "user": "root", "cron_file": "/scratch/backup"}"#,
         r#"{"name": "at start", "special_time": "reboot", "job": "/opt/app/start", "user": "daemon", "cron_file": "/scratch/app"}"#,
@@ -89,12 +94,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         if let (Crontab::File(path), Some(user)) = (&of, &args.user) {
             entry::check_user(path, user, host)?;
         }
-        if ends_early(job) {
+        if has_unescaped_percent(job) {
             warnings.push("cron ends the command at the first `%` and gives it the rest as input; `\\%` is the sign itself".to_string());
         }
     }
     if let Some(value) = args.job.as_deref().filter(|_| args.state == State::Present && args.env) {
-        // The name, `=` and the quotes stand beside it.
+        // The length limit includes the name, `=` and the quotes.
         entry::require_short(&entry::variable(&args.name, value)?, host)?;
     }
     let before = host.crontab(&of)?;
@@ -117,12 +122,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(warnings.into_iter().fold(outcome, Outcome::warn))
 }
 
-/// Whether a command holds a `%` that cron takes for the end of a line.
-fn ends_early(job: &str) -> bool {
+/// Returns true if the command contains an unescaped `%`, which cron treats as a newline.
+fn has_unescaped_percent(job: &str) -> bool {
     job.match_indices('%').any(|(at, _)| !job[..at].ends_with('\\'))
 }
 
-/// Refuses missing or conflicting options.
+/// Rejects missing or conflicting arguments.
 fn check(args: &Args) -> Result<(), ModuleError> {
     let refuse = |message: &str| Err(Failure::new(message).into());
     let timed = [&args.minute, &args.hour, &args.day, &args.month, &args.weekday].iter().any(|field| *field != "*");
@@ -140,12 +145,12 @@ fn check(args: &Args) -> Result<(), ModuleError> {
     }
 }
 
-/// The name in a comment above a job.
+/// Returns the job name if the line is an `#Ansible:` comment.
 fn job_name(line: &str) -> Option<&str> {
     line.strip_prefix("#Ansible: ")
 }
 
-/// The variable that a line sets.
+/// Returns the variable name if the line is an assignment.
 fn variable_name(line: &str) -> Option<&str> {
     let (name, _) = line.split_once('=')?;
     let name = name.trim_end();
@@ -153,7 +158,8 @@ fn variable_name(line: &str) -> Option<&str> {
     word.then_some(name)
 }
 
-/// Returns the crontab with the task's job or variable set or removed; its other lines keep their every byte.
+/// Returns the crontab with the task's job or variable set or removed. Other lines are preserved
+/// byte for byte.
 fn edited(before: &str, args: &Args) -> Result<String, ModuleError> {
     let mut lines = Lines::read_strictly(before);
     match args.job.as_deref().filter(|_| args.state == State::Present) {
@@ -191,12 +197,12 @@ fn set_job(lines: &mut Lines, name: &str, mut entry: Option<String>) -> Result<(
             at += 1;
             continue;
         }
-        // The comment, and the line below it unless that is a comment of another entry.
+        // The next line belongs to this entry, unless it is another entry's comment.
         let own = lines.text(at + 1).is_some_and(|next| job_name(next).is_none());
         match entry.take() {
             Some(entry) if own => lines.set(at + 1, &entry)?,
             Some(entry) => lines.insert(at + 1, &entry)?,
-            // It stands there once.
+            // Remove a duplicate or unwanted entry.
             None => {
                 lines.remove(at + usize::from(own));
                 if own {
@@ -214,7 +220,7 @@ fn set_job(lines: &mut Lines, name: &str, mut entry: Option<String>) -> Result<(
     Ok(())
 }
 
-/// The line of a job.
+/// Formats a job's crontab line.
 fn entry(args: &Args, job: &str) -> String {
     let disabled = if args.disabled { "#" } else { "" };
     let user = args.user.as_deref().filter(|_| args.cron_file.is_some()).map(|u| format!("{u} ")).unwrap_or_default();

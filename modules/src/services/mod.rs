@@ -1,4 +1,4 @@
-//! Services, units and timed jobs.
+//! Modules for services, systemd units and scheduled jobs.
 
 pub mod cron;
 pub mod launchd;

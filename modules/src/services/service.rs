@@ -1,4 +1,4 @@
-//! Module `service`: services through whichever init system the host has.
+//! The `service` module: manages services with the host's init system.
 
 use crate::arguments;
 use crate::module::{Effects, Foresight, Module, converge_with};
@@ -13,32 +13,34 @@ use std::sync::LazyLock;
 
 arguments! {
     pub struct Args {
-        /// The service.
+        /// The service name.
         name: String,
-        /// Whether it runs. `restarted` and `reloaded` act every time.
+        /// The desired state. `restarted` and `reloaded` take effect on every run.
         state: Option<State>,
-        /// Whether it starts with the system.
+        /// If true, start the service at boot.
         enabled: Option<bool>,
-        /// Where the service's script says nothing about its state: text by which to find its process.
+        /// A string that identifies the service's process, if its script does not report a status.
         pattern: Option<String>,
-        /// Seconds between stop and start of a restart, where the init system does not know restarts.
+        /// How many seconds to pause between stop and start, if the init system has no restart
+        /// command.
         sleep: Option<u64>,
-        /// The runlevel, for OpenRC.
+        /// The OpenRC runlevel.
         runlevel: String = "default".to_string(),
         /// Arguments for the service's script.
         arguments ["args"]: String = String::new(),
-        /// The module of the init system; by default that of the one that runs the host.
+        /// The init system's module to use. Defaults to the init system that runs the host.
         init as "use": String = "auto".to_string(),
     }
 }
 
-/// The module as the registry lists it: where systemd runs the host it is the module `systemd`, with that one's arguments.
+/// The module's registry entry. On systemd hosts it delegates to the `systemd` module and accepts
+/// that module's arguments.
 pub const MODULE: Module = Module {
     name: "service",
     collection: "ansible.builtin",
     aliases: &[],
-    doc: "Services: started, stopped, restarted, reloaded and enabled, through systemd, OpenRC or sysvinit. Where systemd runs \
-          the host, arguments of the module `systemd` are handed to it.",
+    doc: "Starts, stops, restarts, reloads and enables services with systemd, OpenRC or sysvinit. \
+          On systemd hosts, arguments of the `systemd` module are passed through.",
     examples: &[r#"{"name": "cron", "state": "started", "enabled": true}"#],
     effects: Effects::World,
     foresight: Foresight::Declares,
@@ -63,7 +65,7 @@ fn check(given: &Map) -> Result<(), ArgumentError> {
     let declared = declared();
     args::refuse_unknown("service", given, declared)?;
     args::refuse_other_words("service", given, declared)?;
-    // The module `systemd`, to which this goes, needs no unit for these.
+    // The `systemd` module, which handles these arguments, needs no unit name for them.
     let by_itself = ["daemon_reload", "daemon-reload", "daemon_reexec", "daemon-reexec"];
     if given.keys().any(|key| key.as_str().is_some_and(|key| by_itself.contains(&key))) {
         return Ok(());
@@ -78,7 +80,7 @@ fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
         "systemd" | "systemd_service" => None,
         "openrc" => Some(Init::Openrc),
         "sysvinit" => Some(Init::Sysvinit),
-        // `service` itself looks for what the host has.
+        // `use: service` also detects the init system.
         "auto" | "service" => Some(Init::detect()),
         _ => return Err(ModuleError::failed(format!("Could not find a matching action for the \"{wanted}\" service manager."))),
     };
@@ -89,13 +91,13 @@ fn converge(given: &Map, host: &mut Host) -> Result<Outcome, ModuleError> {
             let own: Map = own.map(|(k, v)| (k.clone(), v.clone())).collect();
             converge_with("systemd", &own, host, crate::services::systemd::converge)
         }
-        Some(Init::Openrc) => converge_with("service", given, host, |args: &Args, host| by_scripts(Init::Openrc, args, host)),
-        Some(Init::Sysvinit) => converge_with("service", given, host, |args: &Args, host| by_scripts(Init::Sysvinit, args, host)),
+        Some(Init::Openrc) => converge_with("service", given, host, |args: &Args, host| converge_with_scripts(Init::Openrc, args, host)),
+        Some(Init::Sysvinit) => converge_with("service", given, host, |args: &Args, host| converge_with_scripts(Init::Sysvinit, args, host)),
     }
 }
 
 /// Brings the service into the wanted state through OpenRC or sysvinit scripts.
-fn by_scripts(init: Init, args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
+fn converge_with_scripts(init: Init, args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let service = Service {
         init,
         name: args.name.clone(),

@@ -1,4 +1,4 @@
-//! Module `supervisorctl`: programs that supervisord runs.
+//! The `supervisorctl` module: manages programs that supervisord runs.
 
 use crate::{arguments, choices, module};
 use host::overlay::makers::HostObject;
@@ -17,30 +17,30 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The program, or a group with `:` at its end; `all` means every one.
+        /// The name of a program, the name of a group followed by `:`, or `all` for every program.
         name: String,
-        /// What it does. `restarted` and `signalled` act every time.
+        /// The desired state. `restarted` and `signalled` take effect on every run.
         state: State,
-        /// supervisord's configuration.
+        /// The supervisord configuration file.
         config: Option<PathBuf>,
-        /// The address on which it listens.
+        /// The URL that supervisord listens on.
         server_url: Option<String>,
-        /// User for it.
+        /// The user name for supervisord.
         username: Option<String>,
-        /// Password for it.
+        /// The password for supervisord.
         password: Option<String>,
-        /// Another supervisorctl.
+        /// The path of the `supervisorctl` executable.
         supervisorctl_path: Option<PathBuf>,
         /// The signal to send.
         signal: Option<String>,
-        /// Whether a program is stopped before it goes.
+        /// If true, stop the program before removing it.
         stop_before_removing: bool = false,
     }
 }
 
 module! {
     name: "supervisorctl", collection: "community.general", aliases: [], effects: World,
-    doc: "Programs and groups that supervisord runs: known to it, started, stopped, restarted.",
+    doc: "Adds, removes, starts, stops and restarts supervisord programs and groups.",
     examples: [r#"{"name": "my_app", "state": "started"}"#, r#"{"name": "my_apps:", "state": "restarted", "config": "/etc/s.conf"}"#],
 }
 
@@ -57,7 +57,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let status = |host: &mut Host| -> Result<Vec<(String, String)>, ModuleError> {
         let output = host.query(&own(&["status"]))?;
         let found = parse_status(&output.text());
-        Ok(found.into_iter().filter(|(name, _)| means(&args.name, name)).collect())
+        Ok(found.into_iter().filter(|(name, _)| name_matches(&args.name, name)).collect())
     };
     let setting = Setting { kind: "program", name: &args.name, field: "state" };
     match args.state {
@@ -112,10 +112,11 @@ fn require_program(
     })
 }
 
-/// Where supervisord keeps its configuration, in the order in which supervisorctl looks.
+/// supervisord's configuration files, in supervisorctl's search order.
 const CONFIGS: [&str; 4] = ["/etc/supervisord.conf", "/etc/supervisor/supervisord.conf", "supervisord.conf", "etc/supervisord.conf"];
 
-/// The address to give along with a password: the task's, or that of the configuration.
+/// Returns the server URL: the task's or, if the task has a password, the one in the configuration
+/// file.
 fn server(args: &Args, host: &mut Host) -> Result<Option<String>, ModuleError> {
     if args.password.is_none() || args.server_url.is_some() {
         return Ok(args.server_url.clone());
@@ -142,8 +143,9 @@ fn parse_server_url(text: &str) -> Option<String> {
     None
 }
 
-/// The words of supervisorctl. A password goes through the environment, which other users cannot read; supervisorctl takes it from there
-/// only where a configuration says so, and that one is handed over on standard input.
+/// Builds a `supervisorctl` command. A password is passed in the environment, which other users
+/// cannot read. supervisorctl only reads it from there if its configuration says so, so such a
+/// configuration is passed on standard input.
 fn command(args: &Args, program: &str, server: Option<&str>, words: &[&str]) -> Command {
     let mut argv = vec![program.to_string()];
     let mut command = Command::default();
@@ -167,8 +169,8 @@ fn command(args: &Args, program: &str, server: Option<&str>, words: &[&str]) -> 
     Command { argv, ..command }
 }
 
-/// Whether a name in a task means a program as supervisorctl lists it.
-fn means(wanted: &str, name: &str) -> bool {
+/// Returns true if the task's name `wanted` selects the program that supervisorctl lists as `name`.
+fn name_matches(wanted: &str, name: &str) -> bool {
     match wanted.strip_suffix(':').or_else(|| wanted.strip_suffix(":*")) {
         Some(group) => name.split_once(':').is_some_and(|(g, _)| g == group) || name == group,
         None => wanted == "all" || name == wanted,
@@ -238,7 +240,7 @@ mod tests {
             "web:a   RUNNING   pid 1, uptime 0:01\nweb:b   STOPPED   Not started\njob   FATAL   Exited\nunix:///x no such file\n",
         );
         assert_eq!(found.len(), 3);
-        let names = |wanted: &str| found.iter().filter(|(n, _)| means(wanted, n)).map(|(n, _)| n.as_str()).collect::<Vec<_>>();
+        let names = |wanted: &str| found.iter().filter(|(n, _)| name_matches(wanted, n)).map(|(n, _)| n.as_str()).collect::<Vec<_>>();
         assert_eq!((names("web:"), names("job"), names("all").len(), names("web").len()), (vec!["web:a", "web:b"], vec!["job"], 3, 0));
     }
 }

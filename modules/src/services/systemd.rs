@@ -1,4 +1,4 @@
-//! Module `systemd`: starts, stops, enables and masks units of systemd.
+//! The `systemd` module: starts, stops, enables and masks systemd units.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -39,23 +39,24 @@ impl ManagerOf {
 
 arguments! {
     pub struct Args {
-        /// The unit; `.service` follows unless another type is named.
+        /// The unit name. `.service` is appended if the name has no unit type.
         name ["service", "unit"]: Option<String>,
-        /// Whether it runs. `restarted` and `reloaded` act every time.
+        /// The desired state. `restarted` and `reloaded` take effect on every run.
         state: Option<State>,
-        /// Whether it starts with the system.
+        /// If true, start the unit at boot.
         enabled: Option<bool>,
-        /// Replaces symbolic links that stand in the way of enabling.
+        /// If true, overwrite conflicting symlinks when enabling the unit.
         force: Option<bool>,
-        /// Whether nothing may start it.
+        /// If true, mask the unit so that nothing can start it. If false, unmask it.
         masked: Option<bool>,
-        /// Lets systemd read unit files again, before anything else.
+        /// If true, make systemd reload its unit files first.
         daemon_reload ["daemon-reload"]: bool = false,
-        /// Replaces systemd's own process, before anything else.
+        /// If true, make systemd re-execute itself first.
         daemon_reexec ["daemon-reexec"]: bool = false,
-        /// Whose manager: the system's, this user's, or all users'.
+        /// The service manager to use: the system's, the current user's, or the global
+        /// configuration for all users.
         scope: ManagerOf = ManagerOf::System,
-        /// Does not wait until it is done.
+        /// If true, do not wait for the operation to finish.
         no_block: bool = false,
     }
 }
@@ -63,7 +64,7 @@ arguments! {
 module! {
     name: "systemd", collection: "ansible.builtin", aliases: ["systemd_service"], effects: World,
     foresight: Declares,
-    doc: "Starts, stops, restarts, reloads, enables and masks units of systemd.",
+    doc: "Starts, stops, restarts, reloads, enables and masks systemd units.",
     examples: [
         r#"{"name": "cron", "state": "started", "enabled": true}"#,
         r#"{"daemon_reload": true}"#,
@@ -98,12 +99,12 @@ pub(crate) fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleEr
     let offline = host.units(scope).offline()?;
     let unit = unit(name, args, host)?;
     let found = host.units(scope).converge(&unit, &desired)?.found;
-    // As Ansible does, `status` tells how the unit was found.
+    // As in Ansible, `status` is the unit's state before the task.
     let outcome = outcome(name, args.state, args.enabled, found.to_value());
-    Ok(if offline { outcome.warn(OFFLINE) } else { outcome })
+    Ok(if offline { outcome.warn(OFFLINE_WARNING) } else { outcome })
 }
 
-const OFFLINE: &str =
+const OFFLINE_WARNING: &str =
     "Target is a chroot or systemd is offline. This can lead to false positives or prevent the init system tools from working.";
 
 /// Returns the full name of the unit that the task names. If a unit to be enabled is given by the path of its file, also links that file
@@ -120,7 +121,7 @@ fn unit(name: &str, args: &Args, host: &mut Host) -> Result<String, ModuleError>
     Ok(full_name(&unit.to_string_lossy()))
 }
 
-/// What `systemd` and `service` return.
+/// Builds the result of the `systemd` and `service` modules.
 pub(crate) fn outcome(name: &str, state: Option<State>, enabled: Option<bool>, status: protocol::value::Value) -> Outcome {
     let mut outcome = Outcome::new().with("name", name).with("status", status);
     if let Some(enabled) = enabled {

@@ -1,4 +1,4 @@
-//! Module `systemd_unit`: a unit file together with what it runs.
+//! The `systemd_unit` module: manages a unit file together with the running unit.
 
 use crate::services::systemd::ManagerOf;
 use crate::{arguments, choices, module};
@@ -18,33 +18,37 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The unit; `.service` follows unless another type is named.
+        /// The unit name. `.service` is appended if the name has no unit type.
         name: String,
-        /// The whole unit file. Otherwise give its sections.
+        /// The complete unit file, as an alternative to the section arguments.
         content: Option<String>,
-        /// Section `[Unit]`; a list repeats its key.
+        /// The `[Unit]` section. A list value repeats its key.
         unit: Option<Map>,
-        /// Section `[Service]`.
+        /// The `[Service]` section.
         service: Option<Map>,
-        /// Section `[Timer]`.
+        /// The `[Timer]` section.
         timer: Option<Map>,
-        /// Section `[Socket]`.
+        /// The `[Socket]` section.
         socket: Option<Map>,
-        /// Section `[Install]`.
+        /// The `[Install]` section.
         install: Option<Map>,
-        /// Whether it starts with the system. Units without `[Install]` have no say in that.
+        /// If true, start the unit at boot. Has no effect on a unit without `[Install]`.
         enabled: bool = true,
-        /// Whether it runs; `absent` stops and disables it and removes its file.
+        /// The desired state. `absent` stops and disables the unit and removes its file.
         state: State = State::Started,
-        /// Whether a running unit is restarted when its file, its program or a watched path changed since it started.
+        /// If true, restart a running unit if its file, its program or a watched path has changed
+        /// since it started.
         restart_on_change: bool = true,
-        /// Paths (folders with all they hold) whose change since the unit started restarts it.
+        /// Paths that trigger a restart if they have changed since the unit started. Directories
+        /// are watched recursively.
         watch: Option<Vec<String>>,
-        /// The folder of unit files; by default `/etc/systemd/system`, or `~/.config/systemd/user` for a user's.
+        /// The directory for the unit file. Defaults to `/etc/systemd/system`, or
+        /// `~/.config/systemd/user` for a user unit.
         path: Option<String>,
-        /// Whose manager: the system's, this user's, or all users'.
+        /// The service manager to use: the system's, the current user's, or the global
+        /// configuration for all users.
         scope: ManagerOf = ManagerOf::System,
-        /// Permission of the file.
+        /// The permissions of the unit file.
         mode: Option<Mode>,
     }
 }
@@ -52,9 +56,10 @@ arguments! {
 module! {
     name: "systemd_unit", collection: "engine", aliases: [], effects: World,
     foresight: Declares,
-    doc: "A unit of systemd, whole: its file, whether it is enabled and runs, and that what runs is what the file and the \
-          program on disk say. The manager is told of changed files, and a running unit is restarted when its file, the \
-          program it starts or a watched path changed since it started, also if an earlier apply was cut short.",
+    doc: "Manages a whole systemd unit: its file, whether it is enabled and running, and that the \
+          running unit matches the file and program on disk. systemd is reloaded if the file \
+          changes. A running unit is restarted if its file, its program or a watched path has \
+          changed since it started, even if an earlier apply was interrupted.",
     examples: [
         r#"{"name": "engine-example", "service": {"ExecStart": "/bin/sleep infinity"}, "install": {"WantedBy": "multi-user.target"}}"#,
         r#"{"name": "engine-example", "state": "absent"}"#,
@@ -75,14 +80,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let written = host.files().converge(&file, &desired)?;
     let mut units = host.units(scope);
     let mut unit = units.observe(&name)?;
-    // A file written by an apply that was cut short is still to be told to the manager.
+    // An interrupted apply may have written the file without reloading systemd.
     if written || unit.property("NeedDaemonReload") == "yes" {
         let enabled = DesiredUnit { enabled: Some(args.enabled), ..DesiredUnit::default() };
         units.reload_manager_for(&name, &enabled)?;
         unit = units.observe(&name)?;
     }
     let run = match args.state {
-        State::Started if unit.running() && args.restart_on_change => match stale(args, &unit, written, file.clone(), scope, host)? {
+        State::Started if unit.running() && args.restart_on_change => match changed_since_start(args, &unit, written, file.clone(), scope, host)? {
             Some(_) => Run::Restarted,
             None => Run::Started,
         },
@@ -113,7 +118,7 @@ fn folder(args: &Args, host: &Host) -> PathBuf {
 
 /// Returns a path that changed since the unit started: its file, a drop-in, its program or a watched path. `None` means that no restart is
 /// needed.
-fn stale(args: &Args, unit: &Unit, written: bool, file: PathBuf, scope: Scope, host: &mut Host) -> Result<Option<PathBuf>, ModuleError> {
+fn changed_since_start(args: &Args, unit: &Unit, written: bool, file: PathBuf, scope: Scope, host: &mut Host) -> Result<Option<PathBuf>, ModuleError> {
     if written {
         return Ok(Some(file));
     }
@@ -137,7 +142,7 @@ fn remove(name: &str, scope: Scope, file: PathBuf, host: &mut Host) -> Result<Ou
     Ok(Outcome::new().with("name", name).with("path", file.to_string_lossy().into_owned()).with("state", "absent"))
 }
 
-/// The unit file's text.
+/// Returns the unit file's content.
 fn text(args: &Args) -> Result<String, ModuleError> {
     let sections =
         [("Unit", &args.unit), ("Service", &args.service), ("Socket", &args.socket), ("Timer", &args.timer), ("Install", &args.install)];
@@ -166,7 +171,7 @@ fn section(name: &str, entries: &Map) -> Result<String, ModuleError> {
             let item = match item.reveal() {
                 Value::Bool(b) => if *b { "true" } else { "false" }.to_string(),
                 Value::Null => String::new(),
-                // A line that ends in a backslash goes on, as unit files have it.
+                // Unit files continue a line with a trailing backslash.
                 v => {
                     let text = v.to_string();
                     let lines = text.trim_end().split('\n').map(|line| one(line).map(|line| line.trim_end_matches([' ', '\\'])));

@@ -1,4 +1,4 @@
-//! Module `sysvinit`: services through the scripts in /etc/init.d.
+//! The `sysvinit` module: manages services with the scripts in `/etc/init.d`.
 
 use crate::services::systemd::State;
 use crate::{arguments, module};
@@ -9,28 +9,29 @@ use protocol::value::Value;
 
 arguments! {
     pub struct Args {
-        /// The service.
+        /// The service name.
         name ["service"]: String,
-        /// Whether it runs. `restarted` and `reloaded` act every time.
+        /// The desired state. `restarted` and `reloaded` take effect on every run.
         state: Option<State>,
-        /// Whether it starts with the system.
+        /// If true, start the service at boot.
         enabled: Option<bool>,
-        /// Runlevels in which it starts; by default those that its script names.
+        /// The runlevels to start the service in. Defaults to those listed in its script.
         runlevels: Option<Vec<String>>,
-        /// Where the script says nothing about its state: text by which to find its process.
+        /// A string that identifies the service's process, if its script does not report a status.
         pattern: Option<String>,
-        /// Seconds between stop and start of a restart.
+        /// How many seconds to pause between stop and start during a restart.
         sleep: u64 = 1,
         /// Arguments for the script.
         arguments ["args"]: Option<String>,
-        /// Accepted; the script's processes are never tied to the connection.
+        /// Accepted but ignored: the script's processes are always detached from the connection.
         daemonize: bool = false,
     }
 }
 
 module! {
     name: "sysvinit", collection: "ansible.builtin", aliases: [], effects: World,
-    doc: "Services that scripts in /etc/init.d start and stop, and the links that start them with the system.",
+    doc: "Starts and stops services with the scripts in `/etc/init.d`, and manages the links that \
+          start them at boot.",
     examples: [r#"{"name": "apache2", "state": "started", "enabled": true}"#],
 }
 
@@ -67,7 +68,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     host.converge_service(&service)?;
     let status = status(args, host);
-    // Documented by one place, returned in the other.
+    // Ansible documents one key but returns the other, so provide both.
     let results = Value::map([("name", Value::str(&args.name)), ("status", status.clone())]);
     let outcome = Outcome::new().with("name", args.name.as_str()).with("results", results).with("status", status);
     Ok(match args.state {

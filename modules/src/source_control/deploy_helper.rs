@@ -1,4 +1,5 @@
-//! Module `deploy_helper`: releases of a project side by side, one of which is current.
+//! The `deploy_helper` module: manages a project's release directories and the link to the current
+//! release.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -16,23 +17,25 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The project's folder.
+        /// The project directory.
         path ["dest"]: PathBuf,
-        /// What is done: `present` makes its folders, `finalize` makes a release the current one, `clean` removes old ones, `query` only tells.
+        /// The action. `present` creates the project's directories, `finalize` makes a release
+        /// current, `clean` removes old releases, `query` only returns the facts, and `absent`
+        /// deletes the whole project.
         state: State = State::Present,
-        /// The release; the time names a new one unless given.
+        /// The name of the release. Defaults to a timestamp for a new release.
         release: Option<String>,
-        /// The folder with the releases, in the project's unless it is absolute.
+        /// The directory that contains the releases, absolute or relative to `path`.
         releases_path: String = "releases".to_string(),
-        /// The folder with what releases share; none if empty.
+        /// The directory for files shared between releases. If empty, there is none.
         shared_path: String = "shared".to_string(),
-        /// The link to the current release.
+        /// The symlink to the current release.
         current_path: String = "current".to_string(),
-        /// The file in a release that says that it is not finished.
+        /// The name of the file that marks a release as unfinished.
         unfinished_filename: String = "DEPLOY_UNFINISHED".to_string(),
-        /// Whether `finalize` removes old releases too.
+        /// If true, `finalize` also removes old releases.
         clean: bool = true,
-        /// How many old releases stay, besides the current one.
+        /// How many old releases to keep, in addition to the current one.
         keep_releases: u64 = 5,
     } with file attributes
 }
@@ -40,7 +43,8 @@ arguments! {
 module! {
     name: "deploy_helper", collection: "community.general", aliases: [], effects: Local,
     tells_facts: true,
-    doc: "Releases of a project in folders side by side, and a link to the current one. The facts `deploy_helper` say where a new release goes.",
+    doc: "Manages a project's release directories and a symlink to the current release. The \
+          `deploy_helper` fact contains the path for a new release.",
     examples: [
         r#"{"path": "/scratch/shop", "release": "1.0"}"#,
         r#"{"path": "/scratch/shop", "release": "1.0", "state": "finalize", "keep_releases": 3}"#,
@@ -106,7 +110,7 @@ fn facts(args: &Args, releases: &Path, current: &Path, previous: Option<&Path>, 
     let text = |path: &Path| Value::from(path.display().to_string());
     let (release, place) = match &args.release {
         Some(release) => (Value::str(release), text(&releases.join(release))),
-        // The one that a plan would name is not the one that is made.
+        // The apply would generate a different timestamp than the plan.
         None if !host.is_live() => (Value::unknown("the time of the release"), Value::unknown("the time of the release")),
         None => {
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -130,7 +134,8 @@ fn facts(args: &Args, releases: &Path, current: &Path, previous: Option<&Path>, 
     ])
 }
 
-/// Removes releases that were never finished, and all but the newest of the others; never the current one.
+/// Removes unfinished releases and all but the newest `keep_releases` of the others. Never removes
+/// the current release.
 fn clean(args: &Args, releases: &Path, current: Option<&Path>, host: &mut Host) -> Result<(), ModuleError> {
     let mut old = Vec::new();
     for name in host.files().names(releases)?.unwrap_or_default() {
@@ -145,7 +150,7 @@ fn clean(args: &Args, releases: &Path, current: Option<&Path>, host: &mut Host) 
             old.push((stat.times.2, release));
         }
     }
-    // Of those made at the same moment the name, which is often a time, says which is newer.
+    // Break ties by name, which is often a timestamp.
     old.sort_by(|(one, path), (other, next)| other.total_cmp(one).then_with(|| next.cmp(path)));
     let keep = usize::try_from(args.keep_releases).unwrap_or(usize::MAX);
     old.into_iter().skip(keep).try_for_each(|(_, release)| remove(&release, host))

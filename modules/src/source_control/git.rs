@@ -1,4 +1,4 @@
-//! Module `git`: a checkout of a repository at a version.
+//! The `git` module: checks out a repository at a version.
 
 mod bare;
 pub(crate) mod credentials;
@@ -16,55 +16,58 @@ use std::path::PathBuf;
 
 crate::arguments! {
     pub struct Args {
-        /// Where the repository is: a URL, `host:path` over SSH, or a path on the host.
+        /// The repository: a URL, `host:path` for SSH, or a path on the host.
         repo ["name"]: String,
-        /// Where the checkout goes; not needed with `clone: false`.
+        /// The directory of the checkout. Not required with `clone: false`.
         dest: Option<PathBuf>,
-        /// A branch, a tag, a commit's hash, full or short, or `HEAD` for the repository's default branch.
+        /// A branch, a tag, a full or abbreviated commit hash, or `HEAD` for the repository's
+        /// default branch.
         version: String = "HEAD".to_string(),
-        /// What the remote is called.
+        /// The name of the remote.
         remote: String = "origin".to_string(),
-        /// What to fetch beside branches and tags, e.g. a change under review.
+        /// A refspec to fetch in addition to branches and tags, e.g. a change under review.
         refspec: Option<String>,
-        /// Give up what the checkout alone has: changed files, files that git does not know where the version has one, commits that no server has.
+        /// If true, discard local work: modified files, untracked files that the version would
+        /// overwrite, and unpushed commits. This destroys data.
         force: bool = false,
-        /// Fetch only so many of the last commits.
+        /// Create a shallow clone with this many commits.
         depth: Option<u64>,
-        /// Whether to clone where nothing is yet; otherwise only the version is looked up.
+        /// If true, clone the repository if there is no checkout yet. If false, only look up the
+        /// version.
         clone: bool = true,
-        /// Whether to bring a checkout that is there to the version.
+        /// If true, update an existing checkout to `version`.
         update: bool = true,
-        /// The program `git`, if it is not in PATH.
+        /// The path of `git`, if it is not in `PATH`.
         executable: Option<String>,
-        /// A repository without a working tree.
+        /// If true, create a bare repository, without a working tree.
         bare: bool = false,
-        /// Umask of the files that are made, octal.
+        /// The umask for created files, in octal.
         umask: Option<String>,
-        /// Whether submodules are checked out too.
+        /// If true, also check out submodules.
         recursive: bool = true,
-        /// Clone only the history of the version.
+        /// If true, clone only the history of `version`.
         single_branch: bool = false,
-        /// Take submodules at the tip of the branch that they track.
+        /// If true, update submodules to the tip of the branch that they track.
         track_submodules: bool = false,
-        /// Require a valid signature of the version.
+        /// If true, require a valid GPG signature on the version.
         verify_commit: bool = false,
-        /// Fingerprints of the keys of which one must have signed.
+        /// The fingerprints of trusted keys. The version must be signed by one of them.
         gpg_allowlist ["gpg_whitelist"]: Vec<String> = Vec::new(),
-        /// An archive of the version to make: `.zip`, `.tar`, `.tar.gz`, `.tgz`.
+        /// The path of an archive to create from the version: `.zip`, `.tar`, `.tar.gz` or `.tgz`.
         archive: Option<PathBuf>,
-        /// What stands before every name in the archive.
+        /// A prefix for every path in the archive.
         archive_prefix: Option<String>,
-        /// Where the repository itself is kept, apart from the checkout.
+        /// A directory to keep the git repository in, separate from the working tree.
         separate_git_dir: Option<PathBuf>,
-        /// Accept any host key over SSH.
+        /// If true, accept any SSH host key (insecure).
         accept_hostkey: bool = false,
-        /// Accept the host key over SSH of a host seen for the first time.
+        /// If true, accept the SSH host key of a host that is seen for the first time.
         accept_newhostkey: bool = false,
-        /// Further options of ssh.
+        /// Additional options for `ssh`.
         ssh_opts: Option<String>,
-        /// The private key for SSH.
+        /// The SSH private key.
         key_file: Option<PathBuf>,
-        /// A repository on the host to take objects from.
+        /// A reference repository on the host to borrow objects from.
         reference: Option<String>,
     }
 }
@@ -72,15 +75,15 @@ crate::arguments! {
 crate::module! {
     name: "git", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Checks a repository out, or brings a checkout to a version. Needs `git` on the host. A plan asks the repository for \
-          the version and shows the commits before and after.",
+    doc: "Clones a git repository or updates a checkout to a version. Needs `git` on the host. A \
+          plan queries the remote for the version and shows the commits before and after.",
     examples: [
         r#"{"repo": "https://git.example.org/app.git", "dest": "/srv/app", "version": "v1.2"}"#,
         r#"{"repo": "git@git.example.org:app.git", "dest": "/srv/app", "key_file": "/root/.ssh/deploy", "accept_newhostkey": true}"#,
     ],
 }
 
-/// One run: the arguments, and the checkout they are about.
+/// The context of one run: the task's arguments and its checkout.
 struct Git<'a> {
     args: &'a Args,
     address: Address,
@@ -142,8 +145,8 @@ impl Git<'_> {
         self.answered(host.query(&self.words(true, words.iter().copied()))?)
     }
 
-    /// Fails with a hint if git reported "dubious ownership", as every other answer would be wrong as well; else returns the output
-    /// unchanged.
+    /// Fails with a hint if git reported "dubious ownership", because all other output would be
+    /// wrong too. Otherwise returns the output unchanged.
     fn answered(&self, output: Output) -> Result<Output, ModuleError> {
         let said = output.errors();
         let Some((_, after)) = said.split_once("detected dubious ownership in repository at '") else { return Ok(output) };
@@ -154,7 +157,8 @@ impl Git<'_> {
         Err(failure.hint(format!("run the task as its owner (`become_user`), or have this user trust it: `{trust}`")).into())
     }
 
-    /// Clones the repository where no checkout exists yet; with `clone: false` only looks the version up.
+    /// Clones the repository if no checkout exists yet. With `clone: false`, only looks up the
+    /// version.
     fn fresh(&self, host: &mut Host) -> Result<Outcome, ModuleError> {
         let args = self.args;
         let names = match self.remote(host, false) {
@@ -162,7 +166,7 @@ impl Git<'_> {
             names => names?,
         };
         let (after, is_branch) = self.wanted(&names)?;
-        if args.clone && args.dest.is_some() && self.is_taken(host) {
+        if args.clone && args.dest.is_some() && self.dest_is_occupied(host) {
             let failure = Failure::new(format!("cannot clone to {}: it holds files already, and is no checkout", self.shown()));
             return Err(failure.hint("is `dest` right? Move away what is there").into());
         }
@@ -210,7 +214,7 @@ impl Git<'_> {
             host.carry_out_quietly(&self.move_to_repo("set-url"))?;
         }
         self.archive(host, &after, true)?;
-        let after = self.reached(host, after)?;
+        let after = self.checked_out_commit(host, after)?;
         Ok(self.outcome(None, Some(after)))
     }
 
@@ -224,13 +228,13 @@ impl Git<'_> {
         Ok(Outcome::new().with("before", Value::Null).with("after", after))
     }
 
-    /// Whether something lies where the checkout is to go.
-    fn is_taken(&self, host: &mut Host) -> bool {
+    /// Returns true if the destination is a non-empty directory.
+    fn dest_is_occupied(&self, host: &mut Host) -> bool {
         host.files().names(&self.dest).ok().flatten().is_some_and(|names| !names.is_empty())
     }
 
     /// Returns the full hash of HEAD after a checkout; in a plan or a bare repository, `after` unchanged.
-    fn reached(&self, host: &mut Host, after: String) -> Result<String, ModuleError> {
+    fn checked_out_commit(&self, host: &mut Host, after: String) -> Result<String, ModuleError> {
         match host.is_live() && !self.args.bare {
             true => Ok(self.ask(host, &["rev-parse", "HEAD"])?.success_text().unwrap_or(after)),
             false => Ok(after),
@@ -280,7 +284,7 @@ impl Git<'_> {
         self.verify(host, true)?;
         self.submodules(host)?;
         self.archive(host, &after, true)?;
-        let after = self.reached(host, after)?;
+        let after = self.checked_out_commit(host, after)?;
         Ok(self.outcome(before, Some(after)).with("remote_url_changed", moved))
     }
 
@@ -387,7 +391,7 @@ impl Git<'_> {
             return Ok(());
         }
         let mut words = vec!["submodule", "update", "--init", "--recursive"];
-        // Without it git keeps the files in them that it does not know.
+        // Without `--force`, git keeps untracked files in submodules.
         words.extend(args.force.then_some("--force"));
         words.extend(args.track_submodules.then_some("--remote"));
         let steps: Vec<Command> = self.addressed().into_iter().chain([self.words(true, words)]).collect();
@@ -403,7 +407,7 @@ impl Git<'_> {
         host.carry_out(Change::new(Action::Update, "submodules", self.shown()).field("state", "behind", "checked out"), &steps)
     }
 
-    /// Writes the archive where it is missing or the version is another.
+    /// Writes the archive if it is missing or the version changed.
     fn archive(&self, host: &mut Host, after: &str, changed: bool) -> Result<(), ModuleError> {
         let Some(path) = &self.args.archive else { return Ok(()) };
         if !changed && host.files().stat_followed(path)?.is_some() {
@@ -426,7 +430,7 @@ impl Git<'_> {
 
     /// Builds the result with the commits `before` and `after`; an abbreviated `after` is reported as unknown.
     fn outcome(&self, before: Option<String>, after: Option<String>) -> Outcome {
-        // Only the server knows the whole name of a commit that a plan has by its beginning.
+        // A plan cannot expand an abbreviated hash without fetching the commit.
         let is_short = |name: &String| name.len() < 40 && name.chars().all(|c| c.is_ascii_hexdigit());
         let after = if after.as_ref().is_some_and(is_short) { Value::unknown("after") } else { after.into() };
         Outcome::new().with("before", before).with("after", after)

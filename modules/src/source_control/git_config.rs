@@ -1,4 +1,4 @@
-//! Module `git_config`: a setting of git.
+//! The `git_config` module: manages a git configuration setting.
 
 use crate::source_control::git::credentials::written;
 use crate::{arguments, choices, module};
@@ -14,19 +14,20 @@ choices! { pub enum AddMode { Add = "add", ReplaceAll = "replace-all" } }
 
 arguments! {
     pub struct Args {
-        /// The setting, e.g. `user.name`.
+        /// The name of the setting, e.g. `user.name`.
         name: String,
-        /// Its value.
+        /// The value to set.
         value: Option<String>,
-        /// Whether it is there; where it is not to be, all its values go.
+        /// Whether the setting should exist. `absent` removes all of its values.
         state: State = State::Present,
-        /// Where it is kept: for the whole host, the user, one repository or in a file of its own. The host, unless given.
+        /// Where the setting is stored: for the host (`system`), the user (`global`), one
+        /// repository (`local`) or in a given `file`. Defaults to `system`.
         scope: Option<Scope>,
         /// The repository, for `scope: local`.
         repo: Option<PathBuf>,
         /// The file, for `scope: file`.
         file: Option<PathBuf>,
-        /// Whether the value takes the place of others or stands beside them.
+        /// Whether the value replaces the existing values or is added to them.
         add_mode: AddMode = AddMode::ReplaceAll,
     }
 }
@@ -35,7 +36,8 @@ module! {
     name: "git_config", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    doc: "A setting of git, for the host, a user, a repository or in a file, read and written by git itself.",
+    doc: "Manages a git setting for the host, a user, a repository or a given file, using \
+          `git config`.",
     examples: [
         r#"{"name": "core.editor", "scope": "global", "value": "vim"}"#,
         r#"{"name": "url.https://.insteadof", "scope": "file", "file": "/nowhere/gitconfig", "value": "git://", "add_mode": "add"}"#,
@@ -78,10 +80,10 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let observe = |host: &mut Host| {
         let output = host.query(&command(&["-z", "--get-all", &args.name]))?;
         match output.code {
-            // A value may have several lines, which git writes as `\n`.
+            // Split on NUL, because a value may contain newlines.
             0 => Ok(Value::list(output.text().split_terminator('\0').map(Value::str))),
             1 => Ok(Value::Null),
-            // A file that is not there holds nothing; what else is wrong git says itself.
+            // A missing file has no settings. For any other error, report git's own message.
             128 if scope == Scope::File && output.errors().contains("unable to read config file") => Ok(Value::Null),
             _ => Err(output.require("git config failed").err().unwrap_or_else(|| ModuleError::failed("git config failed"))),
         }

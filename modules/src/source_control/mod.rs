@@ -1,4 +1,4 @@
-//! Working copies of git and Subversion.
+//! Modules for git and Subversion checkouts.
 
 pub mod deploy_helper;
 pub mod git;

@@ -1,4 +1,4 @@
-//! Module `subversion`: a checkout of a repository at a revision.
+//! The `subversion` module: checks out a repository at a revision.
 
 use host::{Command, Host};
 use protocol::change::{Action, Change};
@@ -8,51 +8,54 @@ use std::path::PathBuf;
 
 crate::arguments! {
     pub struct Args {
-        /// Where the repository is: a URL.
+        /// The repository URL.
         repo ["name", "repository"]: String,
-        /// Where the checkout goes; not needed with `checkout`, `update` and `export` all false.
+        /// The directory of the checkout. Not required if `checkout`, `update` and `export` are all
+        /// false.
         dest: Option<PathBuf>,
-        /// The revision.
+        /// The revision to check out.
         revision ["rev", "version"]: String = "HEAD".to_string(),
-        /// Gives up local changes in the checkout, and exports over what is there.
+        /// If true, discard local changes in the checkout, and let an export overwrite existing
+        /// files.
         force: bool = false,
-        /// Checks out over a folder that is no checkout.
+        /// If true, check out into an existing directory that is not a checkout.
         in_place: bool = false,
-        /// Who logs in.
+        /// The user to log in as.
         username: Option<String>,
-        /// The password; svn reads it on its standard input, which it can from 1.10 on.
+        /// The password. It is passed on standard input, which requires svn 1.10 or later.
         password: Option<String>,
-        /// The program `svn`, if it is not in PATH.
+        /// The path of `svn`, if it is not in `PATH`.
         executable: Option<PathBuf>,
-        /// Whether to check out where nothing is yet.
+        /// If true, check out the repository if there is no checkout yet.
         checkout: bool = true,
-        /// Whether to bring a checkout that is there to the revision.
+        /// If true, update an existing checkout to `revision`.
         update: bool = true,
-        /// Makes a copy without the folder `.svn`.
+        /// If true, export a copy without the `.svn` directory.
         export: bool = false,
-        /// Whether a checkout of another place of the repository is led to this one.
+        /// If true, switch a checkout of another path in the repository to `repo`.
         switch: bool = true,
-        /// Whether the server's certificate must come from an authority that the host knows.
+        /// If true, the server's certificate must be issued by a CA that the host trusts. If false,
+        /// an unknown CA is accepted (insecure).
         validate_certs: bool = false,
     }
 }
 
 crate::module! {
     name: "subversion", collection: "ansible.builtin", aliases: [], effects: World,
-    doc: "Checks a Subversion repository out, or brings a checkout to a revision. Needs `svn` on the host. A plan asks the \
-          repository for the revision.",
+    doc: "Checks out a Subversion repository or updates a checkout to a revision. Needs `svn` on \
+          the host. A plan queries the repository for the revision.",
     examples: [
         r#"{"repo": "https://svn.example.org/app/trunk", "dest": "/srv/app"}"#,
         r#"{"repo": "https://svn.example.org/app/tags/1.2", "dest": "/srv/app", "export": true}"#,
     ],
 }
 
-/// What `svn info` says of a checkout or a repository.
+/// The output of `svn info` for a checkout or a repository.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Info {
     revision: String,
     url: String,
-    /// The revision that changed it last: the same content has the same.
+    /// The last changed revision, which is the same if the content is the same.
     last: String,
 }
 
@@ -62,7 +65,7 @@ impl Info {
         Some(Info { revision: field("Revision")?, url: field("URL")?, last: field("Last Changed Rev").unwrap_or_default() })
     }
 
-    /// The two lines that Ansible returns.
+    /// Formats the two lines that Ansible returns.
     fn shown(&self) -> Value {
         Value::list([format!("Revision: {}", self.revision), format!("URL: {}", self.url)].map(Value::from))
     }
@@ -158,7 +161,7 @@ fn update(args: &Args, host: &mut Host, dest: &str, before: &Info) -> Result<Out
         change = change.field("repository", before.url.as_str(), after.url.as_str());
     }
     match change.fields.is_empty() {
-        // Others went on in the repository: the checkout only gets the new number.
+        // Only other parts of the repository changed, so just update the revision number.
         true if before.revision != after.revision => host.carry_out_quietly(&steps)?,
         true => {}
         false => host.carry_out(change, &steps)?,
@@ -202,7 +205,8 @@ mod tests {
     use protocol::arguments::Arguments;
     use serde_json::json;
 
-    /// Stands in for svn, which test machines may lack: a repository of two revisions, of which a checkout knows its own.
+    /// A mock `svn`, which test machines may lack. The repository has two revisions, and each
+    /// checkout records its own.
     const SVN: &str = r#"#!/bin/sh
 while case "$1" in --*) true ;; *) false ;; esac; do shift; done
 info() { printf 'Path: x\nURL: file:///r\nRevision: %s\nLast Changed Rev: %s\n' "$1" "$1"; }

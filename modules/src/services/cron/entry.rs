@@ -1,5 +1,6 @@
-//! What cron reads in an entry (crontab(5)). One that it refuses silences all others of its file, with a line in its log at most, so
-//! none is written. `crontab` makes the same check of what users install themselves; what Debian's takes is taken here.
+//! Validates crontab entries (crontab(5)). One invalid entry makes cron ignore the whole file, with
+//! at most a log message, so invalid entries are never written. `crontab` runs the same check on
+//! user crontabs; whatever Debian's version accepts is accepted here.
 
 use super::Args;
 use host::Host;
@@ -9,10 +10,10 @@ use host::overlay::makers::HostObject;
 use protocol::outcome::{Failure, ModuleError};
 use std::path::Path;
 
-/// The folder whose files cron reads beside users' crontabs.
+/// The directory that cron reads in addition to user crontabs.
 pub(super) const FOLDER: &str = "/etc/cron.d";
 
-/// A field of the time: its lowest and highest number, and the words that stand for them.
+/// A time field: its name, minimum, maximum, and symbolic values.
 struct Field(&'static str, u32, u32, &'static [&'static str]);
 
 const FIELDS: [Field; 5] = [
@@ -24,11 +25,12 @@ const FIELDS: [Field; 5] = [
     Field("weekday", 0, 7, &["sun", "mon", "tue", "wed", "thu", "fri", "sat"]),
 ];
 
-/// The longest command, and the longest line of a variable, that Debian's cron reads.
-const LONGEST: usize = 998;
+/// The maximum length of a command or variable line in Debian's cron.
+const MAX_LINE_BYTES: usize = 998;
 
 impl Field {
-    /// Returns true if the text is valid for this time field: `*`, numbers, ranges, steps of both, and lists of these.
+    /// Returns true if the text is valid for this time field: `*`, numbers, ranges, steps, and
+    /// lists of these.
     fn reads(&self, text: &str) -> bool {
         !text.is_empty() && text.split(',').all(|part| self.part(part).is_some())
     }
@@ -56,7 +58,7 @@ impl Field {
     }
 }
 
-/// Refuses an entry that cron would refuse.
+/// Rejects an entry that cron would reject.
 pub(super) fn check(args: &Args, job: &str, host: &mut Host) -> Result<(), ModuleError> {
     let given = [&args.minute, &args.hour, &args.day, &args.month, &args.weekday];
     for (field, text) in FIELDS.iter().zip(given) {
@@ -74,10 +76,11 @@ pub(super) fn check(args: &Args, job: &str, host: &mut Host) -> Result<(), Modul
     require_short(job, host)
 }
 
-/// Warns of an entry beside the task's own that cron cannot read, for which it passes over the task's own as well.
+/// Warns about another invalid entry in the file, which would make cron ignore the task's entry
+/// too.
 pub(super) fn tell_unreadable(file: &Path, text: &str, host: &mut Host) {
     let path = host.files().followed(&Path::new(FOLDER).join(file)).unwrap_or_default();
-    if let Some((number, line)) = unreadable(text).filter(|_| path.parent() == Some(Path::new(FOLDER))) {
+    if let Some((number, line)) = first_invalid_line(text).filter(|_| path.parent() == Some(Path::new(FOLDER))) {
         let shown = encoding::legible(line);
         host.warn(format!(
             "nothing in {} will run: cron cannot read its line {number}, `{shown}`, and passes over all others",
@@ -86,8 +89,8 @@ pub(super) fn tell_unreadable(file: &Path, text: &str, host: &mut Host) {
     }
 }
 
-/// The first line, with its number, whose time cron cannot read.
-fn unreadable(text: &str) -> Option<(usize, &str)> {
+/// Returns the first line with invalid time fields, and its line number.
+fn first_invalid_line(text: &str) -> Option<(usize, &str)> {
     let is_timed = |line: &str| line.starts_with(|c: char| c.is_ascii_digit() || c == '*');
     let lines = text.lines().map(str::trim).zip(1..).filter(|(line, _)| is_timed(line));
     let reads = |line: &str| {
@@ -97,15 +100,17 @@ fn unreadable(text: &str) -> Option<(usize, &str)> {
     lines.filter(|(line, _)| !reads(line)).map(|(line, number)| (number, line)).next()
 }
 
-/// Refuses what is too long for cron. Cronie and BusyBox, whose program is called `crond`, read longer lines.
+/// Rejects text that is too long for cron. Cronie and BusyBox, whose daemon is called `crond`,
+/// accept longer lines.
 pub(super) fn require_short(text: &str, host: &Host) -> Result<(), ModuleError> {
-    match text.len() > LONGEST && !host.has_program("crond") {
-        true => Err(lines::refused(text, &format!("is too long: cron reads {LONGEST} characters, and would pass over the whole crontab"))),
+    match text.len() > MAX_LINE_BYTES && !host.has_program("crond") {
+        true => Err(lines::refused(text, &format!("is too long: cron reads {MAX_LINE_BYTES} characters, and would pass over the whole crontab"))),
         false => Ok(()),
     }
 }
 
-/// Refuses the user of a job whom cron would not find; a file elsewhere may be for another system.
+/// Rejects a job whose user does not exist. Files outside `/etc/cron.d` are not checked, because
+/// they may be meant for another system.
 pub(super) fn check_user(file: &Path, user: &str, host: &mut Host) -> Result<(), ModuleError> {
     lines::word(user)?;
     if file.parent() != Some(Path::new(FOLDER)) || host.accounts().user(user)?.is_some() {
@@ -132,7 +137,8 @@ pub(super) fn passes_over(file: &Path, host: &Host) -> Option<String> {
     (!proper).then(|| format!("nothing in {} will run: {why}", file.display()))
 }
 
-/// Formats a crontab line `NAME="value"`, in single quotes if the value holds double ones. Fails if it holds both kinds or a line break.
+/// Formats a crontab line `NAME="value"`, with single quotes if the value contains double quotes.
+/// Fails if it contains both kinds or a line break.
 pub(super) fn variable(name: &str, value: &str) -> Result<String, ModuleError> {
     lines::one(value)?;
     match (value.contains('"'), value.contains('\'')) {
@@ -189,7 +195,7 @@ mod tests {
 
     #[test]
     fn one_line_silences_a_file() {
-        let unread = |text: &str| unreadable(text).map(|(number, _)| number);
+        let unread = |text: &str| first_invalid_line(text).map(|(number, _)| number);
         assert_eq!(unread("# 99 x\nPATH=/bin\nA = 5 4\n@daily root x\n*/5 1-3 * jan mon root x\n\n"), None);
         for line in ["* 25 * * * root x", "5 4 * *", "61 * * * * root x", "* * * * *"] {
             assert_eq!(unread(&format!("#\n{line}\n* * * * * root x\n")), Some(2), "{line}");

@@ -1,4 +1,4 @@
-//! Module `launchd`: the services of macOS.
+//! The `launchd` module: manages macOS services.
 
 mod property_list;
 
@@ -19,27 +19,29 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The service, by its label.
+        /// The service's label.
         name: String,
-        /// What it does. `reloaded` reads its file anew every time, `restarted` starts it besides.
+        /// The desired state. `reloaded` reloads the plist on every run; `restarted` also starts
+        /// the service.
         state: Option<State>,
-        /// Whether it starts by itself when macOS does, or the user logs in.
+        /// If true, start the service at boot or at login.
         enabled: Option<bool>,
-        /// Whether launchd no longer starts it again after it ended.
+        /// If true, `state: stopped` also turns off `KeepAlive`, so that launchd does not restart
+        /// the service.
         force_stop: bool = false,
-        /// The file that describes it, if that is not `NAME.plist`.
+        /// The name of the service's plist file, if it is not `NAME.plist`.
         plist: Option<String>,
     }
 }
 
 module! {
     name: "launchd", collection: "community.general", aliases: [], effects: World,
-    doc: "Services of macOS. It was tried with what stands in for `launchctl`, not on a Mac.",
+    doc: "Manages macOS services. Tested against a mock `launchctl`, not on a Mac.",
     examples: [r#"{"name": "org.memcached", "state": "started", "enabled": true}"#, r#"{"name": "com.openssh.sshd", "plist": "ssh.plist", "state": "restarted"}"#],
 }
 
-/// Where jobs are described, in the order in which they are looked for (`man launchd`).
-const FOLDERS: [&str; 5] = [
+/// The directories that contain job plists, in search order (`man launchd`).
+const PLIST_DIRS: [&str; 5] = [
     "~/Library/LaunchAgents",
     "/Library/LaunchAgents",
     "/Library/LaunchDaemons",
@@ -81,15 +83,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("name", args.name.as_str()).with("status", Value::map(status)))
 }
 
-/// What launchctl has to do, and the state to which that leads; none where nothing differs.
+/// The `launchctl` commands to run and the resulting state. Empty if nothing has to change.
 #[derive(Default)]
 struct Steps {
     wanted: Option<Value>,
     commands: Vec<[String; 2]>,
 }
 
-/// Returns the `launchctl` commands that lead from the state `before` to the wanted one, and the resulting state. `anew` says that the
-/// plist changed and has to be reloaded.
+/// Returns the `launchctl` commands that lead from the state `before` to the wanted one, and the
+/// resulting state. `anew` is true if the plist changed and has to be reloaded.
 fn steps(args: &Args, before: &str, anew: bool, file: &str) -> Steps {
     let (loaded, runs) = (before != "unloaded", before == "started");
     let (wanted, reads, does) = match args.state {
@@ -108,7 +110,7 @@ fn steps(args: &Args, before: &str, anew: bool, file: &str) -> Steps {
         commands.push(["load".to_owned(), file.to_owned()]);
     }
     commands.extend(does.map(|verb| [verb.to_owned(), args.name.clone()]));
-    // Whether it runs after its file was read depends on what stands in there.
+    // Whether the service runs after a reload depends on its plist.
     let wanted = if wanted.is_empty() { Value::unknown("whether it starts by itself") } else { Value::str(wanted) };
     Steps { wanted: Some(wanted), commands }
 }
@@ -122,7 +124,7 @@ fn run_launchctl(args: &Args, host: &mut Host, before: &Value, wanted: &Value, c
         host.perform(&command(step).whole())?.map(|output| output.require(&doing(step))).transpose()?;
     }
     if let Some(state @ (State::Restarted | State::Reloaded)) = args.state {
-        // These act every time.
+        // These states run their commands every time.
         host.record(Change::new(Action::Run, "service", args.name.as_str()).field("state", Value::Null, Value::str(state.word())));
         host.perform(&command(last).whole())?.map(|output| output.require(&doing(last))).transpose()?;
     } else {
@@ -132,17 +134,17 @@ fn run_launchctl(args: &Args, host: &mut Host, before: &Value, wanted: &Value, c
     Ok(())
 }
 
-/// Returns the path of the service's plist, searching `FOLDERS` in order; fails if there is none.
+/// Returns the path of the service's plist, searching `PLIST_DIRS` in order; fails if there is none.
 fn find(args: &Args, host: &mut Host) -> Result<PathBuf, ModuleError> {
     let name = args.plist.clone().unwrap_or_else(|| format!("{}.plist", args.name));
-    for folder in FOLDERS {
+    for folder in PLIST_DIRS {
         let path = host.expand_home(folder).join(&name);
         if host.files().stat_followed(&path)?.is_some() {
             return Ok(path);
         }
     }
     let failure = Failure::new(format!("Unable to find the plist file {name} for service {}", args.name));
-    Err(failure.hint(format!("it is looked for in {}", FOLDERS.join(", "))).into())
+    Err(failure.hint(format!("it is looked for in {}", PLIST_DIRS.join(", "))).into())
 }
 
 /// Sets `RunAtLoad` and `KeepAlive` in the plist as `enabled` and `force_stop` ask. Returns true if the file changed.
@@ -171,7 +173,7 @@ fn update_plist(args: &Args, plist: &Path, host: &mut Host) -> Result<bool, Modu
     host.files().converge(plist, &Desired { entry: Some(entry), ..Desired::default() })
 }
 
-/// What launchctl lists of a service.
+/// A service's entry in `launchctl list`.
 #[derive(Default)]
 struct Job {
     loaded: bool,
@@ -183,7 +185,7 @@ impl Job {
     /// Looks up the service in `launchctl list`; one that is not listed is returned as not loaded.
     fn find(name: &str, host: &mut Host) -> Result<Job, ModuleError> {
         let listed = host.query(&Command::new(["launchctl", "list"]))?.require("launchctl cannot list the services")?.text();
-        // Lines of three columns: the process or `-`, how it ended the last time, the label.
+        // Each line has three columns: the PID or `-`, the last exit status, and the label.
         let found = listed.lines().find_map(|line| {
             let mut columns = line.splitn(3, '\t');
             let (pid, status, label) = (columns.next()?, columns.next()?, columns.next()?);
@@ -212,7 +214,7 @@ mod tests {
     use crate::tests::bench::{Bench, merged, returned};
     use serde_json::json;
 
-    /// Stands in for `launchctl`: a file for each service that is loaded, with the number of its process.
+    /// A mock `launchctl` that keeps a file with the PID for each loaded service.
     const LAUNCHCTL: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 [ "$1" = list ] || echo "$*" >>"$here/said"

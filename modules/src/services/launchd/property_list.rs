@@ -1,12 +1,13 @@
-//! Yes and no in a property list, the XML in which macOS keeps what a job of launchd is (`man plist`, `man launchd.plist`).
+//! Reads and sets booleans in an XML property list, the format of launchd job definitions
+//! (`man plist`, `man launchd.plist`).
 
 use std::ops::Range;
 
-/// Keys, each with the place of its value in the text.
+/// Keys, each with the byte range of its value.
 type Members<'a> = Vec<(&'a str, Range<usize>)>;
 
-/// Returns the XML plist with the boolean `key` of its top-level dictionary set to `on` and all else untouched; `None` if the text is no
-/// such plist.
+/// Returns the XML plist with the boolean `key` of its top-level dictionary set to `on` and
+/// everything else unchanged. Returns `None` if the text is not such a plist.
 pub(super) fn with(text: &str, key: &str, on: bool) -> Option<String> {
     let (members, end) = members(text)?;
     let value = if on { "<true/>" } else { "<false/>" };
@@ -14,7 +15,7 @@ pub(super) fn with(text: &str, key: &str, on: bool) -> Option<String> {
         return Some([&text[..place.start], value, &text[place.end..]].concat());
     }
     let line = text[..end].rfind('\n').map_or(end, |line| line + 1);
-    // Only where the dictionary's end has a line of its own.
+    // Reuse the indentation only if the closing tag is on its own line.
     let (before, indent) = if text[line..end].trim().is_empty() { (line, &text[line..end]) } else { (end, "") };
     Some(format!("{}{indent}\t<key>{key}</key>\n{indent}\t{value}\n{}", &text[..before], &text[before..]))
 }
@@ -25,7 +26,8 @@ pub(super) fn has(text: &str, key: &str) -> bool {
     members.into_iter().any(|(name, place)| name == key && !text[place].starts_with("<false"))
 }
 
-/// The keys of the outermost dictionary, each with the place of its value, and where the dictionary ends.
+/// Returns the keys of the top-level dictionary with the byte ranges of their values, and the
+/// offset of its closing tag.
 fn members(text: &str) -> Option<(Members<'_>, usize)> {
     let mut members = Vec::new();
     let (mut depth, mut at, mut start, mut key) = (0_usize, 0, 0, None);

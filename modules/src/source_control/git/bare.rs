@@ -1,4 +1,5 @@
-//! Repositories without a working tree: all branches and tags are as the server has them. Which branch they show first stays as it is.
+//! Updates bare repositories, so that all branches and tags match the remote. HEAD keeps pointing
+//! to the same branch.
 
 use super::Git;
 use host::{Command, Host};
@@ -6,12 +7,12 @@ use protocol::change::{Action, Change};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use protocol::value::Value;
 
-/// How many commits are named.
-const NAMED: usize = 10;
+/// The maximum number of commits listed in a message.
+const MAX_LISTED: usize = 10;
 
 impl Git<'_> {
     /// Lists the local refs under the prefixes `below`, as (ref name, object hash).
-    fn names_here(&self, host: &mut Host, below: &[&str]) -> Result<Vec<(String, String)>, ModuleError> {
+    fn local_refs(&self, host: &mut Host, below: &[&str]) -> Result<Vec<(String, String)>, ModuleError> {
         let words = ["for-each-ref", "--format=%(objectname) %(refname)"].iter().chain(below).copied().collect::<Vec<_>>();
         let said = self.ask(host, &words)?.require(&format!("cannot list the branches of {}", self.shown()))?.text();
         Ok(said.lines().filter_map(|line| line.split_once(' ')).map(|(commit, name)| (name.to_owned(), commit.to_owned())).collect())
@@ -22,9 +23,9 @@ impl Git<'_> {
     pub(super) fn update_bare(&self, host: &mut Host, before: Option<String>) -> Result<Outcome, ModuleError> {
         let (moved, url) = self.moved(host)?;
         let names = self.remote(host, true)?;
-        // A version that nobody has is a mistake, though all are fetched.
+        // An unknown version is an error, even though all refs are fetched.
         self.wanted_here(host, &names)?;
-        let here = self.names_here(host, &["refs/heads", "refs/tags"])?;
+        let here = self.local_refs(host, &["refs/heads", "refs/tags"])?;
         let is_ref = |name: &str| name.starts_with("refs/heads/") || name.starts_with("refs/tags/") && !name.ends_with("^{}");
         let others: Vec<&(String, String)> = names.iter().filter(|pair| is_ref(&pair.0) && !here.contains(pair)).collect();
         let shown = self.ask(host, &["symbolic-ref", "--quiet", "HEAD"])?.success_text();
@@ -34,7 +35,7 @@ impl Git<'_> {
             self.archive(host, after.as_deref().unwrap_or("HEAD"), false)?;
             return Ok(self.outcome(before.clone(), before).with("remote_url_changed", false));
         }
-        let lost = self.lost_of_bare(host, &names, &here, &others)?;
+        let lost = self.lost_bare_commits(host, &names, &here, &others)?;
         let mut change = self.tell_move(Change::new(Action::Update, "repository", self.shown()), moved, url.as_deref());
         for (name, commit) in &others {
             let now = here.iter().find(|(known, _)| known == name).map(|(_, commit)| commit.as_str());
@@ -50,7 +51,8 @@ impl Git<'_> {
         let mut fetched = vec!["+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*"];
         fetched.extend(self.args.refspec.as_deref());
         steps.push(self.fetched(&fetched));
-        // What the server has now is not only here, should it be gone there the next time.
+        // Record the remote's current commits, so that they do not count as unpushed if the remote
+        // later drops them.
         steps.push(self.fetched(&[&self.tracking_refspec()]));
         host.carry_out(change, &steps)?;
         self.verify(host, true)?;
@@ -71,11 +73,12 @@ impl Git<'_> {
         self.words(true, words.chain(what.iter().copied()))
     }
 
-    /// The commits that were pushed here and nowhere else, and would belong to no branch any more: each with its first line.
+    /// Returns the commits that exist only in this repository and would no longer be on any branch,
+    /// each with its subject.
     ///
     /// # Errors
-    /// Names them, unless `force` gives them up.
-    fn lost_of_bare(
+    /// Fails with a list of those commits, unless `force` is set.
+    fn lost_bare_commits(
         &self,
         host: &mut Host,
         names: &[(String, String)],
@@ -84,17 +87,17 @@ impl Git<'_> {
     ) -> Result<Vec<String>, ModuleError> {
         let replaced = here.iter().filter(|(name, _)| name.starts_with("refs/heads/") && others.iter().any(|(other, _)| other == name));
         let replaced: Vec<&str> = replaced.map(|(_, commit)| commit.as_str()).collect();
-        let had = self.names_here(host, &[&format!("refs/remotes/{}", self.args.remote)])?;
+        let had = self.local_refs(host, &[&format!("refs/remotes/{}", self.args.remote)])?;
         if replaced.is_empty() || replaced.iter().all(|commit| had.iter().any(|(_, known)| known == commit)) {
             return Ok(Vec::new());
         }
-        // Whether they are part of what the server has shows only once that is here: a plan does not fetch it.
+        // Checking whether the remote contains them needs its commits, which a plan does not fetch.
         if !host.is_live() && names.iter().any(|(_, commit)| !self.has_commit(host, commit)) {
             return Ok(Vec::new());
         }
         host.carry_out_quietly(&[self.fetched(&[&self.tracking_refspec()])])?;
         let there: String = names.iter().chain(&had).map(|(_, commit)| format!("^{commit}\n")).collect();
-        let most = format!("--max-count={}", NAMED + 1);
+        let most = format!("--max-count={}", MAX_LISTED + 1);
         let words = ["log", "--ignore-missing", "--stdin", "--format=%h %s", &most].into_iter().chain(replaced);
         let command = Command { stdin: Some(there.into_bytes()), ..self.words(true, words) };
         let said = host.query(&command)?.require(&format!("cannot tell which commits {} alone has", self.shown()))?;

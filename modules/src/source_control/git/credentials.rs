@@ -1,18 +1,20 @@
-//! Keeps secrets out of git's command lines, which every user of a machine can read.
+//! Keeps secrets out of git's command lines, which every user on a machine can read.
 
 use host::Command;
 use host::clients::http::{login_in, without_password};
 
-/// Stands for a value until it is written into git's file.
-const HELD: &str = "engine-held-back";
-/// What git takes for the user's editor: it puts the value where [`HELD`] stands, by what the shell does itself.
+/// Takes the place of a secret until it is written to git's config file.
+const PLACEHOLDER: &str = "engine-held-back";
+/// The `GIT_EDITOR` script. It replaces [`PLACEHOLDER`] with the value, using only shell built-ins
+/// to handle the value.
 const EDITOR: &str = "f() { umask 077; while IFS= read -r l || [ -n \"$l\" ]; do \
     case $l in *engine-held-back*) l=\"${l%%engine-held-back*}$ENGINE_GIT_VALUE${l#*engine-held-back}\" ;; esac; printf '%s\\n' \"$l\"; \
     done <\"$1\" >\"$1.engine\" && cat \"$1.engine\" >\"$1\"; rm -f \"$1.engine\"; }; f";
-/// What git asks for a login.
-const HELPER: &str = "!f() { [ \"$1\" = get ] && printf 'username=%s\\npassword=%s\\n' \"$ENGINE_GIT_USER\" \"$ENGINE_GIT_PASSWORD\"; }; f";
+/// The credential helper that supplies the login to git.
+const CREDENTIAL_HELPER: &str = "!f() { [ \"$1\" = get ] && printf 'username=%s\\npassword=%s\\n' \"$ENGINE_GIT_USER\" \"$ENGINE_GIT_PASSWORD\"; }; f";
 
-/// A repository's address, and the login that stood in it: git hands addresses on to its programs as they are.
+/// A repository URL, with its credentials split off because git passes URLs to its subprocesses
+/// unchanged.
 pub(super) struct Address {
     pub(super) url: String,
     login: Option<(String, String)>,
@@ -34,8 +36,8 @@ impl Address {
     pub(super) fn asked(&self) -> (Vec<String>, Vec<(String, String)>) {
         let Some((user, password)) = &self.login else { return Default::default() };
         let server = self.url.match_indices('/').nth(2).map_or(self.url.as_str(), |(end, _)| &self.url[..end]);
-        // The first one sends away all others: they would write the password down for later.
-        let options = ["", HELPER].iter().flat_map(|helper| ["-c".to_string(), format!("credential.{server}.helper={helper}")]);
+        // The empty helper clears all configured helpers, which would store the password.
+        let options = ["", CREDENTIAL_HELPER].iter().flat_map(|helper| ["-c".to_string(), format!("credential.{server}.helper={helper}")]);
         let variables = [("ENGINE_GIT_USER", user), ("ENGINE_GIT_PASSWORD", password)];
         (options.collect(), variables.map(|(name, value)| (name.to_string(), value.clone())).to_vec())
     }
@@ -45,7 +47,7 @@ impl Address {
 /// a placeholder; `edit`, a `git config --edit` of the same file, replaces it.
 pub(crate) fn written(value: &str, set: impl FnOnce(&str) -> Command, edit: Command) -> [Command; 2] {
     let own = [("GIT_EDITOR".to_string(), EDITOR.to_string()), ("ENGINE_GIT_VALUE".to_string(), quoted(value))];
-    [set(HELD), Command { environment: edit.environment.iter().cloned().chain(own).collect(), ..edit }]
+    [set(PLACEHOLDER), Command { environment: edit.environment.iter().cloned().chain(own).collect(), ..edit }]
 }
 
 /// Escapes and, if needed, quotes a value for a git config file.

@@ -1,12 +1,13 @@
-//! Whether somebody whom the task trusts has signed a version.
+//! Verifies that a version is signed by a trusted key.
 
 use super::Git;
 use host::Host;
 use protocol::outcome::{Failure, ModuleError};
 
 impl Git<'_> {
-    /// With `verify_commit`, fails unless the tag or HEAD has a valid GPG signature, by a key of `gpg_allowlist` if given. It checks on
-    /// every run, since a refused checkout stays in place; a plan skips a version that has to be `fetched`.
+    /// With `verify_commit`, fails unless the tag or HEAD has a valid GPG signature, from a key in
+    /// `gpg_allowlist` if given. Checks on every run, because a rejected checkout stays in place. A
+    /// plan skips a version that has to be `fetched`.
     pub(super) fn verify(&self, host: &mut Host, fetched: bool) -> Result<(), ModuleError> {
         let args = self.args;
         if !args.verify_commit || (fetched && !host.is_live()) {
@@ -30,8 +31,9 @@ impl Git<'_> {
     }
 }
 
-/// Whether gpg names one of these keys as that of a good signature: `[GNUPG:] VALIDSIG FINGERPRINT … PRIMARY-FINGERPRINT`. Names of
-/// users stand in other lines, and anybody chooses their own.
+/// Returns true if gpg reports a valid signature from one of these keys: `[GNUPG:] VALIDSIG
+/// FINGERPRINT … PRIMARY-FINGERPRINT`. Other lines are ignored, because they contain user names
+/// that anyone can choose.
 fn signed_by(said: &str, keys: &[String]) -> bool {
     let mut fingerprints = said.lines().filter_map(|line| line.strip_prefix("[GNUPG:] VALIDSIG ")).flat_map(str::split_whitespace);
     fingerprints.any(|found| {

@@ -1,4 +1,4 @@
-//! Tests of what stands in `git.rs`.
+//! Tests for `git.rs`.
 
 use super::{Address, Args, Git, MODULE};
 use crate::tests::bench::{Bench, returned};
@@ -57,7 +57,8 @@ fn an_unsigned_version_is_refused_each_time() {
     assert_eq!(mode & 0o777, 0o600);
 }
 
-/// A repository with a commit, `v1`, and a next one on the branch `next` that adds `settings.ini` and `conf/a`.
+/// Creates a repository with a commit tagged `v1`, and a second commit on the branch `next` that
+/// adds `settings.ini` and `conf/a`.
 fn next_version(bench: &Bench) -> std::path::PathBuf {
     bench.write("origin/f", "1");
     let origin = bench.path("origin");
@@ -114,7 +115,8 @@ fn commits_that_no_server_has_are_kept() {
     git(&bench.path("site"), "commit -q -a -m mended");
     let message = bench.failure(&MODULE, args.clone());
     assert!(message.contains("commits that no server has") && message.ends_with("mended"), "{message}");
-    // On a branch of their own they are not in the way, and what the server had before is not only here.
+    // Commits on a separate branch are safe, and commits that the remote once had do not count as
+    // unpushed.
     git(&bench.path("site"), "checkout -q -b mine");
     git(&bench.path("site"), "branch -f main origin/main");
     bench.write("origin/f", "another history");
@@ -134,7 +136,7 @@ fn versions_are_compared_as_commits() {
             bench.law(&MODULE, json!({"repo": "/scratch/origin", "dest": format!("/scratch/{}", version.len()), "version": version}));
         assert_eq!(returned(&outcome, "after"), commit, "{version}");
     }
-    // From another version to it as well.
+    // The same holds when switching from another version.
     bench.apply(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": "next"}));
     let (outcome, _) = bench.law(&MODULE, json!({"repo": "/scratch/origin", "dest": "/scratch/site", "version": commit[..7]}));
     assert_eq!(returned(&outcome, "after"), commit);
@@ -198,11 +200,11 @@ fn repositories_without_a_working_tree_follow_all_branches() {
         assert_eq!(returned(&outcome, "before") == returned(&outcome, "after"), branch == "next", "it shows the main branch first");
         assert_eq!(names(&bench, "site.git"), names(&bench, "origin"));
     }
-    // The server forgets what it had: that is not only here.
+    // The remote rewrites its history; the dropped commit does not count as unpushed.
     git(&origin, "commit -q -a --amend -m another");
     bench.law(&MODULE, args(false));
 
-    // Somebody pushes here.
+    // Someone pushes to the bare repository.
     git(&bench.path(""), "clone -q site.git work");
     bench.write("work/f", "mine");
     git(&bench.path("work"), "commit -q -a -m mine");

@@ -1,5 +1,5 @@
-//! What exists in a checkout alone, and would be lost on its way to another version: files that git does not know, changes that it was told
-//! to overlook, and commits that no server has.
+//! Finds local work that switching versions would destroy: untracked files, changes to files marked
+//! assume-unchanged or skip-worktree, and unpushed commits.
 
 use super::Git;
 use host::files::{FileKind, shown_path};
@@ -11,10 +11,11 @@ use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
-/// How many files or commits are named.
-const NAMED: usize = 10;
+/// The maximum number of files or commits listed in a message.
+const MAX_LISTED: usize = 10;
 
-/// One path that differs between two versions, as `git diff-tree --raw` tells: modes and hashes on both sides.
+/// A path that differs between two versions, from `git diff-tree --raw`, with its mode and hash on
+/// each side.
 #[derive(Debug, PartialEq, Eq)]
 struct Difference {
     before: (String, String),
@@ -22,8 +23,8 @@ struct Difference {
     path: PathBuf,
 }
 
-const NOTHING: &str = "000000";
-const SUBMODULE: &str = "160000";
+const ABSENT_MODE: &str = "000000";
+const SUBMODULE_MODE: &str = "160000";
 
 /// Parses the output of `git diff-tree --raw -z`.
 fn differences(raw: &[u8]) -> Vec<Difference> {
@@ -40,7 +41,7 @@ fn differences(raw: &[u8]) -> Vec<Difference> {
 }
 
 impl Git<'_> {
-    /// The commits of this checkout that would belong to no branch any more, and that no server has: each with its first line.
+    /// Returns the unpushed commits that would no longer be on any branch, each with its subject.
     pub(super) fn lost_commits(
         &self,
         host: &mut Host,
@@ -58,10 +59,10 @@ impl Git<'_> {
         if tips.is_empty() {
             return Ok(Vec::new());
         }
-        // What the server has now, and what it had when it was last asked.
+        // Exclude the commits that the remote has now, and those that it had at the last fetch.
         let there: String = names.iter().map(|(_, commit)| format!("^{commit}\n")).collect();
         let except = branch.map(|branch| format!("--exclude={branch}"));
-        let most = format!("--max-count={}", NAMED + 1);
+        let most = format!("--max-count={}", MAX_LISTED + 1);
         let mut words = vec!["log", "--ignore-missing", "--stdin", "--format=%h %s", &most];
         words.extend(tips);
         words.push("--not");
@@ -72,7 +73,7 @@ impl Git<'_> {
         Ok(shortened(said.text().lines().map(str::to_string).collect()))
     }
 
-    /// The files that git would write over though it does not know what they hold.
+    /// Returns the files with untracked content that git would overwrite.
     pub(super) fn lost_files(
         &self,
         host: &mut Host,
@@ -81,7 +82,7 @@ impl Git<'_> {
         after: &str,
     ) -> Result<Vec<String>, ModuleError> {
         let flags = self.ask(host, &["ls-files", "-v", "-z"])?.require("cannot list the files of the checkout")?.stdout;
-        // `H` is a file like any other; other letters say that git does not look at it.
+        // `H` marks a normal file; `S` and `h` mark files whose changes git ignores.
         let overlooked: HashSet<PathBuf> = flags
             .split(|byte| *byte == 0)
             .filter_map(|line| line.strip_prefix(b"S ").or_else(|| line.strip_prefix(b"h ")))
@@ -92,21 +93,21 @@ impl Git<'_> {
             return Ok(Vec::new());
         }
         let differences = self.differences(host, names, before, after)?;
-        let goes: HashSet<&Path> = differences.iter().filter(|one| one.before.0 != NOTHING).map(|one| one.path.as_path()).collect();
+        let goes: HashSet<&Path> = differences.iter().filter(|one| one.before.0 != ABSENT_MODE).map(|one| one.path.as_path()).collect();
         let (mut lost, mut folders) = (Vec::new(), HashSet::new());
         for one in &differences {
-            let is_known = one.before.0 != NOTHING;
-            if is_known && overlooked.contains(&one.path) && self.holds(host, &one.path, &one.before.1)? == Some(false) {
+            let is_known = one.before.0 != ABSENT_MODE;
+            if is_known && overlooked.contains(&one.path) && self.has_content(host, &one.path, &one.before.1)? == Some(false) {
                 lost.push(one.path.clone());
             }
-            if one.after.0 == NOTHING || one.after.0 == SUBMODULE {
+            if one.after.0 == ABSENT_MODE || one.after.0 == SUBMODULE_MODE {
                 continue;
             }
-            match self.in_the_way(host, &one.path, &mut folders, &goes) {
+            match self.find_blocking_path(host, &one.path, &mut folders, &goes) {
                 Some(other) => lost.push(other),
                 None if is_known => {}
                 None => {
-                    let same = self.holds(host, &one.path, &one.after.1)?;
+                    let same = self.has_content(host, &one.path, &one.after.1)?;
                     lost.extend((same == Some(false)).then(|| one.path.clone()));
                 }
             }
@@ -118,7 +119,7 @@ impl Git<'_> {
 
     /// Returns an untracked path that blocks the next version's file `path`: a non-directory among its parents, or a file inside a
     /// directory at `path`. `goes` holds the tracked paths that change; `folders` caches parents already checked.
-    fn in_the_way(&self, host: &mut Host, path: &Path, folders: &mut HashSet<PathBuf>, goes: &HashSet<&Path>) -> Option<PathBuf> {
+    fn find_blocking_path(&self, host: &mut Host, path: &Path, folders: &mut HashSet<PathBuf>, goes: &HashSet<&Path>) -> Option<PathBuf> {
         let above: Vec<&Path> = path.ancestors().skip(1).filter(|above| !above.as_os_str().is_empty()).collect();
         for above in above.into_iter().rev() {
             if folders.contains(above) {
@@ -130,15 +131,15 @@ impl Git<'_> {
             }
         }
         let there = host.files().stat(&self.dest.join(path)).ok().flatten()?;
-        if there.kind == FileKind::Directory { self.unknown_in(host, path, goes) } else { None }
+        if there.kind == FileKind::Directory { self.first_untracked_in(host, path, goes) } else { None }
     }
 
     /// Returns the first file under `folder`, recursively, that is not among the tracked paths `goes`.
-    fn unknown_in(&self, host: &mut Host, folder: &Path, goes: &HashSet<&Path>) -> Option<PathBuf> {
+    fn first_untracked_in(&self, host: &mut Host, folder: &Path, goes: &HashSet<&Path>) -> Option<PathBuf> {
         for name in host.files().names(&self.dest.join(folder)).ok().flatten()? {
             let path = folder.join(name);
             let is_folder = host.files().stat(&self.dest.join(&path)).ok().flatten().is_some_and(|stat| stat.kind == FileKind::Directory);
-            let found = if is_folder { self.unknown_in(host, &path, goes) } else { (!goes.contains(path.as_path())).then_some(path) };
+            let found = if is_folder { self.first_untracked_in(host, &path, goes) } else { (!goes.contains(path.as_path())).then_some(path) };
             if found.is_some() {
                 return found;
             }
@@ -146,8 +147,9 @@ impl Git<'_> {
         None
     }
 
-    /// Whether a file of the checkout has the content with this hash; `None` where there is none.
-    fn holds(&self, host: &mut Host, path: &Path, hash: &str) -> Result<Option<bool>, ModuleError> {
+    /// Returns whether a file in the checkout has the content with this hash, or `None` if the file
+    /// does not exist.
+    fn has_content(&self, host: &mut Host, path: &Path, hash: &str) -> Result<Option<bool>, ModuleError> {
         match host.files().stat(&self.dest.join(path)).ok().flatten().map(|stat| stat.kind) {
             None => Ok(None),
             Some(FileKind::File) => {
@@ -159,7 +161,8 @@ impl Git<'_> {
         }
     }
 
-    /// What differs between two versions. Where the checkout lacks the next one it is fetched aside, without what its files hold.
+    /// Returns the differences between two versions. If the checkout lacks `after`, it is fetched
+    /// without blobs into a temporary repository.
     fn differences(&self, host: &mut Host, names: &[(String, String)], before: &str, after: &str) -> Result<Vec<Difference>, ModuleError> {
         let doing = format!("cannot tell which files of {} the version {after} has as well", self.shown());
         let compared = ["diff-tree", "-r", "--raw", "--no-renames", "-z", before, after];
@@ -180,7 +183,7 @@ impl Git<'_> {
         let name = name.map_or(after, |(name, _)| name.trim_end_matches("^{}"));
         let one = host.query(&aside(&["fetch", "--quiet", "--depth=1", "--filter=blob:none", "--no-tags", url, name]))?;
         if !one.success() {
-            // A server may give single commits to nobody, and short names mean nothing to it.
+            // A server may refuse to send single commits, and cannot resolve abbreviated hashes.
             host.query(&aside(&["fetch", "--quiet", "--force", url, "+refs/*:refs/*"]))?.require(&doing)?;
         }
         Ok(differences(&host.query(&aside(&compared))?.require(&doing)?.stdout))
@@ -192,10 +195,10 @@ fn path(bytes: &[u8]) -> PathBuf {
     PathBuf::from(OsStr::from_bytes(bytes))
 }
 
-/// Truncates a list to `NAMED` items, followed by `…` if it was longer.
+/// Truncates a list to `MAX_LISTED` items, followed by `…` if it was longer.
 pub(super) fn shortened(mut all: Vec<String>) -> Vec<String> {
-    if all.len() > NAMED {
-        all.truncate(NAMED);
+    if all.len() > MAX_LISTED {
+        all.truncate(MAX_LISTED);
         all.push("…".to_string());
     }
     all
@@ -218,6 +221,6 @@ mod tests {
         .join(&0);
         let found = differences(&raw);
         assert_eq!((found.len(), found[0].path.as_os_str().as_bytes(), found[0].after.1 == one), (2, b"caf\xe9 x".as_slice(), true));
-        assert_eq!((found[1].after.0.as_str(), found[1].before.0.as_str()), (NOTHING, "100644"));
+        assert_eq!((found[1].after.0.as_str(), found[1].before.0.as_str()), (ABSENT_MODE, "100644"));
     }
 }

@@ -1,4 +1,4 @@
-//! Which commit a version means, as the repository and the checkout know it.
+//! Resolves a version to a commit, using the remote and the local checkout.
 
 use super::Git;
 use host::Host;
@@ -9,7 +9,7 @@ impl Git<'_> {
     pub(super) fn remote(&self, host: &mut Host, inside: bool) -> Result<Vec<(String, String)>, ModuleError> {
         let output = host.query(&self.words(inside, ["ls-remote", "--", self.address.url.as_str()]))?;
         let output = match self.answered(output)?.require(&format!("cannot ask the repository {}", self.address.url)) {
-            // A key, a name or the repository itself may be there by then.
+            // An earlier task may still provide the key, the host name or the repository itself.
             Err(ModuleError::Failed(failure)) => return Err(host.premature(*failure)),
             other => other?,
         };
@@ -28,19 +28,19 @@ impl Git<'_> {
         if let Some(commit) = of(format!("refs/heads/{version}")) {
             return Ok((commit, true));
         }
-        // What `refspec` calls so on the host has another name in the repository.
+        // A local name from `refspec` has a different name on the remote.
         let fetched = self.args.refspec.iter().filter_map(|spec| spec.split_once(':')).find(|(_, here)| *here == version);
         if let Some((there, _)) = fetched {
             let there = there.trim_start_matches('+');
             let commit = of(there.to_string()).or_else(|| of(format!("refs/heads/{there}"))).or_else(|| of(format!("refs/tags/{there}")));
             return commit.map(|commit| (commit, false)).ok_or_else(|| self.unknown_version());
         }
-        // A tag with a note has the commit under a name of its own.
+        // An annotated tag's commit is listed under `NAME^{}`.
         let commit = |name: String| of(format!("{name}^{{}}")).or_else(|| of(name));
         let tracked = version.strip_prefix(&format!("{}/", self.args.remote)).map(|branch| format!("refs/heads/{branch}"));
         let written = [format!("refs/tags/{version}"), version.to_string(), format!("refs/{version}")].into_iter().chain(tracked);
         let tag = written.into_iter().find_map(commit);
-        // The shortest that git takes has four digits.
+        // Git accepts abbreviated hashes of at least four digits.
         let is_commit = version.len() >= 4 && version.chars().all(|c| c.is_ascii_hexdigit());
         tag.or_else(|| is_commit.then(|| version.to_string())).map(|commit| (commit, false)).ok_or_else(|| self.unknown_version())
     }
@@ -64,7 +64,7 @@ impl Git<'_> {
             .into()
     }
 
-    /// The branch that HEAD stands for.
+    /// Infers the remote's default branch from the branches at the same commit as HEAD.
     fn default_branch(names: &[(String, String)]) -> Option<String> {
         let head = &names.iter().find(|(name, _)| name == "HEAD")?.1;
         let heads = names.iter().filter(|(_, commit)| commit == head).filter_map(|(name, _)| name.strip_prefix("refs/heads/"));
