@@ -10,7 +10,7 @@ pub(crate) mod staleness;
 pub(crate) mod unified_diff;
 pub(crate) mod unreported;
 
-// The earlier name of this module, for programs that use it.
+// The old name of this module, kept for external users.
 pub use self::fingerprint as seal;
 
 pub use crate::event::Wave;
@@ -23,15 +23,16 @@ pub use record::{Recorder, differs};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// What a run has found to do. It contains no secrets, and diffs instead of whole texts.
+/// The changes that a run has found. It contains no secrets, and stores diffs instead of full file
+/// contents.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Plan {
-    /// The plays in order. Each batch of `serial` is a play of its own.
+    /// The plays in order. Each `serial` batch is a separate play.
     pub plays: Vec<PlannedPlay>,
-    /// Warnings, each once.
+    /// Deduplicated warnings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
-    /// What is left on hosts although the project no longer declares it.
+    /// Resources that remain on hosts although the project no longer declares them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left: Vec<Left>,
 }
@@ -48,36 +49,37 @@ pub struct Left {
 /// One play of a plan.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct PlannedPlay {
-    /// Its name.
+    /// The play's name.
     pub name: String,
-    /// True if it stands for the removal of what is no longer declared.
+    /// True if this is the pseudo-play that removes resources that are no longer declared.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub undeclared: bool,
     /// The batch, if there are several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wave: Option<Wave>,
-    /// Its hosts.
+    /// The play's hosts.
     pub hosts: Vec<String>,
-    /// Its tasks in the order in which they began.
+    /// The play's tasks, in the order in which they started.
     pub tasks: Vec<PlannedTask>,
 }
 
 /// One task of a plan.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PlannedTask {
-    /// Its rendered name, with the role before it: `role : name`.
+    /// The rendered name, prefixed with the role: `role : name`.
     pub name: String,
     /// The module as written.
     pub module: String,
     /// `file:line`.
     pub place: String,
-    /// What identifies the task in every run of the same input, whichever hosts take part. Empty in plans of version 0.1.0.
+    /// Identifies the task across runs of the same input, regardless of which hosts take part.
+    /// Empty in plans from version 0.1.0.
     #[serde(default, skip_serializing_if = "str::is_empty")]
     pub path: Arc<str>,
     /// True if it is a handler.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub handler: bool,
-    /// The variable that its result is registered as.
+    /// The task's `register` variable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub register: Option<String>,
     /// The result on each host.
@@ -87,17 +89,17 @@ pub struct PlannedTask {
 /// The result of a task on a host.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Row {
-    /// How it ended.
+    /// The final status.
     pub status: Status,
-    /// Whether it changes something.
+    /// Whether the task changes anything.
     pub changed: Changed,
     /// True for a failure that is neither ignored nor rescued.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub failed: bool,
-    /// The reason of a failure, or what the result depends on.
+    /// The reason for a failure, or what an unknown result depends on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// The host that does the work, if it is another.
+    /// The host that the task is delegated to, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delegate: Option<String>,
     /// The changes.
@@ -105,28 +107,29 @@ pub struct Row {
     pub changes: Vec<PlannedChange>,
 }
 
-/// One resource of a host, before and after.
+/// A change to one resource on a host.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PlannedChange {
-    /// What happens to it.
+    /// The action to perform.
     pub action: Action,
     /// The kind of resource.
     pub kind: String,
-    /// Which one.
+    /// The resource's name.
     pub name: String,
     /// The attributes that differ.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fields: Vec<PlannedField>,
-    /// True if nobody asked for it by name, for instance for a package that another one depends on.
+    /// True if the change was not requested explicitly, for example a package installed as a
+    /// dependency.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needed: bool,
-    /// An earlier change that may create the same resource, as a noun: `the package nginx`. Apply then creates or changes the resource, or
-    /// finds that nothing is left to do.
+    /// An earlier change that may create the same resource, as a noun phrase: `the package nginx`.
+    /// The apply then creates or updates the resource, or finds nothing left to do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub brought_by: Option<String>,
 }
 
-/// One attribute, before and after.
+/// The old and new values of one attribute.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PlannedField {
     /// The attribute's name.
@@ -137,11 +140,11 @@ pub struct PlannedField {
     /// The declared value, or `(known after apply)`. Null if `diff` shows it.
     #[serde(with = "json")]
     pub after: Value,
-    /// The unified diff of a text with several lines.
+    /// The unified diff of a multi-line value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diff: Option<String>,
-    /// What part of a text is known before apply: the `lines` that the task ensures, or everything but `gaps` that say `(known after
-    /// apply)`.
+    /// Which part of the content is known before apply: the `lines` that the task ensures, or
+    /// everything except the `gaps` marked `(known after apply)`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partial: Option<Partial>,
     /// The fingerprint of both values, in a saved plan.
@@ -149,7 +152,7 @@ pub struct PlannedField {
     pub seal: Option<Fingerprint>,
 }
 
-/// Values as plain JSON, with placeholders for unknown and secret parts.
+/// Serializes values as plain JSON, with placeholders for unknown and secret parts.
 mod json {
     use modules::value::Value;
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -177,30 +180,31 @@ impl PlannedChange {
         is_open.then_some("may already be so")
     }
 
-    /// Returns the attributes worth showing: all but a `state` that is obvious, such as that a new file is a file.
+    /// Returns the attributes worth showing. Omits an obvious `state`, such as that a new file is a
+    /// file.
     pub fn telling(&self) -> impl Iterator<Item = &PlannedField> {
         let said = |field: &PlannedField| match self.action {
             Action::Create => field.after.as_str() == Some(&self.kind),
             Action::Delete => field.before.as_str() == Some(&self.kind) || self.brought_by.is_some(),
             Action::Update | Action::Run => false,
         };
-        // Of an external module's arguments, a plan holds only the fingerprint.
+        // A plan stores only the fingerprint of an external module's arguments.
         self.fields.iter().filter(move |field| field.name != compare::ARGUMENTS_FIELD && (field.name != "state" || !said(field)))
     }
 }
 
-/// How much a plan would do.
+/// Summary counts for a plan.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Totals {
-    /// Resources that come into being.
+    /// Resources to create.
     pub create: usize,
-    /// Resources that change.
+    /// Resources to update.
     pub update: usize,
-    /// Resources that go away.
+    /// Resources to delete.
     pub delete: usize,
-    /// Commands, whose effect is unknown.
+    /// Commands to run, whose effects are unknown.
     pub run: usize,
-    /// Tasks that depend on something that only apply will know.
+    /// Tasks that depend on values known only after apply.
     pub unknown: usize,
     /// Tasks that failed while planning.
     pub failed: usize,
@@ -217,7 +221,7 @@ impl Totals {
 }
 
 impl Plan {
-    /// Every host that takes part, in order.
+    /// Returns all hosts in the plan, in order.
     pub fn hosts(&self) -> Vec<&str> {
         let hosts: indexmap::IndexSet<&str> = self.plays.iter().flat_map(|p| &p.hosts).map(String::as_str).collect();
         hosts.into_iter().collect()
@@ -237,7 +241,7 @@ impl Plan {
         self.plays.iter().map(move |play| (play.undeclared, rows(play)))
     }
 
-    /// How much it would do in all.
+    /// Returns the plan's summary counts.
     pub fn totals(&self) -> Totals {
         let mut totals = Totals::default();
         for row in self.plays.iter().flat_map(|p| &p.tasks).flat_map(|t| t.hosts.values()) {
@@ -269,12 +273,14 @@ impl Plan {
 }
 
 impl Row {
-    /// Returns true if a plan shows it as "known after apply". Tasks that only read are not shown.
+    /// Returns true if a plan shows this result as "known after apply". Read-only tasks are not
+    /// shown.
     pub fn is_unknown(&self) -> bool {
         self.status == Status::Unknown && self.changed != Changed::No
     }
 
-    /// Returns true for a failure after which the host goes on, because of `rescue` or `ignore_errors`.
+    /// Returns true for a failure after which the host continues, because of `rescue` or
+    /// `ignore_errors`.
     pub fn is_forgiven(&self) -> bool {
         self.status == Status::Failed && !self.failed
     }

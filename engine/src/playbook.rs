@@ -1,4 +1,5 @@
-//! Playbooks as written: plays, blocks, tasks, roles, handlers. Nothing is rendered, merged or imported here.
+//! The parsed form of playbooks: plays, blocks, tasks, roles and handlers. Nothing is rendered,
+//! merged or imported here.
 
 pub(crate) mod composed_templates;
 mod files;
@@ -37,12 +38,12 @@ use crate::yaml::Node;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// Whether `group/NAME` of `module_defaults` holds for a module.
+/// Returns true if the `module_defaults` entry `group/NAME` applies to a module.
 pub fn in_group(module: &str, group: &str, near: &std::path::Path) -> bool {
     in_group_among(module, group, near, &library::searched_collections(None))
 }
 
-/// Named values as written, in order.
+/// Unrendered variables, in source order.
 pub type Vars = Vec<(String, Node)>;
 
 /// A file of plays.
@@ -66,20 +67,20 @@ pub enum PlayItem {
 /// `import_playbook: FILE`.
 #[derive(Debug, Clone)]
 pub struct PlaybookImport {
-    /// Where it stands.
+    /// The source location.
     pub place: Place,
     /// The file, possibly a template.
     pub file: Node,
-    /// `when`, `tags`, `vars` for what is imported.
+    /// The `when`, `tags` and `vars` that apply to the imported plays.
     pub keywords: Arc<Keywords>,
 }
 
 /// One play.
 #[derive(Debug, Clone)]
 pub struct Play {
-    /// Where it starts.
+    /// The source location.
     pub place: Place,
-    /// The file it stands in.
+    /// The file that contains the play.
     pub path: PathBuf,
     /// `name`.
     pub name: Option<Node>,
@@ -126,11 +127,12 @@ pub struct Play {
 /// A role listed under `roles` or `dependencies`.
 #[derive(Debug, Clone)]
 pub struct RoleUse {
-    /// Where it stands.
+    /// The source location.
     pub place: Place,
     /// Its name or path, possibly a template.
     pub name: Node,
-    /// Its keywords (`when`, `tags`, `become`, …); every other key is a parameter and stands in `params`.
+    /// The role's keywords (`when`, `tags`, `become`, …). Every other key is a parameter and is
+    /// stored in `params`.
     pub keywords: Arc<Keywords>,
     /// Role parameters: keys that are not keywords.
     pub params: Vars,
@@ -148,13 +150,13 @@ pub enum Item {
 /// `block`, `rescue`, `always`.
 #[derive(Debug, Clone)]
 pub struct Block {
-    /// Where it starts.
+    /// The source location.
     pub place: Place,
     /// `name`.
     pub name: Option<Node>,
     /// Keywords that its tasks inherit.
     pub keywords: Arc<Keywords>,
-    /// `notify` of a block is inherited by its tasks.
+    /// `notify`, which the block's tasks inherit.
     pub notify: Option<Node>,
     /// `block`.
     pub body: Vec<Item>,
@@ -167,25 +169,26 @@ pub struct Block {
 /// One task.
 #[derive(Debug, Clone)]
 pub struct Task {
-    /// Where it starts.
+    /// The source location.
     pub place: Place,
-    /// The file it stands in.
+    /// The file that contains the task.
     pub path: PathBuf,
     /// `name`.
     pub name: Option<Node>,
     /// Keywords shared with blocks and plays.
     pub keywords: Arc<Keywords>,
-    /// What it does.
+    /// The module call.
     pub action: Action,
     /// `loop` or `with_…`.
     pub looped: Option<Loop>,
     /// `loop_control`.
     pub loop_control: Option<Node>,
-    /// `register` with one name.
+    /// `register`, if it is a single name.
     pub register: Option<String>,
-    /// `register` as a dictionary: variables, each with the template of the expression that gives its value.
+    /// `register`, if it is a dictionary: each variable with the template that computes its value.
     pub projections: Arc<Vars>,
-    /// True if an expression of the task reads its own results: through `_task`, or through what `register` computes of them.
+    /// True if one of the task's expressions reads its own results, through `_task` or through a
+    /// `register` projection.
     pub reads_own_results: bool,
     /// `until`.
     pub until: Option<Node>,
@@ -205,7 +208,7 @@ pub struct Task {
     pub background: Option<Node>,
     /// `poll` in seconds.
     pub poll: Option<Node>,
-    /// True if the program added it itself.
+    /// True if the task is implicit: added by the engine, not written by the user.
     pub own: bool,
 }
 
@@ -219,19 +222,21 @@ impl Task {
 /// A module call as written.
 #[derive(Debug, Clone)]
 pub struct Action {
-    /// Where the module's name stands.
+    /// The source location of the module name.
     pub place: Place,
-    /// The module's name as written: `copy`, `ansible.builtin.copy`; a template where `action: "{{ x }} …"` has one.
+    /// The module name as written, such as `copy` or `ansible.builtin.copy`. It is a template for
+    /// `action: "{{ x }} …"`.
     pub module: String,
     /// Named arguments, from a mapping, from `key=value` words, and from `args:`.
     pub args: Vars,
-    /// The free-form part: a command line, the file of an include.
+    /// The free-form argument, such as a command line or the file of an include.
     pub free_form: Option<Node>,
-    /// Templates of whole arguments, weakest first: `args: "{{ dict }}"`, then `copy: "{{ dict }}"`. They are weaker than `args`.
+    /// Templates that yield whole argument dictionaries, lowest precedence first:
+    /// `args: "{{ dict }}"`, then `copy: "{{ dict }}"`. The `args` field overrides them.
     pub templates: Vec<Node>,
-    /// True if `local_action` asked for the controller.
+    /// True if the task uses `local_action`, so it runs on the controller.
     pub local: bool,
-    /// True if the free-form part is none that the module takes.
+    /// True if there is a free-form argument that the module does not accept.
     pub stray: bool,
 }
 
@@ -244,11 +249,11 @@ pub struct Loop {
     pub items: Node,
 }
 
-/// Keywords that plays, roles, blocks and tasks share. `when`, `tags` and `vars` add up on the way down, the nearest
-/// of the others wins.
+/// Keywords shared by plays, roles, blocks and tasks. `when`, `tags` and `vars` accumulate from
+/// outer to inner levels. For the others, the innermost value wins.
 #[derive(Debug, Clone, Default)]
 pub struct Keywords {
-    /// `when`, one node a condition; all must hold.
+    /// `when`, with one node per condition. All must be true.
     pub when: Vec<Node>,
     /// `tags`, as written.
     pub tags: Vec<Node>,
@@ -262,7 +267,7 @@ pub struct Keywords {
 }
 
 impl Keywords {
-    /// A keyword of `others`; the last one written wins.
+    /// Returns a keyword from `others`. If it is repeated, the last value wins.
     pub fn other(&self, name: &str) -> Option<&Node> {
         self.others.iter().rev().find(|(k, _)| k == name).map(|(_, v)| v)
     }

@@ -1,4 +1,4 @@
-//! The variables of a run: what each host has, and which of Ansible's 22 levels of precedence wins.
+//! The variables of a run: each host's variables, resolved by Ansible's 22 levels of precedence.
 
 mod cache;
 mod context;
@@ -34,7 +34,7 @@ use std::sync::{Arc, Mutex, RwLock};
 pub use task_results::TaskResults;
 pub use unknown::{UncertainNames, UncertainVariables};
 
-// Earlier names of these types, for programs that use them.
+// Old names of these types, kept for external users.
 pub use self::{
     ExpectedEffects as Promise, ExpectedFacts as Facts, HostMemory as Memory, PendingView as Sight, UncertainNames as Names,
     UncertainVariables as Open, VisibleHosts as Shown,
@@ -44,38 +44,38 @@ pub use self::{
 pub struct Fleet {
     /// The hosts and groups. `add_host` and `group_by` add more.
     pub inventory: RwLock<Inventory>,
-    /// The `group_vars/` and `host_vars/` beside the current playbook.
+    /// The `group_vars/` and `host_vars/` next to the current playbook.
     pub playbook_vars: RwLock<Arc<PlaybookVars>>,
     /// `-e`.
     pub extra: IndexMap<String, Binding>,
-    /// The options that magic variables show.
+    /// The options exposed as magic variables.
     pub options: Options,
-    /// Who logs in where neither variables nor keywords say it.
+    /// The default login, used if no variable or keyword sets one.
     pub(crate) login: Login,
     memories: RwLock<HashMap<String, Arc<HostMemory>>>,
-    /// Counts how often values computed from the inventory became outdated.
+    /// Incremented whenever values computed from the inventory become outdated.
     generation: AtomicU64,
     groups: Mutex<Option<Value>>,
     loader: Arc<Loader>,
-    /// Texts that were found in files of the user.
+    /// Cached strings that were found in the user's files.
     written: Mutex<HashSet<String>>,
-    /// Count changes of variables: of any kind, and of single names by tasks.
+    /// Change counters: `changes` for changes to any variable, and `set` for names set by tasks.
     changes: AtomicU64,
     set: Mutex<HashMap<String, u64>>,
-    /// True if templates that read `vars` give a warning.
+    /// If true, templates that read `vars` produce a warning.
     warns_of_vars: AtomicBool,
-    /// The variable files beside the current playbook that could not be read.
+    /// The variable files next to the current playbook that could not be read.
     unreadable_beside_playbook: RwLock<UnreadableVars>,
-    /// False as long as every variable file could be read, so that tasks need not take locks to check.
+    /// False while every variable file is readable, so that tasks can check without taking locks.
     has_unreadable: AtomicBool,
     /// Set in a plan that predicts an apply, as opposed to Ansible's check mode.
     pub(crate) prediction: Option<prediction::Prediction>,
-    /// False if every template has to be rendered each time (`--lockstep`).
+    /// False if templates must be rendered every time (`--lockstep`).
     pub(crate) caches_templates: bool,
     executed_lookups: AtomicU64,
 }
 
-/// The variables of a host in the inventory, lowest precedence first.
+/// A host's inventory variables, lowest precedence first.
 type Layers = Arc<Vec<Arc<crate::inventory::Vars>>>;
 
 /// The options that playbooks can read.
@@ -87,9 +87,9 @@ pub struct Options {
     pub diff: bool,
     /// `ansible_forks`.
     pub forks: usize,
-    /// `ansible_connection` if nothing else sets it.
+    /// The default `ansible_connection`.
     pub connection: Option<String>,
-    /// `ansible_timeout`: how many seconds a host may take to answer.
+    /// `ansible_timeout`: the connection timeout in seconds.
     pub timeout: u64,
     /// `ansible_verbosity`.
     pub verbosity: u8,
@@ -101,17 +101,18 @@ pub struct Options {
     pub sensitive: Vec<String>,
     /// `ansible_limit`.
     pub limit: Option<String>,
-    /// `hash_behaviour = merge`: dictionaries of several levels are merged.
+    /// `hash_behaviour = merge`: dictionaries from different precedence levels are merged.
     pub merge: bool,
     /// `gathering`: which plays gather facts.
     pub gathering: Gathering,
-    /// `inject_facts_as_vars = False`: facts are only in `ansible_facts`.
+    /// `inject_facts_as_vars = False`: facts are available only through `ansible_facts`.
     pub hides_facts: bool,
     /// The cache that keeps facts between runs.
     pub cache: Option<FactCache>,
 }
 
-/// The login that the command line or the configuration gives; variables such as `ansible_user` show it.
+/// The login from the command line or configuration. It is exposed through variables such as
+/// `ansible_user`.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Login {
     pub(crate) user: Option<String>,
@@ -121,10 +122,10 @@ pub(crate) struct Login {
 /// Which plays gather facts.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Gathering {
-    /// All plays that do not say otherwise.
+    /// All plays, unless they disable it.
     #[default]
     Implicit,
-    /// Only plays that ask for it.
+    /// Only plays that enable it.
     Explicit,
     /// Like `implicit`, except for hosts whose facts are known.
     Smart,
@@ -133,26 +134,26 @@ pub enum Gathering {
 /// The variables that a run has collected for a host.
 #[derive(Default)]
 pub struct HostMemory {
-    /// Its name in the inventory.
+    /// The host's inventory name.
     pub name: Arc<str>,
     /// The facts, without the prefix `ansible_`.
     pub facts: RwLock<Arc<Map>>,
     /// The facts that were reported without the prefix.
     pub plain: RwLock<BTreeSet<String>>,
-    /// The variables of `set_fact` and `register`.
+    /// The variables set by `set_fact` and `register`.
     pub set: RwLock<Map>,
-    /// The variables of `include_vars`, as written.
+    /// The unrendered variables from `include_vars`.
     pub included: RwLock<IndexMap<String, Node>>,
     /// In a plan, variables that the host may have.
     pub open: RwLock<UncertainVariables>,
     /// The variables that an argument spec has declared `no_log`.
     pub(crate) no_log_variables: RwLock<BTreeSet<String>>,
-    /// The inventory's variables of the host, with the generation that they belong to.
+    /// The host's cached inventory variables, with the generation that they are valid for.
     layers: RwLock<Option<(u64, Layers)>>,
 }
 
 impl HostMemory {
-    /// Stores facts without their `ansible_` prefix, and notes which were reported without it.
+    /// Stores facts without their `ansible_` prefix, and records which were reported without it.
     fn learn(&self, facts: &Map) {
         let (mut known, mut plain) = (write(&self.facts), write(&self.plain));
         let known = Arc::make_mut(&mut known);
@@ -171,7 +172,7 @@ impl HostMemory {
         }
     }
 
-    /// The facts with the names that they were reported with.
+    /// Returns the facts under the names that they were reported with.
     fn by_name(&self) -> Map {
         let plain = read(&self.plain);
         let name = |bare: &Value| match plain.contains(&bare.to_string()) {
@@ -186,13 +187,13 @@ impl HostMemory {
     fn fact(&self, name: &str) -> Option<Value> {
         let plain = read(&self.plain);
         let key = name.strip_prefix("ansible_").filter(|bare| !plain.contains(*bare)).or_else(|| plain.contains(name).then_some(name))?;
-        // Most names are no facts, which is found out sooner than whether they may be.
+        // Most names are not facts, and that check is cheaper than the one for restricted names.
         read(&self.facts).get(key).filter(|_| facts::counts(name)).cloned()
     }
 }
 
 impl Fleet {
-    /// Starts without any facts.
+    /// Creates the variable store, with no facts.
     pub fn new(inventory: Inventory, extra: IndexMap<String, Binding>, options: Options, loader: Arc<Loader>) -> Fleet {
         Fleet {
             loader,
@@ -221,7 +222,7 @@ impl Fleet {
         self.executed_lookups.load(Ordering::SeqCst)
     }
 
-    /// From now on, templates that read `vars` give a warning: ansible-core is about to drop it.
+    /// Enables a warning for templates that read `vars`, which ansible-core is about to remove.
     pub(crate) fn warn_of_vars(&self) {
         self.warns_of_vars.store(true, Ordering::Relaxed);
     }
@@ -248,9 +249,9 @@ impl Fleet {
         write(&self.memories).entry(host.to_string()).or_insert_with(|| Arc::new(memory)).clone()
     }
 
-    /// The inventory's variables of a host, lowest precedence first.
+    /// Returns a host's inventory variables, lowest precedence first.
     pub fn layers(&self, host: &HostMemory) -> Layers {
-        // Read before the inventory, so that a change in between leads to a new generation.
+        // Read this before the inventory, so that a concurrent change results in a new generation.
         let generation = self.generation.load(Ordering::Acquire);
         if let Some((_, found)) = read(&host.layers).as_ref().filter(|(known, _)| *known == generation) {
             return found.clone();
@@ -261,8 +262,8 @@ impl Fleet {
         layers
     }
 
-    /// Returns true if the user wrote this text, in a file of the playbook or in a variable. Any other text may come from a host, and is
-    /// never evaluated.
+    /// Returns true if the user wrote this string, in a playbook file or a variable. Any other
+    /// string may come from a host and is never evaluated.
     pub fn is_written(&self, text: &str, host: Option<&HostMemory>) -> bool {
         if lock(&self.written).contains(text) {
             return true;
@@ -286,8 +287,8 @@ impl Fleet {
         error.map_or(Ok(()), |error| Err(Box::new(error.clone())))
     }
 
-    /// Reads the `group_vars/` and `host_vars/` in a playbook's directory and switches to them. Errors in single files are deferred to
-    /// `require_variables`.
+    /// Reads the `group_vars/` and `host_vars/` in a playbook's directory and switches to them.
+    /// Errors in individual files are deferred to `require_variables`.
     pub(crate) fn enter_playbook_dir(&self, dir: &std::path::Path, vault: &Arc<Vault>) -> Result<()> {
         let (vars, unreadable) = PlaybookVars::read_deferring(dir, vault)?;
         self.has_unreadable.fetch_or(!unreadable.is_empty(), Ordering::Release);
@@ -299,20 +300,20 @@ impl Fleet {
     /// Switches to the `group_vars/` and `host_vars/` of another playbook, and invalidates cached values.
     pub fn enter_playbook(&self, beside: PlaybookVars) {
         *write(&self.playbook_vars) = Arc::new(beside);
-        self.forget_computed();
+        self.invalidate_caches();
     }
 
-    /// Changes the inventory, and forgets what was computed from it.
+    /// Changes the inventory, and invalidates the values computed from it.
     pub fn change_inventory<T>(&self, change: impl FnOnce(&mut Inventory) -> T) -> T {
         let mut inventory = write(&self.inventory);
         let out = change(&mut inventory);
         self.has_unreadable.fetch_or(!inventory.unreadable().is_empty(), Ordering::Release);
         drop(inventory);
-        self.forget_computed();
+        self.invalidate_caches();
         out
     }
 
-    /// The hosts of each group: `groups`.
+    /// Returns the `groups` variable: the hosts in each group.
     pub fn groups(&self) -> Value {
         let all = || {
             let inventory = read(&self.inventory);
@@ -321,7 +322,8 @@ impl Fleet {
         lock(&self.groups).get_or_insert_with(all).clone()
     }
 
-    /// A number that grows whenever the inventory or the variables beside a playbook have changed.
+    /// Returns a counter that increases whenever the inventory or the playbook's `group_vars/` and
+    /// `host_vars/` change.
     pub fn generation(&self) -> u64 {
         self.generation.load(Ordering::Acquire)
     }
@@ -331,13 +333,13 @@ impl Fleet {
         self.changes.load(Ordering::Acquire) + lock(&self.set).get(name).copied().unwrap_or_default()
     }
 
-    /// Notes a change of variables.
-    fn changed(&self) {
+    /// Records that variables have changed.
+    fn note_change(&self) {
         self.changes.fetch_add(1, Ordering::Release);
     }
 
-    fn forget_computed(&self) {
-        self.changed();
+    fn invalidate_caches(&self) {
+        self.note_change();
         self.generation.fetch_add(1, Ordering::Release);
         lock(&self.groups).take();
     }
@@ -346,28 +348,29 @@ impl Fleet {
     pub fn learn(&self, host: &str, facts: &Map) {
         let memory = self.memory(host);
         memory.learn(facts);
-        self.changed();
+        self.note_change();
         self.cache_facts(host, &memory);
     }
 
-    /// Remembers facts that a host has reported, and warns of those that do not count as variables.
+    /// Stores the facts that a host has reported, and warns about those that cannot become
+    /// variables.
     pub fn hear(&self, host: &str, facts: &Map) {
         self.warn_of_restricted(facts, host);
         self.learn(host, facts);
     }
 
-    /// Warns of each fact whose name is restricted, and so does not become a variable.
+    /// Warns about each fact whose name is restricted and so does not become a variable.
     fn warn_of_restricted(&self, facts: &Map, host: &str) {
         let names = facts.keys().map(Value::to_string).filter(|name| !facts::counts(name));
         names.for_each(|name| self.loader.warn(facts::left_out(&name, host)));
     }
 
-    /// Forgets the facts of a host, also in the cache.
+    /// Clears a host's facts, including those in the cache.
     pub fn forget(&self, host: &str) {
         let memory = self.memory(host);
         *write(&memory.facts) = Arc::default();
         write(&memory.plain).clear();
-        self.changed();
+        self.note_change();
         self.cache_facts(host, &memory);
     }
 
@@ -389,24 +392,25 @@ impl Fleet {
             write(&memory.open).was_included(&name);
             known.insert(name, node);
         }
-        self.changed();
+        self.note_change();
     }
 
-    /// In a plan, notes variables that a host may have. `whence` is their origin as a clause: `which … may set`.
+    /// In a plan, records variables that a host may have. `whence` describes their origin as a
+    /// clause: `which … may set`.
     pub fn add_uncertain(&self, host: &str, names: UncertainNames, whence: String) {
         let memory = self.memory(host);
         if let UncertainNames::Set(name) = &names
             && let Some(known) = write(&memory.set).get_mut(name.as_str())
         {
-            // The variable exists in any case, but its value is uncertain.
+            // The variable exists either way, but its value is uncertain.
             *known = Value::unknown(format!("{name}, {whence}"));
         } else {
             write(&memory.open).add(names, whence);
         }
-        self.changed();
+        self.note_change();
     }
 
-    /// Remembers a variable of `set_fact` or `register`.
+    /// Stores a variable from `set_fact` or `register`.
     pub fn remember(&self, host: &str, name: &str, value: Value) {
         let memory = self.memory(host);
         write(&memory.set).insert(Value::str(name), value);
@@ -420,7 +424,7 @@ pub(crate) fn last<'a>(vars: &'a playbook::Vars, name: &str) -> Option<&'a Node>
     vars.iter().rev().find(|(k, _)| k == name).map(|(_, v)| v)
 }
 
-/// Reads one `-e` option: `k=v …`, inline YAML or JSON, or `@file`.
+/// Parses one `-e` option: `k=v …`, inline YAML or JSON, or `@file`.
 pub fn extra_vars(option: &str, vault: &Vault) -> Result<IndexMap<String, Binding>> {
     let source = match option.strip_prefix('@') {
         Some(path) => {

@@ -1,6 +1,6 @@
-//! `--tags` and `--skip-tags`: which steps take part.
+//! `--tags` and `--skip-tags`: selects the steps to run.
 
-/// The selection of a run.
+/// The tag selection of a run.
 #[derive(Debug, Clone, Default)]
 pub struct Selection {
     /// `--tags`; empty means `all`.

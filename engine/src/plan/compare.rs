@@ -1,4 +1,4 @@
-//! Compares a saved plan with what is found now. Only what was unknown may differ.
+//! Compares a saved plan with the current state. Only values that were unknown may differ.
 
 mod guard;
 mod task_review;
@@ -19,7 +19,7 @@ use std::collections::{HashMap, VecDeque};
 use std::path::Path;
 pub(crate) use task_review::{ARGUMENTS_FIELD, TaskReview};
 
-/// Something on a host that differs from the saved plan.
+/// A difference between a host and the saved plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Deviation {
     /// The host.
@@ -28,29 +28,30 @@ pub struct Deviation {
     pub task: String,
     /// The resource, and the attribute that differs.
     pub what: String,
-    /// What the plan says.
+    /// What the plan expects.
     pub expected: String,
     /// What was found.
     pub found: String,
 }
 
-/// What identifies a task in every run of the same input.
+/// Identifies a task across runs of the same input.
 #[derive(Debug, PartialEq, Eq, Hash)]
 enum Key<'p> {
-    /// Its path.
+    /// The task's path.
     Path(&'p str),
-    /// For plans without paths: the name of the play, and the place of the task.
+    /// For plans without paths: the play name and the task's source location.
     Place(&'p str, &'p str),
 }
 
-/// Returns true if the tasks of a plan have paths. Only those of version 0.1.0 have none.
+/// Returns true if a plan's tasks have paths. Only plans from version 0.1.0 do not.
 fn has_paths(plan: &Plan) -> bool {
     plan.plays.iter().flat_map(|play| &play.tasks).any(|task| !task.path.is_empty())
 }
 
 type SavedRow<'p> = (&'p PlannedTask, &'p Row);
 
-/// The results of a host by task. Several tasks may share a key, for instance the handlers of a role that is used twice.
+/// Returns a host's results by task. Several tasks may share a key, for example the handlers of a
+/// role that is used twice.
 fn rows<'p>(plan: &'p Plan, host: &str, by_path: bool) -> IndexMap<Key<'p>, Vec<SavedRow<'p>>> {
     let mut rows: IndexMap<Key<'p>, Vec<SavedRow<'p>>> = IndexMap::new();
     for play in &plan.plays {
@@ -64,8 +65,8 @@ fn rows<'p>(plan: &'p Plan, host: &str, by_path: bool) -> IndexMap<Key<'p>, Vec<
     rows
 }
 
-/// Returns the index of the planned result that matches `found`, preferring one with the same resources. The bool is true if that result
-/// covers only the known items of a loop whose others the plan did not know.
+/// Returns the index of the planned result that matches `found`, preferring one with the same
+/// resources. The bool is true if that result covers only the known items of a partly unknown loop.
 fn same<'p>(mut planned: impl Iterator<Item = &'p Row> + Clone, found: &Row) -> Option<(usize, bool)> {
     let names = |row: &Row| row.changes.iter().map(|change| (change.kind.clone(), change.name.clone())).collect::<Vec<_>>();
     let all = names(found);
@@ -78,7 +79,7 @@ fn same<'p>(mut planned: impl Iterator<Item = &'p Row> + Clone, found: &Row) -> 
     part.map(|at| (at, true)).or_else(|| open.or_else(|| planned.next().map(|_| 0)).map(|at| (at, false)))
 }
 
-/// The names of a host's plays by their numbers in the input.
+/// Returns the names of a host's plays, keyed by their position in the input.
 fn plays<'p>(plan: &'p Plan, host: &str) -> IndexMap<&'p str, &'p str> {
     let number = |play: &'p PlannedPlay| play.tasks.iter().find_map(|task| task.path.split_once('/')).map(|(number, _)| number);
     let own = plan.plays.iter().filter(|play| play.hosts.iter().any(|own| own == host));
@@ -88,18 +89,19 @@ fn plays<'p>(plan: &'p Plan, host: &str) -> IndexMap<&'p str, &'p str> {
 /// The rules for comparing two results.
 #[derive(Clone, Copy)]
 struct Rules {
-    /// True if every planned change has to be found.
+    /// True if every planned change must be found.
     all_needed: bool,
-    /// True if the texts of the plan are compared too. Whoever edits a plan can make it show anything.
+    /// True if the displayed text is compared too, because an edited plan could display anything.
     shown: bool,
-    /// True if the plan knew only a part of what the task changes: more may come beside it.
+    /// True if the plan knew only some of the task's changes, so additional changes are allowed.
     is_part: bool,
-    /// True if the saved plan comes from a release that was certain about values which are now known after apply. These are checked when
-    /// their task runs.
+    /// True if the saved plan is from a release that treated some values as known which are now
+    /// known only after apply. These are checked when their task runs.
     is_legacy: bool,
 }
 
-/// The differences between a saved and a new plan of a host. `resumes` says that a part of it may already have been done.
+/// Returns the differences between the saved and the new plan of a host. `resumes` is true if part
+/// of the plan may already have been applied.
 pub fn deviations(saved: &Plan, new: &Plan, host: &str, resumes: bool) -> Vec<Deviation> {
     Comparison { resumes, compares_text: true, is_legacy: false }.deviations(saved, new, host)
 }
@@ -119,12 +121,12 @@ impl Comparison {
     /// Returns the differences between the saved and the new plan of a host.
     pub(crate) fn deviations(self, saved: &Plan, new: &Plan, host: &str) -> Vec<Deviation> {
         let Comparison { resumes, compares_text, is_legacy } = self;
-        held_to(saved, new, host, Rules { all_needed: !resumes, shown: compares_text, is_part: false, is_legacy })
+        compare_host(saved, new, host, Rules { all_needed: !resumes, shown: compares_text, is_part: false, is_legacy })
     }
 }
 
 /// Compares a host's results in a new plan with the saved plan under `rules`, and returns the deviations.
-fn held_to(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Deviation> {
+fn compare_host(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Deviation> {
     let mut all = Vec::new();
     if rules.shown {
         let now = plays(new, host);
@@ -139,7 +141,7 @@ fn held_to(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Deviation>
         }));
     }
     let (mut open, mut undone) = (false, Vec::new());
-    for Pair { expected, found, is_part } in paired(saved, new, host) {
+    for Pair { expected, found, is_part } in pair_results(saved, new, host) {
         let rules = Rules { is_part, ..rules };
         open |= expected.is_some_and(|(task, row)| may_bring_tasks(task, row));
         let Some((task, _)) = found.or(expected) else { continue };
@@ -149,7 +151,7 @@ fn held_to(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Deviation>
         let silent = Row::silent();
         let found = found.map_or(&silent, |(_, row)| row);
         let expected = expected.map(|(_, row)| row);
-        if leads_elsewhere(expected, found) {
+        if is_unexpected_handled_failure(expected, found) {
             open = true;
             undone.extend(expected.iter().flat_map(|row| &row.changes));
         }
@@ -157,7 +159,7 @@ fn held_to(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Deviation>
             let reason = found.reason.clone().unwrap_or_default();
             all.push(deviation(host, task, task.module.clone(), "no failure".into(), reason));
         } else if rules.shown && expected.is_some_and(|row| row.failed) && !found.failed && found.says_anything() {
-            // A failure only shows its reason.
+            // For a failure, the plan shows only the reason.
             all.push(deviation(host, task, task.module.clone(), "a failure".into(), "something to do".into()));
         } else if !(open && expected.is_none()) {
             all.extend(
@@ -170,16 +172,17 @@ fn held_to(saved: &Plan, new: &Plan, host: &str, rules: Rules) -> Vec<Deviation>
     all
 }
 
-/// What a saved plan has of a task, and what was found.
+/// A task's saved result and its current result.
 struct Pair<'p> {
     expected: Option<SavedRow<'p>>,
     found: Option<SavedRow<'p>>,
-    /// True if the saved plan knew only a part of it.
+    /// True if the saved plan knew only part of the result.
     is_part: bool,
 }
 
-/// Pairs the results of two plans: first all of the saved one, then what only the new one has.
-fn paired<'p>(saved: &'p Plan, new: &'p Plan, host: &str) -> Vec<Pair<'p>> {
+/// Pairs up the results of two plans: first all saved results, then those that only the new plan
+/// has.
+fn pair_results<'p>(saved: &'p Plan, new: &'p Plan, host: &str) -> Vec<Pair<'p>> {
     let by_path = has_paths(saved);
     let (saved, mut new) = (rows(saved, host, by_path), rows(new, host, by_path));
     let mut pairs = Vec::new();
@@ -199,14 +202,15 @@ fn deviation(host: &str, task: &PlannedTask, what: String, expected: String, fou
     Deviation { host: host.into(), task: format!("{} ({})", task.name, task.place), what, expected, found }
 }
 
-/// Returns true for an include whose result the plan did not know, so that it could not tell which tasks follow.
+/// Returns true for an include whose result was unknown at plan time, so its tasks are not in the
+/// plan.
 fn may_bring_tasks(task: &PlannedTask, row: &Row) -> bool {
     row.is_unknown() && crate::playbook::short_name(&task.module).starts_with("include")
 }
 
-/// Returns true if a task failed and was rescued or ignored although the plan did not expect that, so that tasks may follow that are in no
-/// plan.
-fn leads_elsewhere(expected: Option<&Row>, found: &Row) -> bool {
+/// Returns true if a task unexpectedly failed and was rescued or ignored, so tasks that are not in
+/// the plan may follow.
+fn is_unexpected_handled_failure(expected: Option<&Row>, found: &Row) -> bool {
     found.is_forgiven() && !expected.is_some_and(Row::is_forgiven)
 }
 
@@ -215,7 +219,7 @@ fn header_difference(planned: &PlannedTask, now: &PlannedTask) -> Option<(&'stat
     if planned.module != now.module {
         return Some(("the module", planned.module.clone(), now.module.clone()));
     }
-    // The name may have a variable, which differs between hosts.
+    // The name may contain a variable that differs between hosts.
     let is_one = planned.hosts.len() == 1 && now.hosts.len() == 1;
     (is_one && planned.name != now.name).then(|| ("the task's name", planned.name.clone(), now.name.clone()))
 }
@@ -237,7 +241,7 @@ fn differences(expected: Option<&Row>, found: &Row, rules: Rules, undone: &[&Pla
         return vec![("what the task depends on".into(), "known".into(), format!("{reason} (known after apply)"))];
     }
     let mut all = Vec::new();
-    // In a queue, because the changes mostly come in the same order.
+    // Use a queue, because the changes are usually in the same order.
     let mut left: VecDeque<&PlannedChange> = found.changes.iter().collect();
     // A newer version may depend on other packages.
     let others_may_come = planned.iter().any(is_open_package) && found.changes.iter().any(is_package_to_come);
@@ -263,13 +267,14 @@ fn differences(expected: Option<&Row>, found: &Row, rules: Rules, undone: &[&Pla
     all
 }
 
-/// Returns the index of the found change that belongs to a planned one.
+/// Returns the index of the found change that corresponds to a planned one.
 fn matching(planned: &PlannedChange, found: &VecDeque<&PlannedChange>) -> Option<usize> {
     let is_same = |other: &PlannedChange| (&planned.kind, &planned.name) == (&other.kind, &other.name);
     if !is_open(planned) || planned.fields.is_empty() {
         return found.iter().position(|other| is_same(other));
     }
-    // Of several changes of a unit some may not be needed. For a file to be removed, its old content was unknown.
+    // Some of a unit's changes may not be needed. For a file to be removed, the old content was
+    // unknown.
     let shares = |other: &PlannedChange| other.fields.iter().any(|field| planned.fields.iter().any(|own| own.name == field.name));
     let goes = |other: &PlannedChange| {
         let go = planned.action == Action::Delete && other.action == Action::Delete;
@@ -283,13 +288,15 @@ fn is_path(kind: &str) -> bool {
     matches!(kind, "file" | "directory" | "link")
 }
 
-/// Returns true if a directory was created for a file whose package was to bring both.
+/// Returns true if `found` creates a parent directory of a planned file, where a package was
+/// expected to provide both.
 fn stands_in(planned: &PlannedChange, found: &PlannedChange) -> bool {
     let makes = found.action == Action::Create && found.kind == "directory" && is_path(&planned.kind);
     makes && is_open(planned) && planned.name != found.name && Path::new(&planned.name).starts_with(&found.name)
 }
 
-/// Returns true if `found` only sets mode, owner or group below a directory whose content the change `planned` could not know.
+/// Returns true if `found` only sets the mode, owner or group under a directory whose contents were
+/// unknown to `planned`.
 fn reaches(planned: &PlannedChange, found: &PlannedChange) -> bool {
     let is_below = planned.fields.iter().any(|field| field.name == BELOW) && Path::new(&found.name).starts_with(&planned.name);
     let only_attributes = || found.fields.iter().all(|field| matches!(field.name.as_str(), "mode" | "owner" | "group"));
@@ -317,20 +324,20 @@ fn told(change: &PlannedChange) -> String {
     if change.action == Action::Update && !names.is_empty() { format!("{verb} ({})", names.join(", ")) } else { verb.into() }
 }
 
-/// Returns true for a package of which only apply knows the version.
+/// Returns true for a package whose version is known only after apply.
 fn is_open_package(change: &PlannedChange) -> bool {
     let is_open = |field: &PlannedField| is_open_version(&change.kind, &field.name, &field.after) || is_unknown(&field.after);
     is_package_to_come(change) && change.fields.iter().any(|field| field.name == "version" && is_open(field))
 }
 
-/// Whether a plan says of a value that only apply will know it.
+/// Returns true if a value is the "known after apply" placeholder.
 fn is_unknown(value: &Value) -> bool {
     value.to_json() == Value::unknown("").to_json()
 }
 
 /// Returns true if a package's version is now "the planned version or newer", because the host's package lists have gone stale. The exact
 /// version is checked against the plan once they are refreshed.
-fn may_come_to(planned: &PlannedField, now: &PlannedField) -> bool {
+fn is_planned_version_or_newer(planned: &PlannedField, now: &PlannedField) -> bool {
     let oldest = now.after.as_str().and_then(|version| version.strip_suffix(OR_NEWER));
     oldest.is_some() && oldest == planned.after.as_str()
 }
@@ -341,7 +348,7 @@ fn starts_instead_of_restarting(planned: &PlannedField, now: &PlannedField) -> b
     restarts && is_open_field(planned) && now.after.as_str() == Some("started")
 }
 
-/// Returns true for a change of a package other than its removal.
+/// Returns true for any package change other than a removal.
 fn is_package_to_come(change: &PlannedChange) -> bool {
     change.kind == "package" && change.action != Action::Delete
 }
@@ -385,17 +392,17 @@ fn fields(planned: &PlannedChange, found: &PlannedChange, rules: Rules) -> Vec<(
             continue;
         }
         if field.partial.is_some() && other.partial != field.partial {
-            if !holds_part(field, other) {
+            if !matches_known_part(field, other) {
                 all.push((format!("{} to be", name(&field.name)), "the text that is shown".into(), "another text".into()));
             }
             continue;
         }
-        if planned.kind == "package" && may_come_to(field, other) || starts_instead_of_restarting(field, other) {
+        if planned.kind == "package" && is_planned_version_or_newer(field, other) || starts_instead_of_restarting(field, other) {
             continue;
         }
         let shows = || ("as shown".to_owned(), "not what would be done: somebody changed the plan".to_owned());
         let (Some(seal), Some(now)) = (&field.seal, &other.seal) else {
-            if rules.shown && (field.seal.is_some() != other.seal.is_some() || !is_shown_alike(field, other)) {
+            if rules.shown && (field.seal.is_some() != other.seal.is_some() || !is_displayed_correctly(field, other)) {
                 all.push((name(&field.name), shows().0, shows().1));
             }
             continue;
@@ -403,11 +410,11 @@ fn fields(planned: &PlannedChange, found: &PlannedChange, rules: Rules) -> Vec<(
         if seal.after.is_some() && !seal.comes_to(now) {
             let found = staleness::text(field, other, Common::Before).unwrap_or_else(|| value(other, &other.after));
             all.push((format!("{} to be", name(&field.name)), value(field, &field.after), found));
-        } else if rules.shown && !is_open_version(&planned.kind, &field.name, &field.after) && !is_shown_alike(field, other) {
+        } else if rules.shown && !is_open_version(&planned.kind, &field.name, &field.after) && !is_displayed_correctly(field, other) {
             all.push((name(&field.name), shows().0, shows().1));
         }
     }
-    // A new resource has attributes that nobody declares.
+    // A new resource has attributes that no task declares.
     let is_made = is_open(planned) && found.action == Action::Create;
     let comes_along = |f: &&PlannedField| is_made && matches!(f.name.as_str(), "state" | "mode" | "owner" | "group");
     let was_not_recorded = |f: &&PlannedField| rules.is_legacy && f.name == ARGUMENTS_FIELD;
@@ -416,8 +423,9 @@ fn fields(planned: &PlannedChange, found: &PlannedChange, rules: Rules) -> Vec<(
     all
 }
 
-/// Returns true if a plan shows an attribute as it is now. Unknown parts have to be marked as such.
-fn is_shown_alike(planned: &PlannedField, now: &PlannedField) -> bool {
+/// Returns true if the plan displays an attribute as it is now. Unknown parts must be marked as
+/// such.
+fn is_displayed_correctly(planned: &PlannedField, now: &PlannedField) -> bool {
     let (before, after) = planned.seal.as_ref().map_or((true, true), |seal| (seal.before.is_some(), seal.after.is_some()));
     let alike = |known: bool, planned: &Value, now: &Value| {
         let (planned, now) = (planned.to_json(), now.to_json());
@@ -426,7 +434,8 @@ fn is_shown_alike(planned: &PlannedField, now: &PlannedField) -> bool {
     match (&planned.diff, &now.diff) {
         (None, None) => alike(before, &planned.before, &now.before) && alike(after, &planned.after, &now.after),
         (Some(planned), Some(now)) if before => planned == now,
-        // If nothing was known before, the whole text was shown, and it contains every line that is found now.
+        // If the old content was unknown, the plan showed the whole text, which must contain every
+        // line found now.
         (Some(planned), Some(now)) => {
             let planned = lines_after(planned);
             lines_after(now).iter().all(|(number, line)| planned.get(number) == Some(line))
@@ -436,8 +445,9 @@ fn is_shown_alike(planned: &PlannedField, now: &PlannedField) -> bool {
     }
 }
 
-/// Returns true if the current text agrees with the part of it that the plan showed. What neither shows does not count against it.
-fn holds_part(planned: &PlannedField, now: &PlannedField) -> bool {
+/// Returns true if the current text matches the part that the plan showed. Content that neither
+/// side shows is ignored.
+fn matches_known_part(planned: &PlannedField, now: &PlannedField) -> bool {
     match (&planned.diff, &now.diff, planned.partial) {
         (Some(planned), Some(now), Some(Partial::Gaps)) => part::fills_all(planned, now),
         (Some(planned), Some(now), _) => part::has_only(planned, now),
@@ -449,7 +459,7 @@ fn holds_part(planned: &PlannedField, now: &PlannedField) -> bool {
     }
 }
 
-/// The lines of the new text that a unified diff shows, by their numbers.
+/// Returns the lines of the new text that appear in a unified diff, by line number.
 fn lines_after(diff: &str) -> HashMap<usize, &str> {
     let mut number = 0;
     let mut lines = HashMap::new();

@@ -1,4 +1,5 @@
-//! Finds tasks that undo each other: one writes a file and a later one edits it, so that both change it at every apply.
+//! Finds tasks that undo each other: one writes a file and a later one edits it, so both change it
+//! on every apply.
 
 use crate::error::Diagnostic;
 use crate::event::{TaskName, TaskResult};
@@ -8,11 +9,11 @@ use modules::value::Value;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
-/// The changes of files on the hosts of a play.
+/// The file changes on a play's hosts.
 #[derive(Default)]
 pub(super) struct FileEdits(IndexMap<(String, String), Vec<FileEdit>>);
 
-/// The change of a file by one task, with its texts as hashes.
+/// One task's change to a file, with hashes of the old and new content.
 struct FileEdit {
     task: Arc<TaskName>,
     before: u64,
@@ -20,7 +21,7 @@ struct FileEdit {
 }
 
 impl FileEdits {
-    /// Notes the changes of a task on a host.
+    /// Records a task's changes on a host.
     pub(super) fn note(&mut self, task: &Arc<TaskName>, host: &str, result: &TaskResult) {
         for change in result.changes.iter().filter(|change| change.action == Action::Update) {
             if let Some((before, after)) = content_hashes(change) {
@@ -29,7 +30,8 @@ impl FileEdits {
         }
     }
 
-    /// Returns a warning for each file whose edits by different tasks cancel out, so that it changes at every apply.
+    /// Returns a warning for each file whose edits by different tasks cancel out, so that it
+    /// changes on every apply.
     pub(super) fn warnings(&self) -> Vec<Diagnostic> {
         let mut told = IndexSet::new();
         for ((_, path), turns) in &self.0 {
@@ -49,7 +51,8 @@ impl FileEdits {
     }
 }
 
-/// Returns hashes of a file's content before and after a change; `None` if the change has no content, or it is redacted or no text.
+/// Returns hashes of a file's content before and after a change. Returns `None` if the change has
+/// no content, or the content is redacted or not text.
 fn content_hashes(change: &Change) -> Option<(u64, u64)> {
     let field = change.fields.iter().find(|field| field.name == "content")?;
     let number = |value: &Value| {

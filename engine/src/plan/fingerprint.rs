@@ -1,7 +1,8 @@
-//! Fingerprints: they tell whether a value is the same without showing it.
+//! Fingerprints allow values to be compared without revealing them.
 //!
-//! A fingerprint is a keyed hash, and each saved plan has its own key. Whoever has the plan has the key, and could guess simple values.
-//! Therefore secrets are hashed slowly, like passwords.
+//! A fingerprint is a keyed hash, and each saved plan has its own key. Anyone who has the plan has
+//! the key and could guess simple values, so secrets are hashed with a slow function, like
+//! passwords.
 
 pub use crate::event::Fingerprint;
 use crate::source::place;
@@ -13,11 +14,11 @@ use std::collections::HashMap;
 use std::num::NonZeroU32;
 use std::sync::{Arc, Mutex, OnceLock};
 
-// Earlier names of these types, for programs that use them.
+// Old names of these types, kept for external users.
 pub use self::{Fingerprint as Seal, Fingerprinter as Sealer};
 
-/// The rounds of PBKDF2-HMAC-SHA256 for secrets.
-const ROUNDS: NonZeroU32 = NonZeroU32::new(100_000).expect("more than none");
+/// The number of PBKDF2-HMAC-SHA256 rounds for secrets.
+const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(100_000).expect("more than none");
 
 impl Fingerprint {
     /// Returns true if both fingerprints have the same new value, apart from the path of the repository's clone.
@@ -26,25 +27,27 @@ impl Fingerprint {
     }
 }
 
-/// Returns true if an attribute is a package version of the form "this or newer", so that only apply knows the exact one.
+/// Returns true if an attribute is a package version of the form "this or newer", so the exact
+/// version is known only after apply.
 pub(super) fn is_open_version(kind: &str, field: &str, after: &Value) -> bool {
     kind == "package" && field == "version" && after.as_str().is_some_and(|version| version.ends_with(OR_NEWER))
 }
 
-/// Makes fingerprints with the key of one plan.
+/// Computes fingerprints with one plan's key.
 #[derive(Debug)]
 pub struct Fingerprinter {
     key: String,
-    /// The folder of the clone. Values that contain it differ in every clone.
+    /// The clone's root directory. Values that contain it differ between clones.
     root: Option<String>,
-    /// False if the fingerprints never leave the run, so that nobody can use them to guess secrets.
+    /// False if the fingerprints never leave the run, so they cannot be used to guess secrets.
     is_stored: bool,
-    /// Fingerprints of secrets that were already made. They are slow on purpose, and many hosts share the same secrets.
+    /// Cached fingerprints of secrets. They are deliberately slow to compute, and many hosts share
+    /// the same secrets.
     stretched: Mutex<HashMap<Vec<u8>, Arc<OnceLock<String>>>>,
 }
 
 impl Fingerprinter {
-    /// Uses the key of a saved plan.
+    /// Creates a fingerprinter with the key of a saved plan.
     pub fn new(key: impl Into<String>) -> Fingerprinter {
         Fingerprinter { key: key.into(), root: None, is_stored: true, stretched: Mutex::default() }
     }
@@ -58,7 +61,8 @@ impl Fingerprinter {
         &self.key
     }
 
-    /// Sets the root folder of the repository's clone, so that values that contain it also get a fingerprint that holds in other clones.
+    /// Sets the root directory of the repository clone, so that values that contain it also get a
+    /// fingerprint that is valid in other clones.
     #[must_use]
     pub fn in_clone(self, root: Option<String>) -> Fingerprinter {
         Fingerprinter { root, ..self }
@@ -67,7 +71,7 @@ impl Fingerprinter {
     /// Returns the fingerprints of the attributes of each change. With `hidden`, all values are hashed as secrets.
     pub fn seals(&self, changes: &[Change], hidden: bool) -> Vec<Vec<Fingerprint>> {
         let known = |value: &Value| value.first_unknown().is_none().then(|| self.seal(value, hidden));
-        // A text with the folder of this clone would have another one elsewhere.
+        // A string that contains this clone's directory would differ in another clone.
         let anywhere = |value: &Value| {
             let (root, text) = (self.root.as_deref()?, value.revealed());
             let moved = place::moved(text.as_str()?, root, place::HERE);
@@ -94,13 +98,14 @@ impl Fingerprinter {
         }
     }
 
-    /// Returns the fingerprint of a secret, in hex: PBKDF2, which is slow on purpose and therefore cached.
+    /// Returns the fingerprint of a secret in hex. Uses PBKDF2, which is deliberately slow, so the
+    /// result is cached.
     pub fn secret(&self, bytes: Vec<u8>) -> String {
         // Hosts with different secrets do not wait for each other.
         let seal = crate::vars::lock(&self.stretched).entry(bytes.clone()).or_default().clone();
         let stretch = || {
             let mut out = [0; FINGERPRINT_BYTES];
-            pbkdf2::derive(PBKDF2_HMAC_SHA256, ROUNDS, self.key.as_bytes(), &bytes, &mut out);
+            pbkdf2::derive(PBKDF2_HMAC_SHA256, PBKDF2_ROUNDS, self.key.as_bytes(), &bytes, &mut out);
             hex(&out)
         };
         seal.get_or_init(stretch).clone()

@@ -1,19 +1,21 @@
-//! Whether a text is the one of which a plan shows a part: the lines that a task makes sure of, or all of it but some values.
+//! Matches a text against the part that a plan shows: either the lines that a task ensures, or
+//! everything except some values.
 
 use crate::vault::COVER;
 use modules::value::GAP;
 use std::collections::HashSet;
 
-/// A text with gaps, as what stands between them. A gap that has lines of its own may also come to none.
-struct Gapped<'t> {
+/// A text with placeholders, stored as the literal parts between them. A placeholder on its own
+/// line may also match no lines.
+struct TextPattern<'t> {
     first: &'t str,
-    /// What follows each gap, and whether that begins a line.
+    /// The literal part after each placeholder, and whether it starts a line.
     rest: Vec<(&'t str, bool)>,
 }
 
-impl<'t> Gapped<'t> {
+impl<'t> TextPattern<'t> {
     /// Splits a text that a plan shows at its placeholders for unknown and redacted values.
-    fn read(shown: &'t str) -> Gapped<'t> {
+    fn read(shown: &'t str) -> TextPattern<'t> {
         let mut parts = Vec::new();
         let mut left = shown;
         while let Some((at, mark)) = [GAP, COVER].into_iter().filter_map(|mark| Some((left.find(mark)?, mark))).min() {
@@ -24,22 +26,23 @@ impl<'t> Gapped<'t> {
         let first = parts.remove(0);
         let mut before = Some(first);
         let rest = parts.into_iter().map(|part| {
-            // Only blanks stand before it in its line.
+            // True if the placeholder is preceded only by whitespace on its line.
             let is_alone = before.is_some_and(|text| text.rsplit('\n').next().unwrap_or_default().trim().is_empty());
             let own_lines = part.strip_prefix('\n').filter(|_| is_alone);
             before = Some(part).filter(|part| part.contains('\n'));
             own_lines.map_or((part, false), |part| (part, true))
         });
-        Gapped { first, rest: rest.collect() }
+        TextPattern { first, rest: rest.collect() }
     }
 }
 
-/// Returns true if `text` matches `shown`, in which each placeholder for an unknown or redacted value stands for any text.
+/// Returns true if `text` matches `shown`, in which each placeholder for an unknown or redacted
+/// value matches any text.
 pub(super) fn fills(shown: &str, text: &str) -> bool {
-    let Gapped { first, rest } = Gapped::read(shown);
+    let TextPattern { first, rest } = TextPattern::read(shown);
     let Some((last, between)) = rest.split_last() else { return shown == text };
     let Some(mut left) = text.strip_prefix(first) else { return false };
-    // Whether a part may stand there: one that begins a line has only blanks before it.
+    // A part that starts a line may be preceded only by whitespace.
     let may_stand = |left: &str, at: usize, begins: bool| !begins || left[..at].rsplit('\n').next().unwrap_or_default().trim().is_empty();
     for (part, begins) in between {
         let Some((at, _)) = left.match_indices(part).find(|(at, _)| may_stand(left, *at, *begins)) else { return false };
@@ -48,11 +51,11 @@ pub(super) fn fills(shown: &str, text: &str) -> bool {
     left.ends_with(last.0) && may_stand(left, left.len() - last.0.len(), last.1)
 }
 
-/// Returns true if the diff `now` gives the same text as the diff `planned`, with any values for the placeholders, and changes no lines
-/// outside the planned hunks.
+/// Returns true if the diff `now` produces the same text as the diff `planned`, with any values for
+/// the placeholders, and changes no lines outside the planned hunks.
 pub(super) fn fills_all(planned: &str, now: &str) -> bool {
     if planned.starts_with("@@ -0,0 ") && !now.starts_with("@@ -0,0 ") {
-        // Nobody knew what was there: all that is shown of the text now is part of what the plan shows.
+        // The old content was unknown, so everything shown now must be part of what the plan shows.
         let all: Vec<&str> = hunks(planned).into_iter().flat_map(|hunk| hunk.new).collect();
         return hunks(now).iter().all(|hunk| is_part(&all, &hunk.new));
     }
@@ -72,7 +75,8 @@ pub(super) fn fills_all(planned: &str, now: &str) -> bool {
     is_right && changes.is_empty()
 }
 
-/// Returns true if `lines` match a consecutive run of the lines `shown`, whose placeholders stand for any text.
+/// Returns true if `lines` match a consecutive run of the lines `shown`, whose placeholders match
+/// any text.
 fn is_part(shown: &[&str], lines: &[&str]) -> bool {
     let (Some(first), Some(last)) = (lines.first(), lines.last()) else { return true };
     let places = |line: &str| shown.iter().enumerate().filter(move |(_, shown)| fills(shown, line)).map(|(at, _)| at).collect::<Vec<_>>();
@@ -80,7 +84,7 @@ fn is_part(shown: &[&str], lines: &[&str]) -> bool {
     starts.iter().any(|from| ends.iter().any(|to| from <= to && fills(&shown[*from..=*to].concat(), &text)))
 }
 
-/// What a hunk of a diff shows: lines before and after, and how many stand before them in the old text.
+/// A diff hunk: its old and new lines, and the number of lines before it in the old text.
 #[derive(Default)]
 struct Hunk<'d> {
     from: usize,
@@ -88,7 +92,7 @@ struct Hunk<'d> {
     new: Vec<&'d str>,
 }
 
-/// Lines that take the place of others, which stand after so many in the old text.
+/// New lines that replace `gone` old lines, starting after the first `from` lines of the old text.
 struct LineChange<'d> {
     from: usize,
     gone: usize,
@@ -99,7 +103,7 @@ struct LineChange<'d> {
 fn lines_before(header: &str) -> Option<usize> {
     let range = header.strip_prefix("@@ -")?.split(' ').next()?;
     let (from, count) = range.split_once(',').unwrap_or((range, "1"));
-    // For no lines, the one before is named.
+    // An empty range gives the number of the preceding line.
     let from: usize = from.parse().ok()?;
     Some(if count == "0" { from } else { from.saturating_sub(1) })
 }
@@ -148,8 +152,8 @@ fn changes(diff: &str) -> Vec<LineChange<'_>> {
     changes
 }
 
-/// Returns true if every line that the diff `now` adds is shown in the diff `planned`. Blank lines may come between, and words of a
-/// replaced line may stay in it.
+/// Returns true if every line that the diff `now` adds is shown in the diff `planned`. Extra blank
+/// lines are allowed, and a replaced line may keep some of its words.
 pub(super) fn has_only(planned: &str, now: &str) -> bool {
     let shown: Vec<&str> = planned.lines().filter_map(|line| line.strip_prefix(['+', ' '])).collect();
     let known: HashSet<&str> = shown.iter().copied().collect();
@@ -163,7 +167,8 @@ pub(super) fn has_only(planned: &str, now: &str) -> bool {
     let lines: Vec<Option<&str>> = now.lines().map(|line| line.strip_prefix('+')).collect();
     lines.split(Option::is_none).all(|new| {
         let new: Vec<&str> = new.iter().copied().flatten().collect();
-        // Whether all is as shown from a line on; a value may have several lines.
+        // `fits[n]` is true if all lines from `n` onwards match the plan. A value may span several
+        // lines.
         let mut fits = vec![true; new.len() + 1];
         for at in (0..new.len()).rev() {
             let mut ends = (at + 1..=new.len()).filter(|end| fits[*end]);
@@ -215,7 +220,8 @@ mod tests {
         assert!(!fits(&old.replace('5', "six = 5").replace('7', "seven")));
         assert!(!fits(&old.replace('5', "five = 5").replace('7', "eight")));
         assert!(!fits(&old.replace('5', "five = 5").replace('7', "seven").replace('1', "one")));
-        // What a loop makes: more lines, some of which were there, and some further down that change.
+        // Typical output of a template loop: more lines, some of which already existed, and changes
+        // further down.
         let servers = "1\n2\n3\ns 1\ns 2\ns 3\ns 4\ns 5\ns 6\ns 7\ns 8\ns 9\nend\n";
         let planned = unified(servers, "1\n2\n3\n(known after apply)\nend\nmore\n");
         let fits = |new: &str| fills_all(&planned, &unified(servers, new));

@@ -1,4 +1,4 @@
-//! Makes a plan from the events of a run.
+//! Builds a plan from the events of a run.
 
 use super::conflicts::FileEdits;
 use super::unreported::{Unreported, UnreportedLog};
@@ -12,21 +12,21 @@ use modules::fast::HashMap;
 use modules::value::Value;
 use std::sync::Mutex;
 
-/// The name of the play for what is no longer declared.
+/// The name of the pseudo-play for resources that are no longer declared.
 pub(super) const UNDECLARED: &str = "no longer declared";
 
-/// An observer that makes a plan from the events of a run.
+/// An observer that builds a plan from the events of a run.
 #[derive(Default)]
 pub struct Recorder(Mutex<Recording>);
 
 #[derive(Default)]
 struct Recording {
     plan: Plan,
-    /// The positions of the current play's tasks, by the numbers of their steps.
+    /// The positions of the current play's tasks, by step ID.
     tasks: HashMap<u32, usize>,
-    /// The positions of those that hold the rest of a loop of which a part is certain.
+    /// The positions of the entries that hold the unknown remainder of a partly known loop.
     open_parts: HashMap<u32, usize>,
-    /// The items so far of loops that go on, by step and host.
+    /// The finished items of running loops, by step and host.
     items: HashMap<(u32, String), Vec<Item>>,
     contests: FileEdits,
     unreported: UnreportedLog,
@@ -34,14 +34,14 @@ struct Recording {
 
 /// One item of a loop.
 struct Item {
-    /// How many changes it has.
+    /// The number of changes.
     changes: usize,
-    /// True if only apply will know them.
+    /// True if the changes are known only after apply.
     is_open: bool,
 }
 
 impl Recording {
-    /// Begins a play.
+    /// Starts a new play.
     fn start(&mut self, play: PlannedPlay) {
         self.tasks.clear();
         self.open_parts.clear();
@@ -60,12 +60,13 @@ impl Recording {
         }
     }
 
-    /// Records a task's result on a host. If only some items of a loop are known, the unknown ones become a task of their own after it.
+    /// Records a task's result on a host. If only some loop items are known, the unknown ones
+    /// become a separate task after it.
     fn add(&mut self, task: &TaskName, host: &str, result: &TaskResult) {
         let items = if result.looped { self.items.remove(&(task.id, host.to_owned())) } else { None };
         let Some((play, at)) = self.plan.plays.last_mut().zip(self.tasks.get(&task.id).copied()) else { return };
         let mut row = Row::of(result);
-        if let Some(certain) = items.and_then(|items| take_certain(&mut row, &items)) {
+        if let Some(certain) = items.and_then(|items| take_known_changes(&mut row, &items)) {
             let open = self.open_parts.get(&task.id).copied().unwrap_or_else(|| {
                 play.tasks.insert(at + 1, PlannedTask::of(task));
                 self.tasks.values_mut().chain(self.open_parts.values_mut()).filter(|other| **other > at).for_each(|other| *other += 1);
@@ -78,8 +79,9 @@ impl Recording {
     }
 }
 
-/// Takes the changes of the certain items out of the result of a loop that is not known in full; `None` if there are none.
-fn take_certain(row: &mut Row, items: &[Item]) -> Option<Row> {
+/// Removes and returns the changes of the known items from the result of a partly unknown loop.
+/// Returns `None` if there are none.
+fn take_known_changes(row: &mut Row, items: &[Item]) -> Option<Row> {
     let all: usize = items.iter().map(|item| item.changes).sum();
     if !row.is_unknown() || all != row.changes.len() || !items.iter().any(|item| !item.is_open && item.changes > 0) {
         return None;
@@ -95,12 +97,13 @@ fn take_certain(row: &mut Row, items: &[Item]) -> Option<Row> {
 }
 
 impl Recorder {
-    /// What has been recorded.
+    /// Returns a copy of the plan recorded so far.
     pub fn plan(&self) -> Plan {
         lock(&self.0).plan.clone()
     }
 
-    /// Takes the recorded plan once the run is over. Nothing stays recorded, since the plan of a large folder is large itself.
+    /// Takes the recorded plan once the run has finished. This avoids a copy, because the plan for
+    /// a large directory is itself large.
     pub fn take_plan(&self) -> Plan {
         std::mem::take(&mut lock(&self.0).plan)
     }
@@ -117,7 +120,7 @@ impl Recorder {
 }
 
 impl Observer for Recorder {
-    /// Returns false: a plan keeps changes and errors, but not what tasks return.
+    /// Returns false, because a plan stores changes and errors but not return values.
     fn is_curious(&self) -> bool {
         false
     }
@@ -162,7 +165,7 @@ impl PlannedTask {
 }
 
 impl Row {
-    /// The result of a task as a plan stores it.
+    /// Converts a task's result to the form stored in a plan.
     pub(crate) fn of(result: &TaskResult) -> Row {
         let reason = result.reason();
         let mut row = Row {
@@ -201,7 +204,8 @@ impl PlannedChange {
 }
 
 impl PlannedField {
-    /// Converts a changed attribute for a plan, with secrets redacted. A text of several lines is stored only as a diff.
+    /// Converts a changed attribute for a plan, with secrets redacted. A multi-line value is stored
+    /// only as a diff.
     fn of(field: &Field) -> PlannedField {
         let diff = differs(field);
         let keep = |value: &Value| match value {
@@ -222,8 +226,8 @@ impl PlannedField {
     }
 }
 
-/// Returns the unified diff of an attribute's text; `None` if the values are no texts, are single lines or are equal, or if the new one is
-/// unknown.
+/// Returns the unified diff of an attribute. Returns `None` if the values are not strings, are
+/// single lines or are equal, or if the new value is unknown.
 pub fn differs(field: &Field) -> Option<String> {
     let text = |v: &Value| match v {
         Value::Null | Value::Unknown(_) => Some(String::new()),
@@ -235,11 +239,11 @@ pub fn differs(field: &Field) -> Option<String> {
         return None;
     }
     let (before, after) = (text(&field.before)?, text(&field.after)?);
-    // Of a secret, what may be shown may be all the same.
+    // The redacted forms of two different secrets may be equal.
     if !before.contains('\n') && !after.contains('\n') || before == after {
         return None;
     }
-    // Nobody knows where the lines will stand.
+    // The position of the lines in the file is unknown.
     if field.partial == Some(Partial::Lines) {
         return Some(after.split_inclusive('\n').map(|line| format!("+{line}")).collect());
     }

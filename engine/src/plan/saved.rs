@@ -1,4 +1,4 @@
-//! Saved plans: JSON in the format `engine-plan`, without secrets and without whole texts.
+//! Saved plans: JSON in the `engine-plan` format, without secrets or full file contents.
 
 use super::unreported::Unreported;
 use super::{Plan, PlannedChange, PlannedField, Totals};
@@ -13,7 +13,7 @@ use sha2::{Digest, Sha256};
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
-/// What the field `format` says.
+/// The value of the `format` field.
 pub const FORMAT: &str = "engine-plan";
 /// Version of the format.
 pub const VERSION: u32 = 1;
@@ -25,34 +25,35 @@ pub struct Saved {
     pub format: String,
     /// [`VERSION`].
     pub version: u32,
-    /// Version of the program that made it.
+    /// The version of `engine` that created the plan.
     pub program: String,
-    /// When it was made: RFC 3339, UTC.
+    /// The creation time, in RFC 3339 and UTC.
     pub made: String,
-    /// When it was applied; a plan is applied once.
+    /// When the plan was applied. A plan can be applied only once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub applied: Option<String>,
-    /// Who applied it.
+    /// The user who applied the plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub applied_by: Option<String>,
-    /// The key of its fingerprints.
+    /// The key for the plan's fingerprints.
     pub key: String,
-    /// What was asked for.
+    /// The options that the plan was created with.
     pub command: Command,
     /// Every file that was read, with its SHA-256.
     pub inputs: Inputs,
-    /// How much it would do.
+    /// The summary counts.
     pub totals: Totals,
-    /// What it would do.
+    /// The planned changes.
     #[serde(flatten)]
     pub plan: Plan,
-    /// The SHA-256 of everything above, as it stands in the file. Plans of earlier versions have none. It reveals damage and careless
-    /// edits. Somebody with bad intentions can compute it, so an apply also compares what is shown with what it finds.
+    /// The SHA-256 of all the fields above, as serialized in the file. Plans from earlier versions
+    /// have none. It detects corruption and accidental edits. An attacker can recompute it, so an
+    /// apply also compares what the plan shows with the current state.
     #[serde(default, skip_serializing)]
     pub digest: Option<String>,
 }
 
-/// A plan as it stands in a file.
+/// The on-disk form of a plan.
 #[derive(Serialize)]
 struct File<'a> {
     #[serde(flatten)]
@@ -62,13 +63,14 @@ struct File<'a> {
     extras: &'a Extras,
 }
 
-/// The fields of a plan file that the released struct [`Saved`] cannot hold.
+/// The fields of a plan file that cannot be added to the published struct [`Saved`].
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Extras {
-    /// What tasks do without reporting a change. `None` in plans of releases that did not list this, and were certain about more values.
+    /// The actions that tasks perform without reporting a change. `None` in plans from releases
+    /// that did not list them, which also treated more values as known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) unreported: Option<Vec<Unreported>>,
-    /// True if the plan was applied in full, on every host that it is for.
+    /// True if the plan was applied in full on all its hosts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) whole: bool,
     #[serde(flatten)]
@@ -106,7 +108,7 @@ impl Extras {
     }
 }
 
-/// The options that a plan was made with. Passwords are not among them.
+/// The options that a plan was created with, excluding passwords.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Command {
@@ -115,7 +117,7 @@ pub struct Command {
     /// `-l`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limit: Option<String>,
-    /// `--target`, each.
+    /// Each `--target` value.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub target: Vec<String>,
     /// Playbooks, in order.
@@ -135,7 +137,7 @@ pub struct Command {
     /// `--sensitive`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub sensitive: Vec<String>,
-    /// `-e`, each.
+    /// Each `-e` value.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub extra_vars: Vec<Extra>,
     /// `--project`.
@@ -165,15 +167,17 @@ pub struct Command {
     /// `-c`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub connection: Option<String>,
-    /// The folder of the clone in which it was made. Plans of version 0.1.0 have none.
+    /// The root directory of the clone in which the plan was created. Plans from version 0.1.0 have
+    /// none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub root: Option<String>,
-    /// The folder within the clone in which it was made, if it is not the top: paths are relative to it.
+    /// The working directory within the clone, if it is not the root. Paths are relative to it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub folder: Option<PathBuf>,
 }
 
-/// Extra variables. A file is stored by name, and others as a fingerprint, because they may be secret.
+/// Extra variables. A file is stored by name. Inline values are stored as a fingerprint, because
+/// they may be secret.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Extra {
@@ -182,7 +186,7 @@ pub enum Extra {
         /// The option as given.
         file: String,
     },
-    /// Written on the command line.
+    /// Variables given inline on the command line.
     Sealed {
         /// The variables' names.
         names: Vec<String>,
@@ -191,7 +195,7 @@ pub enum Extra {
     },
 }
 
-/// The time in RFC 3339, UTC.
+/// Returns the current time in RFC 3339, UTC.
 pub fn now() -> String {
     at(std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default())
 }
@@ -203,14 +207,14 @@ pub(super) fn at(since: std::time::Duration) -> String {
     format!("{}Z", seconds.replace(' ', "T"))
 }
 
-/// Returns true if a file is a saved plan. A playbook is a list instead.
+/// Returns true if a file is a saved plan rather than a playbook, which is a list.
 pub fn is_saved(path: &Path) -> bool {
     #[derive(Deserialize)]
     struct Head {
         format: String,
     }
     let Ok(bytes) = std::fs::read(path) else { return false };
-    // A truncated plan still counts as one, because a reader of playbooks could not explain it.
+    // Treat a truncated plan as a plan, because the playbook parser would give a confusing error.
     serde_json::from_slice::<Head>(&bytes).is_ok_and(|head| head.format == FORMAT) || begins_as_saved(&bytes)
 }
 
@@ -219,7 +223,7 @@ fn begins_as_saved(bytes: &[u8]) -> bool {
     start.starts_with(&format!("{{\"format\":\"{FORMAT}\""))
 }
 
-/// Writes the text of a plan to a file that only its owner can read.
+/// Writes a serialized plan to a file that only its owner can read.
 fn written(path: &Path, text: &str) -> Result<()> {
     private(path, text.as_bytes())
         .map_err(|e| Box::new(Diagnostic::new(Kind::System, format!("cannot write the plan `{}`", path.display())).note(e.to_string())))
@@ -229,7 +233,7 @@ fn changes(plan: &Plan) -> impl Iterator<Item = &PlannedChange> {
     plan.plays.iter().flat_map(|play| &play.tasks).flat_map(|task| task.hosts.values()).flat_map(|row| &row.changes)
 }
 
-/// The new texts that a change shows.
+/// Returns the name and the new content that a change shows.
 fn texts(change: &PlannedChange) -> impl Iterator<Item = &str> {
     fn of(field: &PlannedField) -> impl Iterator<Item = &str> {
         field.after.as_str().into_iter().chain(field.diff.iter().flat_map(|diff| diff.split_inclusive('\n')))
@@ -241,7 +245,7 @@ impl Saved {
     /// Reads a saved plan.
     ///
     /// # Errors
-    /// A file that is none, or one of another version (kind `Stale`).
+    /// If the file is not a plan, or with kind `Stale` if it is damaged or from another version.
     pub fn read(path: &Path) -> Result<Saved> {
         let shown = path.display();
         let bytes = std::fs::read(path).map_err(|e| crate::source::unreadable(path, &e))?;
@@ -276,13 +280,14 @@ impl Saved {
 
     /// Serialises the plan as the JSON of its file, with its digest and `extras`.
     pub(crate) fn text_with(&self, extras: &Extras) -> String {
-        // It consists of plain data with text keys, so this cannot fail. An edited plan keeps its wrong digest.
+        // This cannot fail, because the plan is plain data with string keys. An edited plan keeps
+        // its mismatched digest.
         let digest = self.digest.clone().filter(|_| self.is_edited()).unwrap_or_else(|| self.compute_digest());
         let text = serde_json::to_string_pretty(&File { saved: self, digest, extras }).unwrap_or_default();
         format!("{}\n", language::printable::json(&text))
     }
 
-    /// Returns true if it was edited since it was written.
+    /// Returns true if the plan was edited after it was written.
     pub fn is_edited(&self) -> bool {
         self.digest.as_ref().is_some_and(|digest| *digest != self.compute_digest())
     }
@@ -294,15 +299,15 @@ impl Saved {
         digest.into_inner().ok().filter(|_| written).map(|digest| format!("{:x}", digest.finalize())).unwrap_or_default()
     }
 
-    /// Writes it atomically. Only its owner can read the file.
+    /// Writes the plan atomically, to a file that only its owner can read.
     ///
     /// # Errors
-    /// The message of the system (kind `System`).
+    /// If the file cannot be written (kind `System`).
     pub fn write(&self, path: &Path) -> Result<()> {
         written(path, &self.text())
     }
 
-    /// Writes the plan as `write` does, marked as applied in full on every host that it is for.
+    /// Like `write`, but marks the plan as applied in full on all its hosts.
     ///
     /// # Errors
     /// As for [`Saved::write`].
@@ -320,8 +325,8 @@ impl Saved {
         Extras::read(path).is_ok_and(|extras| extras.whole)
     }
 
-    /// Returns the saved plan with the paths of the clone that it was made in rewritten to this clone. `now` is a new plan of this clone;
-    /// texts that it has too stay unchanged.
+    /// Returns the saved plan with paths in the original clone rewritten for this clone. `now` is a
+    /// new plan from this clone. Strings that also appear in it are left unchanged.
     pub fn here(&self, now: &Plan) -> Plan {
         let mut plan = self.plan.clone();
         let (Some(from), to) = (&self.command.root, place::root().display().to_string()) else { return plan };
@@ -329,9 +334,9 @@ impl Saved {
             return plan;
         }
         let known: HashSet<&str> = changes(now).flat_map(texts).collect();
-        // A path that only starts like that of the clone stays the same.
+        // A path that only happens to share the clone's prefix is left unchanged.
         let moved = |text: &str| if known.contains(text) { text.to_owned() } else { place::moved(text, from, &to).into_owned() };
-        // What is no longer declared stays where it was created.
+        // Resources that are no longer declared stay where they were created.
         let tasks = plan.plays.iter_mut().filter(|play| !play.undeclared).flat_map(|play| &mut play.tasks);
         for change in tasks.flat_map(|task| task.hosts.values_mut()).flat_map(|row| &mut row.changes) {
             change.name = moved(&change.name);
@@ -339,7 +344,7 @@ impl Saved {
                 if let Value::Str(text) = &field.after {
                     field.after = Value::str(moved(text));
                 }
-                // Only new lines contain the folder of this clone.
+                // Only added lines contain this clone's directory.
                 let line = |line: &str| if line.starts_with('+') { moved(line) } else { line.to_owned() };
                 field.diff = field.diff.as_ref().map(|diff| diff.split_inclusive('\n').map(line).collect());
             }
@@ -347,12 +352,13 @@ impl Saved {
         plan
     }
 
-    /// Returns unreported actions with the paths of the clone that the plan was made in rewritten to this clone.
+    /// Returns the unreported actions with paths in the original clone rewritten for this clone.
     pub(crate) fn unreported_here(&self, unreported: &[Unreported]) -> Vec<Unreported> {
         let (Some(from), to) = (&self.command.root, place::root().display().to_string()) else { return unreported.to_vec() };
         let mut all = unreported.to_vec();
         for entry in unreported {
-            // The path may also be one on the host that only happens to start like that of the clone, so both forms are kept.
+            // The path may be a host path that only happens to share the clone's prefix, so keep
+            // both forms.
             let name = place::moved(&entry.action.name, from, &to);
             if name != entry.action.name {
                 let mut moved = entry.clone();

@@ -1,35 +1,36 @@
-//! Explains what has changed since a plan was made: the lines of a text, and why a host differs.
+//! Explains what has changed since a plan was created: which lines of a file, and why a host
+//! differs.
 
 use super::{Plan, PlannedField, Row};
 use crate::event::Status;
 use similar::{ChangeTag, TextDiff};
 use std::collections::BTreeMap;
 
-/// How many changed lines of a text are shown.
-const MOST: usize = 20;
+/// The maximum number of changed lines to show.
+const MAX_SHOWN_LINES: usize = 20;
 
-/// The text that two diffs have in common.
+/// Which side two diffs have in common.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Common {
-    /// The one before.
+    /// The old text.
     Before,
-    /// The one after.
+    /// The new text.
     After,
 }
 
-/// A diff as seen from one of its texts, by line numbers.
+/// A diff indexed by the line numbers of one of its two texts.
 #[derive(Default)]
-struct Seen<'d> {
-    /// The shown lines of the text, and whether only this text has them.
+struct IndexedDiff<'d> {
+    /// The lines of this text that the diff shows, and whether each is only in this text.
     lines: BTreeMap<usize, (&'d str, bool)>,
-    /// What the other text has before a line.
+    /// The lines that only the other text has, keyed by the line that they precede.
     others: BTreeMap<usize, Vec<&'d str>>,
 }
 
-impl<'d> Seen<'d> {
-    /// Parses a unified diff, numbering the lines by its old or its new text, as `common` says.
-    fn of(diff: &'d str, common: Common) -> Seen<'d> {
-        let mut seen = Seen::default();
+impl<'d> IndexedDiff<'d> {
+    /// Parses a unified diff, numbering the lines by its old or new text according to `common`.
+    fn of(diff: &'d str, common: Common) -> IndexedDiff<'d> {
+        let mut seen = IndexedDiff::default();
         let (own, other) = if common == Common::After { ('+', '-') } else { ('-', '+') };
         let mut number = 1;
         for line in diff.split_terminator('\n') {
@@ -47,9 +48,9 @@ impl<'d> Seen<'d> {
         seen
     }
 
-    /// Rebuilds the text on the other side of this diff, up to the shared text's line `last`, with context from `with`. A line that neither
-    /// diff shows is its number.
-    fn other(&self, with: &Seen<'d>, last: usize) -> Vec<String> {
+    /// Rebuilds the text on the other side of this diff, up to line `last` of the shared text,
+    /// using context from `with`. A line that neither diff shows is represented by its number.
+    fn other(&self, with: &IndexedDiff<'d>, last: usize) -> Vec<String> {
         let mut text = Vec::new();
         for number in 1..=last {
             text.extend(self.others.get(&number).into_iter().flatten().map(|line| format!("{line}\n")));
@@ -66,7 +67,7 @@ impl<'d> Seen<'d> {
 
 /// Returns the `+` and `-` lines between two texts, given the diff of each against the same `common` text.
 fn lines_since(planned: &str, now: &str, common: Common) -> Vec<String> {
-    let (planned, now) = (Seen::of(planned, common), Seen::of(now, common));
+    let (planned, now) = (IndexedDiff::of(planned, common), IndexedDiff::of(now, common));
     let numbers = [&planned, &now].into_iter().flat_map(|seen| seen.lines.keys().chain(seen.others.keys()));
     let last = numbers.max().copied().unwrap_or(0);
     let (old, new) = (planned.other(&now, last), now.other(&planned, last));
@@ -80,12 +81,12 @@ fn lines_since(planned: &str, now: &str, common: Common) -> Vec<String> {
     diff.iter_all_changes().filter_map(|change| Some(format!("{}{}", sign(change.tag())?, change.value().trim_end_matches('\n')))).collect()
 }
 
-/// Returns a message with the lines, at most `MOST`, in which a text has changed since the plan was made. `None` if either attribute has no
-/// diff, or no line differs.
+/// Returns a message with up to `MAX_SHOWN_LINES` lines that have changed since the plan was created. Returns
+/// `None` if either attribute has no diff, or no line differs.
 pub(super) fn text(planned: &PlannedField, now: &PlannedField, common: Common) -> Option<String> {
     let mut lines = lines_since(planned.diff.as_deref()?, now.diff.as_deref()?, common);
-    let more = lines.len().saturating_sub(MOST);
-    lines.truncate(MOST);
+    let more = lines.len().saturating_sub(MAX_SHOWN_LINES);
+    lines.truncate(MAX_SHOWN_LINES);
     if more > 0 {
         lines.push(format!("… and {more} more lines"));
     }

@@ -6,8 +6,8 @@ use std::fmt::Write;
 /// Lines of context around a change.
 pub(crate) const CONTEXT: usize = 3;
 
-/// What differs between two texts; empty where nothing does. Lines end at `\n` alone: what stands behind a carriage return belongs to the
-/// same line, as it does for every program that reads the file.
+/// Returns the unified diff of two texts, which is empty if they are equal. Only `\n` ends a line.
+/// Text after a carriage return is part of the same line, as it is for programs that read the file.
 pub(crate) fn unified(before: &str, after: &str) -> String {
     unified_with_context(before, after, CONTEXT)
 }

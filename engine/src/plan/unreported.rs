@@ -1,5 +1,6 @@
-//! What tasks do without reporting a change, mostly commands with `changed_when: false`. These are not pending changes, so a plan does not
-//! count them. They do run, so a reviewer sees them, and the apply may run no others.
+//! Actions that tasks perform without reporting a change, mostly commands with
+//! `changed_when: false`. They are not pending changes, so a plan does not count them. They do run,
+//! so a reviewer sees them, and the apply may not run any others.
 
 use crate::event::TaskName;
 use indexmap::IndexMap;
@@ -19,12 +20,12 @@ pub(crate) struct UnreportedAction {
     pub(crate) kind: String,
     /// The command line or resource.
     pub(crate) name: String,
-    /// True if only the apply will know whether the task runs, or with which arguments.
+    /// True if whether the task runs, or its arguments, are known only after apply.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) unknown: bool,
 }
 
-/// An action with the hosts that take it.
+/// An action and the hosts that perform it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(crate) struct Unreported {
     #[serde(flatten)]

@@ -1,5 +1,6 @@
-//! Templates that are more than one expression. Before ansible-core 2.19, their result was an empty string if they printed nothing, and a
-//! list or dictionary if it looked like one. Since 2.19 it is null, and a string.
+//! Templates that consist of more than one expression. Before ansible-core 2.19, their result was
+//! an empty string if they printed nothing, and a list or dictionary if it looked like one. Since
+//! 2.19, it is null in the first case and a string in the second.
 
 pub(crate) const EMPTY_IS_NULL: &str = "since ansible-core 2.19, a template that prints nothing gives null instead of an empty string";
 pub(crate) const EMPTY_IS_NULL_HINT: &str = "to get an empty string, add `{{ '' }}` to the template";

@@ -1,4 +1,4 @@
-//! The files that a run reads: each once, with its digest and its warnings.
+//! A cache of the files that a run reads, with their digests and warnings. Each file is read once.
 
 use super::keywords::kind;
 use super::role::Role;
@@ -13,7 +13,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Files read so far. Shared by the loader and the roles it hands out.
+/// The files read so far. Shared by the loader and the roles that it returns.
 #[derive(Default)]
 pub(super) struct Files {
     vault: Arc<Vault>,
@@ -21,15 +21,15 @@ pub(super) struct Files {
     state: Mutex<State>,
 }
 
-/// What becomes of keys that a dictionary has twice (`duplicate_dict_key`).
+/// How to handle duplicate dictionary keys (`duplicate_dict_key`).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Duplicates {
-    /// A warning; the last one counts.
+    /// Warn and use the last value.
     #[default]
     Warn,
-    /// An error.
+    /// Fail with an error.
     Refuse,
-    /// Nothing; the last one counts.
+    /// Silently use the last value.
     Ignore,
 }
 
@@ -39,7 +39,7 @@ struct State {
     roles: HashMap<PathBuf, Arc<Role>>,
     warnings: Vec<Diagnostic>,
     warned: HashSet<String>,
-    /// Collections that plays, roles, blocks or tasks search.
+    /// The collections searched by plays, roles, blocks or tasks.
     collections: Vec<String>,
 }
 
@@ -50,17 +50,17 @@ impl fmt::Debug for Files {
 }
 
 impl Files {
-    /// Creates an empty cache of files, which decrypts encrypted ones with `vault`.
+    /// Creates an empty file cache that decrypts encrypted files with `vault`.
     pub(super) fn new(vault: Arc<Vault>, duplicates: Duplicates) -> Files {
         Files { vault, duplicates, ..Files::default() }
     }
 
-    // What a panicking thread left is whole: every change is one insertion.
+    // A poisoned lock is safe to use, because every update is a single insertion.
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The only document of a file; none when it is empty.
+    /// Returns a file's single YAML document, or `None` if the file is empty.
     pub(super) fn document(&self, path: &Path) -> Result<Option<Node>> {
         let is_planned = matches!(crate::source::planned::content(path), Ok(Some(_)));
         if let Some((_, document)) = self.state().read.get(path).filter(|_| !is_planned) {
@@ -68,21 +68,22 @@ impl Files {
         }
         let bytes = crate::source::inputs::read(path).map_err(|e| unreadable(path, &e))?;
         let digest = modules::host::digest::content(&bytes);
-        let document = self.parsed(path, bytes);
+        let document = self.parse_document(path, bytes);
         self.state().read.insert(path.to_path_buf(), (digest, document.clone()));
         document
     }
 
     /// Parses `text` and caches it as the content of `path`, without touching the disk.
     pub(super) fn provide(&self, path: &Path, text: &str) -> Result<()> {
-        let document = self.parsed(path, text.as_bytes().to_vec());
+        let document = self.parse_document(path, text.as_bytes().to_vec());
         self.state().read.insert(path.to_path_buf(), (String::new(), document.clone()));
         document.map(|_| ())
     }
 
     /// Decrypts a file's bytes if needed and parses them as one YAML document; `None` if it is empty. Treats duplicate keys as configured.
-    fn parsed(&self, path: &Path, bytes: Vec<u8>) -> Result<Option<Node>> {
-        // A role or an include may be named by an absolute path; people find its files from where they are.
+    fn parse_document(&self, path: &Path, bytes: Vec<u8>) -> Result<Option<Node>> {
+        // A role or include may be given by absolute path. Show paths relative to the working
+        // directory in messages.
         let here = std::env::current_dir().unwrap_or_default();
         let source = Source::decoded(path.strip_prefix(here).unwrap_or(path), bytes)?;
         let documents = yaml::parse(&self.vault.plain(source)?)?;
@@ -99,12 +100,12 @@ impl Files {
         }
     }
 
-    /// Returns true if a text stands anywhere in the files read so far.
+    /// Returns true if `text` occurs in any file read so far.
     pub(super) fn hold(&self, text: &str) -> bool {
         self.state().read.values().any(|(_, document)| document.as_ref().is_ok_and(|node| node.iter().any(|node| node.holds(text))))
     }
 
-    /// A file's variables: a dictionary, or nothing.
+    /// Returns a file's variables. The file must contain a dictionary or be empty.
     pub(super) fn variables(&self, path: &Path) -> Result<Vars> {
         let Some(node) = self.document(path)? else { return Ok(Vars::new()) };
         let Some(pairs) = node.as_map() else {
@@ -121,7 +122,7 @@ impl Files {
         Ok(vars)
     }
 
-    /// The variables of several files; of equal names the last is kept.
+    /// Merges the variables of several files. For duplicate names, the last one wins.
     pub(super) fn merged(&self, paths: &[PathBuf]) -> Result<Vars> {
         let mut merged = IndexMap::new();
         for path in paths {
@@ -130,7 +131,7 @@ impl Files {
         Ok(merged.into_iter().collect())
     }
 
-    /// Remembers the collections that the keyword `collections` of a play, role, block or task names, for `may_have`.
+    /// Records the `collections` keyword of a play, role, block or task, for use by `may_have`.
     pub(super) fn note_collections(&self, owner: &Node) {
         if let Some(keyword) = owner.get("collections") {
             let mut state = self.state();
@@ -142,14 +143,15 @@ impl Files {
         }
     }
 
-    /// Returns true if a module or action of this name may exist outside this program. Searches the collections of everything read so far,
-    /// as the task's own are known only when its play is expanded.
+    /// Returns true if an external module or action with this name may exist. Searches the
+    /// collections of everything read so far, because the task's own are known only when its play
+    /// is expanded.
     pub(super) fn may_have(&self, name: &str, near: &Path) -> bool {
         let collections = self.state().collections.clone();
         library::has_among(name, near, &collections)
     }
 
-    /// Keeps a warning, once.
+    /// Records a warning, unless it is a duplicate.
     pub(super) fn warn(&self, warning: Diagnostic) {
         let place = warning.place.as_ref().map(ToString::to_string).unwrap_or_default();
         let mut state = self.state();
@@ -158,7 +160,7 @@ impl Files {
         }
     }
 
-    /// The warnings that have not been taken yet.
+    /// Takes the warnings recorded since the last call.
     pub(super) fn take_warnings(&self) -> Vec<Diagnostic> {
         std::mem::take(&mut self.state().warnings)
     }
@@ -168,18 +170,18 @@ impl Files {
         self.state().read.iter().map(|(path, (digest, _))| (path.clone(), digest.clone())).collect()
     }
 
-    /// The role in this folder, if it was read before.
+    /// Returns the cached role for this directory, if any.
     pub(super) fn known_role(&self, folder: &Path) -> Option<Arc<Role>> {
         self.state().roles.get(folder).cloned()
     }
 
-    /// Caches a role by its folder.
+    /// Caches a role by its directory.
     pub(super) fn keep_role(&self, role: Arc<Role>) {
         self.state().roles.insert(role.path.clone(), role);
     }
 }
 
-/// The names in a folder, sorted; none when it cannot be read.
+/// Returns the sorted names in a directory, or an empty list if it cannot be read.
 pub(super) fn names_in(folder: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let mut names: Vec<String> = entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();

@@ -1,4 +1,4 @@
-//! Tasks and blocks, read from a list.
+//! Parses lists of tasks and blocks.
 
 use super::actions::{controller_action, known_module, known_names};
 use super::keywords::{self, Owner, given, is_template, is_variable_name, kind};
@@ -8,7 +8,8 @@ use crate::error::Diagnostic;
 use crate::yaml::{Data, Node};
 use std::sync::Arc;
 
-/// Keywords that `include_tasks` and `include_role` take for themselves; others go under their `apply`.
+/// The keywords that `include_tasks` and `include_role` accept directly. Others belong under
+/// `apply`.
 const INCLUDE_KEYWORDS: &[&str] = &[
     "action",
     "local_action",
@@ -31,15 +32,15 @@ const INCLUDE_KEYWORDS: &[&str] = &[
 
 const LOOP_CONTROL: &[&str] = &["break_when", "extended", "extended_allitems", "index_var", "label", "loop_var", "pause"];
 
-/// Keywords that may keep a task from failing.
-const FORGIVING: [&str; 3] = ["failed_when", "ignore_errors", "when"];
+/// Keywords that may prevent a task from failing.
+const FAILURE_SUPPRESSING_KEYWORDS: [&str; 3] = ["failed_when", "ignore_errors", "when"];
 
-/// Keywords whose expressions see the task's result as `_task`.
-const JUDGING: [&str; 5] = ["when", "until", "changed_when", "failed_when", "loop_control"];
+/// Keywords whose expressions can read the task's result as `_task`.
+const RESULT_READING_KEYWORDS: [&str; 5] = ["when", "until", "changed_when", "failed_when", "loop_control"];
 
 /// Returns true if an expression of a task mentions its result as `_task`.
 fn reads_own_results(node: &Node) -> bool {
-    JUDGING.iter().filter_map(|key| node.get(key)).any(|value| value.raw().to_string().contains("_task"))
+    RESULT_READING_KEYWORDS.iter().filter_map(|key| node.get(key)).any(|value| value.raw().to_string().contains("_task"))
 }
 
 /// Returns true for `loop` and every `with_…`.
@@ -53,7 +54,8 @@ fn is_call(value: &Node) -> bool {
 }
 
 impl Reader<'_> {
-    /// A list of tasks and blocks; nothing for null. `owner` is a task or a handler.
+    /// Parses a list of tasks and blocks. Null yields an empty list. `owner` is `Task` or
+    /// `Handler`.
     pub(super) fn items(&mut self, list: Option<&Node>, owner: Owner) -> Vec<Item> {
         let list = list.and_then(Node::as_list).unwrap_or_default();
         list.iter().filter(|node| !node.is_null()).filter_map(|node| self.item(node, owner)).collect()
@@ -106,7 +108,8 @@ impl Reader<'_> {
             Some("include_role") => self.check_files(&action),
             _ => {}
         }
-        // A task without a name goes by the module that it calls, wherever that went.
+        // An unnamed task is displayed with the module name as written, even if that name is
+        // redirected.
         let called = || key.as_str().is_some_and(|name| name != action.module && !name.ends_with("action")).then(|| key.clone());
         let (register, projections) = self.register(node);
         Some(Task {
@@ -133,8 +136,8 @@ impl Reader<'_> {
         })
     }
 
-    /// Returns the key and value of the entry of a task that calls a module, and checks every other entry. `None`, with an error recorded,
-    /// if there is not exactly one.
+    /// Returns the key and value of a task's module call, and validates its other entries. Records
+    /// an error and returns `None` unless there is exactly one call.
     fn call(&mut self, node: &Node, owner: Owner) -> Option<(Node, Node)> {
         let mut others = Vec::new();
         let mut calls: Vec<&(Node, Node)> = Vec::new();
@@ -142,8 +145,9 @@ impl Reader<'_> {
             match entry.0.as_str() {
                 None => self.error(Diagnostic::input("a key of a task must be text").at(entry.0.place())),
                 Some("action" | "local_action") => calls.push(entry),
-                // A flag that is none fails its task when that runs, which a condition or `rescue` may keep it from.
-                Some(name) if keywords::is_late(name, &entry.1) && FORGIVING.iter().any(|k| node.get(k).is_some()) => {}
+                // An invalid boolean fails its task only at runtime, which a condition or `rescue`
+                // may prevent.
+                Some(name) if keywords::is_late(name, &entry.1) && FAILURE_SUPPRESSING_KEYWORDS.iter().any(|k| node.get(k).is_some()) => {}
                 Some(name) if keywords::find(name, owner).is_some() => self.check_shape(name, &entry.1, owner),
                 Some(name) if name.starts_with("with_") => {}
                 Some(name) if known_module(name) => calls.push(entry),
@@ -165,7 +169,7 @@ impl Reader<'_> {
             self.error(error.said(format!("conflicting action statements: {}, {}", first.as_str()?, second.as_str()?)));
             return None;
         }
-        self.no_module(node, &others);
+        self.report_missing_module(node, &others);
         // The arguments and keywords of an unknown module are still worth checking.
         match others[..] {
             [call] if is_call(&call.1) => Some(call.clone()),
@@ -190,7 +194,7 @@ impl Reader<'_> {
     }
 
     /// Records the errors for a task without a known module, reporting its unknown keys `others` as misspelt modules or keywords.
-    fn no_module(&mut self, node: &Node, others: &[&(Node, Node)]) {
+    fn report_missing_module(&mut self, node: &Node, others: &[&(Node, Node)]) {
         if others.iter().any(|(key, _)| key.as_str() == Some("hosts")) {
             let error = Diagnostic::input("this is a play, but tasks are expected here").at(node.place());
             return self.error(error.hint("plays of another file are run with `import_playbook` in a playbook"));
@@ -201,9 +205,9 @@ impl Reader<'_> {
         }
         for (key, value) in others {
             let name = key.as_str().unwrap_or_default();
-            // A keyword that is as near as a module comes first: there are fewer of them.
+            // Prefer a keyword over an equally close module name, because there are fewer keywords.
             let meant = modules::args::nearest(name, keywords::names(Owner::Task).chain(known_names()));
-            // Arguments behind it make it a module.
+            // A key with arguments must be a module.
             let called = value.as_map().is_some() || value.as_str().is_some_and(|text| text.contains('='));
             match meant.filter(|meant| !called && keywords::find(meant, Owner::Task).is_some()) {
                 Some(keyword) => {
@@ -215,7 +219,8 @@ impl Reader<'_> {
         }
     }
 
-    /// Records an error for each keyword that a dynamic include does not take itself, and that belongs under `apply`.
+    /// Records an error for each keyword that a dynamic include does not accept directly and that
+    /// belongs under `apply`.
     fn check_include(&mut self, node: &Node, module: &str) {
         for (key, _) in node.as_map().unwrap_or_default() {
             let Some(name) = key.as_str() else { continue };
@@ -333,7 +338,7 @@ impl Reader<'_> {
         (None, projections)
     }
 
-    /// Records an error if the value of `keyword` is no valid variable name.
+    /// Records an error if the value of `keyword` is not a valid variable name.
     fn check_variable(&mut self, keyword: &str, name: &Node) {
         if name.as_str().is_some_and(is_variable_name) {
             return;
@@ -345,8 +350,8 @@ impl Reader<'_> {
     }
 }
 
-/// An expression as the template that gives its value. In texts of templates in playbooks, backslashes stand for themselves; in those of
-/// expressions they begin Jinja's escapes.
+/// Wraps an expression in a template. Backslashes are literal in the strings of playbook templates,
+/// but start Jinja escapes in bare expressions, so the escapes are resolved here.
 fn as_template(expression: &str) -> String {
     let (mut text, mut letters) = (String::with_capacity(expression.len() + 6), expression.chars());
     while let Some(letter) = letters.next() {

@@ -1,6 +1,7 @@
-//! The keywords of plays, roles, blocks and tasks: which there are, what they take, and how shared ones are read.
+//! The keywords of plays, roles, blocks and tasks: their names and types, and the parsing of the
+//! shared ones.
 //!
-//! The list is that of ansible-core 2.21's page "Playbook Keywords".
+//! The list follows the "Playbook Keywords" page of ansible-core 2.21.
 
 use super::actions::is_module;
 use super::reader::Reader;
@@ -8,7 +9,7 @@ use super::{Keywords, Vars};
 use crate::error::Diagnostic;
 use crate::yaml::{Data, Node};
 
-/// What a keyword stands on; one bit each.
+/// The kind of object that a keyword is set on. Each variant is one bit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Owner {
     Play = 1,
@@ -20,7 +21,7 @@ pub(super) enum Owner {
 }
 
 impl Owner {
-    /// Its name in messages.
+    /// Returns the noun used in messages.
     pub(super) fn noun(self) -> &'static str {
         match self {
             Owner::Play => "a play",
@@ -33,7 +34,7 @@ impl Owner {
     }
 }
 
-/// What a keyword's value looks like. A template may stand wherever text may.
+/// The type of a keyword's value. A template is allowed wherever a string is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Shape {
     Any,
@@ -44,19 +45,19 @@ pub(super) enum Shape {
     /// A dictionary or a list of dictionaries.
     Tables,
     List,
-    /// A text or a list.
+    /// A string or a list.
     Texts,
-    /// A text, or a dictionary.
+    /// A string or a dictionary.
     Named,
 }
 
-/// Functions and values that every template has.
+/// The global functions and values available in every template.
 pub(crate) const FUNCTIONS: &[&str] =
     &["range", "dict", "lipsum", "cycler", "joiner", "namespace", "now", "undef", "omit", "lookup", "q", "query"];
 
-/// Returns true if a variable of this name would hide a keyword or a function from those who read the playbook.
+/// Returns true if a variable with this name would shadow a keyword or a template function.
 pub(super) fn is_reserved(name: &str) -> bool {
-    // Nobody reads these two as keywords where variables stand.
+    // `vars` and `user` are not mistaken for keywords when used as variable names.
     let keyword = || KEYWORDS.iter().any(|(k, _, owners)| *k == name && *owners != Owner::Import as u8);
     FUNCTIONS.contains(&name) || (!matches!(name, "vars" | "user") && keyword())
 }
@@ -66,7 +67,7 @@ const TASKS: u8 = 8 + 32;
 const BLOCKS: u8 = 4 + TASKS;
 const ROLES: u8 = 2 + BLOCKS;
 
-/// Every keyword: its name, shape, and the owners that take it (bits of [`Owner`]).
+/// Every keyword, with its name, its type, and the owners that accept it (a bit mask of [`Owner`]).
 const KEYWORDS: &[(&str, Shape, u8)] = &[
     ("any_errors_fatal", Shape::Flag, EVERYWHERE),
     ("become", Shape::Flag, EVERYWHERE),
@@ -91,9 +92,9 @@ const KEYWORDS: &[(&str, Shape, u8)] = &[
     ("timeout", Shape::Number, EVERYWHERE),
     ("delegate_facts", Shape::Flag, ROLES),
     ("delegate_to", Shape::Text, ROLES),
-    // Not one of Ansible's.
+    // Not an Ansible keyword.
     ("revert_after", Shape::Text, BLOCKS),
-    // The shared keywords end here: see `SHARED`.
+    // The shared keywords end here: see `SHARED_KEYWORD_COUNT`.
     ("name", Shape::Text, EVERYWHERE),
     ("tags", Shape::Texts, EVERYWHERE),
     ("vars", Shape::Table, EVERYWHERE),
@@ -142,20 +143,20 @@ const KEYWORDS: &[(&str, Shape, u8)] = &[
     ("listen", Shape::Texts, Owner::Handler as u8),
 ];
 
-/// How many of [`KEYWORDS`], from the first, stand in [`Keywords::others`].
-const SHARED: usize = 24;
+/// The number of leading entries of [`KEYWORDS`] that are stored in [`Keywords::others`].
+const SHARED_KEYWORD_COUNT: usize = 24;
 
-/// Returns the expected type of the keyword `name`; `None` if `owner` does not take it.
+/// Returns the expected type of the keyword `name`, or `None` if `owner` does not accept it.
 pub(super) fn find(name: &str, owner: Owner) -> Option<Shape> {
     KEYWORDS.iter().find(|(n, _, owners)| *n == name && owners & owner as u8 != 0).map(|(_, shape, _)| *shape)
 }
 
-/// The keywords that `owner` takes, with what their values look like.
+/// Returns the keywords that `owner` accepts, with their types.
 pub(super) fn shapes(owner: Owner) -> impl Iterator<Item = (&'static str, Shape)> {
     KEYWORDS.iter().filter(move |(_, _, owners)| owners & owner as u8 != 0).map(|(name, shape, _)| (*name, *shape))
 }
 
-/// The keywords that `owner` takes.
+/// Returns the keywords that `owner` accepts.
 pub(super) fn names(owner: Owner) -> impl Iterator<Item = &'static str> {
     KEYWORDS.iter().filter(move |(_, _, owners)| owners & owner as u8 != 0).map(|(name, _, _)| *name)
 }
@@ -165,28 +166,30 @@ pub(crate) fn is_task_keyword(name: &str) -> bool {
     find(name, Owner::Task).is_some()
 }
 
-/// Returns true if a boolean keyword of tasks has a string as its value. An invalid one fails the task only when it runs.
+/// Returns true if a boolean task keyword has a string value. An invalid string fails the task only
+/// at runtime.
 pub(super) fn is_late(name: &str, value: &Node) -> bool {
     find(name, Owner::Task) == Some(Shape::Flag) && value.as_str().is_some()
 }
 
-/// Returns true if `name` is a boolean keyword of tasks and `text` is neither a boolean nor a template.
+/// Returns true if `name` is a boolean task keyword and `text` is neither a boolean nor a template.
 pub(crate) fn is_no_flag(name: &str, text: &str) -> bool {
     find(name, Owner::Task) == Some(Shape::Flag) && !is_template(text) && !is_flag(text)
 }
 
-/// Returns true if text holds a template.
+/// Returns true if a string contains a template.
 pub(super) fn is_template(text: &str) -> bool {
     text.contains("{{") || text.contains("{%")
 }
 
-/// Returns true if a text can name a variable.
+/// Returns true if `name` is a valid variable name.
 pub(super) fn is_variable_name(name: &str) -> bool {
     let mut chars = name.chars();
     chars.next().is_some_and(|c| c.is_ascii_alphabetic() || c == '_') && chars.all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
-/// Returns the expected type in words if `node` does not fit `shape`, else `None`. Templates fit everything but containers of tasks.
+/// Returns a description of the expected type if `node` does not match `shape`, and `None`
+/// otherwise. Templates match everything except task containers.
 fn mismatch(shape: Shape, node: &Node) -> Option<&'static str> {
     let data = match node.data() {
         Data::Unsafe(inner) => inner.data(),
@@ -219,25 +222,25 @@ fn mismatch(shape: Shape, node: &Node) -> Option<&'static str> {
     (!fits).then_some(wanted)
 }
 
-/// Returns true if a text spells a boolean, such as `yes`, `off` or `1`.
+/// Returns true if a string is a boolean literal, such as `yes`, `off` or `1`.
 fn is_flag(text: &str) -> bool {
     let text = text.trim().to_ascii_lowercase();
     ["y", "yes", "on", "1", "true", "t", "1.0", "n", "no", "off", "0", "false", "f", "0.0"].contains(&text.as_str())
 }
 
-/// The type of a value with its article, for messages.
+/// Returns a value's type with its article, for messages.
 pub(super) fn kind(node: &Node) -> String {
     let name = node.type_name();
     let article = if name.starts_with('i') { "an" } else { "a" };
     format!("{article} {name}")
 }
 
-/// The value under a key, unless it is null.
+/// Returns the value for a key, unless it is null.
 pub(super) fn given(map: &Node, key: &str) -> Option<Node> {
     map.get(key).filter(|node| !node.is_null()).cloned()
 }
 
-/// A list's items, or the value itself as the only one; none for null.
+/// Returns a list's items, or any other value as a single item. `None` yields an empty list.
 pub(super) fn listed(node: Option<Node>) -> Vec<Node> {
     match node {
         Some(node) => match node.as_list() {
@@ -249,7 +252,7 @@ pub(super) fn listed(node: Option<Node>) -> Vec<Node> {
 }
 
 impl Reader<'_> {
-    /// Reports keys that `owner` does not take, keys that are no text, and values of the wrong type.
+    /// Reports keys that `owner` does not accept, non-string keys, and values of the wrong type.
     pub(super) fn check_keywords(&mut self, map: &Node, owner: Owner) {
         for (key, value) in map.as_map().unwrap_or_default() {
             match key.as_str() {
@@ -260,7 +263,7 @@ impl Reader<'_> {
         }
     }
 
-    /// Reports a keyword's value of the wrong type.
+    /// Reports a keyword value of the wrong type.
     pub(super) fn check_shape(&mut self, name: &str, value: &Node, owner: Owner) {
         if name == "debugger" {
             return self.check_debugger(value);
@@ -281,7 +284,8 @@ impl Reader<'_> {
         });
     }
 
-    /// Records an error for any `debugger` value but `never` or null, as this program has no task debugger.
+    /// Records an error for any `debugger` value other than `never` or null, because the engine has
+    /// no task debugger.
     fn check_debugger(&mut self, value: &Node) {
         if matches!(value.as_str(), Some("never")) || value.is_null() {
             return;
@@ -290,7 +294,8 @@ impl Reader<'_> {
         self.error(error.hint("leave `debugger` out; `-vv` shows results, and `engine plan` what a task would do"));
     }
 
-    /// Reports that `owner` has no keyword `name`, with a hint at where it belongs or at the nearest spelling.
+    /// Reports that `owner` has no keyword `name`, with a hint about where it belongs or the
+    /// closest spelling.
     fn unknown_keyword(&mut self, name: &str, key: &Node, owner: Owner) {
         let mut error = Diagnostic::input(format!("{} has no keyword `{name}`", owner.noun())).at(key.place());
         let elsewhere = [Owner::Play, Owner::Block, Owner::Task, Owner::Handler].into_iter().find(|o| find(name, *o).is_some());
@@ -317,7 +322,7 @@ impl Reader<'_> {
         let mut others = Vars::new();
         for (key, value) in map.as_map().unwrap_or_default().iter().filter(|(_, value)| !value.is_null()) {
             match key.as_str() {
-                Some(name) if KEYWORDS[..SHARED].iter().any(|(n, _, _)| *n == name) => others.push((name.to_string(), value.clone())),
+                Some(name) if KEYWORDS[..SHARED_KEYWORD_COUNT].iter().any(|(n, _, _)| *n == name) => others.push((name.to_string(), value.clone())),
                 _ => {}
             }
         }
@@ -333,7 +338,7 @@ impl Reader<'_> {
         Keywords { when: listed(given(map, "when")), tags, vars, others }
     }
 
-    /// The variables of a `vars` keyword.
+    /// Parses the variables of a `vars` keyword.
     fn named(&mut self, node: &Node) -> Vars {
         let mut vars = Vars::new();
         for (key, value) in node.as_map().unwrap_or_default() {

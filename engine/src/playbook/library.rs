@@ -1,4 +1,5 @@
-//! Modules that come with playbooks: files in `library` folders, in collections, and beside an installed ansible-core.
+//! Finds external modules: in `library` directories, in collections, and in an installed
+//! ansible-core.
 
 pub(crate) mod routes;
 pub mod search;
@@ -15,13 +16,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// How many folders above a file of tasks may hold the `library` that it uses: a role's tasks lie four below the playbook.
-const ABOVE: usize = 6;
-/// Endings of files that describe modules or were made from them.
-const NO_MODULES: [&str; 10] = ["md", "txt", "rst", "pyc", "yml", "yaml", "json", "ini", "bak", "swp"];
+/// The number of ancestor directories of a task file that are searched for `library`. A role's
+/// tasks are four levels below the playbook.
+const MAX_ANCESTOR_DIRS: usize = 6;
+/// Extensions of documentation and generated files, which are never modules.
+const NON_MODULE_EXTENSIONS: [&str; 10] = ["md", "txt", "rst", "pyc", "yml", "yaml", "json", "ini", "bak", "swp"];
 
-/// The file of a module that is none of this program's own. `first` are folders that come before those found from `near`,
-/// a file of tasks.
+/// Finds the file of an external module. The directories in `first` are searched before those
+/// derived from the task file `near`.
 pub fn find(name: &str, first: &[PathBuf], near: &Path) -> Option<PathBuf> {
     find_among(name, first, near, &global_collections())
 }
@@ -33,7 +35,7 @@ pub fn find_among(name: &str, first: &[PathBuf], near: &Path, collections: &[Str
         return None;
     }
     if let Some(short) = name.strip_prefix(REPLACED) {
-        return used_folders().iter().find_map(|folder| named(folder, short));
+        return used_folders().iter().find_map(|folder| find_module_file(folder, short));
     }
     let builtin = name.strip_prefix("ansible.builtin.").or_else(|| name.strip_prefix("ansible.legacy."));
     if builtin.is_none() && name.split('.').count() > 2 {
@@ -44,13 +46,14 @@ pub fn find_among(name: &str, first: &[PathBuf], near: &Path, collections: &[Str
     }
     let name = builtin.unwrap_or(name);
     let in_used = || collections.iter().find_map(|collection| routed_in_collection(&format!("{collection}.{name}"), near));
-    folders(first, near).iter().find_map(|folder| named(folder, name)).or_else(in_used).or_else(|| {
+    folders(first, near).iter().find_map(|folder| find_module_file(folder, name)).or_else(in_used).or_else(|| {
         let installed = installed()?.package.join("modules").join(format!("{name}.py"));
         if installed.is_file() { Some(installed) } else { find_among(routing::moved(name)?, first, near, collections) }
     })
 }
 
-/// Returns how to install the collection that a module or role is in (`namespace.collection.name`), if it is not there.
+/// Returns installation instructions for the collection of a module or role
+/// (`namespace.collection.name`), if that collection is missing.
 pub(super) fn how_to_install_collection(name: &str, near: &Path) -> Option<String> {
     let (end, _) = name.match_indices('.').nth(1)?;
     let collection = &name[..end];
@@ -60,17 +63,17 @@ pub(super) fn how_to_install_collection(name: &str, near: &Path) -> Option<Strin
     if is_there { None } else { requirements::how_to_install(Kind::Collection, collection, near) }
 }
 
-/// What stands before the name of one of this program's modules where a file in `library` replaces it.
+/// The name prefix for a built-in module that is overridden by a file in `library`.
 const REPLACED: &str = "library.";
-/// The same where an action in Python replaces it.
+/// The name prefix for a built-in module that is overridden by a Python action plugin.
 pub(super) const REPLACED_BY_ACTION: &str = "action.";
-/// Actions that decide what the tasks of a play are: nothing takes their place.
-const FIXED: [&str; 7] = ["import_role", "import_tasks", "include", "include_role", "include_tasks", "meta", "set_fact"];
-/// Modules of which the controller does a part; a file of their name does not take that over.
-const SHARED: [&str; 6] = ["assemble", "binary", "copy", "synchronize", "unarchive", "uri"];
+/// Actions that determine a play's tasks and cannot be overridden.
+const NON_OVERRIDABLE_ACTIONS: [&str; 7] = ["import_role", "import_tasks", "include", "include_role", "include_tasks", "meta", "set_fact"];
+/// Modules that run partly on the controller, and so cannot be overridden by a module file.
+const PARTLY_CONTROLLER_MODULES: [&str; 6] = ["assemble", "binary", "copy", "synchronize", "unarchive", "uri"];
 
-/// The names of files in the folders of modules, by how many playbooks and roles were read.
-static NAMES: Mutex<BTreeMap<usize, Arc<BTreeSet<String>>>> = Mutex::new(BTreeMap::new());
+/// Cached file names in the module directories, keyed by the number of playbooks and roles loaded.
+static MODULE_FILE_NAMES: Mutex<BTreeMap<usize, Arc<BTreeSet<String>>>> = Mutex::new(BTreeMap::new());
 
 /// Returns the task with its module name resolved: to a user's module or action plugin that overrides a built-in one (never for
 /// `ansible.builtin.NAME`), or to where a collection redirects it.
@@ -95,22 +98,22 @@ pub fn meant_among(task: &Arc<Task>, collections: &[String]) -> Arc<Task> {
 /// Returns `action.NAME` or `library.NAME` if a user's action plugin or module overrides the built-in module `name`.
 fn replacement(name: &str, collections: &[String]) -> Option<String> {
     let short = name.strip_prefix("ansible.legacy.").unwrap_or(name);
-    if !short.contains('.') && !FIXED.contains(&short) && known_module(name) && action_among(short, collections).is_some() {
+    if !short.contains('.') && !NON_OVERRIDABLE_ACTIONS.contains(&short) && known_module(name) && action_among(short, collections).is_some() {
         return Some(format!("{REPLACED_BY_ACTION}{short}"));
     }
-    if short.contains('.') || SHARED.contains(&short) || controller_action(name).is_some() || !known_module(name) {
+    if short.contains('.') || PARTLY_CONTROLLER_MODULES.contains(&short) || controller_action(name).is_some() || !known_module(name) {
         return None;
     }
     let key = plugins::bases().len();
-    let known = NAMES.lock().unwrap_or_else(PoisonError::into_inner).get(&key).cloned();
+    let known = MODULE_FILE_NAMES.lock().unwrap_or_else(PoisonError::into_inner).get(&key).cloned();
     let names = known.unwrap_or_else(|| {
         let files = used_folders().into_iter().flat_map(|folder| std::fs::read_dir(folder).into_iter().flatten().flatten());
         let stems = files.filter_map(|file| Some(file.path().file_stem()?.to_string_lossy().into_owned()));
         let names = Arc::new(stems.collect::<BTreeSet<_>>());
-        NAMES.lock().unwrap_or_else(PoisonError::into_inner).insert(key, names.clone());
+        MODULE_FILE_NAMES.lock().unwrap_or_else(PoisonError::into_inner).insert(key, names.clone());
         names
     });
-    (names.contains(short) && used_folders().iter().any(|folder| named(folder, short).is_some())).then(|| format!("{REPLACED}{short}"))
+    (names.contains(short) && used_folders().iter().any(|folder| find_module_file(folder, short).is_some())).then(|| format!("{REPLACED}{short}"))
 }
 
 /// Returns a module's name without the `library.` or `action.` prefix that marks an override.
@@ -118,41 +121,42 @@ pub fn plain_name(name: &str) -> &str {
     name.strip_prefix(REPLACED).or_else(|| name.strip_prefix(REPLACED_BY_ACTION)).unwrap_or(name)
 }
 
-/// Collections that every play of the process searches.
-static EVERYWHERE: Mutex<Vec<String>> = Mutex::new(Vec::new());
+/// Collections that every play in the process searches.
+static GLOBAL_COLLECTIONS: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
-/// Returns the collections that every play of the process searches.
+/// Returns the collections that every play in the process searches.
 fn global_collections() -> Vec<String> {
-    EVERYWHERE.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    GLOBAL_COLLECTIONS.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
-/// Lets every play of the process call the modules of these collections by short names, as if each named them in `collections`.
+/// Lets every play in the process call these collections' modules by short name, as if it listed
+/// them in `collections`.
 pub fn use_collections(names: Option<&Node>) {
     named_collections(names).into_iter().for_each(use_collection);
 }
 
-/// Adds a collection to those that every play of the process searches.
+/// Adds a collection to those that every play in the process searches.
 fn use_collection(name: String) {
-    let mut all = EVERYWHERE.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut all = GLOBAL_COLLECTIONS.lock().unwrap_or_else(PoisonError::into_inner);
     if !all.contains(&name) {
         all.push(name);
     }
 }
 
-/// Makes every play search the collection that a playbook lies in, if any, so that it and its roles can call that collection's modules by
-/// short names.
+/// Makes every play search the collection that contains a playbook, if any, so that the playbook
+/// and its roles can call that collection's modules by short name.
 pub(crate) fn use_collection_around(playbook: &Path) {
     if let Some((namespace, name)) = std::path::absolute(playbook).ok().and_then(|path| collection_of(&path)) {
         use_collection(format!("{namespace}.{name}"));
     }
 }
 
-/// The namespace and the name of the collection in whose folder a file lies.
+/// Returns the namespace and name of the collection that contains a file.
 pub(crate) fn collection_of(file: &Path) -> Option<(String, String)> {
     let parts: Vec<_> = file.components().map(|part| part.as_os_str()).collect();
     let at = parts.iter().rposition(|part| *part == "ansible_collections")?;
     let part = |number: usize| parts.get(number).map(|part| part.to_string_lossy().into_owned());
-    // The file itself is not what is looked for.
+    // The file name itself cannot be the namespace or the collection name.
     (parts.len() > at + 3).then(|| part(at + 1).zip(part(at + 2))).flatten()
 }
 
@@ -164,32 +168,32 @@ pub fn searched_collections(keyword: Option<&Node>) -> Vec<String> {
     all
 }
 
-/// Returns the valid names in a `collections` keyword, except those of the namespace `ansible`.
+/// Returns the valid names in a `collections` keyword, except those in the `ansible` namespace.
 fn named_collections(keyword: Option<&Node>) -> Vec<String> {
     let one = keyword.filter(|node| node.as_str().is_some());
     let names = keyword.and_then(Node::as_list).unwrap_or_default().iter().chain(one).filter_map(Node::as_str);
     names.filter(|name| name.split('.').count() == 2 && !name.starts_with("ansible.")).map(str::to_owned).collect()
 }
 
-/// Folders that options and configuration add, for the whole process.
-static ALSO: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
+/// Process-wide module directories added by options and configuration.
+static EXTRA_MODULE_DIRS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
 
-/// Adds folders to the module search path of the whole process.
+/// Adds directories to the process-wide module search path.
 pub fn also(folders: impl IntoIterator<Item = PathBuf>) {
-    ALSO.lock().unwrap_or_else(PoisonError::into_inner).extend(folders);
+    EXTRA_MODULE_DIRS.lock().unwrap_or_else(PoisonError::into_inner).extend(folders);
 }
 
-/// The folders of modules that a file of tasks can see, nearest first.
+/// Returns the module directories visible from a task file, nearest first.
 fn folders(first: &[PathBuf], near: &Path) -> Vec<PathBuf> {
     let near = std::path::absolute(near).unwrap_or_else(|_| near.to_path_buf());
     let mut folders = first.to_vec();
-    for above in near.ancestors().skip(1).take(ABOVE) {
+    for above in near.ancestors().skip(1).take(MAX_ANCESTOR_DIRS) {
         folders.push(above.join("library"));
-        // Roles of a collection use its modules by short names.
+        // A collection's roles call its modules by short name.
         if above.join("roles").is_dir() {
             folders.push(above.join("plugins/modules"));
         }
-        // A role that the play uses lends its modules to the play.
+        // The modules of a role that the play uses are available to the play.
         let roles = std::fs::read_dir(above.join("roles")).into_iter().flatten().flatten();
         folders.extend(roles.map(|role| role.path().join("library")));
     }
@@ -197,22 +201,23 @@ fn folders(first: &[PathBuf], near: &Path) -> Vec<PathBuf> {
     folders
 }
 
-/// The folders of modules of the playbooks and roles that were read, the first read first, and those that are configured.
+/// Returns the module directories of the loaded playbooks and roles in load order, followed by the
+/// configured ones.
 fn used_folders() -> Vec<PathBuf> {
     let mut folders: Vec<PathBuf> = plugins::bases().into_iter().map(|base| base.join("library")).collect();
-    folders.extend(ALSO.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned());
+    folders.extend(EXTRA_MODULE_DIRS.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned());
     folders.extend(home().map(|home| home.join(".ansible/plugins/modules")));
     folders.push("/usr/share/ansible/plugins/modules".into());
     folders
 }
 
-/// The module of this name in a folder: a file called so, with any ending or none.
-fn named(folder: &Path, name: &str) -> Option<PathBuf> {
+/// Finds the module `name` in a directory: a file with that name and any extension, or none.
+fn find_module_file(folder: &Path, name: &str) -> Option<PathBuf> {
     let mut found: Vec<PathBuf> = std::fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path()).collect();
     found.retain(|path| {
         let ending = path.extension().map(|ending| ending.to_string_lossy().into_owned()).unwrap_or_default();
         let whole = path.file_name().is_some_and(|file| file == name);
-        let stem = path.file_stem().is_some_and(|stem| stem == name) && !NO_MODULES.contains(&ending.as_str());
+        let stem = path.file_stem().is_some_and(|stem| stem == name) && !NON_MODULE_EXTENSIONS.contains(&ending.as_str());
         (whole || stem) && path.is_file()
     });
     found.sort();
@@ -234,10 +239,11 @@ fn in_collection(name: &str, near: &Path) -> Option<PathBuf> {
     let known = collection_folders(&collection, near);
     let folder = |root: PathBuf| root.join("ansible_collections").join(parts[0]).join(parts[1]);
     let mut all = known.into_iter().chain(collections(near).into_iter().map(folder));
-    all.find_map(|root| named(&root.join(&beneath), module))
+    all.find_map(|root| find_module_file(&root.join(&beneath), module))
 }
 
-/// The action in Python that a task of this name means: in an `action_plugins` folder, or a collection's.
+/// Finds the Python action plugin for a task's module name, in an `action_plugins` directory or a
+/// collection.
 pub fn action(name: &str) -> Option<Plugin> {
     action_among(name, &global_collections())
 }
@@ -245,7 +251,7 @@ pub fn action(name: &str) -> Option<Plugin> {
 /// Finds the Python action plugin for a task's module name as `action` does, also searching `collections` for a short name.
 pub fn action_among(name: &str, collections: &[String]) -> Option<Plugin> {
     let name = name.strip_prefix(REPLACED_BY_ACTION).unwrap_or(name);
-    // What this program has itself, no installed Ansible takes over.
+    // An installed Ansible never overrides a built-in action.
     let native = known_module(name);
     let find = |name: &str| match !native && name.split('.').count() > 2 {
         true => routes::action(name),
@@ -256,13 +262,14 @@ pub fn action_among(name: &str, collections: &[String]) -> Option<Plugin> {
     find(name).or_else(in_used).or_else(moved)
 }
 
-/// Returns true if a task of this name means an action in Python that says that it takes free text.
+/// Returns true if `name` resolves to a Python action plugin that declares `supports_raw_params`.
 pub(crate) fn takes_free_text(name: &str, collections: &[String]) -> bool {
     let says_so = |text: String| text.lines().any(|line| line.trim().replace(' ', "") == "supports_raw_params=True");
     action_among(name, collections).is_some_and(|plugin| std::fs::read_to_string(plugin.path).is_ok_and(says_so))
 }
 
-/// Whether the file of a module or action can be found under this name, or a collection says where it went, so that a task may call it.
+/// Returns true if a task may call this name: a module or action file exists for it, or a
+/// collection redirects it.
 pub fn has(name: &str, near: &Path) -> bool {
     has_among(name, near, &global_collections())
 }

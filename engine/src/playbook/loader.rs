@@ -1,4 +1,5 @@
-//! The loader: what the rest of the program reads playbooks, task files, variables and roles with.
+//! The loader, through which the rest of the engine reads playbooks, task files, variables and
+//! roles.
 
 use super::files::{Duplicates, Files};
 use super::keywords::Owner;
@@ -12,7 +13,7 @@ use crate::yaml::Node;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Reads playbooks, task files, variable files and roles; keeps what it has read and the warnings.
+/// Reads playbooks, task files, variable files and roles. Caches them and collects warnings.
 #[derive(Debug)]
 pub struct Loader {
     files: Arc<Files>,
@@ -20,8 +21,8 @@ pub struct Loader {
 }
 
 impl Loader {
-    /// With the folders that roles are searched in after those beside the playbook (`roles_path`); when there are none,
-    /// in ansible-core's default folders.
+    /// Creates a loader that searches `roles_path` for roles after the directories next to the
+    /// playbook. If it is empty, ansible-core's default directories are used.
     pub fn new(roles_path: Vec<PathBuf>) -> Loader {
         Loader { files: Arc::default(), roles_path }
     }
@@ -32,17 +33,19 @@ impl Loader {
         self.reading(vault, Duplicates::default())
     }
 
-    /// Returns a loader that decrypts files with `vault` and treats duplicate dictionary keys as `duplicates` says.
+    /// Returns a loader that decrypts files with `vault` and handles duplicate dictionary keys
+    /// according to `duplicates`.
     #[must_use]
     pub fn reading(self, vault: Arc<Vault>, duplicates: Duplicates) -> Loader {
         Loader { files: Arc::new(Files::new(vault, duplicates)), ..self }
     }
 
-    /// Makes the plugins beside a playbook available to templates, and warns of kinds of plugins that are not supported.
+    /// Makes the plugins next to a playbook available to templates, and warns about unsupported
+    /// plugin types.
     fn register_plugins(&self, playbook: &Path) {
         let folder = playbook.parent().unwrap_or(Path::new(""));
         crate::plugins::near(folder);
-        for (kind, what) in PLUGINS_LEFT_OUT {
+        for (kind, what) in UNSUPPORTED_PLUGINS {
             let files = std::fs::read_dir(folder.join(kind)).into_iter().flatten().flatten().map(|entry| entry.path());
             if let Some(file) = files.filter(|path| path.extension().is_some_and(|ending| ending == "py")).min() {
                 self.files.warn(Diagnostic::input(format!("`{}` is not used: {what} of plugins are left out", file.display())));
@@ -53,7 +56,7 @@ impl Loader {
     /// Reads a playbook.
     ///
     /// # Errors
-    /// All errors of the file at once.
+    /// Returns all errors in the file.
     pub fn playbook(&self, path: &Path) -> Result<Playbook, Vec<Diagnostic>> {
         self.register_plugins(path);
         let document = self.files.document(path).map_err(|error| vec![*error])?;
@@ -66,23 +69,23 @@ impl Loader {
         reader.finish(Playbook { path: path.to_path_buf(), plays })
     }
 
-    /// Reads a task file (for `import_tasks`, `include_tasks`). Handlers may stand in it as well.
+    /// Reads a task file for `import_tasks` or `include_tasks`. It may also contain handlers.
     ///
     /// # Errors
-    /// The first error of the file; the others are its notes.
+    /// Returns the first error in the file, with the others attached as notes.
     pub fn tasks(&self, path: &Path) -> Result<Vec<Item>> {
         role::task_file(&self.files, path, Owner::Handler)
     }
 
-    /// The YAML of a file, whatever it holds; none when it is empty.
+    /// Returns a file's YAML document, or `None` if the file is empty.
     ///
     /// # Errors
-    /// A file that cannot be read, or is no YAML.
+    /// If the file cannot be read or is not valid YAML.
     pub fn document(&self, path: &Path) -> Result<Option<Node>> {
         self.files.document(path)
     }
 
-    /// Reads a playbook as far as it can be read, with all that is wrong in it.
+    /// Parses as much of a playbook as possible, and returns it with all its errors.
     pub fn survey(&self, path: &Path) -> (Vec<PlayItem>, Vec<Diagnostic>) {
         self.register_plugins(path);
         let document = match self.files.document(path) {
@@ -94,48 +97,49 @@ impl Loader {
         (reader.plays(&document), reader.errors())
     }
 
-    /// Reads a task file as far as it can be read, with all that is wrong in it.
+    /// Parses as much of a task file as possible, and returns it with all its errors.
     pub fn survey_tasks(&self, path: &Path) -> (Vec<Item>, Vec<Diagnostic>) {
         match self.files.document(path) {
             Ok(Some(document)) if document.as_list().is_some() => {
                 let mut reader = Reader::new(path, &self.files);
                 (reader.items(Some(&document), Owner::Handler), reader.errors())
             }
-            // No list: the usual reading says why.
+            // Not a list. The normal parser reports why.
             _ => (Vec::new(), self.tasks(path).err().map(|error| *error).into_iter().collect()),
         }
     }
 
-    /// Reads a file of variables.
+    /// Reads a variables file.
     ///
     /// # Errors
-    /// A file that cannot be read, or that is no dictionary.
+    /// If the file cannot be read or is not a dictionary.
     pub fn variables(&self, path: &Path) -> Result<Vars> {
         self.files.variables(path)
     }
 
-    /// Finds and reads a role: in collections when named so, then in `playbook_dir/roles`, the roles path, in `near`
-    /// (the folder around the role that asks), and in `playbook_dir`.
+    /// Finds and reads a role. Searches collections if the name is fully qualified, then
+    /// `playbook_dir/roles`, the roles path, `near` (the parent directory of the calling role), and
+    /// `playbook_dir`.
     ///
     /// # Errors
-    /// A role that is nowhere, with every folder searched; or what is wrong in its files.
+    /// If the role is not found, listing the directories searched, or if its files have errors.
     pub fn role(&self, name: &str, playbook_dir: &Path, near: Option<&Path>) -> Result<Arc<Role>> {
         role::find(&self.files, &self.roles_path, name, playbook_dir, near)
     }
 
-    /// Returns true if a text stands anywhere in the files read so far, as the user wrote it.
+    /// Returns true if `text` occurs verbatim in any file read so far.
     pub fn has_read(&self, text: &str) -> bool {
         self.files.hold(text)
     }
 
-    /// Warns of a variable that hides a keyword's or a function's name.
+    /// Warns about a variable that shadows a keyword or function.
     pub fn warn_if_reserved(&self, name: &str, place: &Place) {
         if super::keywords::is_reserved(name) {
             self.files.warn(Diagnostic::input(format!("Found variable using reserved name '{name}'")).at(place));
         }
     }
 
-    /// Keeps a warning, to be given once.
+    /// Records a warning, which is reported once.
     pub(crate) fn warn(&self, warning: Diagnostic) {
         self.files.warn(warning);
     }
@@ -143,12 +147,12 @@ impl Loader {
     /// Parses `text` and caches it as the content of `path`, which need not exist on disk.
     ///
     /// # Errors
-    /// Text that is no YAML.
+    /// If `text` is not valid YAML.
     pub fn provide(&self, path: &Path, text: &str) -> Result<()> {
         self.files.provide(path, text)
     }
 
-    /// Warnings since the last call; each is given once.
+    /// Returns the warnings since the last call. Each is returned only once.
     pub fn warnings(&self) -> Vec<Diagnostic> {
         self.files.take_warnings()
     }
@@ -159,8 +163,8 @@ impl Loader {
     }
 }
 
-/// Kinds of plugins that this program has no place for, and what is left out with them.
-const PLUGINS_LEFT_OUT: [(&str, &str); 5] = [
+/// Unsupported plugin types, each with a description of what they provide.
+const UNSUPPORTED_PLUGINS: [(&str, &str); 5] = [
     ("become_plugins", "ways to become another user"),
     ("cache_plugins", "places for facts"),
     ("connection_plugins", "ways to reach hosts"),

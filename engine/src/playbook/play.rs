@@ -1,4 +1,4 @@
-//! Playbooks and plays.
+//! Parses playbooks and plays.
 
 use super::actions::known_module;
 use super::keywords::{Owner, given, is_template, kind, listed};
@@ -13,7 +13,7 @@ const ORDERS: &[&str] = &["inventory", "reverse_inventory", "sorted", "reverse_s
 const PROMPT: &[&str] = &["name", "prompt", "default", "private", "confirm", "encrypt", "salt_size", "salt", "unsafe"];
 
 impl Reader<'_> {
-    /// The plays of a playbook.
+    /// Parses the plays of a playbook.
     pub(super) fn plays(&mut self, document: &Node) -> Vec<PlayItem> {
         let Some(list) = document.as_list() else {
             let what = format!("a playbook must be a list of plays, not {}", kind(document));
@@ -39,7 +39,8 @@ impl Reader<'_> {
             return None;
         }
         let names = ["import_playbook", "ansible.builtin.import_playbook", "ansible.legacy.import_playbook"];
-        // Its older name, as long as nothing says that a play is meant.
+        // `include` is the old name of `import_playbook`, unless the entry has `hosts` and so is a
+        // play.
         let older = node.get("include").filter(|_| node.get("hosts").is_none());
         if let Some(file) = names.iter().find_map(|name| node.get(name)).or(older) {
             if older.is_some() {
@@ -67,7 +68,7 @@ impl Reader<'_> {
         let hosts = self.hosts(node);
         let roles = given(node, "roles");
         let mut keywords = self.keywords(node);
-        // Its older name. In tasks it is a module's.
+        // `user` is the old name of `remote_user`. In a task it is a module name.
         keywords.others.extend(given(node, "user").map(|user| ("remote_user".to_string(), user)));
         Some(Play {
             place: node.place().clone(),
@@ -95,7 +96,8 @@ impl Reader<'_> {
         })
     }
 
-    /// Returns a play's `hosts` value, and records an error if it is missing or no pattern or list of patterns.
+    /// Returns a play's `hosts` value. Records an error if it is missing, or is not a pattern or
+    /// list of patterns.
     fn hosts(&mut self, node: &Node) -> Option<Node> {
         let Some(hosts) = node.get("hosts") else {
             let mut error = Diagnostic::input("the play has no `hosts`").at(node.place());
@@ -151,7 +153,7 @@ impl Reader<'_> {
         prompts
     }
 
-    /// The roles of a play, or the dependencies of a role.
+    /// Parses a play's `roles` or a role's `dependencies`.
     pub(super) fn role_uses(&mut self, list: Option<&Node>) -> Vec<RoleUse> {
         let list = list.and_then(Node::as_list).unwrap_or_default();
         list.iter().filter_map(|node| self.role_use(node)).collect()

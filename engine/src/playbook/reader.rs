@@ -1,4 +1,4 @@
-//! What reads one file: it gathers all errors instead of stopping at the first.
+//! The parser state for one file. It collects all errors instead of stopping at the first.
 
 use super::files::Files;
 use crate::error::Diagnostic;
@@ -9,7 +9,7 @@ use std::path::Path;
 pub(super) struct Reader<'a> {
     /// The file.
     pub(super) path: &'a Path,
-    /// Where warnings go.
+    /// The file cache, which also collects warnings.
     pub(super) files: &'a Files,
     errors: Vec<Diagnostic>,
 }
@@ -19,29 +19,29 @@ impl<'a> Reader<'a> {
         Reader { path, files, errors: Vec::new() }
     }
 
-    /// Keeps an error.
+    /// Records an error.
     pub(super) fn error(&mut self, error: Diagnostic) {
         self.errors.push(error);
     }
 
-    /// Warns of `include`, which is gone from Ansible 2.16.
+    /// Warns about `include`, which was removed in Ansible 2.16.
     pub(super) fn outdated_include(&self, node: &Node, instead: &str) {
         let warning = Diagnostic::input("`include` is outdated: Ansible has it no more since 2.16").at(node.place());
         self.files.warn(warning.hint(format!("write `{instead}` instead")));
     }
 
-    /// The value, or every error met, in the order of the file.
+    /// Returns the value, or all errors in source order.
     pub(super) fn finish<T>(mut self, value: T) -> Result<T, Vec<Diagnostic>> {
         self.errors.sort_by_key(|error| error.place.as_ref().map(|place| (place.line, place.column)));
         if self.errors.is_empty() { Ok(value) } else { Err(self.errors) }
     }
 
-    /// Every error met, in the order of the file.
+    /// Returns all errors in source order.
     pub(super) fn errors(self) -> Vec<Diagnostic> {
         self.finish(()).err().unwrap_or_default()
     }
 
-    /// The value, or the first error with the others as its notes.
+    /// Returns the value, or the first error with the others attached as notes.
     pub(super) fn finish_with_first<T>(self, value: T) -> crate::error::Result<T> {
         self.finish(value).map_err(|errors| {
             let mut errors = errors.into_iter();

@@ -1,4 +1,4 @@
-//! Roles: where they are searched, and what their folders hold.
+//! Finds roles and reads their directories.
 
 use super::files::{Files, names_in};
 use super::keywords::{Owner, kind};
@@ -10,23 +10,23 @@ use crate::yaml::{Data, Node};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Where ansible-core looks when no roles path is configured.
+/// The default roles path of ansible-core.
 pub const ROLES_PATH: &[&str] = &["~/.ansible/roles", "/usr/share/ansible/roles", "/etc/ansible/roles"];
 
-/// Endings of the files in a role's folders, in the order in which they are tried.
-const ENDINGS: &[&str] = &[".yml", ".yaml", ".json", ""];
+/// The file extensions tried in a role's directories, in order.
+const EXTENSIONS: &[&str] = &[".yml", ".yaml", ".json", ""];
 
-/// What `meta/main` may hold; other keys are left alone with a warning.
-const META: &[&str] = &["allow_duplicates", "dependencies", "galaxy_info", "argument_specs", "collections"];
+/// The valid keys of `meta/main`. Other keys are ignored with a warning.
+const META_KEYS: &[&str] = &["allow_duplicates", "dependencies", "galaxy_info", "argument_specs", "collections"];
 
 /// A role's files. Task files other than `main` are read on demand with [`Role::tasks`].
 #[derive(Debug, Clone)]
 pub struct Role {
-    /// Its name: the folder's, or `namespace.collection.role`.
+    /// The role's name: its directory name, or `namespace.collection.role`.
     pub name: String,
-    /// Its folder.
+    /// The role's directory.
     pub path: PathBuf,
-    /// `defaults/main` (a file or a folder of files).
+    /// `defaults/main`, which is a file or a directory of files.
     pub defaults: Table,
     /// `vars/main`.
     pub vars: Table,
@@ -42,31 +42,34 @@ pub struct Role {
 }
 
 impl Role {
-    /// `tasks/NAME.yml` (`.yaml`, no ending); none when `main` is not there.
+    /// Parses `tasks/NAME.yml` (or `.yaml`, or no extension). Returns an empty list if `main` does
+    /// not exist.
     ///
     /// # Errors
-    /// No such file, or what is wrong in it.
+    /// If the file does not exist or is invalid.
     pub fn tasks(&self, from: &str) -> Result<Vec<Item>> {
         self.items("tasks", from, Owner::Task)
     }
 
-    /// `handlers/NAME.yml`; none when `main` is not there.
+    /// Parses `handlers/NAME.yml`. Returns an empty list if `main` does not exist.
     ///
     /// # Errors
-    /// No such file, or what is wrong in it.
+    /// If the file does not exist or is invalid.
     pub fn handlers(&self, from: &str) -> Result<Vec<Item>> {
         self.items("handlers", from, Owner::Handler)
     }
 
-    /// `defaults/NAME` or `vars/NAME` (`kind`), for `defaults_from` and `vars_from`.
+    /// Reads `defaults/NAME` or `vars/NAME`, according to `kind`, for `defaults_from` and
+    /// `vars_from`.
     ///
     /// # Errors
-    /// No such file, or what is wrong in it.
+    /// If the file does not exist or is invalid.
     pub fn variables(&self, kind: &str, from: &str) -> Result<Vars> {
         self.files.merged(&self.variable_files(kind, from)?)
     }
 
-    /// Parses the task file `from` in the role's folder `kind`; empty if `main` does not exist.
+    /// Parses the task file `from` in the role's `kind` directory. Returns an empty list if `main`
+    /// does not exist.
     fn items(&self, kind: &str, from: &str, owner: Owner) -> Result<Vec<Item>> {
         match self.file(kind, from)? {
             Some(path) => task_file(&self.files, &path, owner),
@@ -74,14 +77,15 @@ impl Role {
         }
     }
 
-    /// The file of this name in one of the role's folders (`tasks`, `handlers`, …); only `main` may be missing.
+    /// Finds the file `from` in one of the role's directories (`tasks`, `handlers`, …). Only `main`
+    /// may be missing.
     ///
     /// # Errors
-    /// No such file.
+    /// If the file does not exist or is outside the role.
     pub fn file(&self, kind: &str, from: &str) -> Result<Option<PathBuf>> {
-        match existing(&self.path.join(kind), from).into_iter().find(|path| path.is_file()) {
+        match existing_paths(&self.path.join(kind), from).into_iter().find(|path| path.is_file()) {
             None if from != "main" => Err(self.missing_file_error(kind, from)),
-            Some(path) if leads_out(from) && !path.canonicalize().is_ok_and(|path| path.starts_with(whole(&self.path))) => {
+            Some(path) if may_escape_directory(from) && !path.canonicalize().is_ok_and(|path| path.starts_with(whole(&self.path))) => {
                 let error = Diagnostic::input(format!("role `{}` has no `{kind}/{from}`: that leads out of the role", self.name));
                 let folder = self.path.join(kind);
                 let why = format!("as it is not inside the expected role path: '{}'", folder.display());
@@ -91,9 +95,10 @@ impl Role {
         }
     }
 
-    /// Returns the file `from` in the role's folder `kind`, or all variable files below it if it is a folder. Only `main` may be missing.
+    /// Returns the file `from` in the role's `kind` directory, or all variable files under it if it
+    /// is a directory. Only `main` may be missing.
     fn variable_files(&self, kind: &str, from: &str) -> Result<Vec<PathBuf>> {
-        match existing(&self.path.join(kind), from).into_iter().next() {
+        match existing_paths(&self.path.join(kind), from).into_iter().next() {
             None if from != "main" => Err(self.missing_file_error(kind, from)),
             None => Ok(Vec::new()),
             Some(folder) if folder.is_dir() => Ok(files_below(&folder)),
@@ -110,7 +115,7 @@ impl Role {
         Box::new(error.note(format!("searched in {}", folder.display())).nearest(from, stems))
     }
 
-    /// Reads a role's folder.
+    /// Reads a role's directory.
     fn read(name: String, path: PathBuf, files: &Arc<Files>) -> Result<Role> {
         crate::plugins::near(&path);
         let mut role = Role {
@@ -142,7 +147,7 @@ impl Role {
             self.argument_specs = meta.get("argument_specs").cloned();
             reader.finish_with_first(())?;
         }
-        let specs = existing(&self.path.join("meta"), "argument_specs").into_iter().find(|path| path.is_file());
+        let specs = existing_paths(&self.path.join("meta"), "argument_specs").into_iter().find(|path| path.is_file());
         if let Some(path) = specs
             && let Some(document) = self.files.document(&path)?
         {
@@ -161,9 +166,9 @@ impl Reader<'_> {
         };
         for (key, _) in pairs {
             let name = key.as_str().unwrap_or_default();
-            if !META.contains(&name) {
+            if !META_KEYS.contains(&name) {
                 let warning = Diagnostic::input(format!("a role's `meta/main` has no key `{name}`")).at(key.place());
-                self.files.warn(warning.nearest(name, META.iter().copied()));
+                self.files.warn(warning.nearest(name, META_KEYS.iter().copied()));
             }
         }
         let list = meta.get("dependencies").filter(|list| !list.is_null());
@@ -187,7 +192,7 @@ impl Reader<'_> {
     }
 }
 
-/// Reads a file of tasks; an empty one has none.
+/// Reads a task file. An empty file has no tasks.
 pub(super) fn task_file(files: &Files, path: &Path, owner: Owner) -> Result<Vec<Item>> {
     let Some(document) = files.document(path)? else { return Ok(Vec::new()) };
     if document.as_list().is_none() {
@@ -200,9 +205,9 @@ pub(super) fn task_file(files: &Files, path: &Path, owner: Owner) -> Result<Vec<
     reader.finish_with_first(items)
 }
 
-/// Returns true if a file name is absolute or has `..`, so that it may lead out of the folder that it is searched in. Symlinks are allowed
-/// to.
-fn leads_out(name: &str) -> bool {
+/// Returns true if a file name is absolute or contains `..`, so it may escape the directory being
+/// searched. Symlinks are allowed to escape.
+fn may_escape_directory(name: &str) -> bool {
     Path::new(name).is_absolute() || name.split('/').any(|part| part == "..")
 }
 
@@ -211,22 +216,24 @@ fn whole(path: &Path) -> PathBuf {
     path.canonicalize().unwrap_or_else(|_| path.to_path_buf())
 }
 
-/// What exists under `NAME` with one of the endings, in their order; a name that has its ending comes first.
-fn existing(folder: &Path, name: &str) -> Vec<PathBuf> {
-    let has_ending = ENDINGS[..3].iter().any(|ending| name.ends_with(ending));
+/// Returns the existing paths for `name` with each extension, in order. If `name` already has an
+/// extension, it comes first.
+fn existing_paths(folder: &Path, name: &str) -> Vec<PathBuf> {
+    let has_ending = EXTENSIONS[..3].iter().any(|ending| name.ends_with(ending));
     let first = has_ending.then(|| folder.join(name));
-    let rest = ENDINGS.iter().map(|ending| folder.join(format!("{name}{ending}")));
+    let rest = EXTENSIONS.iter().map(|ending| folder.join(format!("{name}{ending}")));
     first.into_iter().chain(rest).filter(|path| path.exists()).collect()
 }
 
-/// The files of variables below a folder, sorted by path; hidden files and backups are left out.
+/// Returns the variable files under a directory, sorted by path. Hidden files and backups are
+/// skipped.
 fn files_below(folder: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
     for name in names_in(folder).into_iter().filter(|name| !name.starts_with('.') && !name.ends_with('~')) {
         let path = folder.join(&name);
         if path.is_dir() {
             files.extend(files_below(&path));
-        } else if !name.contains('.') || ENDINGS[..3].iter().any(|ending| name.ends_with(ending)) {
+        } else if !name.contains('.') || EXTENSIONS[..3].iter().any(|ending| name.ends_with(ending)) {
             files.push(path);
         }
     }
@@ -255,7 +262,7 @@ pub(super) fn find(files: &Arc<Files>, roles_path: &[PathBuf], name: &str, playb
     Ok(role)
 }
 
-/// The folders in which a role is searched by its name, in ansible-core's order.
+/// Returns the directories searched for a role name, in ansible-core's order.
 fn search_folders(roles_path: &[PathBuf], playbook_dir: &Path, near: Option<&Path>) -> Vec<PathBuf> {
     let mut folders = vec![playbook_dir.join("roles")];
     if roles_path.is_empty() {
@@ -265,7 +272,7 @@ fn search_folders(roles_path: &[PathBuf], playbook_dir: &Path, near: Option<&Pat
     }
     folders.extend(near.map(Path::to_path_buf));
     folders.push(playbook_dir.to_path_buf());
-    // The playbooks of a collection use its roles by their short names.
+    // A collection's playbooks use its roles by short name.
     let whole = std::env::current_dir().unwrap_or_default().join(playbook_dir);
     let around = whole.ancestors().find(|folder| folder.ends_with("playbooks")).and_then(Path::parent);
     folders
@@ -279,7 +286,7 @@ fn search_folders(roles_path: &[PathBuf], playbook_dir: &Path, near: Option<&Pat
     once
 }
 
-/// Where the role of a collection (`namespace.collection.role`) may be.
+/// Returns the candidate paths for a collection's role (`namespace.collection.role`).
 fn collection_role(name: &str, playbook_dir: &Path, near: Option<&Path>) -> Vec<PathBuf> {
     let mut parts = name.splitn(3, '.');
     let (Some(namespace), Some(collection), Some(role)) = (parts.next(), parts.next(), parts.next()) else { return Vec::new() };
@@ -292,7 +299,7 @@ fn collection_role(name: &str, playbook_dir: &Path, near: Option<&Path>) -> Vec<
     folders.map(|folder| folder.join("roles").join(role.replace('.', "/"))).collect()
 }
 
-/// A path with its `~/` resolved.
+/// Expands a leading `~/` in a path.
 fn home(path: &str) -> PathBuf {
     match (path.strip_prefix("~/"), std::env::var_os("HOME")) {
         (Some(rest), Some(home)) => PathBuf::from(home).join(rest),
@@ -302,7 +309,7 @@ fn home(path: &str) -> PathBuf {
 
 fn not_found(name: &str, folders: &[PathBuf]) -> Diagnostic {
     let known: Vec<String> = folders.iter().rev().skip(1).rev().flat_map(|folder| names_in(folder)).collect();
-    // The folder of a playbook that is named without one is empty.
+    // The directory is empty if the playbook was given as a bare file name.
     let here = std::env::current_dir().unwrap_or_default();
     let whole = |folder: &PathBuf| here.join(folder).display().to_string().trim_end_matches('/').to_owned();
     let searched: Vec<String> = folders.iter().map(whole).collect();

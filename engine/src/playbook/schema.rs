@@ -1,4 +1,5 @@
-//! JSON Schemas of playbooks, files of tasks and inventories, made from the keywords and modules that the program itself reads.
+//! JSON Schemas for playbooks, task files and inventories, generated from the engine's own keyword
+//! and module definitions.
 
 use super::controller_actions::{FREE, documented};
 use super::keywords::{Owner, Shape, shapes};
@@ -6,18 +7,18 @@ use modules::args::Argument;
 use modules::registry::MODULES;
 use serde_json::{Map, Value, json};
 
-/// The dialect that editors read.
+/// The JSON Schema dialect, as supported by editors.
 const DIALECT: &str = "https://json-schema.org/draft/2020-12/schema";
 
 /// Returns the JSON Schema of a playbook.
 pub fn playbook() -> Value {
     let play = json!({"anyOf": [{"$ref": "#/$defs/play"}, {"$ref": "#/$defs/import"}]});
-    whole("Playbook", json!({"type": "array", "items": play}))
+    root_schema("Playbook", json!({"type": "array", "items": play}))
 }
 
-/// Returns the JSON Schema of a file of tasks or handlers.
+/// Returns the JSON Schema of a task or handler file.
 pub fn tasks() -> Value {
-    whole("Tasks", json!({"type": ["array", "null"], "items": {"$ref": "#/$defs/item"}}))
+    root_schema("Tasks", json!({"type": ["array", "null"], "items": {"$ref": "#/$defs/item"}}))
 }
 
 /// Returns the JSON Schema of a YAML inventory.
@@ -37,8 +38,8 @@ pub fn inventory() -> Value {
 }
 
 /// Returns a complete JSON Schema with this title, the keys of `top`, and the definitions of plays, roles, blocks and tasks.
-fn whole(title: &str, top: Value) -> Value {
-    let mut defs = shapes_in_common();
+fn root_schema(title: &str, top: Value) -> Value {
+    let mut defs = shared_definitions();
     defs.insert("play".into(), object(Owner::Play, &["hosts"]));
     defs.insert("import".into(), import());
     defs.insert("role".into(), role());
@@ -53,8 +54,9 @@ fn whole(title: &str, top: Value) -> Value {
     schema
 }
 
-/// Values that keywords and arguments share. A template may stand wherever text may.
-fn shapes_in_common() -> Map<String, Value> {
+/// Returns the value schemas shared by keywords and arguments. A template is allowed wherever a
+/// string is.
+fn shared_definitions() -> Map<String, Value> {
     let named = |name: &str| json!({"$ref": format!("#/$defs/{name}")});
     let shapes = [
         ("template", json!({"type": "string", "pattern": r"\{[{%]"})),
@@ -95,7 +97,7 @@ fn shape_of(name: &str, shape: Shape) -> Value {
     }
 }
 
-/// Returns the JSON Schema of each keyword that `owner` takes, by name.
+/// Returns the JSON Schema of each keyword that `owner` accepts, by name.
 fn properties(owner: Owner) -> Map<String, Value> {
     shapes(owner).map(|(name, shape)| (name.to_owned(), shape_of(name, shape))).collect()
 }
@@ -111,13 +113,14 @@ fn import() -> Value {
     json!({"type": "object", "properties": properties(Owner::Import), "anyOf": either, "additionalProperties": false})
 }
 
-/// A role with its keywords; every other key is a parameter.
+/// Returns the JSON Schema of a role entry. Any key that is not a keyword is a parameter.
 fn role() -> Value {
     let either = ["role", "name"].map(|name| json!({"required": [name]}));
     json!({"type": "object", "properties": properties(Owner::Role), "anyOf": either})
 }
 
-/// A task: keywords and one module; modules of collections that are not built in may be named in full.
+/// Returns the JSON Schema of a task: keywords and one module. Modules that are not built in are
+/// allowed by fully qualified name.
 fn task() -> Value {
     let mut all = properties(Owner::Handler);
     all.extend(properties(Owner::Task));
@@ -151,7 +154,7 @@ fn dictionary(declared: &[Argument]) -> Value {
     for argument in declared.iter().filter(|argument| !argument.name.starts_with('_')) {
         let mut shape = match argument.kind.options() {
             [] => of_kind(&argument.kind.to_string(), argument.choices),
-            // Beside a dictionary or a list of them, a template or a name may stand there.
+            // Besides a dictionary or a list of dictionaries, a template or a name is allowed.
             options => {
                 json!({"anyOf": [dictionary(options), {"type": "array", "items": {"anyOf": [dictionary(options), {"type": "string"}]}}, {"type": ["string", "null"]}]})
             }

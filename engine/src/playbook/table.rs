@@ -1,4 +1,4 @@
-//! Many variables, found by their names.
+//! A list of variables, indexed by name.
 
 use super::Vars;
 use crate::yaml::Node;
@@ -6,7 +6,8 @@ use modules::fast::HashMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
-/// The variables of a role. It may have hundreds, and each task asks for names that it has not. Cloning is cheap: all uses share them.
+/// A role's variables. They are indexed because a role may have hundreds, and every task looks up
+/// names that it does not define. Cloning is cheap, because all uses share the data.
 #[derive(Debug, Clone, Default)]
 pub struct Table(Arc<Indexed>);
 
@@ -17,7 +18,7 @@ struct Indexed {
 }
 
 impl Table {
-    /// What was written last under a name.
+    /// Returns the last definition of a name.
     pub fn get(&self, name: &str) -> Option<&Node> {
         self.0.places.get(name).map(|place| &self.0.vars[*place].1)
     }

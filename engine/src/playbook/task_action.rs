@@ -1,4 +1,5 @@
-//! What a task does: its action, written as a mapping or as `key=value` text, and what is known of each.
+//! Parses a task's action, written as a mapping or as a `key=value` string, and describes the known
+//! actions.
 
 pub(super) mod action;
 pub(crate) mod action_arguments;

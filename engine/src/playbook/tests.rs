@@ -1,11 +1,12 @@
-//! Tests of reading playbooks: text in, a light rendering of the structure or of the errors out.
+//! Playbook parser tests. Each compares the parsed structure or the errors with a compact
+//! rendering.
 
 use super::*;
 use crate::error::Diagnostic;
 use crate::yaml::Data;
 use std::path::Path;
 
-/// A file in a folder of its own, and a loader.
+/// Writes files to a temporary directory, and returns it with a loader.
 fn with_files(files: &[(&str, &str)]) -> (tempfile::TempDir, Loader) {
     let dir = tempfile::tempdir().unwrap();
     for (name, text) in files {
@@ -110,7 +111,8 @@ fn arguments_in_every_form() {
 
 #[test]
 fn words_split_as_in_ansible() {
-    // Left: the text. Middle: what ansible-core 2.19 reads for most modules. Right: what it reads for `command`.
+    // Columns: the input, what ansible-core 2.19 parses for most modules, and what it parses for
+    // `command`.
     for (text, named, command) in [
         ("chdir=/x mv a b creates=b", "chdir=/x creates=b| mv a b", "chdir=/x creates=b| mv a b"),
         ("echo a   b", "| echo a   b", "| echo a   b"),

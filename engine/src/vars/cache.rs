@@ -1,14 +1,14 @@
-//! The fact cache: one JSON file for each host, in the format of Ansible's cache plugin `jsonfile`.
+//! The fact cache: one JSON file per host, in the format of Ansible's `jsonfile` cache plugin.
 
 use modules::value::{Map, Value};
 use serde_json::{Value as Json, json};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-/// A prefix of Ansible 2.19, which marks the format of the file.
-const SHAPE: &str = "s1_";
+/// The file name prefix that Ansible 2.19 uses to mark the format.
+const FORMAT_PREFIX: &str = "s1_";
 
-/// A folder of facts.
+/// A directory of cached facts.
 #[derive(Debug, Clone)]
 pub struct FactCache {
     /// `fact_caching_connection`.
@@ -21,11 +21,11 @@ pub struct FactCache {
 
 impl FactCache {
     fn path(&self, host: &str) -> Option<PathBuf> {
-        // A name with a slash could lead out of the folder.
-        (!host.contains('/')).then(|| self.folder.join(format!("{}{SHAPE}{host}", self.prefix)))
+        // A name with a slash could escape the directory.
+        (!host.contains('/')).then(|| self.folder.join(format!("{}{FORMAT_PREFIX}{host}", self.prefix)))
     }
 
-    /// The facts of a host, if they are cached and have not expired.
+    /// Returns a host's facts, if they are cached and have not expired.
     pub fn load(&self, host: &str) -> Option<Map> {
         let path = self.path(host)?;
         let age = std::fs::metadata(&path).ok()?.modified().ok().and_then(|t| SystemTime::now().duration_since(t).ok());
@@ -37,7 +37,7 @@ impl FactCache {
         Value::from_json(&plain(facts)).as_map().cloned()
     }
 
-    /// Caches the facts of a host. If that fails, they are gathered again the next time.
+    /// Caches a host's facts. If that fails, they are gathered again next time.
     pub fn store(&self, host: &str, facts: &Map) {
         let Some(path) = self.path(host) else { return };
         let visible: Map =

@@ -1,4 +1,4 @@
-//! What tasks inherit from everything around them.
+//! The context that tasks inherit from their enclosing objects.
 
 use super::RoleInstance;
 use crate::playbook::Vars;
@@ -11,29 +11,30 @@ use std::sync::Arc;
 /// Everything that a task inherits from its play, roles, blocks and includes, together with its own keywords.
 #[derive(Debug, Clone, Default)]
 pub struct Context {
-    /// Conditions, outermost first; all must hold.
+    /// Conditions, outermost first. All must be true.
     pub when: Vec<Node>,
     /// Tags.
     pub tags: Vec<String>,
     /// `vars` of blocks and of the task, outermost first.
     pub vars: Vec<Arc<Vars>>,
-    /// `vars` of includes, outermost first. They override more than other `vars`.
+    /// `vars` of includes, outermost first. They have higher precedence than other `vars`.
     pub params: Vec<Arc<Vars>>,
     /// Every other keyword, outermost first. The innermost wins, except that `environment` and `module_defaults` are combined.
     pub others: HashMap<String, Vec<Node>>,
-    /// Handlers that blocks notify.
+    /// The handlers notified by enclosing blocks.
     pub notify: Vec<Node>,
-    /// The role it belongs to.
+    /// The role that the task belongs to.
     pub role: Option<Arc<RoleInstance>>,
-    /// Folders of the task files that led here, outermost first.
+    /// The directories of the enclosing task files, outermost first.
     pub dirs: Vec<PathBuf>,
-    /// Blocks around it, outermost first.
+    /// The enclosing blocks, outermost first.
     pub sections: Vec<Section>,
-    /// The variables of a loop around an include.
+    /// The loop variables of enclosing includes.
     pub locals: Map,
-    /// True for a handler, and for what a handler includes.
+    /// True for a handler, and for tasks that a handler includes.
     pub handler: bool,
-    /// The place in the input: the number of the play, then each include that leads here with the number of its item.
+    /// The position in the input: the play number, then each enclosing include with its item
+    /// number.
     pub trail: Arc<str>,
 }
 
@@ -43,12 +44,12 @@ impl Context {
         self.others.get(name)?.last()
     }
 
-    /// The collections whose modules tasks call by short names here.
+    /// Returns the collections searched for short module names.
     pub fn collections(&self) -> Vec<String> {
         crate::playbook::library::searched_collections(self.nearest("collections"))
     }
 
-    /// Enters a role: its tasks search the collections that it names itself, not those of whoever uses it.
+    /// Enters a role. Its tasks search the role's own collections, not the caller's.
     pub(crate) fn enter(&mut self, role: Arc<RoleInstance>) {
         self.others.remove("collections");
         self.others.extend(role.role.collections.clone().map(|named| ("collections".to_owned(), vec![named])));
@@ -56,12 +57,12 @@ impl Context {
     }
 }
 
-/// The part of a block in which a task stands.
+/// The section of a block that contains a task.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Section {
-    /// The number of the block, unique in the run.
+    /// The block's ID, unique within the run.
     pub block: u32,
-    /// Which part.
+    /// The section.
     pub part: Part,
     /// True if the block has a `rescue`.
     pub rescues: bool,
@@ -69,7 +70,7 @@ pub struct Section {
     pub always: bool,
 }
 
-/// The parts of a block.
+/// The sections of a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Part {
     /// `block`.

@@ -1,13 +1,14 @@
-//! Decides which facts count as variables. A host describes itself, but it must not decide where or as which user tasks run, nor replace
-//! variables of the program.
+//! Decides which facts become variables. A host describes itself, but it must not control where or
+//! as which user tasks run, or override the engine's own variables.
 
 use super::magic;
 use crate::error::Diagnostic;
 use crate::playbook::FUNCTIONS;
 use crate::transport::container;
 
-/// Variables that decide how hosts are reached and how modules run, besides those that start like [`BEGINNINGS`].
-const REACHED_BY: &[&str] = &[
+/// Variables that control connections and module execution, in addition to those with a prefix in
+/// [`PLUGIN_OPTION_PREFIXES`].
+const CONNECTION_VARIABLES: &[&str] = &[
     "ansible_admin_users",
     "ansible_async_dir",
     "ansible_become",
@@ -33,8 +34,9 @@ const REACHED_BY: &[&str] = &[
     "engine_site",
 ];
 
-/// What follows `ansible_` in the options of connection, shell and become plugins, and of lookups that send credentials to a server.
-const BEGINNINGS: &[&str] = &[
+/// The prefixes, after `ansible_`, of the options of connection, shell and become plugins, and of
+/// lookups that send credentials to a server.
+const PLUGIN_OPTION_PREFIXES: &[&str] = &[
     "connection_",
     "control_path",
     "httpapi_",
@@ -69,11 +71,12 @@ const BEGINNINGS: &[&str] = &[
     "lookup_url_",
 ];
 
-/// Settings that every task reads as variables. If a fact could set them, no task could be sent before the facts are there.
-const OF_SETTINGS: [&str; 1] = ["ansible_inject_invocation"];
+/// Settings that every task reads as variables. If a fact could set them, no task could be sent
+/// before the facts have arrived.
+const SETTING_VARIABLES: [&str; 1] = ["ansible_inject_invocation"];
 
-/// Variables that the program sets for a task, besides those that always exist.
-const OF_TASKS: [&str; 7] = [
+/// Variables that the engine sets for individual tasks, in addition to those that always exist.
+const TASK_VARIABLES: [&str; 7] = [
     "ansible_delegated_vars",
     "ansible_failed_result",
     "ansible_failed_task",
@@ -83,25 +86,26 @@ const OF_TASKS: [&str; 7] = [
     "ansible_managed",
 ];
 
-/// Returns true if a variable decides how a host is reached or what runs there. Only the user may set it.
+/// Returns true if a variable controls the connection to a host or what runs on it. Only the user
+/// may set it.
 pub(crate) fn reaches(name: &str) -> bool {
-    // The public keys of the host, which `setup` reports.
+    // These are the host's public keys, which `setup` reports.
     if name.starts_with("ansible_ssh_host_key_") && name != "ansible_ssh_host_key_checking" {
         return false;
     }
-    if REACHED_BY.contains(&name) {
+    if CONNECTION_VARIABLES.contains(&name) {
         return true;
     }
     let Some(bare) = name.strip_prefix("ansible_") else { return false };
-    // Network interfaces of containers have such names too: `ansible_docker_gwbridge`.
+    // Container network interfaces have similar names, such as `ansible_docker_gwbridge`.
     let inside =
         || bare.split_once('_').is_some_and(|(kind, option)| container::KINDS.contains(&kind) && container::OPTIONS.contains(&option));
-    bare.ends_with("_interpreter") || BEGINNINGS.iter().any(|start| bare.starts_with(start)) || inside()
+    bare.ends_with("_interpreter") || PLUGIN_OPTION_PREFIXES.iter().any(|start| bare.starts_with(start)) || inside()
 }
 
-/// Returns true if a fact of this name counts as a variable.
+/// Returns true if a fact with this name becomes a variable.
 pub(super) fn counts(name: &str) -> bool {
-    !reaches(name) && ![magic::NAMES, &OF_TASKS, &OF_SETTINGS, FUNCTIONS].iter().any(|names| names.contains(&name))
+    !reaches(name) && ![magic::NAMES, &TASK_VARIABLES, &SETTING_VARIABLES, FUNCTIONS].iter().any(|names| names.contains(&name))
 }
 
 /// Returns the warning that a host's fact has a restricted name and does not become a variable.

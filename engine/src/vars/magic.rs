@@ -1,4 +1,4 @@
-//! The magic variables, which the program sets. Playbooks cannot override most of them.
+//! The magic variables, which the engine sets. Playbooks cannot override most of them.
 
 use super::scope::AllHosts;
 use super::{Levels, PlayInstance, RoleInstance, read};
@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Their names, for messages.
+/// The names of the magic variables, for messages.
 pub(crate) const NAMES: &[&str] = &[
     "inventory_hostname",
     "inventory_hostname_short",
@@ -51,10 +51,11 @@ pub(crate) const NAMES: &[&str] = &[
     "ansible_config_file",
 ];
 
-/// Variables that show the state of other hosts.
+/// Variables that expose the state of other hosts.
 pub(crate) const OF_OTHERS: [&str; 4] = ["hostvars", "ansible_play_hosts", "play_hosts", "ansible_play_batch"];
 
-/// Returns a path as absolute text without a trailing slash. The empty path is the current folder.
+/// Returns an absolute path as a string without a trailing slash. An empty path means the current
+/// directory.
 fn absolute_path(path: &Path) -> String {
     let shown = match std::env::current_dir() {
         Ok(here) if path.as_os_str().is_empty() => here,
@@ -63,7 +64,7 @@ fn absolute_path(path: &Path) -> String {
     shown.display().to_string().trim_end_matches('/').to_string()
 }
 
-/// Wraps strings as the binding of a list, always `Some`.
+/// Wraps strings in a list binding. Always returns `Some`.
 fn list_binding(items: impl IntoIterator<Item = impl AsRef<str>>) -> Option<Binding> {
     Some(Binding::Value(Value::list(items.into_iter().map(Value::str))))
 }
@@ -72,7 +73,7 @@ fn value(v: impl Into<Value>) -> Option<Binding> {
     Some(Binding::Value(v.into()))
 }
 
-/// The value of a magic variable that nothing can override.
+/// Looks up a magic variable that cannot be overridden.
 pub(super) fn lookup(scope: &Levels, name: &str) -> Option<Binding> {
     let fleet = &scope.fleet;
     if let Some(pending) = scope.pending.as_ref().filter(|_| OF_OTHERS.contains(&name)) {
@@ -131,7 +132,7 @@ fn host_variable(scope: &Levels, name: &str) -> Option<Binding> {
         }
         "inventory_dir" | "inventory_file" => {
             let inventory = read(&scope.fleet.inventory);
-            // The source that first names the host. `localhost` needs none.
+            // Use the source that first defines the host. `localhost` need not be in any.
             let path = match inventory.hosts.get(&*host.name) {
                 Some(known) => known.source.as_ref(),
                 None => inventory.sources.first(),
@@ -150,7 +151,7 @@ fn host_variable(scope: &Levels, name: &str) -> Option<Binding> {
     }
 }
 
-/// The facts of a host that may have reported more.
+/// The facts of a host that may have reported additional ones.
 struct OpenFacts {
     facts: Arc<Map>,
     whence: String,
@@ -171,13 +172,14 @@ impl Scope for OpenFacts {
     }
 }
 
-const SAME_USER: [&str; 2] = ["ansible_user", "ansible_ssh_user"];
+const USER_ALIASES: [&str; 2] = ["ansible_user", "ansible_ssh_user"];
 
-/// Groups of names for the same setting of a connection, as documented for Ansible's `ssh` connection and for `become`.
-const SAME: [&[&str]; 8] = [
+/// Groups of aliases for the same connection setting, as documented for Ansible's `ssh` connection
+/// and for `become`.
+const CONNECTION_ALIASES: [&[&str]; 8] = [
     &["ansible_host", "ansible_ssh_host"],
     &["ansible_port", "ansible_ssh_port"],
-    &SAME_USER,
+    &USER_ALIASES,
     &["ansible_password", "ansible_ssh_pass", "ansible_ssh_password"],
     &["ansible_private_key_file", "ansible_ssh_private_key_file"],
     &["ansible_timeout", "ansible_ssh_timeout"],
@@ -189,7 +191,7 @@ const SAME: [&[&str]; 8] = [
 /// not.
 pub(super) fn otherwise_named(scope: &Levels, name: &str) -> Option<Binding> {
     scope.play.as_ref()?;
-    let names = SAME.iter().find(|names| names.contains(&name))?;
+    let names = CONNECTION_ALIASES.iter().find(|names| names.contains(&name))?;
     names.iter().filter(|other| **other != name).find_map(|other| scope.leveled(other))
 }
 
@@ -201,17 +203,18 @@ pub(super) fn way(scope: &Levels, name: &str) -> Option<Binding> {
     let options = &scope.fleet.options;
     match name {
         "ansible_host" | "ansible_ssh_host" => value(if implicit() { "127.0.0.1" } else { host }),
-        // What decides about the login reads the keyword itself, after the variables.
+        // The code that resolves the login reads the keyword itself, after the variables.
         "ansible_user" | "ansible_ssh_user" if !scope.as_told => {
             let keyword = scope.context.as_ref().and_then(|context| context.nearest("remote_user"));
-            match keyword.filter(|node| !node.as_str().is_some_and(|text| SAME_USER.iter().any(|name| text.contains(name)))) {
+            match keyword.filter(|node| !node.as_str().is_some_and(|text| USER_ALIASES.iter().any(|name| text.contains(name)))) {
                 Some(keyword) => Some(Binding::Source(keyword.clone())),
                 None => scope.fleet.login.user.as_deref().and_then(value),
             }
         }
         "ansible_private_key_file" | "ansible_ssh_private_key_file" => scope.fleet.login.key_file.as_deref().and_then(value),
         "ansible_connection" => match scope.context.as_ref().and_then(|context| context.nearest("connection")) {
-            // Except if it refers to itself: `connection: "{{ ansible_connection | default('ssh') }}"`.
+            // Unless the keyword refers to this variable: `connection: "{{ ansible_connection |
+            // default('ssh') }}"`.
             Some(keyword) if !keyword.as_str().is_some_and(|text| text.contains("ansible_connection")) => {
                 Some(Binding::Source(keyword.clone()))
             }
@@ -249,7 +252,7 @@ fn roles(play: &PlayInstance, wanted: impl Fn(&RoleInstance) -> bool) -> Vec<Str
 /// Looks up a magic variable of the task's role, such as `role_name` or `role_path`.
 fn role_variable(scope: &Levels, name: &str) -> Option<Binding> {
     let role = scope.context.as_ref()?.role.as_ref()?;
-    // Only imports and includes count as parents, and not dependencies.
+    // Only imports and includes count as parents. Dependencies do not.
     let parent = |r: &Arc<RoleInstance>| r.parent.clone().filter(|_| !r.dependency);
     let parents = || std::iter::successors(parent(role), parent).collect::<Vec<_>>();
     if parent(role).is_none() && name.starts_with("ansible_parent_role") {
@@ -266,7 +269,7 @@ fn role_variable(scope: &Levels, name: &str) -> Option<Binding> {
     }
 }
 
-/// Returns the value of `ansible_version`: the ansible-core version that this program stands in for.
+/// Returns the value of `ansible_version`: the ansible-core version that the engine emulates.
 fn version() -> Value {
     let mut map = Map::default();
     map.insert(Value::str("full"), ANSIBLE_CORE_VERSION.into());

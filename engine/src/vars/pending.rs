@@ -1,5 +1,6 @@
-//! What a task can see of its host while earlier steps of that host still run. Expected values stand for results that are not there yet;
-//! whatever reads one that nobody can foretell is void and is evaluated again later.
+//! A task's view of its host while the host's earlier steps are still running. Expected values
+//! substitute for results that have not arrived. An evaluation that reads an unpredictable value is
+//! invalidated and repeated later.
 
 use super::facts;
 use crate::template::Binding;
@@ -7,48 +8,48 @@ use modules::value::Value;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// What a step in flight will have changed for later steps once it is over.
+/// The effects that a step in flight will have on later steps once it finishes.
 #[derive(Debug, Default)]
 pub struct ExpectedEffects {
-    /// Variables that it sets; with their values, where these are known already.
+    /// The variables that the step sets, with their values if already known.
     pub variables: Vec<(String, Option<Value>)>,
-    /// Facts that it reports.
+    /// The facts that the step reports.
     pub facts: ExpectedFacts,
-    /// True if it may write files of the controller.
+    /// True if the step may write files on the controller.
     pub writes_controller_files: bool,
-    /// True if the host goes on with the play even if the step fails.
+    /// True if the host continues with the play even if the step fails.
     pub survives_failure: bool,
 }
 
 /// Facts that a step in flight may report.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ExpectedFacts {
-    /// None.
+    /// No facts.
     #[default]
     None,
-    /// Those that `setup` gathers.
+    /// The facts that `setup` gathers.
     Gathered,
-    /// Any.
+    /// Any facts.
     Any,
 }
 
-/// What one evaluation reads of a host whose earlier steps are still in flight.
+/// Tracks what one evaluation reads from a host whose earlier steps are still in flight.
 #[derive(Debug, Default)]
 pub struct PendingView {
     effects: Vec<Arc<ExpectedEffects>>,
-    /// Those of them that set variables. They are searched for every name that a template reads.
+    /// The effects that set variables. They are searched for every name that a template reads.
     setting_variables: Vec<Arc<ExpectedEffects>>,
-    /// The widest set of facts that any of them reports.
+    /// The widest set of facts that any pending step reports.
     facts: ExpectedFacts,
     /// True if other hosts may not have reached this point of the play.
     other_hosts_pending: bool,
-    /// True once all earlier steps are over.
+    /// True once all earlier steps have finished.
     settled: AtomicBool,
-    /// True if something was read that was not known yet.
+    /// True if the evaluation read a value that was not known yet.
     is_void: AtomicBool,
-    /// True if something was read of hosts that may not have reached this point.
+    /// True if the evaluation read state from hosts that may not have reached this point.
     depends_on_pending_hosts: AtomicBool,
-    /// True if a request made from this evaluation was sent.
+    /// True if a request built from this evaluation was sent.
     was_sent: AtomicBool,
 }
 
@@ -67,22 +68,22 @@ impl PendingView {
         PendingView::new(all, view.is_some_and(|view| view.other_hosts_pending))
     }
 
-    /// Remembers that a request made from this evaluation was sent.
+    /// Records that a request built from this evaluation was sent.
     pub fn set_sent(&self) {
         self.was_sent.store(true, Ordering::Relaxed);
     }
 
-    /// Returns true if a request made from this evaluation was sent.
+    /// Returns true if a request built from this evaluation was sent.
     pub fn was_sent(&self) -> bool {
         self.was_sent.load(Ordering::Relaxed)
     }
 
-    /// Voids this evaluation, since one that it builds on is void.
+    /// Invalidates this evaluation, because one that it depends on is invalid.
     pub fn invalidate(&self) {
         self.is_void.store(true, Ordering::Relaxed);
     }
 
-    /// Says that all earlier steps are over: what is read from now on is final.
+    /// Marks all earlier steps as finished, so that values read from now on are final.
     pub fn settle(&self) {
         self.settled.store(true, Ordering::Relaxed);
     }
@@ -95,29 +96,34 @@ impl PendingView {
         if self.is_settled() { &[] } else { &self.effects }
     }
 
-    /// Returns true if everything that was read will still be the same when the earlier steps are over.
+    /// Returns true if everything that was read will be unchanged when the earlier steps have
+    /// finished.
     pub fn is_valid(&self) -> bool {
         !self.is_void.load(Ordering::Relaxed) && !self.depends_on_pending_hosts()
     }
 
-    /// Returns true if something was read of other hosts that may not have reached this point of the play.
+    /// Returns true if the evaluation read state from other hosts that may not have reached this
+    /// point in the play.
     pub fn depends_on_pending_hosts(&self) -> bool {
         self.depends_on_pending_hosts.load(Ordering::Relaxed)
     }
 
-    /// Notes a read that is only right once all earlier steps are over. Returns true if they are; else the evaluation is void.
+    /// Records a read that is valid only once all earlier steps have finished. Returns true if they
+    /// have, and otherwise invalidates the evaluation.
     pub fn require_settled(&self) -> bool {
         let is_settled = self.effects().is_empty();
         self.is_void.fetch_or(!is_settled, Ordering::Relaxed);
         is_settled
     }
 
-    /// Notes that the evaluation looked for a file on the controller, which invalidates it if a pending step may write such files.
+    /// Records that the evaluation looked for a file on the controller, which invalidates it if a
+    /// pending step may write such files.
     pub(super) fn read_controller_files(&self) {
         self.is_void.fetch_or(self.effects().iter().any(|effects| effects.writes_controller_files), Ordering::Relaxed);
     }
 
-    /// Notes that other hosts were read, or this one among them: `hostvars` does not show expected values.
+    /// Records a read of other hosts, possibly including this one. `hostvars` does not expose
+    /// expected values.
     pub(super) fn read_all_hosts(&self) {
         self.require_settled();
         self.depends_on_pending_hosts.fetch_or(self.other_hosts_pending, Ordering::Relaxed);

@@ -1,4 +1,4 @@
-//! Plays and roles with the variables and hosts of one use.
+//! Runtime instances of plays and roles, with their variables and hosts.
 
 use super::{lock, read, write};
 use crate::playbook::{self, Play, Role};
@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, RwLock};
 pub struct RoleInstance {
     /// The files of the role.
     pub role: Arc<Role>,
-    /// The name in the play.
+    /// The name used in the play.
     pub name: String,
     /// `defaults`, with `defaults_from`.
     pub defaults: playbook::Table,
@@ -21,15 +21,15 @@ pub struct RoleInstance {
     pub vars: playbook::Table,
     /// The parameters of this use.
     pub params: playbook::Vars,
-    /// The role that depends on it or includes it.
+    /// The role that depends on or includes this one.
     pub parent: Option<Arc<RoleInstance>>,
-    /// True if it runs because another role depends on it.
+    /// True if the role runs as a dependency of another role.
     pub dependency: bool,
     /// The first use in the play with the same parameters.
     pub first: Option<Arc<RoleInstance>>,
-    /// True if hosts skip it once another use with the same parameters has run.
+    /// True if hosts skip this use once another with the same parameters has run.
     pub once: bool,
-    /// The roles that it depends on, directly or not, highest precedence last.
+    /// The role's direct and indirect dependencies, highest precedence last.
     pub dependencies: RwLock<Vec<Arc<Role>>>,
 }
 
@@ -51,12 +51,12 @@ impl RoleInstance {
         inside.unwrap_or_else(|| self.name.clone())
     }
 
-    /// The name with the collection, even if the play has left it out.
+    /// The fully qualified name, even if the play omitted the collection.
     pub fn full_name(&self) -> String {
         self.collection().map_or_else(|| self.name.clone(), |collection| format!("{collection}.{}", self.short_name()))
     }
 
-    /// Adds a role that this one depends on, also to the roles that depend on this one.
+    /// Adds a dependency to this role and to the roles that depend on it.
     pub fn depends_on(&self, role: &Arc<Role>) {
         write(&self.dependencies).push(role.clone());
         if let Some(parent) = self.parent.as_ref().filter(|_| self.dependency) {
@@ -69,13 +69,14 @@ impl RoleInstance {
 pub struct RoleRun {
     /// The role.
     pub instance: Arc<RoleInstance>,
-    /// The keywords beside it under `roles` or `dependencies`; `None` for imports and includes.
+    /// The keywords of the entry in `roles` or `dependencies`, or `None` for imports and includes.
     pub keywords: Option<Arc<playbook::Keywords>>,
 }
 
 impl RoleRun {
-    /// Returns true if `other` with these keywords duplicates this use: same role, parameters, variables, conditions, tags and other
-    /// keywords. Is false if this use is an import or include.
+    /// Returns true if `other` with these keywords duplicates this use: same role, parameters,
+    /// variables, conditions, tags and other keywords. Returns false if this use is an import or
+    /// include.
     pub fn is_repeated_by(&self, other: &RoleInstance, keywords: &playbook::Keywords) -> bool {
         let raw = |nodes: &[Node]| nodes.iter().map(Node::raw).collect::<Vec<Value>>();
         let Some(own) = &self.keywords else { return false };
@@ -104,13 +105,14 @@ pub struct PlayInstance {
     pub play: Arc<Play>,
     /// Rendered name.
     pub name: String,
-    /// The variables of the play and, above them, of the imports that lead to it, lowest precedence first.
+    /// The variables of the play, overridden by those of the enclosing imports. Lowest precedence
+    /// first.
     pub vars: playbook::Vars,
-    /// `vars_files` by host. Those without templates are the same for all.
+    /// The `vars_files` variables, by host. Files with literal names are shared by all hosts.
     pub files: RwLock<HashMap<String, playbook::Vars>>,
-    /// Answers of `vars_prompt`.
+    /// The answers to `vars_prompt`.
     pub prompted: Map,
-    /// The roles whose variables the whole play sees.
+    /// The roles whose variables are visible to the whole play.
     pub roles: RwLock<Vec<Arc<RoleInstance>>>,
     /// Every use of a role so far, in order.
     pub used: RwLock<Vec<RoleRun>>,
@@ -118,24 +120,24 @@ pub struct PlayInstance {
     pub all_hosts: Vec<String>,
     /// Hosts of this batch.
     pub batch: Vec<String>,
-    /// Hosts that have failed or ended. They do not come back.
+    /// Hosts that have failed or ended. They do not rejoin.
     pub gone: RwLock<BTreeSet<String>>,
-    /// The magic variables with these hosts, made once for all hosts.
+    /// The cached magic variables that list these hosts, shared by all hosts.
     pub shown: Mutex<Option<VisibleHosts>>,
-    /// Folder of the playbook.
+    /// The playbook's directory.
     pub dir: PathBuf,
 }
 
 /// The magic variables that list the hosts of a play.
 #[derive(Clone)]
 pub struct VisibleHosts {
-    /// How many hosts had left when these were made.
+    /// The number of hosts that had left when these lists were computed.
     gone: usize,
     /// All hosts that the play selects.
     pub all: Value,
-    /// Those that are still in the play.
+    /// The hosts that are still in the play.
     pub active: Value,
-    /// Those of the batch that are still in the play.
+    /// The hosts of the batch that are still in the play.
     pub batch: Value,
 }
 

@@ -1,8 +1,9 @@
 //! The state of a plan that predicts an apply.
 //!
-//! Such a plan sets `ansible_check_mode` to false, so that it shows what the apply will do. Playbooks use that variable to keep check mode
-//! away from tasks and lookups that really execute, and a plan must not execute more than check mode would. So the plan tracks what depends
-//! on the variable, and only simulates those tasks, even if they have `check_mode: false`.
+//! Such a plan sets `ansible_check_mode` to false, so that it shows what the apply will do.
+//! Playbooks use that variable to stop check mode from running tasks and lookups with real effects,
+//! and a plan must not execute more than check mode would. The plan therefore tracks what depends
+//! on the variable and only simulates those tasks, even if they have `check_mode: false`.
 
 use super::{read, write};
 use std::cell::Cell;
@@ -16,7 +17,7 @@ tokio::task_local! {
     static TASK_DEPENDS: Cell<bool>;
 }
 
-/// What may be different in Ansible's check mode, on any host.
+/// What may differ in Ansible's check mode, on any host.
 #[derive(Default)]
 pub(crate) struct Prediction {
     variables: RwLock<HashSet<String>>,
@@ -33,7 +34,7 @@ impl Prediction {
         name == "ansible_check_mode" || read(&self.variables).contains(name)
     }
 
-    /// Notes that the current task reads a variable.
+    /// Records that the current task reads a variable.
     pub(super) fn note_read(&self, name: &str) {
         if self.is_dependent_variable(name) {
             mark_dependent();
@@ -51,7 +52,7 @@ impl Prediction {
         write(&self.variables).insert(name.to_owned());
     }
 
-    /// Marks the tasks that the include with this path brings as dependent.
+    /// Marks the tasks of the include with this path as dependent.
     pub(crate) fn add_include(&self, path: &str) {
         let (prefix, mut includes) = (format!("{path}["), write(&self.includes));
         if !includes.iter().any(|known| prefix.starts_with(known)) {
@@ -68,12 +69,13 @@ impl Prediction {
     }
 }
 
-/// Runs a task, and tracks whether it depends on `ansible_check_mode`. `depends` is the initial answer.
+/// Runs a task and tracks whether it depends on `ansible_check_mode`. `depends` is the initial
+/// value.
 pub(crate) fn track<F: Future>(depends: bool, task: F) -> impl Future<Output = F::Output> {
     TASK_DEPENDS.scope(Cell::new(depends), task)
 }
 
-/// Notes that the current task depends on check mode.
+/// Records that the current task depends on check mode.
 pub(crate) fn mark_dependent() {
     // Nothing is executed outside of tasks.
     let _ = TASK_DEPENDS.try_with(|depends| depends.set(true));

@@ -1,4 +1,4 @@
-//! The scope of one task on one host: finds the level of precedence that defines a variable.
+//! The scope of one task on one host. Resolves variables by precedence level.
 
 use super::{
     Context, ExpectedEffects, Fleet, HostMemory, PendingView, PlayInstance, RoleInstance, TaskResults, UncertainVariables, facts, last,
@@ -18,30 +18,31 @@ use std::sync::{Arc, Mutex};
 #[derive(Clone)]
 pub struct HostScope(Arc<Levels>);
 
-/// Where the variables of a scope come from.
+/// The sources of a scope's variables.
 #[derive(Clone)]
 pub struct Levels {
     /// The variables of the whole run.
     pub fleet: Arc<Fleet>,
-    /// The host, or `None` for what is decided once for a play.
+    /// The host, or `None` for values that are evaluated once per play.
     pub host: Option<Arc<HostMemory>>,
     /// The play, or `None` for `hostvars` of other hosts.
     pub play: Option<Arc<PlayInstance>>,
-    /// What the task inherits, in the scope of a task.
+    /// The task's inherited context, if this is a task scope.
     pub context: Option<Arc<Context>>,
-    /// Variables of loops and the like. Only extra variables override them.
+    /// Local variables, such as loop variables. Only extra variables override them.
     pub locals: Arc<Map>,
-    /// The results of the running task, for its conditions and the expressions of its `register`.
+    /// The running task's results, for its conditions and `register` expressions.
     pub results: Option<Arc<TaskResults>>,
     /// The module of the task.
     pub module: Option<Arc<str>>,
-    /// What earlier steps have yet to bring about, or `None` if they are all over.
+    /// The pending effects of earlier steps, or `None` if they have all finished.
     pub pending: Option<Arc<PendingView>>,
-    /// True if facts must not override the user's variables. This holds for everything that decides where and as which user tasks run.
+    /// True if facts must not override the user's variables. This applies to everything that
+    /// controls where and as which user tasks run.
     pub as_told: bool,
     /// True if `no_log` hides the result of the task.
     pub hidden: bool,
-    /// The secrets that were used in templates of this scope, so that messages can be freed of them.
+    /// The secrets used by templates in this scope, so that they can be redacted from messages.
     pub secrets: Arc<Mutex<HashSet<Value>>>,
 }
 
@@ -70,7 +71,7 @@ impl HostScope {
         }))
     }
 
-    /// The scope of a host, as `hostvars[host]` shows it.
+    /// Returns a host's scope, as exposed by `hostvars[host]`.
     pub fn of_host(fleet: &Arc<Fleet>, host: &str) -> HostScope {
         HostScope::of_run(fleet).with(|levels| levels.host = Some(fleet.memory(host)))
     }
@@ -86,7 +87,7 @@ impl HostScope {
         self.with(|levels| levels.play = Some(play))
     }
 
-    /// Adds what a task inherits.
+    /// Adds a task's inherited context.
     #[must_use]
     pub fn in_context(self, context: Arc<Context>) -> HostScope {
         self.with(|levels| levels.context = Some(context))
@@ -105,44 +106,45 @@ impl HostScope {
         self.clone().with(|levels| Arc::make_mut(&mut levels.locals).extend(locals))
     }
 
-    /// Shows the results of the running task, or hides them again.
+    /// Exposes the running task's results, or hides them if `results` is `None`.
     #[must_use]
     pub fn with_results(&self, results: Option<Arc<TaskResults>>) -> HostScope {
         if self.0.results.is_none() && results.is_none() { self.clone() } else { self.clone().with(|levels| levels.results = results) }
     }
 
-    /// Sets the module of the task: it decides in which folders files are looked for.
+    /// Sets the task's module, which determines the directories searched for files.
     #[must_use]
     pub fn for_module(self, module: &str) -> HostScope {
         self.with(|levels| levels.module = Some(module.into()))
     }
 
-    /// The scope for what decides where and as which user tasks run. There, facts do not override the user's variables.
+    /// Returns the scope for values that control where and as which user tasks run. In it, facts do
+    /// not override the user's variables.
     #[must_use]
     pub fn as_told(&self) -> HostScope {
         if self.0.as_told { self.clone() } else { self.clone().with(|levels| levels.as_told = true) }
     }
 
-    /// Sets whether `no_log` holds.
+    /// Sets whether `no_log` applies.
     #[must_use]
     pub fn hiding(&self, hidden: bool) -> HostScope {
         if self.0.hidden == hidden { self.clone() } else { self.clone().with(|levels| levels.hidden = hidden) }
     }
 
-    /// Sets what earlier steps have yet to bring about.
+    /// Sets the pending effects of earlier steps.
     #[must_use]
     pub fn with_pending(self, pending: Option<Arc<PendingView>>) -> HostScope {
         self.with(|levels| levels.pending = pending)
     }
 
-    /// Adds one more step that is not over yet.
+    /// Adds one more unfinished step.
     #[must_use]
     pub fn behind_step(self, effects: Arc<ExpectedEffects>) -> HostScope {
         let pending = Some(Arc::new(PendingView::behind_one_more(self.pending.as_deref(), effects)));
         self.with_pending(pending)
     }
 
-    /// The scope as templates take it.
+    /// Returns the scope in the form that templates accept.
     pub fn shared(&self) -> Arc<dyn Scope> {
         self.0.clone()
     }
@@ -154,7 +156,7 @@ impl Levels {
         self.host.as_ref().map(|host| &*host.name)
     }
 
-    /// The role of the task, and the roles that lead to it.
+    /// Returns the task's role and its parent roles.
     fn roles(&self) -> impl Iterator<Item = &Arc<RoleInstance>> {
         std::iter::successors(self.context.as_ref().and_then(|c| c.role.as_ref()), |role| role.parent.as_ref())
     }
@@ -165,7 +167,8 @@ impl Levels {
         self.play.iter().try_for_each(|play| read(&play.roles).iter().rev().try_for_each(|role| take(role)))
     }
 
-    /// Passes on the value of each level that has the name, highest precedence first, until `take` stops.
+    /// Passes to `take` the value from each level that defines `name`, highest precedence first,
+    /// until it breaks.
     fn levels(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         self.set_for_task(name, take)?;
         self.hidden_by(name, UncertainVariables::may_be_set, take, |take| self.below_set(name, take))?;
@@ -177,7 +180,7 @@ impl Levels {
         let below = |take: &mut Take<'_>| {
             self.included(name, take)?;
             self.set_by_play(name, take)?;
-            self.known_of_host(name, take)
+            self.from_host_and_defaults(name, take)
         };
         self.hidden_by(name, UncertainVariables::may_be_included, take, below)?;
         below(take)
@@ -199,7 +202,7 @@ impl Levels {
         }
     }
 
-    /// The value of a name in the levels above facts.
+    /// Returns the value of `name` from the precedence levels above facts.
     pub(super) fn set(&self, name: &str) -> Option<Binding> {
         first(|take| {
             self.set_for_task(name, take)?;
@@ -274,9 +277,9 @@ impl Levels {
 
     /// Passes to `take` the values of `name` in precedence levels 11 to 2: facts, inventory, role defaults. With `as_told`, facts come
     /// last.
-    fn known_of_host(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+    fn from_host_and_defaults(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         if !self.as_told {
-            self.said_by_host(name, take)?;
+            self.from_facts(name, take)?;
         }
         if let Some(host) = &self.host {
             for var in self.fleet.layers(host).iter().rev().filter_map(|layer| layer.get(name)) {
@@ -284,11 +287,11 @@ impl Levels {
             }
         }
         self.each_role(&mut |role| found(role.defaults.get(name), take))?;
-        if self.as_told { self.said_by_host(name, take) } else { ControlFlow::Continue(()) }
+        if self.as_told { self.from_facts(name, take) } else { ControlFlow::Continue(()) }
     }
 
     /// Passes to `take` the host's fact of this name (precedence level 11), after an unknown value if a pending step may report it.
-    fn said_by_host(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
+    fn from_facts(&self, name: &str, take: &mut Take<'_>) -> ControlFlow<()> {
         let Some(host) = &self.host else { return ControlFlow::Continue(()) };
         if let Some(to_come) = self.pending.as_ref().and_then(|pending| pending.fact(name)) {
             take(to_come)?;
@@ -297,7 +300,8 @@ impl Levels {
         fact.map_or(ControlFlow::Continue(()), |value| take(Binding::Value(value)))
     }
 
-    /// The value of a name: that of the highest level, or merged dictionaries.
+    /// Returns the value of `name` from the highest level that defines it, or the merged
+    /// dictionaries.
     pub(super) fn leveled(&self, name: &str) -> Option<Binding> {
         if !self.fleet.options.merge {
             return first(|take| self.levels(name, take));
@@ -316,10 +320,10 @@ impl Levels {
     }
 }
 
-/// Takes the value of a level, and stops the search with a break.
+/// Receives the value from one level, and breaks to stop the search.
 type Take<'a> = dyn FnMut(Binding) -> ControlFlow<()> + 'a;
 
-/// The first value that is found.
+/// Returns the first value that a search finds.
 fn first(search: impl FnOnce(&mut Take<'_>) -> ControlFlow<()>) -> Option<Binding> {
     let mut found = None;
     let _ = search(&mut |binding| {
@@ -437,7 +441,7 @@ impl Scope for Levels {
     }
 }
 
-/// `hostvars`.
+/// The `hostvars` variable.
 pub(super) struct AllHosts(pub(super) Arc<Fleet>);
 
 impl Scopes for AllHosts {

@@ -1,4 +1,5 @@
-//! The object `_task`: what the conditions of a task and the expressions of its `register` see of its results.
+//! The `_task` object, through which a task's conditions and `register` expressions read its
+//! results.
 
 use super::{last, lock};
 use crate::playbook::Vars;
@@ -13,22 +14,22 @@ pub(crate) const NAME: &str = "_task";
 /// The results of the running task so far.
 #[derive(Clone, Default)]
 pub struct TaskResults {
-    /// The result that is being judged, or that of a task without a loop.
+    /// The result being evaluated, or the result of a task without a loop.
     pub latest: Option<Value>,
-    /// The results of the items of a loop that are over; `None` for a task without a loop.
+    /// The results of the finished loop items, or `None` for a task without a loop.
     pub items: Option<Arc<Mutex<Vec<Value>>>>,
-    /// The result of the whole loop, once that is over.
+    /// The result of the whole loop, once it has finished.
     pub whole: Option<Value>,
     /// The expressions of `register`.
     pub projections: Arc<Vars>,
 }
 
 impl TaskResults {
-    /// What a name means in the expressions of the task, if it is `_task` or a variable of `register`.
+    /// Resolves `name` in the task's expressions, if it is `_task` or a `register` variable.
     pub(super) fn binding(self: &Arc<Self>, name: &str) -> Option<Binding> {
         match name {
             NAME => Some(Binding::Scope(self.clone())),
-            // Before the first result there is nothing to compute them of.
+            // The `register` variables cannot be computed before the first result.
             _ if self.result().is_none() => None,
             _ => last(&self.projections, name).cloned().map(Binding::Source),
         }
@@ -47,7 +48,7 @@ impl TaskResults {
     }
 }
 
-/// A result with the lists of what it warns of, which are there even if they are empty.
+/// Adds empty `warnings` and `deprecations` lists to a result that lacks them.
 fn with_warnings(result: Value) -> Value {
     let Some(map) = result.as_map().filter(|_| !matches!(result, Value::Secret(_))) else { return result };
     let mut map = map.clone();

@@ -1,4 +1,5 @@
-//! In a plan, the variables that a host may have, because nobody can tell which tasks run. Each has its origin.
+//! In a plan, the variables that a host may have because it is unknown which tasks will run. Each
+//! is recorded with its origin.
 
 use super::facts;
 use modules::fast::HashMap;
@@ -10,7 +11,7 @@ pub enum UncertainNames {
     Set(String),
     /// A variable of this name from a file or a role.
     Included(String),
-    /// A role's default of this name, which only counts if nothing else defines it.
+    /// A role default of this name, which applies only if nothing else defines it.
     Default(String),
     /// Any fact.
     Facts,
@@ -39,22 +40,22 @@ impl UncertainVariables {
         }
     }
 
-    /// Notes that `register` or `set_fact` has surely set a name.
+    /// Records that `register` or `set_fact` has definitely set a name.
     pub(super) fn was_set(&mut self, name: &str) {
         self.set.remove(name);
     }
 
-    /// Notes that a file has surely set a name.
+    /// Records that a file has definitely set a name.
     pub(super) fn was_included(&mut self, name: &str) {
         self.included.remove(name);
     }
 
-    /// What may have set a name by `register` or `set_fact`.
+    /// Returns the origin of a name that `register` or `set_fact` may have set.
     pub(super) fn may_be_set(&self, name: &str) -> Option<&String> {
         self.set.get(name)
     }
 
-    /// What may have included a variable of this name.
+    /// Returns the origin of a name that may have been included.
     pub(super) fn may_be_included(&self, name: &str) -> Option<&String> {
         self.included.get(name)
     }
@@ -66,7 +67,7 @@ impl UncertainVariables {
         named.or_else(fact).or(self.any.as_ref())
     }
 
-    /// Returns the clause that names what may have reported more facts, if anything may have.
+    /// Returns the clause that describes what may have reported additional facts, if anything.
     pub(super) fn facts(&self) -> Option<&String> {
         self.facts.as_ref()
     }

@@ -1,7 +1,8 @@
-//! Walks a graph on all cores, and keeps each chain of nodes in one task of the runtime.
+//! Walks a graph on all cores, keeping each chain of nodes in one runtime task.
 //!
-//! The steps of a host form such a chain. In one task they are prepared right after each other, while what they need is still in the
-//! processor's caches, and their requests leave in one write. As tasks of their own they would take turns with those of all other hosts.
+//! A host's steps form such a chain. In a single task they are prepared back to back, while their
+//! data is still in the CPU caches, and their requests are sent in one write. As separate tasks
+//! they would be interleaved with the steps of all other hosts.
 
 use super::{Continuation, Growth, Waiting};
 use crate::vars::lock;
@@ -15,18 +16,20 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 
-/// After so long without waiting, a chain lets others have its thread: other hosts, answers that have arrived, and Ctrl-C.
+/// After running this long without waiting, a chain yields its thread to other hosts, incoming
+/// responses and Ctrl-C handling.
 const TIME_SLICE: Duration = Duration::from_millis(2);
 
-/// What the chains of a walk share.
+/// The state shared by the chains of a walk.
 struct Walk<N, E, F> {
     graph: Mutex<(StableDiGraph<N, E>, Waiting)>,
     run: F,
-    /// Takes nodes that are ready together. Each begins a chain.
+    /// Receives nodes that become ready together. Each starts a new chain.
     branches: UnboundedSender<Vec<NodeIndex>>,
 }
 
-/// Runs every node once, and as many at a time as are ready. Returns when all nodes are over.
+/// Runs every node once, with as many running concurrently as are ready. Returns when all nodes
+/// have finished.
 pub(crate) async fn walk_in_chains<N, E, F>(dag: StableDiGraph<N, E>, run: F)
 where
     N: Clone + Send + 'static,
@@ -49,7 +52,8 @@ where
                 Some(Ok(())) => {}
                 // Chains are never aborted, so an error is a panic.
                 Some(Err(broken)) => std::panic::resume_unwind(broken.into_panic()),
-                // `recv` holds nodes back once this task has used up its turn.
+                // `recv` may be pending although nodes are queued, once this task has used up its
+                // cooperative budget.
                 None => match branched.try_recv() {
                     Ok(nodes) => ready = nodes,
                     Err(_) => return,
@@ -63,7 +67,7 @@ impl<N: Clone, E, F> Walk<N, E, F>
 where
     F: Fn(N, Continuation) -> BoxFuture<'static, Growth<N, E>>,
 {
-    /// Runs a node and those after it, for as long as they become ready one at a time.
+    /// Runs a node and its successors, for as long as they become ready one at a time.
     async fn follow(self: Arc<Self>, first: NodeIndex) {
         let (free, mut freed) = unbounded_channel();
         let mut running = FuturesUnordered::new();
@@ -75,7 +79,8 @@ where
                     let work = (self.run)(weight, Continuation { node, free: free.clone() });
                     running.push(async move { (node, work.await) });
                 }
-                // A node makes way while it is polled here, so nothing has to wake this task for that.
+                // A node releases its successors while it is polled here, so this task needs no
+                // separate wake-up for that.
                 next = match freed.try_recv() {
                     Ok(node) => self.release(node, None),
                     Err(_) => match running.poll_next_unpin(context) {
@@ -92,7 +97,8 @@ where
         .await;
     }
 
-    /// Lets the nodes after one start. Returns the one that continues its chain, unless there are several.
+    /// Releases a node's successors. Returns the one that continues the chain, unless several are
+    /// ready.
     fn release(&self, node: NodeIndex, growth: Growth<N, E>) -> Option<(NodeIndex, N)> {
         let (dag, waiting) = &mut *lock(&self.graph);
         let ready = waiting.release(dag, node, growth);
@@ -100,7 +106,7 @@ where
             [] => None,
             [only] => Some((only, dag[only].clone())),
             _ => {
-                // This fails only if the walk was given up.
+                // This fails only if the walk was abandoned.
                 let _ = self.branches.send(ready);
                 None
             }
@@ -116,7 +122,7 @@ mod tests {
 
     type Graph = StableDiGraph<usize, ()>;
 
-    /// A graph whose nodes are their numbers.
+    /// Builds a graph whose node weights are their indices.
     fn graph(nodes: usize, edges: impl IntoIterator<Item = (usize, usize)>) -> Graph {
         let mut dag = Graph::new();
         let nodes: Vec<NodeIndex> = (0..nodes).map(|number| dag.add_node(number)).collect();
@@ -127,7 +133,8 @@ mod tests {
     #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
     async fn each_node_runs_once_after_those_that_it_waits_for() {
         const NODES: usize = 3000;
-        // Chains that branch and join all over; a third of the nodes makes way early.
+        // Chains that branch and join throughout. A third of the nodes release their successors
+        // early.
         let before = |node: usize| [node.checked_sub(7), node.checked_sub(1 + node % 31).filter(|_| node.is_multiple_of(5))];
         let edges = (0..NODES).flat_map(|node| before(node).into_iter().flatten().map(move |other| (other, node)));
         let released: Arc<Vec<AtomicUsize>> = Arc::new((0..NODES).map(|_| AtomicUsize::new(0)).collect());

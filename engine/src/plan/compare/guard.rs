@@ -1,4 +1,4 @@
-//! Holds a run to a reviewed plan: looks up what each task may do, and records deviations.
+//! Enforces a reviewed plan during a run: looks up what each task may do, and records deviations.
 
 use super::task_review::Difference;
 use super::{Deviation, TaskReview, has_paths, may_bring_tasks, same};
@@ -9,22 +9,23 @@ use crate::vars::lock;
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, OnceLock};
 
-/// What is done with a host that deviates.
+/// The callback for a host that deviates from the plan.
 type OnDeviation = Box<dyn Fn(&str) + Send + Sync>;
 
-/// Asks the user whether a task may make unreviewed changes, which its only row holds. Blocks until they answer.
+/// Asks the user whether a task may make the unreviewed changes in its only row. Blocks until they
+/// answer.
 pub(crate) type Confirm = Arc<dyn Fn(&PlannedTask) -> bool + Send + Sync>;
 
 /// The position of a task in a plan: the indexes of its play and of the task.
 type Position = (usize, usize);
 
-/// Holds a run to a saved plan: a host on which something else would change does not go on.
+/// Enforces a saved plan: a host is stopped if it would make any other change.
 ///
-/// The `engine` command checks each change before it is made. A guard that only observes a run, as created by [`Guard::new`], notices an
-/// unreviewed change once its task is over.
+/// The `engine` command checks each change before it is made. A guard that only observes a run, as
+/// created by [`Guard::new`], detects an unreviewed change after its task has finished.
 pub struct Guard {
     saved: Plan,
-    /// The positions of each task, by its path, or by its place if the plan has no paths.
+    /// The positions of each task, keyed by path, or by source location if the plan has no paths.
     tasks: HashMap<Arc<str>, Vec<Position>>,
     by_path: bool,
     /// Unreported actions by host and task path. `None` if the plan does not list them.
@@ -33,7 +34,7 @@ pub struct Guard {
     confirm: Option<Confirm>,
     /// The name of the current play.
     play: Mutex<String>,
-    /// Called with a host that is not to go on.
+    /// Called with each host that must stop.
     on_deviation: OnceLock<OnDeviation>,
     found: Mutex<Vec<Deviation>>,
     hosts: Mutex<HashMap<String, HostState>>,
@@ -48,12 +49,12 @@ struct HostState {
     not_made: Vec<PlannedChange>,
     /// Handler runs that have happened. Each reviewed run may happen once.
     used: HashSet<Position>,
-    /// The reviews of running tasks by step ID, which all items of a loop share.
+    /// The reviews of running tasks by step ID. All items of a loop share one review.
     running: HashMap<u32, Arc<TaskReview>>,
 }
 
 impl Guard {
-    /// A guard for this plan.
+    /// Creates a guard for this plan.
     pub fn new(saved: Plan) -> Guard {
         let by_path = has_paths(&saved);
         let mut tasks: HashMap<Arc<str>, Vec<Position>> = HashMap::new();
@@ -77,7 +78,8 @@ impl Guard {
         }
     }
 
-    /// Creates a guard that the run consults before each change. With `confirm`, the user decides about unreviewed changes.
+    /// Creates a guard that the run consults before each change. With `confirm`, the user can
+    /// approve unreviewed changes.
     pub(crate) fn checking_ahead(saved: Plan, unreported: Option<Vec<Unreported>>, confirm: Option<Confirm>) -> Guard {
         let by_host_and_task = |all: Vec<Unreported>| {
             let mut index: HashMap<(String, String), Vec<UnreportedAction>> = HashMap::new();
@@ -206,7 +208,7 @@ impl Guard {
         if result.status == Status::Failed && !result.is_failure() {
             let planned = rows.iter().filter(|(_, row)| !row.is_unknown() && !row.is_forgiven()).flat_map(|(_, row)| &row.changes);
             state.not_made.extend(planned.filter(|change| change.action != modules::change::Action::Run).cloned());
-            // Later tasks may have been prepared ahead.
+            // Later tasks may already have been prepared speculatively.
             state.running.clear();
         }
         if task.handler && !result.changes.is_empty() {

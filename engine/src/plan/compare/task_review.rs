@@ -16,8 +16,8 @@ use std::path::Path;
 /// The attribute of a planned change that holds the arguments of an external module.
 pub(crate) const ARGUMENTS_FIELD: &str = "module arguments";
 
-/// A request of a loop carries at most this many changes per resource name, so that the size of all requests grows linearly. The agent asks
-/// the controller about the rest.
+/// A loop item's request carries at most this many changes per resource name, so that the total
+/// size of all requests grows linearly. The agent queries the controller for the rest.
 const MAX_SENT_PER_NAME: usize = 32;
 
 /// A difference from the plan: the resource or attribute, what was expected, and what was found.
@@ -32,7 +32,8 @@ pub(crate) struct TaskReview {
     patterns: Vec<PlannedChange>,
     /// The kinds and names of unreported actions.
     unreported: HashSet<(String, String)>,
-    /// What the task may act on where the plan shows it as known after apply. An empty subject matches anything.
+    /// The subjects that the task may act on if the plan shows it as known after apply. An empty
+    /// subject matches anything.
     unknown_subjects: Vec<String>,
     /// True if a package's version is unknown, and so are its dependencies.
     has_open_package: bool,
@@ -51,7 +52,8 @@ impl TaskReview {
         let mut review = TaskReview { is_legacy, ..TaskReview::default() };
         let mut changes: Vec<&PlannedChange> = inherited.iter().collect();
         for row in rows {
-            // Earlier releases did not list a task that may run if it claims to change nothing.
+            // Earlier releases did not list a task that may run if it was declared to change
+            // nothing.
             let is_unknown = row.is_unknown() || is_legacy && row.status == Status::Unknown;
             if !is_unknown {
                 changes.extend(&row.changes);
@@ -112,7 +114,7 @@ impl TaskReview {
         let patterns = self.patterns.iter().filter(|planned| part::fills(&planned.name, &found.name));
         let mut closest: Option<Vec<Difference>> = None;
         for planned in self.named(&found.name).iter().chain(patterns) {
-            // The plan may not know what kind of file it removes.
+            // The type of a file to be removed may be unknown at plan time.
             let removes = planned.action == Action::Delete && found.action == Action::Delete && is_open(planned);
             if planned.kind != found.kind && !(removes && is_path(&planned.kind) && is_path(&found.kind)) {
                 continue;
@@ -130,7 +132,7 @@ impl TaskReview {
         closest.unwrap_or_else(|| vec![(resource(found), "no change".into(), told(found))])
     }
 
-    /// Returns true if a change has no entry of its own, but follows from one.
+    /// Returns true if a change is not listed itself but is implied by a listed one.
     fn permits_implicitly(&self, found: &PlannedChange) -> bool {
         let is_unreported = |(kind, name): &(String, String)| *kind == found.kind && is_pattern(name) && part::fills(name, &found.name);
         let ancestors = Path::new(&found.name).ancestors().filter_map(Path::to_str).flat_map(|name| self.named(name));
@@ -154,13 +156,15 @@ impl TaskReview {
         self.range(&prefix, |other| other.starts_with(&prefix))
     }
 
-    /// Returns the changes from the name `first` on, as long as their names satisfy `belongs`.
+    /// Returns the changes starting at the name `first`, for as long as their names satisfy
+    /// `belongs`.
     fn range(&self, first: &str, belongs: impl Fn(&str) -> bool) -> &[PlannedChange] {
         let rest = &self.changes[self.changes.partition_point(|change| change.name.as_str() < first)..];
         &rest[..rest.partition_point(|change| belongs(&change.name))]
     }
 
-    /// Returns the changes that the agent can check by itself. For an item of a loop, `subject` selects those that it is likely to need.
+    /// Returns the changes that the agent can check by itself. For a loop item, `subject` selects
+    /// those that it is likely to need.
     pub(crate) fn for_agent(&self, subject: Option<&str>) -> Vec<ReviewedChange> {
         let Some(subject) = subject.filter(|_| self.changes.len() + self.unreported.len() > MAX_SENT_PER_NAME) else {
             let unreported = self.unreported.iter().map(|(kind, name)| run(kind, name));
@@ -172,7 +176,8 @@ impl TaskReview {
         own.chain(self.below(subject)).map(for_agent).chain(unreported).collect()
     }
 
-    /// Returns the reviewed packages, by which the agent decides whether the task may join the transaction of an earlier one.
+    /// Returns the reviewed packages, which the agent uses to decide whether the task may join an
+    /// earlier task's transaction.
     pub(crate) fn packages(&self) -> ReviewedPackages {
         let version = |change: &PlannedChange| {
             let field = change.fields.iter().find(|field| field.name == "version")?;
@@ -197,7 +202,8 @@ fn run(kind: &str, name: &str) -> ReviewedChange {
     ReviewedChange::new(Some(Action::Run), kind.to_owned(), name.to_owned(), Vec::new())
 }
 
-/// Converts a planned change for the agent. Partly known texts are left out, because only the controller can compare them.
+/// Converts a planned change for the agent. Partly known content is omitted, because only the
+/// controller can compare it.
 fn for_agent(change: &PlannedChange) -> ReviewedChange {
     let field = |field: &PlannedField| {
         let seal = field.seal.clone().filter(|_| field.partial.is_none())?;

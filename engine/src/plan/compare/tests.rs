@@ -1,4 +1,4 @@
-//! Tests of what stands in `compare.rs`.
+//! Tests for `compare.rs`.
 
 use super::*;
 use crate::event::{Changed, Status};
@@ -91,7 +91,8 @@ fn every_difference_is_told() {
     assert_eq!(told(saved(), vec![failed]), ["file: no failure / no space"]);
 }
 
-/// One change with its texts as diffs; `?` before: the plan could not know what is there.
+/// Builds a change with its content as diffs. An old value of `?` means that it was unknown at plan
+/// time.
 fn change(action: Action, kind: &str, name: &str, fields: &[(&str, &str, Option<&str>)]) -> PlannedChange {
     let fields = fields.iter().map(|(name, before, diff)| {
         let diff = diff.map(str::to_owned);

@@ -1,4 +1,5 @@
-//! Where collections say that the work of a task is done: they send the names of modules and those of actions to different places.
+//! Follows collection redirects, which may route a module and an action of the same name to
+//! different targets.
 
 use super::super::actions::known_module;
 use super::super::routing::{self, Route};
@@ -8,18 +9,19 @@ use std::path::{Path, PathBuf};
 const ACTION: [&str; 1] = ["action"];
 const MODULE: [&str; 1] = ["modules"];
 
-/// What a full name means to a task.
+/// The resolution of a fully qualified name in a task.
 pub(in crate::playbook) struct Meaning {
-    /// The module to call, and what collections warn of.
+    /// The module to call, with any warnings from the collections.
     pub(in crate::playbook) module: Route,
-    /// The action in Python that an action of this name is sent to.
+    /// The Python action plugin that the name is redirected to.
     action: Option<String>,
 }
 
-/// Resolves a fully qualified name through the redirects of collections, for actions first and for modules if those lead to nothing.
+/// Resolves a fully qualified name through collection redirects. Tries action redirects first, then
+/// module redirects.
 ///
 /// # Errors
-/// The reason why a redirect cannot be followed.
+/// Returns a message if a redirect cannot be followed.
 pub(in crate::playbook) fn meaning(name: &str, near: &Path) -> Result<Meaning, String> {
     let near = [near.to_path_buf()];
     let sent = routing::follow(&ACTION, name, &near)?;
@@ -27,7 +29,8 @@ pub(in crate::playbook) fn meaning(name: &str, near: &Path) -> Result<Meaning, S
         return Ok(Meaning { module: sent, action: None });
     }
     if sent.name != name && python_action(&sent.name).is_some() {
-        // The action asks for the module by the name that the task has, which may lead elsewhere.
+        // The action calls the module by the task's original name, which may be redirected
+        // elsewhere.
         return Ok(Meaning { module: Route { name: name.to_owned(), ..sent.clone() }, action: Some(sent.name) });
     }
     Ok(Meaning { module: routing::follow(&MODULE, name, &near)?, action: None })
@@ -44,7 +47,7 @@ pub(crate) fn is_same(name: &str, module: &str, near: &Path) -> bool {
     one == other || known_module(&one) && known_module(&other) && super::super::short_name(&one) == super::super::short_name(&other)
 }
 
-/// The action in Python that does the work of a module with a full name.
+/// Returns the Python action plugin that implements a fully qualified module name.
 pub(super) fn action(name: &str) -> Option<Plugin> {
     let near: Vec<PathBuf> = plugins::bases().iter().map(|base| base.join("site.yml")).collect();
     let chosen = routing::action_plugin(name, &near);

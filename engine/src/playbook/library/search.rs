@@ -1,16 +1,17 @@
-//! Where the files that roles and tasks name are searched, the nearest folder first.
+//! The search paths for files that roles and tasks refer to, nearest directory first.
 
 use std::path::{Path, PathBuf};
 
-/// Folders for files of a kind (`files`, `templates`, `vars`): of the roles around, innermost first, of the files of tasks
-/// around (`dirs`, innermost last), of the playbook.
+/// Returns the search path for one kind of file (`files`, `templates`, `vars`): the enclosing roles
+/// (innermost first), the directories of the enclosing task files (`dirs` lists the innermost
+/// last), and then the playbook.
 pub fn folders<'a>(kind: &str, roles: impl IntoIterator<Item = &'a Path>, dirs: &'a [PathBuf], play: Option<&'a Path>) -> Vec<PathBuf> {
     let around = roles.into_iter().chain(dirs.iter().rev().map(PathBuf::as_path)).chain(play);
     distinct(around.flat_map(|dir| [dir.join(kind), dir.to_path_buf()]))
 }
 
-/// Folders for files of tasks: those of the files around come before the role's, so that a file means its neighbour; a role's own
-/// come before the playbook's.
+/// Returns the search path for task files. The directories of the enclosing files come first, so
+/// that a name resolves to a sibling file. The role's directories follow, then the playbook's.
 pub fn task_folders(role: Option<&Path>, dirs: &[PathBuf], play: &Path) -> Vec<PathBuf> {
     let near = dirs.iter().rev().filter(|dir| role.is_none() || *dir != play).cloned();
     let whole = role.into_iter().chain([play]).flat_map(|dir| [dir.join("tasks"), dir.to_path_buf()]);

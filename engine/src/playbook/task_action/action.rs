@@ -1,4 +1,4 @@
-//! A task's module and its arguments, in every form that Ansible takes.
+//! Parses a task's module and arguments, in every form that Ansible accepts.
 
 use crate::error::{Diagnostic, Result};
 use crate::playbook::actions::{is_command, is_command_option, known_module, known_names, short_name, takes_text};
@@ -12,18 +12,19 @@ use crate::playbook::{Action, Vars, library};
 use crate::source::{Place, Source};
 use crate::yaml::{Data, Node};
 
-/// Modules of Ansible whose names look like slips of others.
-const NO_SLIPS: [&str; 2] = ["dnf5", "pip3"];
+/// Ansible modules whose names look like typos of other modules.
+const LOOKALIKE_MODULES: [&str; 2] = ["dnf5", "pip3"];
 
-/// Returns true if a module's name is surely a mistyped one. Others may be those of a collection, and only look like it (`snap`, `stat`).
+/// Returns true if a module name is definitely a typo. Other similar names may belong to a
+/// collection (`snap` resembles `stat`).
 fn is_slip(name: &str) -> bool {
     let short = short_name(name);
-    // A collection's full name is not written by chance.
+    // A fully qualified collection name is not a typo.
     let foreign = name.split('.').count() > 2 && !name.starts_with("ansible.");
-    !foreign && !NO_SLIPS.contains(&short) && known_names().any(|known| modules::args::is_slip(short, known))
+    !foreign && !LOOKALIKE_MODULES.contains(&short) && known_names().any(|known| modules::args::is_slip(short, known))
 }
 
-/// The error for a module that there is not, with the nearest one.
+/// Builds the error for an unknown module, suggesting the closest name.
 pub fn unknown_module(name: &str, place: &Place) -> Diagnostic {
     let error = Diagnostic::input(format!("unknown module `{name}`")).at(place).nearest(short_name(name), known_names());
     let why = "This often indicates a misspelling, missing collection, or incorrect module path.";
@@ -31,7 +32,7 @@ pub fn unknown_module(name: &str, place: &Place) -> Diagnostic {
     if is_slip(name) {
         return error;
     }
-    // Somebody who is told how to get it needs no list of what there is instead.
+    // Installation instructions make the generic hints unnecessary.
     if let Some(how) = library::how_to_install_collection(name, place.source.path()) {
         return error.hint(how);
     }
@@ -40,7 +41,8 @@ pub fn unknown_module(name: &str, place: &Place) -> Diagnostic {
 }
 
 impl Reader<'_> {
-    /// Reads `module: value`, `action: value` or `local_action: value`, with the task's `args` beneath.
+    /// Parses `module: value`, `action: value` or `local_action: value`, with the task's `args` as
+    /// defaults.
     pub(in crate::playbook) fn action(&mut self, key: &Node, value: &Node, args: Option<&Node>) -> Option<Action> {
         let place = key.place().clone();
         let mut action = match key.as_str()? {
@@ -52,20 +54,20 @@ impl Reader<'_> {
                 Action { local: word == "local_action", ..called }
             }
             module => {
-                let module = self.routed(module, &place);
+                let module = self.follow_redirects(module, &place);
                 let mut action = bare_action(place, module);
                 self.fill(&mut action, value);
                 action
             }
         };
         if let Some(args) = args {
-            self.defaults(&mut action, args);
+            self.merge_args_keyword(&mut action, args);
         }
         Some(action)
     }
 
-    /// Returns a module's name after the redirects of its collection, and records their warnings and errors.
-    fn routed(&mut self, name: &str, place: &Place) -> String {
+    /// Returns a module's name after collection redirects, and records their warnings and errors.
+    fn follow_redirects(&mut self, name: &str, place: &Place) -> String {
         if known_module(name) || is_template(name) {
             return name.to_owned();
         }
@@ -90,23 +92,24 @@ impl Reader<'_> {
         }
     }
 
-    /// Parses the value of `action` or `local_action`, which `word` names: `module k=v`, `{module: name, …}` or `{module: name, args: …}`.
+    /// Parses the value of the keyword `word`, which is `action` or `local_action`: `module k=v`,
+    /// `{module: name, …}` or `{module: name, args: …}`.
     fn called(&mut self, word: &str, value: &Node) -> Option<Action> {
         if value.as_map().is_none() {
             let Some(text) = value.as_str() else {
                 self.error(Diagnostic::input(format!("`{word}` must name a module, not be {}", kind(value))).at(value.place()));
                 return None;
             };
-            return self.named_first(word, text, value.place());
+            return self.parse_module_and_arguments(word, text, value.place());
         }
         let Some(module) = value.get("module") else {
             self.error(Diagnostic::input(format!("`{word}` needs the key `module`")).at(value.place()));
             return None;
         };
         let text = module.as_str().unwrap_or_default();
-        let mut action = self.named_first(word, text, module.place())?;
+        let mut action = self.parse_module_and_arguments(word, text, module.place())?;
         let own = value.as_map().unwrap_or_default().iter().filter(|(key, _)| !matches!(key.as_str(), Some("module" | "args")));
-        // What stands behind the module's name counts more than what stands beside it, and `args` more than both.
+        // Arguments after the module name override sibling keys, and `args` overrides both.
         let named = std::mem::take(&mut action.args);
         self.fill_pairs(&mut action, own);
         named.into_iter().for_each(|(name, value)| set(&mut action.args, &name, value));
@@ -116,12 +119,13 @@ impl Reader<'_> {
         Some(action)
     }
 
-    /// Parses a text of the form `module k=v …`, the value of the keyword `word`, into a module call.
-    fn named_first(&mut self, word: &str, text: &str, place: &Place) -> Option<Action> {
+    /// Parses a string of the form `module k=v …`, the value of the keyword `word`, into a module
+    /// call.
+    fn parse_module_and_arguments(&mut self, word: &str, text: &str, place: &Place) -> Option<Action> {
         let first = match key_value::split(text) {
             Ok((_, words)) => words.first().map(|word| word.text),
             Err(error) => {
-                self.unbalanced(&error, word, place);
+                self.report_unbalanced(&error, word, place);
                 return None;
             }
         };
@@ -131,7 +135,7 @@ impl Reader<'_> {
         };
         let mut finder = Finder::new(place, text);
         let place = finder.place(module);
-        let mut action = bare_action(place.clone(), self.routed(module, &place));
+        let mut action = bare_action(place.clone(), self.follow_redirects(module, &place));
         let rest = text.trim_start()[module.len()..].trim_start();
         if !rest.is_empty() {
             let at = finder.place(rest);
@@ -140,7 +144,7 @@ impl Reader<'_> {
         Some(action)
     }
 
-    /// Reads the value under a module's name.
+    /// Parses the value of a module key into its arguments.
     fn fill(&mut self, action: &mut Action, value: &Node) {
         match value.data() {
             Data::Null => {}
@@ -174,11 +178,12 @@ impl Reader<'_> {
         }
     }
 
-    /// Parses a text into the arguments of a module call: `key=value` words, templates of whole arguments, and free-form text.
+    /// Parses a string into the arguments of a module call: `key=value` words, templates for whole
+    /// argument dictionaries, and free-form text.
     fn fill_text(&mut self, action: &mut Action, value: &Node, text: &str) {
         let (lead, words) = match key_value::split(text) {
             Ok(split) => split,
-            Err(error) => return self.unbalanced(&error, &action.module, value.place()),
+            Err(error) => return self.report_unbalanced(&error, &action.module, value.place()),
         };
         let command = is_command(&action.module);
         let dictionary = controller_actions::has(short_name(&action.module), Trait::ArgumentsAreData);
@@ -188,7 +193,8 @@ impl Reader<'_> {
         }
         let option = |word: &key_value::Word<'_>| key_value::key_value(word.text).filter(|(key, _)| !command || is_command_option(key));
         let is_stray = |word: &key_value::Word<'_>| option(word).is_none() && word.text != "\\";
-        // Nothing is wrong with it before the task runs: a template may give the rest of the arguments, and a task may never run.
+        // Do not report stray words before the task runs. A template may supply the remaining
+        // arguments, and the task may never run.
         let mut strays = words.iter().filter(|word| !takes_text(&action.module) && is_stray(word));
         let templated = strays.next().filter(|word| strays.next().is_none() && is_lone_template(word.text)).map(|word| word.text);
         let is_known = known_module(&action.module) || words.iter().any(|word| is_template(word.text));
@@ -209,7 +215,7 @@ impl Reader<'_> {
     }
 
     /// Merges a task's `args` into a module call; the arguments written under the module itself win.
-    fn defaults(&mut self, action: &mut Action, args: &Node) {
+    fn merge_args_keyword(&mut self, action: &mut Action, args: &Node) {
         match args.data() {
             Data::Null => {}
             Data::Map(pairs) => {
@@ -229,16 +235,16 @@ impl Reader<'_> {
     }
 
     /// Records the error for a quote or template that is never closed in a module's arguments.
-    fn unbalanced(&mut self, error: &Unbalanced, module: &str, place: &Place) {
+    fn report_unbalanced(&mut self, error: &Unbalanced, module: &str, place: &Place) {
         let error = Diagnostic::input(format!("`{}` is never closed in the arguments of `{module}`", error.0)).at(place);
         self.error(error.hint("write the arguments as a dictionary, or put text with an apostrophe into quotes"));
     }
 }
 
-/// The `key=value` words of a text that is an option rather than a file's scalar, e.g. `-e 'a=1 b="x y"'`.
+/// Parses the `key=value` words of a command-line option, such as `-e 'a=1 b="x y"'`.
 ///
 /// # Errors
-/// An open quote or template, or a word that is no `key=value`.
+/// If a quote or template is not closed, or a word is not `key=value`.
 pub fn key_values(text: &str, source: &Source) -> Result<Vars> {
     let start = Place { source: source.clone(), line: 1, column: 1, length: 0 };
     let (_, words) = key_value::split(text)
@@ -260,14 +266,15 @@ fn bare_action(place: Place, module: String) -> Action {
     Action { place, module, args: Vars::new(), free_form: None, templates: Vec::new(), local: false, stray: false }
 }
 
-/// Returns true if a text begins with `{{` and ends with `}}`, unless a template in it is the key of a `key=value` word.
+/// Returns true if a string starts with `{{` and ends with `}}`, unless one of its templates is the
+/// key of a `key=value` word.
 fn is_lone_template(text: &str) -> bool {
     let text = text.trim();
     let names_argument = text.match_indices("}}=").any(|(at, _)| !text[at + 3..].starts_with('='));
     text.starts_with("{{") && text.ends_with("}}") && !names_argument
 }
 
-/// Sets an argument; the last one written wins.
+/// Sets an argument. The last value wins.
 fn set(args: &mut Vars, name: &str, value: Node) {
     match args.iter_mut().find(|(known, _)| known == name) {
         Some((_, old)) => *old = value,

@@ -1,10 +1,10 @@
-//! What the arguments of the controller's own actions mean, for the reference that `engine modules` prints.
+//! Documentation for the arguments of controller actions, as printed by `engine modules`.
 
 use super::controller_actions::{Action, FREE};
 use modules::args::{Argument, Kind};
 use modules::registry;
 
-/// An argument: its name, type, default and meaning.
+/// An argument's name, type, default and description.
 type Described = (&'static str, &'static str, &'static str, &'static str);
 
 const ROLE: &[Described] = &[
@@ -21,7 +21,7 @@ const ROLE: &[Described] = &[
     ("rescuable", "boolean", "true", "`rescue` and `ignore_errors` hold if the role is missing or cannot be read."),
 ];
 
-/// By the names of actions.
+/// The arguments of each action, by action name.
 const ARGUMENTS: &[(&str, &[Described])] = &[
     (
         "assert",
@@ -157,8 +157,8 @@ const ARGUMENTS: &[(&str, &[Described])] = &[
     ),
 ];
 
-/// The arguments of an action as the reference shows them. What a file written from a template has in common with others is described with
-/// `copy`.
+/// Returns an action's arguments for the reference. The file options that `template` shares with
+/// `copy` use the descriptions from `copy`.
 pub(crate) fn described(action: &Action) -> Vec<Argument> {
     let own = ARGUMENTS.iter().find(|(name, _)| *name == action.name).map_or(&[][..], |(_, own)| own);
     let shared = registry::find("copy").map_or(&[][..], |copy| (copy.arguments)());

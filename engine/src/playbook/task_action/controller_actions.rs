@@ -1,15 +1,15 @@
-//! The registry of the actions that the controller carries out itself, or does a part of: their arguments, and what the rest of the program
-//! has to know of them. What each of them does stands in `apply/action.rs`.
+//! The registry of actions that run wholly or partly on the controller, with their arguments and
+//! traits. They are implemented in `apply/action.rs`.
 
 use Trait::{
     ArgumentsAreData, ChangesNoHost, DeclaresNothing, GathersFacts, HasModule, ObservesOwnHostOnly, OnlyLooks, ReadsControllerFiles,
     Repeatable, RunsOncePerPlay, TakesFreeText,
 };
 
-/// Stands for text after the action's name.
+/// The argument name for the free-form text after an action's name.
 pub(crate) const FREE: &str = "_raw_params";
 
-/// What `meta` can be told.
+/// The valid `meta` actions.
 pub(crate) const META: [&str; 11] = [
     "flush_handlers",
     "clear_facts",
@@ -24,53 +24,53 @@ pub(crate) const META: [&str; 11] = [
     "role_complete",
 ];
 
-/// An action.
+/// A controller action.
 pub(crate) struct Action {
-    /// Its name, of `ansible.builtin`.
+    /// The short name within `ansible.builtin`.
     pub(crate) name: &'static str,
-    /// What it does, in a sentence.
+    /// A one-sentence description.
     pub(crate) doc: &'static str,
-    /// Its arguments; none listed: any.
+    /// The accepted arguments. If empty, any are accepted.
     pub(crate) arguments: &'static [&'static str],
-    /// The arguments it needs, each with others that serve as well.
+    /// The required arguments, each with its alternatives.
     pub(crate) needed: &'static [&'static [&'static str]],
-    /// What else is true of it.
+    /// The action's traits.
     traits: &'static [Trait],
 }
 
-/// Something that is true of some actions.
+/// A property of a controller action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Trait {
-    /// It changes no host: a plan need not say what may come of it if it runs.
+    /// Changes no host, so a plan need not show its possible effects.
     ChangesNoHost,
-    /// It only looks, whatever it finds: a plan need not show it.
+    /// Always read-only, so a plan need not show it.
     OnlyLooks,
-    /// It leaves nothing behind that the ledger of a host would keep.
+    /// Leaves no entry in a host's ledger.
     DeclaresNothing,
-    /// Preparing it twice does no harm, so that it may be prepared before earlier steps are over.
+    /// Safe to prepare twice, so it may be prepared before earlier steps have finished.
     Repeatable,
-    /// The first host of a play does it for all.
+    /// Runs on the play's first host on behalf of all hosts.
     RunsOncePerPlay,
-    /// It sees and changes nothing but its own host, as far as its arguments do not lead elsewhere.
+    /// Observes and changes only its own host, unless its arguments refer to others.
     ObservesOwnHostOnly,
-    /// It gathers facts.
+    /// Gathers facts.
     GathersFacts,
-    /// It reads files of the controller.
+    /// Reads files on the controller.
     ReadsControllerFiles,
-    /// It takes text that is no `key=value` word.
+    /// Accepts free-form text other than `key=value` words.
     TakesFreeText,
-    /// The names of its arguments are the user's: variables of a host, say.
+    /// Its argument names are chosen by the user, for example as host variable names.
     ArgumentsAreData,
-    /// A module of this name documents it and checks its arguments.
+    /// A module of the same name documents it and validates its arguments.
     HasModule,
 }
 
-/// The action of this name, unless a module documents it.
+/// Returns the action with this name, unless a module documents it.
 pub(crate) fn find(name: &str) -> Option<&'static Action> {
     documented().find(|action| action.name == name)
 }
 
-/// The actions that no module documents, by name.
+/// Returns the actions that no module documents, sorted by name.
 pub(crate) fn documented() -> impl Iterator<Item = &'static Action> {
     ACTIONS.iter().filter(|action| !action.traits.contains(&HasModule))
 }
@@ -80,7 +80,7 @@ pub(crate) fn has(name: &str, wanted: Trait) -> bool {
     ACTIONS.iter().any(|action| action.name == name && action.traits.contains(&wanted))
 }
 
-/// Arguments of tasks that import or include a role.
+/// The arguments of tasks that import or include a role.
 pub(crate) const ROLE: &[&str] = &[
     "name",
     "role",
@@ -94,38 +94,39 @@ pub(crate) const ROLE: &[&str] = &[
     "apply",
     "rescuable",
 ];
-/// The same for imports, which take neither `apply` nor `rescuable`.
+/// The arguments of `import_role`, which accepts neither `apply` nor `rescuable`.
 const IMPORTED_ROLE: &[&str] = match ROLE {
     [others @ .., _, _] => others,
     _ => ROLE,
 };
 
-/// All of them, by name.
+/// All controller actions, sorted by name.
 pub(crate) const ACTIONS: &[Action] = &[
     Action {
         name: "add_host",
-        doc: "Adds a host to the inventory, for the rest of the run. Further arguments are its variables.",
+        doc: "Adds a host to the inventory for the rest of the run. Additional arguments become \
+              its variables.",
         arguments: &[],
         needed: &[&["name", "hostname", "host"]],
         traits: &[RunsOncePerPlay, TakesFreeText, ArgumentsAreData],
     },
     Action {
         name: "assert",
-        doc: "Fails unless all conditions in `that` hold.",
+        doc: "Fails unless all conditions in `that` are true.",
         arguments: &["that", "fail_msg", "msg", "success_msg", "quiet"],
         needed: &[&["that"]],
         traits: &[ChangesNoHost, OnlyLooks, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
     },
     Action {
         name: "async_status",
-        doc: "Tells what a task in the background has come to.",
+        doc: "Returns the status of a background task.",
         arguments: &[],
         needed: &[],
         traits: &[HasModule],
     },
     Action {
         name: "debug",
-        doc: "Shows a text or the value of a variable.",
+        doc: "Prints a message or the value of a variable.",
         arguments: &["msg", "var", "verbosity"],
         needed: &[],
         traits: &[ChangesNoHost, OnlyLooks, DeclaresNothing, Repeatable, ObservesOwnHostOnly],
@@ -139,63 +140,65 @@ pub(crate) const ACTIONS: &[Action] = &[
     },
     Action {
         name: "fetch",
-        doc: "Copies a file from the host into a folder of the controller.",
+        doc: "Copies a file from the host to a directory on the controller.",
         arguments: &["src", "dest", "flat", "fail_on_missing", "validate_checksum", "mode"],
         needed: &[&["src"], &["dest"]],
         traits: &[],
     },
     Action {
         name: "gather_facts",
-        doc: "Gathers facts of the host.",
+        doc: "Gathers facts about the host.",
         arguments: &[],
         needed: &[],
         traits: &[OnlyLooks, Repeatable, GathersFacts, HasModule],
     },
     Action {
         name: "group_by",
-        doc: "Puts the host into a group named by a template, for the rest of the run.",
+        doc: "Adds the host to a group for the rest of the run. The group name is usually a \
+              template.",
         arguments: &["key", "parents"],
         needed: &[&["key"]],
         traits: &[TakesFreeText, ArgumentsAreData],
     },
     Action {
         name: "import_role",
-        doc: "Puts a role's tasks in its place, before anything runs.",
+        doc: "Inserts a role's tasks at this point, before anything runs.",
         arguments: IMPORTED_ROLE,
         needed: &[&["name", "role"]],
         traits: &[TakesFreeText],
     },
     Action {
         name: "import_tasks",
-        doc: "Puts a file's tasks in its place, before anything runs.",
+        doc: "Inserts a file's tasks at this point, before anything runs.",
         arguments: &["file"],
         needed: &[&["file", FREE]],
         traits: &[TakesFreeText],
     },
     Action {
         name: "include",
-        doc: "The older name of `include_tasks`, gone from Ansible 2.16, with a warning. Further arguments are variables of the tasks.",
+        doc: "The old name of `include_tasks`, removed in Ansible 2.16. Using it prints a \
+              warning. Additional arguments become variables of the included tasks.",
         arguments: &[],
         needed: &[&["file", FREE]],
         traits: &[Repeatable, ObservesOwnHostOnly, ReadsControllerFiles, TakesFreeText],
     },
     Action {
         name: "include_role",
-        doc: "Runs a role where it is reached.",
+        doc: "Loads and runs a role when this task is reached.",
         arguments: ROLE,
         needed: &[&["name", "role"]],
         traits: &[Repeatable, ObservesOwnHostOnly, ReadsControllerFiles, TakesFreeText],
     },
     Action {
         name: "include_tasks",
-        doc: "Runs the tasks of a file where it is reached.",
+        doc: "Loads and runs a task file when this task is reached.",
         arguments: &["file", "apply"],
         needed: &[&["file", FREE]],
         traits: &[Repeatable, ObservesOwnHostOnly, ReadsControllerFiles, TakesFreeText],
     },
     Action {
         name: "include_vars",
-        doc: "Reads variables from a file or a folder.",
+        doc: "Loads variables from a file or directory.",
         arguments: &[
             "file",
             "dir",
@@ -212,28 +215,30 @@ pub(crate) const ACTIONS: &[Action] = &[
     },
     Action {
         name: "meta",
-        doc: "Tells the run itself what to do: `flush_handlers`, `end_host`, `end_play`, `reset_connection` and others.",
+        doc: "Controls the run itself: `flush_handlers`, `end_host`, `end_play`, \
+              `reset_connection` and others.",
         arguments: &[],
         needed: &[&[FREE]],
         traits: &[ChangesNoHost, TakesFreeText],
     },
     Action {
         name: "pause",
-        doc: "Waits for a time, or until Enter is pressed.",
+        doc: "Waits for a given time, or until Enter is pressed.",
         arguments: &["minutes", "seconds", "prompt", "echo"],
         needed: &[],
         traits: &[ChangesNoHost, OnlyLooks, RunsOncePerPlay],
     },
     Action {
         name: "raw",
-        doc: "Sends a line to the shell of the host; needs nothing else there. As in Ansible, `creates` and `removes` are taken and not heeded.",
+        doc: "Runs a command line directly in the host's shell, and needs nothing else on the \
+              host. As in Ansible, `creates` and `removes` are accepted but ignored.",
         arguments: &["executable", "creates", "removes"],
         needed: &[&[FREE]],
         traits: &[DeclaresNothing],
     },
     Action {
         name: "reboot",
-        doc: "Reboots the host and waits until it answers again.",
+        doc: "Reboots the host and waits until it is reachable again.",
         arguments: &[
             "boot_time_command",
             "connect_timeout",
@@ -255,28 +260,28 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action { name: "script", doc: "Runs a script of the controller on the host.", arguments: &[], needed: &[], traits: &[HasModule] },
     Action {
         name: "set_fact",
-        doc: "Sets variables of the host, each argument one.",
+        doc: "Sets a host variable for each argument.",
         arguments: &[],
         needed: &[],
         traits: &[ChangesNoHost, OnlyLooks, DeclaresNothing, ObservesOwnHostOnly, TakesFreeText, ArgumentsAreData],
     },
     Action {
         name: "set_stats",
-        doc: "Adds numbers and texts to what the run shows at its end (`show_custom_stats`).",
+        doc: "Adds custom statistics to the summary at the end of the run (`show_custom_stats`).",
         arguments: &["data", "per_host", "aggregate"],
         needed: &[&["data"]],
         traits: &[ChangesNoHost],
     },
     Action {
         name: "setup",
-        doc: "Gathers facts of the host.",
+        doc: "Gathers facts about the host.",
         arguments: &[],
         needed: &[],
         traits: &[Repeatable, ObservesOwnHostOnly, GathersFacts, HasModule],
     },
     Action {
         name: "template",
-        doc: "Renders a template of the controller into a file on the host.",
+        doc: "Renders a template on the controller and writes the result to a file on the host.",
         arguments: &[
             "src",
             "dest",
@@ -317,7 +322,7 @@ pub(crate) const ACTIONS: &[Action] = &[
     },
     Action {
         name: "wait_for_connection",
-        doc: "Waits until the host can be reached.",
+        doc: "Waits until the host is reachable.",
         arguments: &["timeout", "delay", "sleep", "connect_timeout"],
         needed: &[],
         traits: &[OnlyLooks],

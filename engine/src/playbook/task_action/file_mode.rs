@@ -1,4 +1,4 @@
-//! The mode of a file, as people write it by mistake.
+//! Detects file modes that are mistakenly written as decimal numbers.
 
 use crate::error::Diagnostic;
 use crate::playbook::short_name;
@@ -6,14 +6,16 @@ use crate::yaml::{Data, Node};
 use modules::args::Kind;
 use modules::registry;
 
-/// The warning for a file's mode such as `644`: YAML reads a decimal number, of which the file gets other bits than are meant.
+/// Returns a warning for a file mode such as `644`. YAML parses it as a decimal number, so the file
+/// gets different permissions than intended.
 pub(super) fn decimal_mode(module: &str, name: &str, value: &Node) -> Option<Diagnostic> {
     let Data::Int(number) = value.data() else { return None };
     let place = value.place();
     let line = place.source.line(place.line)?;
     let written: String = line.chars().skip((place.column as usize).saturating_sub(1)).take_while(char::is_ascii_digit).collect();
     let meant = u32::from_str_radix(&written, 8).ok().filter(|_| !written.starts_with('0') && (3..5).contains(&written.len()))?;
-    // The group has no more rights than the owner, and others no more than the group: else the number is no mode in octal digits.
+    // In an intended octal mode, the group has no more permissions than the owner, and others have
+    // no more than the group.
     let (owner, group, others) = (meant >> 6 & 7, meant >> 3 & 7, meant & 7);
     let is_usual = group & !owner == 0 && others & !group == 0;
     let is_mode = match registry::find(short_name(module)) {
@@ -48,7 +50,7 @@ mod tests {
             ("1777", told("1777", "3361")),
             ("0644", None),
             ("\"644\"", None),
-            // Octal modes in decimal digits: 0644 and 0755.
+            // The decimal values of 0644 and 0755.
             ("420", None),
             ("493", None),
         ] {

@@ -1,25 +1,26 @@
-//! `key=value` words: how Ansible splits the text form of a module's arguments.
+//! Splits the string form of a module's arguments into `key=value` words, as Ansible does.
 
 use crate::source::Place;
 
 const DELIMITERS: [(&str, &str); 3] = [("{{", "}}"), ("{%", "%}"), ("{#", "#}")];
 
-/// One word of the text and the blanks behind it.
+/// One word and the whitespace after it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::playbook) struct Word<'a> {
     /// The word as written, quotes included.
     pub(in crate::playbook) text: &'a str,
-    /// Blanks and line ends up to the next word.
+    /// The spaces and newlines before the next word.
     pub(in crate::playbook) gap: &'a str,
 }
 
-/// What stands open at the end of the text: a quote or a template's braces.
+/// The quote or template delimiter that is still open at the end of the string.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::playbook) struct Unbalanced(pub(in crate::playbook) &'static str);
 
-/// Splits at blanks and line ends that stand in no quotes and no template. The first part is the blanks in front.
+/// Splits at spaces and newlines outside quotes and templates. Also returns the leading whitespace.
 pub(in crate::playbook) fn split(text: &str) -> Result<(&str, Vec<Word<'_>>), Unbalanced> {
-    // Ansible only counts delimiters, so it accepts some texts that are no well-formed templates word by word, such as a raw `{`.
+    // Ansible only counts delimiters, so it accepts some strings whose words are not well-formed
+    // templates, such as a raw `{`.
     split_with(text, word_length).or_else(|error| split_with(text, |text| counted_word_length(text).ok_or(error)))
 }
 
@@ -36,7 +37,7 @@ fn split_with(text: &str, word_length: impl Fn(&str) -> Result<usize, Unbalanced
     Ok((&text[..start], words))
 }
 
-/// How many bytes the word at the start of `text` has.
+/// Returns the length in bytes of the word at the start of `text`.
 fn word_length(text: &str) -> Result<usize, Unbalanced> {
     let mut quote = None;
     let mut previous = ' ';
@@ -63,8 +64,9 @@ fn word_length(text: &str) -> Result<usize, Unbalanced> {
     }
 }
 
-/// Returns the length of the first word by Ansible's rule: it ends at the first blank outside quotes before which every kind of template
-/// delimiter was closed as often as opened. `None` if there is no such place.
+/// Returns the length of the first word by Ansible's rule: it ends at the first whitespace outside
+/// quotes at which all template delimiters are balanced. Returns `None` if there is no such
+/// position.
 fn counted_word_length(text: &str) -> Option<usize> {
     let (mut depths, mut quote, mut start) = ([0usize; 3], None, 0);
     for piece in text.split([' ', '\n']) {
@@ -87,7 +89,8 @@ fn opened_template(text: &str) -> Option<&'static str> {
     DELIMITERS.iter().find(|(open, _)| text.starts_with(open)).map(|(_, close)| *close)
 }
 
-/// How many bytes the template at the start of `text` has, both braces included. Quotes within it may be escaped for those around the word.
+/// Returns the length in bytes of the template at the start of `text`, including its delimiters.
+/// Quotes inside it may be escaped because of the quotes around the word.
 fn template_length(text: &str, close: &'static str) -> Result<usize, Unbalanced> {
     let (mut depth, mut quote, mut escaped) = (0usize, None, false);
     let escaped_quote = |at: usize| text[at..].starts_with("\\\"") || text[at..].starts_with("\\'");
@@ -120,7 +123,8 @@ fn template_length(text: &str, close: &'static str) -> Result<usize, Unbalanced>
     }))
 }
 
-/// The key and value of a `key=value` word; none when it has no key. `\=` is no separator.
+/// Returns the key and value of a `key=value` word, or `None` if it has no key. `\=` is not a
+/// separator.
 pub(in crate::playbook) fn key_value(word: &str) -> Option<(String, String)> {
     let outside = |i: &usize| word[..*i].matches("{{").count() == word[..*i].matches("}}").count();
     let at = word.match_indices('=').map(|(i, _)| i).filter(outside).find(|i| !word[..*i].ends_with('\\'))?;
@@ -128,11 +132,11 @@ pub(in crate::playbook) fn key_value(word: &str) -> Option<(String, String)> {
     if key.is_empty() {
         return None;
     }
-    Some((key.to_string(), unquoted(unescaped(&word[at + 1..]).trim()).to_string()))
+    Some((key.to_string(), unquote(unescape(&word[at + 1..]).trim()).to_string()))
 }
 
-/// Rejoins the words that are no options into free-form text with their spacing; `None` if nothing is left. `lead` is the whitespace before
-/// the first word.
+/// Rejoins the non-option words into free-form text, keeping their spacing. Returns `None` if
+/// nothing is left. `lead` is the whitespace before the first word.
 pub(in crate::playbook) fn joined(lead: &str, words: &[Word<'_>], is_option: impl Fn(&Word<'_>) -> bool) -> Option<String> {
     let mut text = String::new();
     let mut separator = "";
@@ -159,7 +163,7 @@ pub(in crate::playbook) fn joined(lead: &str, words: &[Word<'_>], is_option: imp
     (!text.is_empty()).then_some(text)
 }
 
-fn unquoted(text: &str) -> &str {
+fn unquote(text: &str) -> &str {
     for quote in ['"', '\''] {
         if let Some(inner) = text.strip_prefix(quote).and_then(|t| t.strip_suffix(quote)) {
             return if inner.ends_with('\\') { text } else { inner };
@@ -168,8 +172,9 @@ fn unquoted(text: &str) -> &str {
     text
 }
 
-/// Resolves Python's backslash escapes: `\n`, `\t`, `\x41`, `\u00e9`, `\\`, `\'`, …; others stay as they are.
-fn unescaped(text: &str) -> String {
+/// Resolves Python's backslash escapes: `\n`, `\t`, `\x41`, `\u00e9`, `\\`, `\'`, …. Others are
+/// left unchanged.
+fn unescape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(at) = rest.find('\\') {
@@ -183,11 +188,11 @@ fn unescaped(text: &str) -> String {
     out
 }
 
-/// The character that the escape at the start of `text` means, and its length in bytes.
+/// Returns the character for the escape at the start of `text`, and the escape's length in bytes.
 fn escape(text: &str) -> Option<(char, usize)> {
     let code = |digits: usize| {
         let hex = text.get(2..2 + digits)?;
-        // from_str_radix would take a sign.
+        // `from_str_radix` would accept a sign.
         let all = hex.chars().all(|c| c.is_ascii_hexdigit());
         Some((char::from_u32(u32::from_str_radix(hex, 16).ok().filter(|_| all)?)?, 2 + digits))
     };
@@ -208,7 +213,7 @@ fn escape(text: &str) -> Option<(char, usize)> {
     Some((plain, 2))
 }
 
-/// Finds the places of words, in order, in the text that a scalar was read from.
+/// Finds the source locations of successive words in a YAML scalar.
 pub(in crate::playbook) struct Finder {
     scalar: Place,
     line: u32,
@@ -217,15 +222,16 @@ pub(in crate::playbook) struct Finder {
 }
 
 impl Finder {
-    /// For the words of the scalar at `place`, read as `text`.
+    /// Creates a finder for the scalar at `place`, whose parsed value is `text`.
     pub(in crate::playbook) fn new(place: &Place, text: &str) -> Finder {
-        // A folded scalar has more lines than its value; some words a line is a fair guess.
+        // A folded scalar has more source lines than its value, so estimate them from its length.
         let lines = text.matches('\n').count() + 1 + text.len() / 60;
         let column = (place.column as usize).saturating_sub(1);
         Finder { scalar: place.clone(), line: place.line, column, last: place.line + u32::try_from(lines).unwrap_or(u32::MAX / 2) }
     }
 
-    /// The place of the next word that reads `word`, or the scalar's where escapes hide it.
+    /// Returns the location of the next occurrence of `word`, or that of the scalar if escapes
+    /// prevent a match.
     pub(in crate::playbook) fn place(&mut self, word: &str) -> Place {
         let wanted = word.lines().next().unwrap_or_default();
         if self.scalar.line == 0 || wanted.is_empty() {
