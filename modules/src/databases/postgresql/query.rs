@@ -10,9 +10,9 @@ use protocol::value::{Map, Value};
 use std::time::Instant;
 
 /// Separates the results in `psql`'s output. No server prints this string.
-const RESULT_SEPARATOR: &str = "\u{1}engine\u{1}";
+const MARK: &str = "\u{1}engine\u{1}";
 /// The string that `psql` prints for NULL.
-const NULL_MARKER: &str = "\u{2}";
+const NONE: &str = "\u{2}";
 
 arguments! {
     pub struct Args {
@@ -97,7 +97,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// the transaction read-only.
 fn script(args: &Args, queries: &[String], reads: bool) -> String {
     let mut out = String::from("\\set QUIET off\n\\pset format csv\n\\pset tuples_only off\n\\pset footer off\n");
-    out += &format!("\\pset null '{NULL_MARKER}'\n");
+    out += &format!("\\pset null '{NONE}'\n");
     // Output before the first marker is not part of any result.
     if let Some(encoding) = &args.encoding {
         // The script is always UTF-8, so switch back; otherwise the server would misread it.
@@ -115,14 +115,14 @@ fn script(args: &Args, queries: &[String], reads: bool) -> String {
         let query = query.trim().trim_end_matches(';');
         // `\gdesc` reports the column types without running the query. Skip it for SHOW, which
         // returns text, and whose Pgpool variants cannot be described.
-        out += &format!("\\echo {RESULT_SEPARATOR}\n");
+        out += &format!("\\echo {MARK}\n");
         let upper = query.trim_start().to_uppercase();
         if !upper.starts_with("SHOW") && (only_asks(query) || upper.contains("RETURNING")) {
             out += &format!("{query}\n\\gdesc\n");
         }
-        out += &format!("\\echo {RESULT_SEPARATOR}\n{query}\n;\n");
+        out += &format!("\\echo {MARK}\n{query}\n;\n");
     }
-    out += &format!("\\echo {RESULT_SEPARATOR}\n");
+    out += &format!("\\echo {MARK}\n");
     out + if reads || !args.autocommit { "COMMIT;\n" } else { "" }
 }
 
@@ -137,7 +137,7 @@ struct Answer {
 impl Answer {
     /// Splits the output of the `psql` script into one answer for each query.
     fn all(text: &str, queries: &[String]) -> Vec<Answer> {
-        let parts: Vec<&str> = text.split(&format!("{RESULT_SEPARATOR}\n")).collect();
+        let parts: Vec<&str> = text.split(&format!("{MARK}\n")).collect();
         // The parts are a preamble, two for each query, and a trailer.
         let body = parts.get(1..parts.len().saturating_sub(1)).unwrap_or_default();
         let pairs = body.chunks(2).filter(|pair| pair.len() == 2);
@@ -317,7 +317,7 @@ fn csv(text: &str) -> Vec<Vec<Option<String>>> {
     let mut rows = Vec::new();
     let (mut row, mut cell, mut quoted) = (Vec::new(), String::new(), false);
     let mut chars = text.chars().peekable();
-    let none = |cell: String| if cell == NULL_MARKER { None } else { Some(cell) };
+    let none = |cell: String| if cell == NONE { None } else { Some(cell) };
     while let Some(c) = chars.next() {
         match c {
             '"' if quoted && chars.peek() == Some(&'"') => {
