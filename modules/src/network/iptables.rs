@@ -262,7 +262,7 @@ fn protocol_suffix(args: &Args) -> String {
     args.protocol.as_ref().map(|protocol| format!(" of {protocol}")).unwrap_or_default()
 }
 
-/// Creates or deletes the chain itself, as `state` says.
+/// Creates or deletes the chain itself, according to `state`.
 fn converge_chain(args: &Args, program: &str, chain: &str, host: &mut Host) -> Result<(), ModuleError> {
     let there = Value::str("present");
     let wanted = if args.state == State::Present { there.clone() } else { Value::Null };

@@ -1,4 +1,4 @@
-//! Module `crypttab`: encrypted devices that open when the host boots.
+//! The `crypttab` module: manages the encrypted devices that are unlocked at boot.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -11,17 +11,18 @@ choices! { pub enum State { Present = "present", Absent = "absent", OptsPresent 
 
 arguments! {
     pub struct Args {
-        /// The device's name once it is open; `/dev/mapper/` before it is left out.
+        /// Name of the unlocked device. A leading `/dev/mapper/` is removed.
         name: String,
-        /// Whether its line is there, or some options in it.
+        /// Whether the entry should exist. `opts_present` and `opts_absent` add or remove only the
+        /// options in `opts`.
         state: State,
-        /// The device that is encrypted, or its `UUID=…`.
+        /// Path or `UUID=…` of the encrypted device.
         backing_device: Option<String>,
-        /// The file of its password; `-` asks for it at boot.
+        /// Path of the key file. `-` prompts for the password at boot.
         password: Option<PathBuf>,
-        /// Its options, with commas between them.
+        /// Comma-separated options.
         opts: Option<String>,
-        /// The file with the lines.
+        /// Path of the crypttab file.
         path: PathBuf = PathBuf::from("/etc/crypttab"),
     }
 }
@@ -30,14 +31,15 @@ module! {
     name: "crypttab", collection: "community.general", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    doc: "Lines of /etc/crypttab: encrypted devices that open when the host boots. What a task does not name of a line stays.",
+    doc: "Manages entries in `/etc/crypttab`, which lists the encrypted devices to unlock at \
+          boot. Fields that the task omits are left unchanged.",
     examples: [
         r#"{"name": "home", "state": "present", "backing_device": "UUID=123e4567", "opts": "discard", "path": "/scratch/crypttab"}"#,
         r#"{"name": "home", "state": "absent", "path": "/scratch/crypttab"}"#,
     ],
 }
 
-/// Name, device, password and options; `none` stands for what is not there.
+/// The fields of an entry: name, device, password and options. A missing password is `none`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Line([String; 4]);
 
@@ -47,7 +49,8 @@ impl Line {
         let (name, device) = (words.next()?, words.next()?);
         Some(Line([name, device, words.next().unwrap_or_else(|| "none".into()), words.next().unwrap_or_default()]))
     }
-    /// Formats the crypttab line. Fails if a field contains a blank, for which crypttab(5) has no escape.
+    /// Formats the crypttab line. Fails if a field contains whitespace, for which crypttab(5) has
+    /// no escape.
     fn written(&self) -> Result<String, ModuleError> {
         let Line([name, device, password, options]) = self;
         let mut fields = vec![name, device];
@@ -84,7 +87,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let mut line = old.clone();
             match state {
                 State::OptsPresent => line.0[3] = with(&old.0[3], given),
-                State::OptsAbsent => line.0[3] = without(&old.0[3], given),
+                State::OptsAbsent => line.0[3] = remove_options(&old.0[3], given),
                 _ => {
                     line.0[1] = args.backing_device.clone().unwrap_or(line.0[1].clone());
                     line.0[2] = args.password.as_ref().map_or(line.0[2].clone(), |path| path.display().to_string());
@@ -133,7 +136,7 @@ fn with(there: &str, given: &str) -> String {
 }
 
 /// Removes the options named in `given` from the comma-separated list `there`, whatever their values.
-fn without(there: &str, given: &str) -> String {
+fn remove_options(there: &str, given: &str) -> String {
     options(there).filter(|known| !options(given).any(|option| key(option) == key(known))).collect::<Vec<_>>().join(",")
 }
 

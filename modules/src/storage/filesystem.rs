@@ -1,4 +1,4 @@
-//! Module `filesystem`: file systems on block devices.
+//! The `filesystem` module: creates and removes file systems on block devices.
 
 mod uuid;
 
@@ -17,27 +17,30 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The device, or a file that is used as one.
+        /// Path of the block device or image file.
         dev ["device"]: String,
-        /// Whether it has a file system.
+        /// Whether the device should have a file system. `absent` wipes it.
         state: State = State::Present,
-        /// The type: `ext4`, `xfs`, `btrfs`, `vfat`, `swap`, `lvm`, …
+        /// File system type, such as `ext4`, `xfs`, `btrfs`, `vfat`, `swap` or `lvm`.
         fstype ["type"]: Option<String>,
-        /// Replaces whatever is on the device.
+        /// Overwrite whatever is on the device, on every run. This is dangerous: its data is lost.
         force: bool = false,
-        /// Grows a file system to its device's size, where the type can.
+        /// Grow the file system to the size of the device. Supported for ext2, ext3, ext4 and
+        /// `lvm`.
         resizefs: bool = false,
-        /// Options for the program that makes it.
+        /// Additional options for `mkfs` or its equivalent.
         opts: Option<String>,
-        /// Its UUID, which is also set on an existing file system. `random`, `time` and `generate` give it a new one in every run.
+        /// UUID of the file system, which is also set on an existing one. `random`, `time` and
+        /// `generate` assign a new UUID on every run.
         uuid: Option<String>,
     }
 }
 
 module! {
     name: "filesystem", collection: "community.general", aliases: [], effects: World,
-    doc: "A file system on a block device. Whatever is on it is replaced only where `force` says so: a file system of another type, a table of \
-          partitions, a part of a RAID, of LVM or ZFS. What is mounted or otherwise in use is never written to.",
+    doc: "Creates a file system on a block device. Existing content is overwritten only with \
+          `force`, whether it is another file system, a partition table, or a member of a RAID, \
+          LVM or ZFS. A device that is mounted or otherwise in use is never overwritten.",
     examples: [r#"{"dev": "/dev/sdb1", "fstype": "ext4"}"#, r#"{"dev": "/dev/sdb1", "state": "absent"}"#],
 }
 
@@ -52,7 +55,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         });
     }
     let setting = Setting { kind: "file system", name: &args.dev, field: "type" };
-    let observe = |host: &mut Host| look(&args.dev, host);
+    let observe = |host: &mut Host| probe_device(&args.dev, host);
     if args.state == State::Absent {
         return absent(args, setting, host);
     }
@@ -75,18 +78,19 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let message = format!("'{}' is already used as {now}, use force=true to overwrite", args.dev);
         return Err(host.unless_prevented(Failure::new(message).hint("what is on it would be lost; is it the right device?")));
     }
-    let command = make(args, kind, now != Value::Null)?;
-    // Before anything is taken away for it.
+    let command = mkfs_command(args, kind, now != Value::Null)?;
+    // Check for the tool before wiping anything.
     let program = if command.argv[0] == "mkfs" { format!("mkfs.{kind}") } else { command.argv[0].clone() };
     if !host.has_program(&program) {
         return Err(host.missing_program(&program, "install the package with the tools of this file system"));
     }
     host.require_unused(&args.dev)?;
-    // What another file system or a table of partitions has written at other places would stay, and contradict the new one.
+    // Wipe first: old file system or partition table signatures at other offsets would survive and
+    // conflict with the new one.
     let mut steps: Vec<Command> = (!found.is_empty()).then(|| wipe(&args.dev)).into_iter().collect();
     steps.push(command);
     if now == Value::str(kind) {
-        // Made anew though it is of this type already: that is what `force` says.
+        // `force` recreates the file system even if the type already matches.
         let change = Change::new(Action::Update, setting.kind, setting.name);
         host.record(change.field(setting.field, now, format!("{kind} (made anew, and empty)")));
         host.carry_out_quietly(&steps)?;
@@ -109,7 +113,8 @@ fn effective_uuid<'a>(args: &'a Args, kind: &str) -> Option<&'a str> {
 
 /// Builds the `wipefs` command that erases every signature on a device, partition tables included.
 pub(crate) fn wipe(device: &str) -> Command {
-    // Without `--force` it leaves tables of partitions; that nothing uses the device is seen to before.
+    // Without `--force`, wipefs leaves partition tables. Callers first check that the device is not
+    // in use.
     Command::new(["wipefs", "--all", "--force", "--", device])
 }
 
@@ -117,7 +122,7 @@ pub(crate) fn wipe(device: &str) -> Command {
 fn absent(args: &Args, setting: Setting<'_>, host: &mut Host) -> Result<Outcome, ModuleError> {
     let observe = |host: &mut Host| {
         let found = host.signatures(&args.dev)?;
-        Ok(if found.iter().all(|kind| is_table(kind)) { Value::Null } else { look(&args.dev, host)? })
+        Ok(if found.iter().all(|kind| is_table(kind)) { Value::Null } else { probe_device(&args.dev, host)? })
     };
     if host.setting(setting, observe)? == Value::Null {
         return Ok(Outcome::new());
@@ -131,9 +136,10 @@ fn absent(args: &Args, setting: Setting<'_>, host: &mut Host) -> Result<Outcome,
     Ok(Outcome::new())
 }
 
-/// What is on the device: the type of its file system, or all that was found where that is more or something else; null when there is
-/// nothing. A boot loader's sector beside a file system looks like a table of partitions and is none.
-fn look(device: &str, host: &mut Host) -> Result<Value, ModuleError> {
+/// Describes what is on the device: its file system type, a list of all signatures if there are
+/// several or none is a file system, or null if it is blank. A boot sector next to a file system
+/// looks like a partition table and is ignored.
+fn probe_device(device: &str, host: &mut Host) -> Result<Value, ModuleError> {
     let found = host.signatures(device)?;
     let own: Vec<&String> = found.iter().filter(|kind| !is_table(kind)).collect();
     Ok(match (own.as_slice(), found.is_empty()) {
@@ -144,7 +150,7 @@ fn look(device: &str, host: &mut Host) -> Result<Value, ModuleError> {
 }
 
 /// Builds the `mkfs`, `mkswap` or `pvcreate` command for the type `kind`; `replace` adds its force flag.
-fn make(args: &Args, kind: &str, replace: bool) -> Result<Command, ModuleError> {
+fn mkfs_command(args: &Args, kind: &str, replace: bool) -> Result<Command, ModuleError> {
     let (program, force, uuid): (&[&str], &str, &str) = match kind {
         "ext2" | "ext3" | "ext4" | "ext4dev" => (&["mkfs", "-t", kind], "-F", "-U"),
         "xfs" => (&["mkfs.xfs"], "-f", "-m uuid="),
@@ -160,7 +166,8 @@ fn make(args: &Args, kind: &str, replace: bool) -> Result<Command, ModuleError> 
     };
     let mut argv: Vec<String> = program.iter().map(|w| w.to_string()).collect();
     argv.extend((replace || kind.starts_with("ext")).then(|| force.to_string()));
-    // A new file system gets a random UUID anyway, and only mke2fs knows words for that.
+    // A new file system gets a random UUID anyway, and only mke2fs accepts keywords such as
+    // `random`.
     if let Some(id) = effective_uuid(args, kind).filter(|id| kind.starts_with("ext") || !uuid::is_generated(id)) {
         argv.extend((kind == "LVM2_member").then(|| "--norestorefile".to_string()));
         match uuid {
@@ -174,7 +181,7 @@ fn make(args: &Args, kind: &str, replace: bool) -> Result<Command, ModuleError> 
     Ok(Command::new(argv))
 }
 
-/// The bytes of a device, or of an image in a file.
+/// Returns the size in bytes of a device or image file.
 fn capacity(device: &str, host: &mut Host) -> Result<i64, ModuleError> {
     if let Some(stat) = host.files().stat_followed(Path::new(device))?.filter(|stat| stat.kind == FileKind::File) {
         return Ok(i64::try_from(stat.size).unwrap_or(i64::MAX));
@@ -183,7 +190,7 @@ fn capacity(device: &str, host: &mut Host) -> Result<i64, ModuleError> {
     said.trim().parse().map_err(|_| ModuleError::failed(format!("blockdev says {:?} of the size of {device}", said.trim())))
 }
 
-/// Grows the file system, where its size can be told before.
+/// Grows the file system to the size of its device, if the type is supported.
 fn grow(args: &Args, kind: &str, host: &mut Host) -> Result<(), ModuleError> {
     let setting = Setting { kind: "file system", name: &args.dev, field: "size" };
     let number = |text: &str, key: &str| text.lines().find_map(|l| l.trim().strip_prefix(key)?.trim().parse::<i64>().ok());
@@ -193,7 +200,7 @@ fn grow(args: &Args, kind: &str, host: &mut Host) -> Result<(), ModuleError> {
             let observe = |host: &mut Host| {
                 let text = host.query(&Command::new(["dumpe2fs", "-h", &args.dev]))?.text();
                 let (blocks, size) = (number(&text, "Block count:").unwrap_or(0), number(&text, "Block size:").unwrap_or(1));
-                // Less than a block of the device cannot be used.
+                // A remainder of less than one block is unusable.
                 Ok(Value::from(if device - blocks * size < size { device } else { blocks * size }))
             };
             let act = |_: &Value| vec![Command::new(["resize2fs", &args.dev])];
@@ -227,7 +234,7 @@ mod tests {
         if !["mkfs.ext4", "wipefs", "mkswap"].iter().all(|program| bench.host.has_program(program)) {
             return;
         }
-        // A table of partitions, of which the first is Linux's.
+        // A partition table with one Linux partition.
         let mut disk = vec![0; 8 << 20];
         disk[446..462].copy_from_slice(&[0, 0, 0, 0, 0x83, 0, 0, 0, 0, 8, 0, 0, 0, 16, 0, 0]);
         disk[510..512].copy_from_slice(&[0x55, 0xaa]);
@@ -252,7 +259,7 @@ mod tests {
     fn programs_that_make_them() {
         let line = |json: serde_json::Value, kind: &str, replace: bool| {
             let args = Args::parse("filesystem", Value::from_json(&json).as_map().unwrap()).unwrap();
-            make(&args, kind, replace).map(|c| c.line()).unwrap_or_else(|_| "refused".into())
+            mkfs_command(&args, kind, replace).map(|c| c.line()).unwrap_or_else(|_| "refused".into())
         };
         assert_eq!(line(json!({"dev": "/dev/x", "opts": "-L data"}), "ext4", false), "mkfs -t ext4 -F -L data /dev/x");
         assert_eq!(line(json!({"dev": "/dev/x", "uuid": "u"}), "xfs", true), "mkfs.xfs -f -m uuid=u /dev/x");

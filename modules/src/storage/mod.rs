@@ -1,4 +1,4 @@
-//! Disks, file systems and volumes.
+//! Modules for disks, file systems and volumes.
 
 pub mod crypttab;
 pub mod filesystem;

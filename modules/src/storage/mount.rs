@@ -1,4 +1,4 @@
-//! Module `mount`: file systems mounted, and their lines in fstab.
+//! The `mount` module: manages mounts and their fstab entries.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -16,29 +16,34 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// Where it is mounted.
+        /// Path of the mount point.
         path ["name"]: String,
-        /// What is mounted: a device, `UUID=…`, `host:/export`, a folder for `bind`, …
+        /// What to mount, such as a device, `UUID=…`, `host:/export`, or a directory for a bind
+        /// mount.
         src: Option<String>,
-        /// Type of file system.
+        /// File system type.
         fstype: Option<String>,
-        /// Options, comma separated.
+        /// Comma-separated mount options.
         opts: Option<String>,
-        /// Whether dump backs it up, as fstab has it.
+        /// The fstab field that selects the file system for `dump` backups.
         dump: String = "0".to_string(),
-        /// When fsck checks it, as fstab has it.
+        /// The fstab field that sets the order of `fsck` checks.
         passno: String = "0".to_string(),
-        /// `mounted`: in fstab and mounted. `present`: in fstab. `ephemeral`: mounted, not in fstab. `unmounted`: not mounted.
-        /// `absent`: neither, and its folder removed. `absent_from_fstab`: not in fstab. `remounted`: mounted anew, every time.
+        /// Desired state of the mount and its fstab entry.
+        ///
+        /// `mounted` adds the entry and mounts it. `present` only adds the entry. `ephemeral`
+        /// mounts without an entry. `unmounted` only unmounts. `absent` unmounts, removes the
+        /// entry, and removes the mount point if it is empty. `absent_from_fstab` only removes the
+        /// entry. `remounted` remounts on every run.
         state: State,
-        /// Another file than /etc/fstab.
+        /// File to use instead of `/etc/fstab`.
         fstab: Option<String>,
-        /// Whether it is mounted when the system starts.
+        /// Mount the file system at boot. If false, `noauto` is added to the options.
         boot: bool = true,
-        /// Keeps a copy of fstab as it was.
+        /// Back up fstab before changing it.
         backup: bool = false,
 
-        /// Keeps the options out of what the task returns.
+        /// Redact the mount options in the task's result.
         opts_no_log: bool = false,
     }
 }
@@ -47,7 +52,8 @@ module! {
     name: "mount", collection: "ansible.posix", aliases: [], effects: World,
     foresight: Declares,
     values: Lines,
-    doc: "File systems: mounted now, and in fstab for the next boot. The other lines of fstab stay as they are.",
+    doc: "Mounts file systems and manages their fstab entries. Other lines in fstab are left \
+          unchanged.",
     examples: [
         r#"{"path": "/mnt/data", "src": "/dev/sdb1", "fstype": "ext4", "opts": "noatime", "state": "mounted"}"#,
         r#"{"path": "/mnt/data", "state": "absent"}"#,
@@ -61,7 +67,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(Failure::new(format!("`mount` with state {} needs the argument `{missing}`", args.state.word())).into());
     }
     if needs {
-        // Whether its folder is there may not be known yet: nothing is planned by halves.
+        // Stop early if it is unknown whether the mount point exists, so that the task is not
+        // partially planned.
         host.files().stat_followed(Path::new(&args.path))?;
     }
     let line = line(args);
@@ -75,7 +82,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let (changed, kept) = host.mounts().converge_fstab(&fstab, &line, true, args.backup)?;
             backup = kept;
             if !swap && let Err(why) = host.mounts().mount(&line, Some(&fstab), changed) {
-                // What cannot be mounted now would keep the host from booting.
+                // Restore fstab: an entry that cannot be mounted would prevent the host from
+                // booting.
                 if changed {
                     host.put_back(&fstab, before.map(Into::into))?;
                 }
@@ -87,11 +95,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         State::Unmounted => host.mounts().unmount(&line)?,
         State::AbsentFromFstab => backup = host.mounts().converge_fstab(&fstab, &line, false, args.backup)?.1,
         State::Absent => {
-            // What is in use stays as it is, at the next boot too.
+            // Unmount first, so that a busy file system keeps its fstab entry.
             host.mounts().unmount(&line)?;
             backup = host.mounts().converge_fstab(&fstab, &line, false, args.backup)?.1;
             let folder = PathBuf::from(&line.path);
-            // What lies in a folder under the mount is not what was asked to go.
+            // Keep any files that the mount was hiding.
             if host.files().list(&folder).ok().flatten().is_some_and(|names| names.is_empty()) {
                 host.files().converge(&folder, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
             }

@@ -1,4 +1,4 @@
-//! Module `parted`: a partition of a disk.
+//! The `parted` module: manages disk partitions.
 
 use crate::storage::lvm::device;
 use crate::{arguments, choices, module};
@@ -29,40 +29,44 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The disk: a device, or a file that is one.
+        /// Path of the disk device or image file.
         device: String,
-        /// The partition's number; needed but for `state: info`.
+        /// Partition number. Required unless `state` is `info`.
         number: Option<u64>,
-        /// Whether it is there; `info` only returns what is.
+        /// Whether the partition should exist. `info` only returns the current layout.
         state: State = State::Info,
-        /// The kind of table. One of another kind is replaced if it has no partitions, or if `force` gives them up.
+        /// Partition table type. A table of another type is replaced only if it has no partitions
+        /// or `force` is set.
         label: Label = Label::Msdos,
-        /// Where a new partition starts: `10%`, `10GiB`, in `unit` without one; below 0 from the end.
+        /// Start of a new partition, such as `10%` or `10GiB`. A bare number is in `unit`, and a
+        /// negative value is measured from the end of the disk.
         part_start: String = "0%".to_string(),
-        /// Where it ends.
+        /// End of the partition, in the same notation as `part_start`.
         part_end: String = "100%".to_string(),
-        /// What a new partition is, in tables of `msdos` and `dvh`.
+        /// Type of a new partition, for `msdos` and `dvh` tables.
         part_type: Part = Part::Primary,
-        /// The file system that a new partition is for; none is made.
+        /// File system type to record for a new partition. No file system is created.
         fs_type: Option<String>,
-        /// Its flags; others are taken from it.
+        /// Flags of the partition. Flags that are not listed are cleared.
         flags: Option<Vec<String>>,
-        /// Its name, in tables that have names.
+        /// Name of the partition, for `gpt` and `mac` tables.
         name: Option<String>,
-        /// Let a partition that is there end at `part_end`.
+        /// Resize an existing partition to end at `part_end`.
         resize: bool = false,
-        /// How new partitions are aligned.
+        /// Alignment of new partitions.
         align: Align = Align::Optimal,
-        /// The unit of sizes: of those given without one, and of those returned.
+        /// Unit for sizes that are given without one, and for returned sizes.
         unit: Unit = Unit::Kib,
-        /// Makes a new table though there are partitions in one of another kind, or anything else is on the disk: all of it is lost.
+        /// Write a new partition table even if the disk has partitions in a table of another type,
+        /// or other content. This is dangerous: everything on the disk is lost.
         force: bool = false,
     }
 }
 
 module! {
     name: "parted", collection: "community.general", aliases: [], effects: World,
-    doc: "A partition of a disk, by parted: made, named, flagged, resized or removed.",
+    doc: "Creates, resizes and removes disk partitions, and sets their names and flags, with \
+          `parted`.",
     examples: [
         r#"{"device": "/dev/sdb", "number": 1, "state": "present", "label": "gpt", "name": "data", "part_end": "50%", "fs_type": "ext4"}"#,
         r#"{"device": "/dev/sdb", "number": 1, "state": "absent"}"#,
@@ -70,10 +74,11 @@ module! {
     ],
 }
 
-/// How far an end may be from where it is wanted: parted aligns, and tables take room at the disk's end.
-const SLACK: u64 = (1 << 20) + (64 << 10);
+/// Tolerance for a partition's end: parted aligns partitions, and tables reserve space at the end
+/// of the disk.
+const END_TOLERANCE_BYTES: u64 = (1 << 20) + (64 << 10);
 
-/// A disk as parted shows it, with sizes in one unit.
+/// A disk as parted reports it, with all sizes in one unit.
 #[derive(Debug, Clone, Default, PartialEq)]
 struct Disk {
     path: String,
@@ -103,7 +108,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if !host.has_program("parted") {
         return Err(host.missing_program("parted", "install the package `parted`"));
     }
-    // Only looked up: parted is to show the disk under the name that the task has.
+    // Only check that the device exists. parted should report the disk under the name that the task
+    // uses.
     device(&args.device, host)?;
     let mut script = Vec::new();
     if let Some(number) = args.number.filter(|_| args.state == State::Absent) {
@@ -118,7 +124,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let unit = args.unit.word();
     let (disk, partitions) = Disk::read(&args.device, unit, host)?.values(unit);
     let printed = Value::str(format!("unit {} print", unit.to_lowercase()));
-    // Documented in one place, and used by playbooks in another.
+    // The documented return value is `partition_info`, but playbooks use the top-level keys.
     let info = Value::map([("disk", disk.clone()), ("partitions", partitions.clone()), ("script", printed)]);
     Ok(Outcome::new().with("disk", disk).with("partitions", partitions).with("partition_info", info).with("script", script))
 }
@@ -126,7 +132,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 /// Implements `state: present`: creates the partition table and the partition as needed, then sets end, name and flags. Appends the parted
 /// commands used to `script`.
 fn present(args: &Args, number: u64, script: &mut Vec<String>, host: &mut Host) -> Result<(), ModuleError> {
-    // Before a new table takes all partitions away.
+    // Validate before a new table destroys the existing partitions.
     for (name, place) in [("part_start", &args.part_start), ("part_end", &args.part_end)] {
         if !place.trim_start_matches('-').starts_with(|first: char| first.is_ascii_digit()) {
             return Err(Failure::new(format!("{name}: {place:?} is no place on a disk"))
@@ -138,7 +144,7 @@ fn present(args: &Args, number: u64, script: &mut Vec<String>, host: &mut Host) 
     let observe = |host: &mut Host| Ok(Disk::read(&args.device, "B", host)?.table.into());
     let words = vec!["mklabel".to_string(), args.label.word().to_string()];
     if host.setting(table, observe)? != Value::str(args.label.word()) {
-        make_room(args, host)?;
+        check_table_replacement(args, host)?;
     }
     let settled = host.converge_setting(table, &Value::str(args.label.word()), observe, |_| vec![command(args, &words)])?;
     if settled.differed {
@@ -160,7 +166,7 @@ fn present(args: &Args, number: u64, script: &mut Vec<String>, host: &mut Host) 
     let of = |host: &mut Host| {
         Ok::<_, ModuleError>(Disk::read(&args.device, "B", host)?.partitions.into_iter().find(|part| part.number == number))
     };
-    // Of one that a plan would make, the rest is as it is made.
+    // A partition that the plan has yet to create will have the settings that it is created with.
     let fresh = Cell::new(made);
     if args.resize && !made {
         let whole = Disk::read(&args.device, "B", host)?.size as u64;
@@ -168,7 +174,7 @@ fn present(args: &Args, number: u64, script: &mut Vec<String>, host: &mut Host) 
             bytes(&args.part_end, args.unit, whole).ok_or_else(|| Failure::new(format!("{:?} is no size to resize to", args.part_end)))?;
         let observe = |host: &mut Host| {
             let end = of(host)?.map_or(0, |part| part.end as u64 + 1);
-            Ok(Value::from(if end.abs_diff(wanted) <= SLACK { wanted } else { end } as i64))
+            Ok(Value::from(if end.abs_diff(wanted) <= END_TOLERANCE_BYTES { wanted } else { end } as i64))
         };
         let words = vec!["resizepart".to_string(), number.to_string(), args.part_end.clone()];
         let setting = Setting { kind: "partition", name: &name, field: "end" };
@@ -195,11 +201,11 @@ fn present(args: &Args, number: u64, script: &mut Vec<String>, host: &mut Host) 
 
 /// Checks that a new partition table may be written: fails if the disk is in use, or not empty without `force`. Records what will be lost
 /// as changes.
-fn make_room(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
+fn check_table_replacement(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     host.require_unused(&args.device)?;
     let mut disk = Disk::read(&args.device, "B", host)?;
     if disk.table.as_deref() == Some("loop") {
-        // A file system on the whole disk, which parted shows as a partition.
+        // parted reports a file system on the whole disk as a partition.
         disk.partitions.clear();
     }
     let found = host.signatures(&args.device)?;
@@ -225,7 +231,7 @@ fn make_room(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     Ok(())
 }
 
-/// The device of a partition, as Linux names it; `None` where it has none.
+/// Returns the Linux device path of a partition, or `None` if there is no such device.
 fn partition_of(disk: &str, number: u64, host: &mut Host) -> Option<String> {
     let disk = std::path::absolute(disk).ok()?.display().to_string();
     let between = if disk.ends_with(|last: char| last.is_ascii_digit()) { "p" } else { "" };
@@ -242,7 +248,7 @@ fn set_flags(
     host: &mut Host,
 ) -> Result<(), ModuleError> {
     let mut wanted: Vec<String> = flags.to_vec();
-    // In such a table they are one.
+    // On GPT, `boot` and `esp` are the same flag.
     if args.label == Label::Gpt && wanted.iter().any(|flag| flag == "boot" || flag == "esp") {
         wanted.extend(["boot".to_string(), "esp".to_string()]);
     }
@@ -251,13 +257,14 @@ fn set_flags(
     let name = format!("{} {number}", args.device);
     let kept = wanted.contains(&"lba".to_string());
     let observe = |host: &mut Host| {
-        // What one is made with cannot be told before; looked at first, it has none.
+        // A new partition's initial flags cannot be predicted, so the first observation reports
+        // none.
         if fresh.replace(false) {
             return Ok(Value::from(Vec::<String>::new()));
         }
         let part = Disk::read(&args.device, "B", host)?.partitions.into_iter().find(|part| part.number == number);
         let mut flags = part.map(|part| part.flags).unwrap_or_default();
-        // It belongs to the kind of file system that the partition is for.
+        // Ignore `lba` unless requested: it follows from the partition's file system type.
         flags.retain(|flag| flag != "lba" || kept);
         flags.sort();
         Ok(Value::from(flags))
@@ -277,8 +284,8 @@ fn set_flags(
     Ok(())
 }
 
-/// Runs the parted command `words` unless the partition's existence matches `wanted`, and returns true if it differed. `emptied` says that
-/// the table was just made and has no partitions.
+/// Runs the parted command `words` unless the partition's existence matches `wanted`, and returns
+/// true if it differed. `emptied` is true if the table was just created and has no partitions.
 fn converge_partition(
     args: &Args,
     number: u64,
@@ -304,7 +311,7 @@ fn converge_partition(
     Ok(differed)
 }
 
-/// A name as parted's own words have it.
+/// Quotes a name for parted's command parser.
 fn quoted(name: &str) -> String {
     format!("\"{name}\"")
 }
@@ -319,7 +326,8 @@ fn command(args: &Args, words: &[String]) -> Command {
     Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(words) }
 }
 
-/// A place on the disk in bytes from its start; `None` where it has another form.
+/// Converts a position to bytes from the start of the disk. Returns `None` for an unsupported
+/// notation.
 fn bytes(text: &str, unit: Unit, whole: u64) -> Option<u64> {
     let text = text.trim();
     let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic() || c == '%');
@@ -346,7 +354,7 @@ impl Disk {
     fn read(device: &str, unit: &str, host: &mut Host) -> Result<Disk, ModuleError> {
         let argv = ["parted", "-s", "-m", device, "--", "unit", unit, "print"];
         let output = host.query(&Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new(argv) })?;
-        // A disk without a table is shown, and yet an error.
+        // For a disk without a table, parted prints the disk but also exits with an error.
         match Disk::parse(&output.text()) {
             Some(disk) => Ok(disk),
             None => Err(output
@@ -360,7 +368,7 @@ impl Disk {
         let lines: Vec<&str> = text.lines().map(|line| line.trim().trim_end_matches(';')).collect();
         let at = lines.iter().position(|line| ["BYT", "CHS", "CYL"].contains(line))?;
         let number = |text: &str| -> f64 { text.trim_end_matches(|c: char| c.is_ascii_alphabetic() || c == '%').parse().unwrap_or(0.0) };
-        // Model and names may hold colons; nothing before them does.
+        // The model and partition names may contain colons; the fields before them cannot.
         let fields: Vec<&str> = lines.get(at + 1)?.splitn(7, ':').collect();
         let [path, size, _, logical, physical, table, rest] = fields[..] else { return None };
         let partition = |line: &&str| {
@@ -422,7 +430,7 @@ mod tests {
 
     #[test]
     fn what_parted_prints() {
-        // As parted 3.5 prints it.
+        // Output of parted 3.5.
         let text = "BYT;\n/tmp/img:104857600B:file:512:512:gpt::;\n1:1048576B:52428799B:51380224B:ext4:da:ta:boot, esp;\n2:52428800B:104840191B:52411392B::two words:;\n";
         let disk = Disk::parse(text).unwrap();
         assert_eq!((disk.size, disk.table.as_deref(), disk.partitions.len()), (104_857_600.0, Some("gpt"), 2));

@@ -1,4 +1,4 @@
-//! Module `zfs`: file systems, volumes and snapshots of ZFS.
+//! The `zfs` module: manages ZFS file systems, volumes and snapshots.
 
 use crate::{arguments, choices, module};
 use host::{Command, Host};
@@ -14,21 +14,23 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The file system, volume or snapshot: `pool/name`, `pool/name@snapshot`.
+        /// Name of the file system, volume or snapshot, such as `pool/name` or
+        /// `pool/name@snapshot`.
         name: String,
-        /// Whether it is there.
+        /// Whether the dataset should exist. `absent` also destroys all its descendants.
         state: State,
-        /// A snapshot that a new one is a clone of.
+        /// Snapshot to clone a new dataset from.
         origin: Option<String>,
-        /// Its properties; with `volsize` it is a volume.
+        /// ZFS properties of the dataset. Setting `volsize` creates a volume.
         extra_zfs_properties: Map = Map::default(),
     }
 }
 
 module! {
     name: "zfs", collection: "community.general", aliases: [], effects: Local,
-    doc: "File systems, volumes and snapshots of ZFS, with their properties. Those above it are made as needed, those below it go with it. It \
-          was tried with a stand-in for the program `zfs`, not on a host that has ZFS.",
+    doc: "Manages ZFS file systems, volumes and snapshots, and their properties. Missing parents \
+          are created, and removing a dataset destroys its descendants. The module is tested \
+          against a fake `zfs` command, not on a host with ZFS.",
     examples: [
         r#"{"name": "tank/home", "state": "present", "extra_zfs_properties": {"quota": "10G", "setuid": "off"}}"#,
         r#"{"name": "tank/home@monday", "state": "absent"}"#,
@@ -47,7 +49,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let there = match host.remembered(KIND, name) {
         Some(planned) => planned.as_map().map(|map| map.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect()),
-        None => look(name, host)?,
+        None => read_properties(name, host)?,
     };
     let outcome = Outcome::new().with("name", name).with("state", args.state.word());
     if args.state == State::Absent {
@@ -63,7 +65,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Ok(outcome);
     }
     let wanted: Properties = args.extra_zfs_properties.iter().map(|(key, value)| (key.to_string(), text(value))).collect();
-    let differs = |there: &Properties, key: &String, value: &String| there.get(key).map(|is| plain(is)) != Some(plain(value));
+    let differs = |there: &Properties, key: &String, value: &String| there.get(key).map(|is| normalize_value(is)) != Some(normalize_value(value));
     let steps = match &there {
         None => vec![create(args, &wanted)],
         Some(there) => {
@@ -86,7 +88,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let becomes = Value::map(before.iter().chain(&wanted).map(|(key, value)| (key, Value::str(value))));
     host.make_so(change, becomes, |host| {
         host.carry_out_quietly(&steps)?;
-        let now = look(name, host)?.unwrap_or_default();
+        let now = read_properties(name, host)?.unwrap_or_default();
         match wanted.iter().find(|(key, value)| differs(&now, key, value)) {
             None => Ok(()),
             Some((key, value)) => {
@@ -101,14 +103,15 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         && shows_files
         && let Some(place) = mount_point(name, &wanted, host)?
     {
-        // A clone is as full as its snapshot.
+        // A clone starts with its snapshot's content.
         let by = args.origin.as_ref().map(|origin| format!("the snapshot {origin}"));
         host.replace_directory(Path::new(&place), by.as_deref())?;
     }
     Ok(outcome)
 }
 
-/// Where a new file system shows: as it is told, or else below the one above it, as zfsprops(7) has it.
+/// Returns the mount point of a new file system: its `mountpoint` property, or else a path below
+/// its parent's; see zfsprops(7).
 fn mount_point(name: &str, wanted: &Properties, host: &mut Host) -> Result<Option<String>, ModuleError> {
     if let Some(given) = wanted.get("mountpoint") {
         return Ok(Some(given.clone()).filter(|given| given.starts_with('/')));
@@ -116,14 +119,14 @@ fn mount_point(name: &str, wanted: &Properties, host: &mut Host) -> Result<Optio
     let Some((above, own)) = name.rsplit_once('/') else { return Ok(Some(format!("/{name}"))) };
     let there = match host.remembered(KIND, above) {
         Some(_) => None,
-        None => look(above, host)?,
+        None => read_properties(above, host)?,
     };
     let above = mount_point(above, &there.unwrap_or_default(), host)?;
     Ok(above.map(|above| format!("{}/{own}", above.trim_end_matches('/'))))
 }
 
 /// Reads all properties of a dataset, with sizes in bytes; `None` if it does not exist.
-fn look(name: &str, host: &mut Host) -> Result<Option<Properties>, ModuleError> {
+fn read_properties(name: &str, host: &mut Host) -> Result<Option<Properties>, ModuleError> {
     let output = host.query(&Command::new(["zfs", "get", "-H", "-p", "-o", "property,value", "all", name]))?;
     if !output.success() {
         let missing = output.errors().contains("does not exist");
@@ -162,7 +165,7 @@ fn text(value: &Value) -> String {
 }
 
 /// Normalises a property's value for comparison: sizes like `10M` become bytes, and `-` and `0` become `none`.
-fn plain(text: &str) -> String {
+fn normalize_value(text: &str) -> String {
     let end = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
     let power = match text[end..].trim_end_matches(['B', 'b', 'i']).to_uppercase().as_str() {
         "" => 0,
@@ -185,12 +188,12 @@ mod tests {
     #[test]
     fn sizes_in_other_words() {
         for (one, other) in [("10M", "10485760"), ("1.5G", "1610612736"), ("none", "0"), ("off", "off"), ("8K", "8192")] {
-            assert_eq!(plain(one), plain(other), "{one}");
+            assert_eq!(normalize_value(one), normalize_value(other), "{one}");
         }
-        assert_ne!(plain("sha256"), plain("sha512"));
+        assert_ne!(normalize_value("sha256"), normalize_value("sha512"));
     }
 
-    /// Stands in for zfs, with its one dataset in a file: what it was made with.
+    /// A fake `zfs` that stores a single dataset's properties in a file.
     const ZFS: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 case "$1" in

@@ -1,4 +1,4 @@
-//! Module `alternatives`: which of several programs a common name leads to.
+//! The `alternatives` module: selects which of several programs a generic name points to.
 
 use crate::{arguments, choices, module};
 use host::system::settings::Setting;
@@ -12,26 +12,27 @@ choices! { pub enum State { Present = "present", Absent = "absent", Selected = "
 
 arguments! {
     pub struct Args {
-        /// The common name, e.g. `editor`.
+        /// Generic name of the link group, such as `editor`.
         name: String,
-        /// The program.
+        /// Path of the program.
         path: Option<String>,
-        /// The link that leads to it; needed for a name that is new.
+        /// Path of the symlink that points to the program. Required for a new link group.
         link: Option<String>,
-        /// How much it is preferred where nobody chose.
+        /// Priority of the alternative in automatic mode.
         priority: Option<i64>,
-        /// `selected`: chosen; `present`: known; `auto`: chosen by preference; `absent`: not known.
+        /// `selected` installs the alternative and selects it, `present` only installs it, `auto`
+        /// lets priority decide, and `absent` removes it.
         state: State = State::Selected,
-        /// Links that go with it: each with `name`, `path` and `link`.
+        /// Slave links that follow the main link, each with `name`, `path` and `link`.
         subcommands ["slaves"]: Option<Vec<Map>> {
-            /// Its common name.
+            /// Generic name of the slave link.
             name: String,
-            /// The file that it leads to.
+            /// Path of the file that it points to.
             path: String,
-            /// Where its common name is.
+            /// Path of the slave symlink.
             link: String,
         },
-        /// The family, on hosts of Red Hat's family.
+        /// Family of the alternative, on Red Hat-based hosts.
         family: Option<String>,
     }
 }
@@ -39,7 +40,7 @@ arguments! {
 module! {
     name: "alternatives", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "Which of several programs a common name leads to, by update-alternatives.",
+    doc: "Selects which of several programs a generic name points to, with `update-alternatives`.",
     examples: [
         r#"{"name": "java", "path": "/usr/lib/jvm/java-17/bin/java"}"#,
         r#"{"name": "python", "path": "/usr/bin/python3", "link": "/usr/bin/python", "priority": 10, "state": "present"}"#,
@@ -58,11 +59,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     };
     let known = Setting { kind: "alternative", name: &format!("{} {path}", args.name), field: "state" };
     let observe = |host: &mut Host| {
-        let group = Group::read(program, &args.name, host)?;
+        let group = LinkGroup::read(program, &args.name, host)?;
         Ok(if group.paths.iter().any(|(p, _)| p == path) { Value::str("present") } else { Value::Null })
     };
     let wanted = if args.state == State::Absent { Value::Null } else { Value::str("present") };
-    let group = Group::read(program, &args.name, host)?;
+    let group = LinkGroup::read(program, &args.name, host)?;
     let link = args.link.clone().or(group.link.clone());
     let new = args.state != State::Absent && !group.paths.iter().any(|(p, _)| p == path);
     if new && !host.is_live() && host.overlay().installs_packages() {
@@ -79,7 +80,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     if args.state != State::Absent && host.files().stat_followed(Path::new(path))?.is_none() {
         return Err(Failure::new(format!("Specified path {path} does not exist")).into());
     }
-    let followers = args.subcommands.as_ref().map_or_else(|| group.followers(path), |given| given.iter().map(Follower::read).collect());
+    let followers = args.subcommands.as_ref().map_or_else(|| group.followers(path), |given| given.iter().map(SlaveLink::read).collect());
     let priority = group.paths.iter().find(|(p, _)| p == path).map(|(_, priority)| *priority);
     let install = install(args, program, path, link.as_deref().unwrap_or_default(), priority, &followers);
     let act = |_: &Value| match args.state {
@@ -94,12 +95,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         });
     }
     if args.subcommands.is_some() && args.state != State::Absent && !new {
-        let shown = |all: &[Follower]| {
+        let shown = |all: &[SlaveLink]| {
             let mut all: Vec<String> = all.iter().map(|f| format!("{} {} {}", f.link, f.name, f.path)).collect();
             all.sort();
             Value::list(all.into_iter().map(Value::from))
         };
-        let observe = |host: &mut Host| Ok(shown(&Group::read(program, &args.name, host)?.followers(path)));
+        let observe = |host: &mut Host| Ok(shown(&LinkGroup::read(program, &args.name, host)?.followers(path)));
         let setting = Setting { field: "subcommands", ..known };
         if host.converge_setting(setting, &shown(&followers), observe, |_| vec![install.clone()])?.differed {
             said.push(format!("Install alternative '{path}' for '{}'.", args.name));
@@ -110,7 +111,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         && args.state != State::Absent
     {
         let observe = |host: &mut Host| {
-            let group = Group::read(program, &args.name, host)?;
+            let group = LinkGroup::read(program, &args.name, host)?;
             Ok(group.paths.iter().find(|(p, _)| p == path).map(|(_, n)| *n).into())
         };
         let setting = Setting { field: "priority", ..known };
@@ -120,11 +121,12 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     match args.state {
         State::Selected => {
-            // What was just installed may lead there by preference already, and yet is to be chosen.
+            // A new alternative may already be active because of its priority, but must still be
+            // selected explicitly.
             let unseen = Cell::new(new);
             let observe = |host: &mut Host| match unseen.replace(false) {
                 true => Ok(group.value.clone().into()),
-                false => Ok(Group::read(program, &args.name, host)?.value.into()),
+                false => Ok(LinkGroup::read(program, &args.name, host)?.value.into()),
             };
             let act = |_: &Value| vec![Command::new([program, "--set", &args.name, path])];
             let setting = Setting { kind: "alternative", name: &args.name, field: "path" };
@@ -140,7 +142,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 
 /// Puts the link group into auto mode, where priority decides. Returns the message for the result, empty if nothing changed.
 fn automatic(args: &Args, program: &str, host: &mut Host) -> Result<String, ModuleError> {
-    let observe = |host: &mut Host| Ok(Group::read(program, &args.name, host)?.status.into());
+    let observe = |host: &mut Host| Ok(LinkGroup::read(program, &args.name, host)?.status.into());
     let act = |_: &Value| vec![Command::new([program, "--auto", &args.name])];
     let setting = Setting { kind: "alternative", name: &args.name, field: "mode" };
     let settled = host.converge_setting(setting, &Value::str("auto"), observe, act)?;
@@ -148,70 +150,71 @@ fn automatic(args: &Args, program: &str, host: &mut Host) -> Result<String, Modu
 }
 
 /// Builds the `--install` command for a path with its slave links. The priority is the task's, else the current one `now`, else 50.
-fn install(args: &Args, program: &str, path: &str, link: &str, now: Option<i64>, followers: &[Follower]) -> Command {
+fn install(args: &Args, program: &str, path: &str, link: &str, now: Option<i64>, followers: &[SlaveLink]) -> Command {
     let priority = args.priority.or(now).unwrap_or(50).to_string();
     let mut argv: Vec<String> = [program, "--install", link, &args.name, path, &priority].map(String::from).to_vec();
     argv.extend(args.family.iter().flat_map(|f| ["--family".to_string(), f.clone()]));
-    for Follower { name, path, link } in followers {
+    for SlaveLink { name, path, link } in followers {
         argv.extend(["--slave".to_string(), link.clone(), name.clone(), path.clone()]);
     }
     Command::new(argv)
 }
 
-/// A link that goes with the common name.
+/// A slave link, which follows the group's main link.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-struct Follower {
+struct SlaveLink {
     name: String,
     path: String,
     link: String,
 }
 
-impl Follower {
-    fn read(given: &Map) -> Follower {
+impl SlaveLink {
+    fn read(given: &Map) -> SlaveLink {
         let of = |key: &str| given.get(key).map(Value::to_string).unwrap_or_default();
-        Follower { name: of("name"), path: of("path"), link: of("link") }
+        SlaveLink { name: of("name"), path: of("path"), link: of("link") }
     }
 }
 
-/// What the host knows of a common name.
+/// The current state of a link group.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Group {
+struct LinkGroup {
     link: Option<String>,
     status: Option<String>,
     value: Option<String>,
     paths: Vec<(String, i64)>,
-    /// Names and links of what follows it.
+    /// The name and link path of each slave link.
     links: Vec<(String, String)>,
-    /// What follows each program: its place among the paths, the name, and where that leads to.
+    /// The slave targets of each alternative: its index in `paths`, the slave's name, and the
+    /// target.
     following: Vec<(usize, String, String)>,
 }
 
-impl Group {
+impl LinkGroup {
     /// Returns the slave links of the alternative `path`.
-    fn followers(&self, path: &str) -> Vec<Follower> {
+    fn followers(&self, path: &str) -> Vec<SlaveLink> {
         let at = self.paths.iter().position(|(known, _)| known == path);
         let link = |name: &str| self.links.iter().find(|(known, _)| known == name).map(|(_, link)| link.clone()).unwrap_or_default();
         let own = self.following.iter().filter(|(place, ..)| Some(*place) == at);
-        own.map(|(_, name, path)| Follower { name: name.clone(), path: path.clone(), link: link(name) }).collect()
+        own.map(|(_, name, path)| SlaveLink { name: name.clone(), path: path.clone(), link: link(name) }).collect()
     }
 
-    /// Reads a link group from `update-alternatives --query`, or on Red Hat's family from `alternatives --display`. An unknown name gives
-    /// an empty group.
-    fn read(program: &str, name: &str, host: &mut Host) -> Result<Group, ModuleError> {
+    /// Reads a link group from `update-alternatives --query`, or on Red Hat-based hosts from
+    /// `alternatives --display`. An unknown name gives an empty group.
+    fn read(program: &str, name: &str, host: &mut Host) -> Result<LinkGroup, ModuleError> {
         if program == "alternatives" {
             let shown =
                 host.query(&Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new([program, "--display", name]) })?;
             let known = host.files().read(&Path::new("/var/lib/alternatives").join(name))?;
-            return Ok(Group::shown(&shown.text(), &String::from_utf8_lossy(&known.unwrap_or_default())));
+            return Ok(LinkGroup::shown(&shown.text(), &String::from_utf8_lossy(&known.unwrap_or_default())));
         }
         let output =
             host.query(&Command { environment: vec![("LC_ALL".into(), "C".into())], ..Command::new([program, "--query", name]) })?;
-        Ok(if output.success() { Group::parse(&output.text()) } else { Group::default() })
+        Ok(if output.success() { LinkGroup::parse(&output.text()) } else { LinkGroup::default() })
     }
 
     /// Parses the output of `update-alternatives --query`.
-    fn parse(text: &str) -> Group {
-        let mut group = Group::default();
+    fn parse(text: &str) -> LinkGroup {
+        let mut group = LinkGroup::default();
         for line in text.lines() {
             match line.split_once(": ") {
                 Some(("Link", link)) => group.link = Some(link.to_string()),
@@ -224,7 +227,8 @@ impl Group {
                     }
                 }
                 _ => {
-                    // `Slaves:` stand with their links at first, then with where they lead to by each program.
+                    // The first `Slaves:` section lists the link paths. Later ones list each
+                    // alternative's targets.
                     let Some((name, path)) = line.strip_prefix(' ').and_then(|line| line.split_once(' ')) else { continue };
                     match group.paths.len().checked_sub(1) {
                         None => group.links.push((name.into(), path.into())),
@@ -236,9 +240,10 @@ impl Group {
         group
     }
 
-    /// Parses a link group on Red Hat's family, from the output of `alternatives --display` and its state file in `/var/lib/alternatives`.
-    fn shown(text: &str, file: &str) -> Group {
-        let mut group = Group::default();
+    /// Parses a link group on a Red Hat-based host, from the output of `alternatives --display` and
+    /// its state file in `/var/lib/alternatives`.
+    fn shown(text: &str, file: &str) -> LinkGroup {
+        let mut group = LinkGroup::default();
         for line in text.lines() {
             if let Some((_, status)) = line.split_once(" - status is ") {
                 group.status = Some(status.trim_end_matches('.').to_string());
@@ -251,7 +256,7 @@ impl Group {
                 group.following.push((group.paths.len().saturating_sub(1), name.into(), path.into()));
             }
         }
-        // The mode, the link, and each follower's name and link; a blank line ends them.
+        // The file lists the mode, the link, and each slave's name and link, up to a blank line.
         let mut lines = file.lines().skip(1).take_while(|line| !line.is_empty());
         group.link = lines.next().map(str::to_owned);
         while let (Some(name), Some(link)) = (lines.next(), lines.next()) {
@@ -270,7 +275,7 @@ mod tests {
     #[test]
     fn what_display_prints_of_red_hats_family() {
         let text = "java - status is manual.\n link currently points to /jvm/17/java\n/jvm/11/java - family java-11 priority 1110\n slave jre: /jvm/11\n/jvm/17/java - priority 1\n slave jre: /jvm/17\nCurrent `best' version is /jvm/11/java.\n";
-        let group = Group::shown(text, "manual\n/usr/bin/java\njre\n/usr/lib/jvm/jre\n\n/jvm/11/java\n1110\n");
+        let group = LinkGroup::shown(text, "manual\n/usr/bin/java\njre\n/usr/lib/jvm/jre\n\n/jvm/11/java\n1110\n");
         assert_eq!(
             (group.link.as_deref(), group.status.as_deref(), group.value.as_deref()),
             (Some("/usr/bin/java"), Some("manual"), Some("/jvm/17/java"))
@@ -278,7 +283,7 @@ mod tests {
         assert_eq!(group.paths, [("/jvm/11/java".to_string(), 1110), ("/jvm/17/java".to_string(), 1)]);
         assert_eq!(
             group.followers("/jvm/17/java"),
-            [Follower { name: "jre".into(), path: "/jvm/17".into(), link: "/usr/lib/jvm/jre".into() }]
+            [SlaveLink { name: "jre".into(), path: "/jvm/17".into(), link: "/usr/lib/jvm/jre".into() }]
         );
     }
 
@@ -294,13 +299,13 @@ mod tests {
     #[test]
     fn what_query_prints() {
         let text = "Name: editor\nLink: /usr/bin/editor\nSlaves:\n editor.1.gz /usr/share/man/man1/editor.1.gz\nStatus: auto\nBest: /bin/nano\nValue: /bin/nano\n\nAlternative: /bin/nano\nPriority: 40\nSlaves:\n editor.1.gz /x\n\nAlternative: /usr/bin/vim\nPriority: 30\n";
-        let group = Group::parse(text);
+        let group = LinkGroup::parse(text);
         assert_eq!(
             (group.link.as_deref(), group.status.as_deref(), group.value.as_deref()),
             (Some("/usr/bin/editor"), Some("auto"), Some("/bin/nano"))
         );
         assert_eq!(group.paths, [("/bin/nano".to_string(), 40), ("/usr/bin/vim".to_string(), 30)]);
-        let manual = Follower { name: "editor.1.gz".into(), path: "/x".into(), link: "/usr/share/man/man1/editor.1.gz".into() };
+        let manual = SlaveLink { name: "editor.1.gz".into(), path: "/x".into(), link: "/usr/share/man/man1/editor.1.gz".into() };
         assert_eq!((group.followers("/bin/nano"), group.followers("/usr/bin/vim")), (vec![manual], vec![]));
     }
 
@@ -309,7 +314,7 @@ mod tests {
         let args = json!({"name": "java", "path": "/jvm/java", "priority": 5, "family": "java-17",
             "subcommands": [{"name": "jre", "path": "/jvm", "link": "/usr/lib/jre"}]});
         let args = Args::parse("alternatives", Value::from_json(&args).as_map().unwrap()).unwrap();
-        let followers: Vec<Follower> = args.subcommands.iter().flatten().map(Follower::read).collect();
+        let followers: Vec<SlaveLink> = args.subcommands.iter().flatten().map(SlaveLink::read).collect();
         assert_eq!(
             install(&args, "alternatives", "/jvm/java", "/usr/bin/java", None, &followers).line(),
             "alternatives --install /usr/bin/java java /jvm/java 5 --family java-17 --slave /usr/lib/jre jre /jvm"

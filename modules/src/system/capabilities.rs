@@ -1,4 +1,4 @@
-//! Module `capabilities`: what a program may do without being root.
+//! The `capabilities` module: manages the Linux capabilities of executables.
 
 use crate::{arguments, choices, module};
 use host::overlay::makers::HostObject;
@@ -13,11 +13,11 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The program.
+        /// Path of the executable.
         path ["key"]: PathBuf,
-        /// The capability with its flags, e.g. `cap_net_bind_service+ep`.
+        /// Capability with its operator and flags, such as `cap_net_bind_service+ep`.
         capability ["cap"]: String,
-        /// Whether the program has it.
+        /// Whether the file should have the capability.
         state: State = State::Present,
     }
 }
@@ -25,7 +25,8 @@ arguments! {
 module! {
     name: "capabilities", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "What a program may do without being root, by setcap. Other capabilities of the program stay.",
+    doc: "Manages a file's Linux capabilities with `setcap`. The file's other capabilities are \
+          left unchanged.",
     examples: [r#"{"path": "/usr/bin/web", "capability": "cap_net_bind_service+ep"}"#],
 }
 
@@ -71,7 +72,8 @@ fn sorted(flags: &str) -> String {
     letters.into_iter().collect()
 }
 
-/// `PATH cap_a,cap_b=ep cap_c+i`; older versions write `PATH = cap_a+ep`.
+/// Parses the output of `getcap`: `PATH cap_a,cap_b=ep cap_c+i`, or `PATH = cap_a+ep` in older
+/// versions.
 fn parse(text: &str) -> Capabilities {
     let clauses = text.lines().next().unwrap_or_default().split_whitespace().filter(|word| word.starts_with("cap_"));
     let mut found = Capabilities::new();

@@ -1,4 +1,4 @@
-//! Module `hostname`: the host's own name, now and for the next boot.
+//! The `hostname` module: sets the hostname at runtime and for the next boot.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -16,9 +16,9 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// The name.
+        /// Hostname to set.
         name: String,
-        /// Accepted for playbooks that name a way to set it; /etc/hostname and the kernel are all there is to set.
+        /// Ignored. The module always sets `/etc/hostname` and the kernel's hostname.
         strategy as "use": Option<Strategy>,
     }
 }
@@ -28,7 +28,7 @@ module! {
     foresight: Declares,
     tells_facts: true,
     values: Lines,
-    doc: "The host's own name: in /etc/hostname for the next boot, and the kernel's now.",
+    doc: "Sets the hostname in the running kernel and in `/etc/hostname`.",
     examples: [r#"{"name": "node-1"}"#],
 }
 

@@ -1,4 +1,4 @@
-//! Module `locale_gen`: locales that the host has.
+//! The `locale_gen` module: generates and removes locales.
 
 use crate::{arguments, choices, module};
 use host::files::edit::lines::Lines;
@@ -13,9 +13,9 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The locales, e.g. `en_GB.UTF-8`.
+        /// Names of the locales, such as `en_GB.UTF-8`.
         name: Vec<String>,
-        /// Whether the host has them.
+        /// Whether the locales should be available.
         state: State = State::Present,
     }
 }
@@ -24,20 +24,21 @@ module! {
     name: "locale_gen", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
     values: Lines,
-    doc: "Locales that a host of Debian's family has: their lines in /etc/locale.gen, and what locale-gen makes of them.",
+    doc: "Manages locales on Debian-based hosts by editing `/etc/locale.gen` and running \
+          `locale-gen`.",
     examples: [r#"{"name": ["en_GB.UTF-8", "de_DE.UTF-8"]}"#],
 }
 
-const FILE: &str = "/etc/locale.gen";
-const KNOWN: &str = "/usr/share/i18n/SUPPORTED";
+const LOCALE_GEN_FILE: &str = "/etc/locale.gen";
+const SUPPORTED_LOCALES_FILE: &str = "/usr/share/i18n/SUPPORTED";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     host.suppose_there();
-    if !host.has_program("locale-gen") || host.files().stat_followed(Path::new(FILE))?.is_none() {
+    if !host.has_program("locale-gen") || host.files().stat_followed(Path::new(LOCALE_GEN_FILE))?.is_none() {
         return Err(host.missing_program("locale-gen", "install the package `locales`"));
     }
-    let known = String::from_utf8_lossy(&host.files().read(Path::new(KNOWN))?.unwrap_or_default()).into_owned();
-    let mut there = host.lines(Path::new(FILE))?;
+    let known = String::from_utf8_lossy(&host.files().read(Path::new(SUPPORTED_LOCALES_FILE))?.unwrap_or_default()).into_owned();
+    let mut there = host.lines(Path::new(LOCALE_GEN_FILE))?;
     let file = there.whole();
     let lost: Vec<&str> =
         args.name.iter().filter(|name| line_of(name, &known).or_else(|| line_of(name, &file)).is_none()).map(String::as_str).collect();
@@ -45,40 +46,41 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         return Err(Failure::new(format!("The following locales are not available on your system: {}", lost.join(", "))).into());
     }
     let present = args.state == State::Present;
-    // Where the lists are still to come, the name has to tell.
-    let line = |name: &String| line_of(name, &known).or_else(|| line_of(name, &file)).unwrap_or_else(|| usual_line(name));
+    // If the locale lists are not installed yet, derive the line from the name.
+    let line = |name: &String| line_of(name, &known).or_else(|| line_of(name, &file)).unwrap_or_else(|| default_line(name));
     let lines: Vec<String> = args.name.iter().map(line).collect();
     lines.iter().try_for_each(|line| edit(&mut there, line, present))?;
-    host.edit(Path::new(FILE), Content::of(there.bytes()), Desired { follow: true, ..Desired::default() }, false, None)?;
-    // Those of C are part of the library itself.
-    for name in args.name.iter().filter(|name| present || !matches!(plain(name).as_str(), "C" | "C.utf8" | "POSIX")) {
+    host.edit(Path::new(LOCALE_GEN_FILE), Content::of(there.bytes()), Desired { follow: true, ..Desired::default() }, false, None)?;
+    // The C and POSIX locales are built into libc and cannot be removed.
+    for name in args.name.iter().filter(|name| present || !matches!(normalize_name(name).as_str(), "C" | "C.utf8" | "POSIX")) {
         let wanted = if present { Value::str("present") } else { Value::Null };
         let observe = |host: &mut Host| {
             let text = host.query(&Command::new(["locale", "-a"]))?.text();
-            Ok(if text.lines().any(|l| plain(l) == plain(name)) { Value::str("present") } else { Value::Null })
+            Ok(if text.lines().any(|l| normalize_name(l) == normalize_name(name)) { Value::str("present") } else { Value::Null })
         };
-        // Without the option it leaves what it made before.
+        // Without `--purge`, previously generated locales are kept.
         let make: Vec<&str> = if present { vec!["locale-gen"] } else { vec!["locale-gen", "--purge"] };
         host.converge_setting(Setting { kind: "locale", name, field: "state" }, &wanted, observe, |_| vec![Command::new(make)])?;
     }
     Ok(Outcome::new().with("mechanism", "debian"))
 }
 
-/// The line, `NAME CHARSET`, that a file of locales has for a name, commented out or not.
+/// Returns the `NAME CHARSET` line for a locale from a locale list, whether or not it is commented
+/// out.
 fn line_of(name: &str, text: &str) -> Option<String> {
     let lines = text.lines().map(|l| l.trim().trim_start_matches('#').trim());
     let mut lines = lines.filter(|l| l.split_whitespace().count() == 2);
-    lines.find(|l| l.split_whitespace().next().is_some_and(|n| n == name || plain(n) == plain(name))).map(str::to_string)
+    lines.find(|l| l.split_whitespace().next().is_some_and(|n| n == name || normalize_name(n) == normalize_name(name))).map(str::to_string)
 }
 
-/// The line that a name has in most lists: `en_GB.UTF-8 UTF-8`.
-fn usual_line(name: &str) -> String {
+/// Derives a locale's line from its name, such as `en_GB.UTF-8 UTF-8`.
+fn default_line(name: &str) -> String {
     let charset = name.split_once('.').map_or("ISO-8859-1", |(_, charset)| charset.split('@').next().unwrap_or(charset));
     format!("{name} {charset}")
 }
 
-/// A locale's name as `locale -a` writes it.
-fn plain(name: &str) -> String {
+/// Normalises a locale name to the form that `locale -a` prints.
+fn normalize_name(name: &str) -> String {
     match name.split_once('.') {
         Some((language, charset)) => {
             let (charset, rest) = charset.split_once('@').map_or((charset, String::new()), |(c, r)| (c, format!("@{r}")));
@@ -112,8 +114,8 @@ mod tests {
 
     #[test]
     fn names_and_lines() {
-        assert_eq!(plain("en_GB.UTF-8"), "en_GB.utf8");
-        assert_eq!(plain("ca_ES.UTF-8@valencia"), "ca_ES.utf8@valencia");
+        assert_eq!(normalize_name("en_GB.UTF-8"), "en_GB.utf8");
+        assert_eq!(normalize_name("ca_ES.UTF-8@valencia"), "ca_ES.utf8@valencia");
         let text = "# comment of many words\n# de_DE ISO-8859-1\n# de_DE.UTF-8 UTF-8\nen_GB.UTF-8 UTF-8\n";
         assert_eq!(line_of("de_DE.UTF-8", text).as_deref(), Some("de_DE.UTF-8 UTF-8"));
         assert_eq!(line_of("de_DE", text).as_deref(), Some("de_DE ISO-8859-1"));

@@ -1,4 +1,4 @@
-//! Settings of the system.
+//! Modules for system settings.
 
 pub mod alternatives;
 pub mod capabilities;

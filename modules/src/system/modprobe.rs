@@ -1,4 +1,4 @@
-//! Module `modprobe`: modules of the kernel.
+//! The `modprobe` module: loads and unloads kernel modules.
 
 use crate::{arguments, choices, module};
 use host::files::edit::lines::one;
@@ -14,13 +14,14 @@ choices! { pub enum Persistent { Disabled = "disabled", Present = "present", Abs
 
 arguments! {
     pub struct Args {
-        /// The module.
+        /// Name of the kernel module.
         name: String,
-        /// Whether it is loaded.
+        /// Whether the module should be loaded.
         state: State = State::Present,
-        /// Its parameters.
+        /// Module parameters, separated by spaces.
         params: String = String::new(),
-        /// Whether it is loaded at the next boot too: by files in /etc/modules-load.d and /etc/modprobe.d.
+        /// Whether to load the module at boot, through files in `/etc/modules-load.d` and
+        /// `/etc/modprobe.d`. `disabled` leaves those files unchanged.
         persistent: Persistent = Persistent::Disabled,
     }
 }
@@ -29,7 +30,7 @@ module! {
     name: "modprobe", collection: "community.general", aliases: [], effects: World,
     foresight: Declares,
     values: Lines,
-    doc: "A module of the kernel: loaded now, and at the next boot where `persistent` says so.",
+    doc: "Loads or unloads a kernel module and, with `persistent`, configures it to load at boot.",
     examples: [r#"{"name": "8021q", "state": "present"}"#, r#"{"name": "dummy", "params": "numdummies=2", "persistent": "present"}"#],
 }
 
@@ -44,7 +45,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let observe = |host: &mut Host| {
         let loaded = host.files().read(Path::new("/proc/modules"))?.unwrap_or_default();
         let loaded = String::from_utf8_lossy(&loaded).lines().any(|l| l.split(' ').next() == Some(&name));
-        Ok(if loaded || built_in(host, &name)? { there.clone() } else { Value::Null })
+        Ok(if loaded || is_built_in(host, &name)? { there.clone() } else { Value::Null })
     };
     let act = |_: &Value| {
         let words: Vec<String> = match args.state {
@@ -59,7 +60,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let tried = host.query(&Command::new(["modprobe", "-n", "--", &args.name]));
         if let Some(said) = tried.ok().filter(|said| !said.success() && said.errors().contains("not found")) {
             let failure = Failure::new(format!("the kernel has no module {}: {}", args.name, said.errors().trim()));
-            // What installs a package may bring it.
+            // An earlier task may install a package that provides it.
             if let failed @ ModuleError::Failed(_) = host.premature(failure) {
                 return Err(failed);
             }
@@ -70,15 +71,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new().with("name", args.name.as_str()).with("params", args.params.as_str()).with("state", args.state.word()))
 }
 
-/// Whether the kernel holds it without loading.
-fn built_in(host: &mut Host, name: &str) -> Result<bool, ModuleError> {
+/// Returns true if the module is built into the kernel.
+fn is_built_in(host: &mut Host, name: &str) -> Result<bool, ModuleError> {
     let release = rustix::system::uname().release().to_string_lossy().into_owned();
     let list = host.files().read(&PathBuf::from(format!("/lib/modules/{release}/modules.builtin")))?.unwrap_or_default();
     let is = |line: &str| line.rsplit('/').next().and_then(|f| f.strip_suffix(".ko")).is_some_and(|m| m.replace('-', "_") == name);
     Ok(String::from_utf8_lossy(&list).lines().any(is))
 }
 
-/// Writes or removes the module's files in `/etc/modules-load.d` and `/etc/modprobe.d`, as `persistent` says.
+/// Writes or removes the module's files in `/etc/modules-load.d` and `/etc/modprobe.d`, according
+/// to `persistent`.
 fn persist(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     let Args { name, params, persistent, .. } = args;
     let load = PathBuf::from(format!("/etc/modules-load.d/{name}.conf"));

@@ -1,4 +1,4 @@
-//! Module `osx_defaults`: settings of macOS and its applications.
+//! The `osx_defaults` module: manages the user defaults of macOS and its applications.
 
 use crate::{arguments, choices, module};
 use host::system::settings::Setting;
@@ -16,30 +16,32 @@ choices! {
 
 arguments! {
     pub struct Args {
-        /// Whose setting it is: `com.apple.dock`, or all applications'.
+        /// Domain of the setting, such as `com.apple.dock`. The default domain applies to all
+        /// applications.
         domain: String = "NSGlobalDomain".to_string(),
-        /// The host for which it holds; `currentHost` for this one alone.
+        /// Host that the setting applies to. `currentHost` means only this one.
         host: Option<String>,
-        /// The setting.
+        /// Key of the setting.
         key: Option<String>,
-        /// The type of the value.
+        /// Type of the value.
         kind as "type": Type = Type::String,
-        /// Whether a setting of another type is a failure; otherwise it is replaced.
+        /// Fail if the existing value has another type. If false, it is replaced.
         check_type: bool = true,
-        /// Whether the values are added to those that an array has.
+        /// Append the values to an existing array instead of replacing it.
         array_add: bool = false,
-        /// The value; a list for an array.
+        /// Value to set. Use a list for an array.
         value: Option<Value>,
-        /// Whether it is set. `list` returns the value and changes nothing.
+        /// Whether the key should be set. `list` returns its value and changes nothing.
         state: State = State::Present,
-        /// The folders in which `defaults` is.
+        /// Colon-separated directories to search for `defaults`.
         path: String = "/usr/bin:/usr/local/bin".to_string(),
     }
 }
 
 module! {
     name: "osx_defaults", collection: "community.general", aliases: [], effects: World,
-    doc: "Settings of macOS and its applications, as `defaults` writes them. It was tried with what `defaults` prints, not on a Mac.",
+    doc: "Manages the settings of macOS and its applications with `defaults`. The module is \
+          tested against sample `defaults` output, not on a Mac.",
     examples: [
         r#"{"domain": "com.apple.dock", "key": "autohide", "type": "bool", "value": true}"#,
         r#"{"key": "AppleMeasurementUnits", "state": "absent"}"#,
@@ -62,20 +64,20 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     let wanted = match (&args.value, args.state) {
         (_, State::Absent) => Value::Null,
-        (Some(value), _) => typed(args.kind, value)?,
+        (Some(value), _) => convert_to_type(args.kind, value)?,
         (None, _) => return Err(ModuleError::failed("`value` is missing")),
     };
     let before = defaults.read(host)?;
     if let Some((kind, _)) = &before
         && args.state == State::Present
         && args.check_type
-        && *kind != stored(args.kind)
+        && *kind != type_name(args.kind)
     {
-        let failure = Failure::new(format!("{key} is of type {kind}, not {}", stored(args.kind)));
+        let failure = Failure::new(format!("{key} is of type {kind}, not {}", type_name(args.kind)));
         return Err(failure.hint("`check_type: false` replaces it").into());
     }
     let present = before.map_or(Value::Null, |(_, value)| value);
-    // Values that an array has already are not added again.
+    // Do not append values that the array already contains.
     let (wanted, told) = match (args.array_add && args.kind == Type::Array, present.as_list(), wanted.as_list()) {
         (true, Some(has), Some(more)) => {
             let missing: Vec<Value> = more.iter().filter(|value| !has.contains(value)).cloned().collect();
@@ -107,11 +109,11 @@ impl Defaults<'_> {
         words.map(str::to_owned).collect()
     }
 
-    /// The type and value of the setting; `None` if it is not set.
+    /// Returns the setting's type and value, or `None` if it is not set.
     fn read(&self, host: &mut Host) -> Result<Option<(String, Value)>, ModuleError> {
         let output = host.query(&Command::new(self.command("read-type")))?;
         if !output.success() {
-            // It says so of a domain or a key that is not there.
+            // `defaults` prints "does not exist" for a missing domain or key.
             let said = String::from_utf8_lossy(&output.stderr).into_owned();
             return if said.contains("does not exist") { Ok(None) } else { output.require("defaults cannot read").map(|_| None) };
         }
@@ -155,8 +157,8 @@ impl Defaults<'_> {
     }
 }
 
-/// What `defaults read-type` calls a type.
-fn stored(kind: Type) -> &'static str {
+/// Returns the name that `defaults read-type` prints for a type.
+fn type_name(kind: Type) -> &'static str {
     match kind {
         Type::String => "string",
         Type::Int | Type::Integer => "integer",
@@ -168,10 +170,10 @@ fn stored(kind: Type) -> &'static str {
 }
 
 /// Converts the task's value to the declared type; fails if it does not fit.
-fn typed(kind: Type, value: &Value) -> Result<Value, ModuleError> {
-    let wrong = || ModuleError::failed(format!("`value` is not of type {}: {value}", stored(kind)));
+fn convert_to_type(kind: Type, value: &Value) -> Result<Value, ModuleError> {
+    let wrong = || ModuleError::failed(format!("`value` is not of type {}: {value}", type_name(kind)));
     let text = value.to_string();
-    Ok(match stored(kind) {
+    Ok(match type_name(kind) {
         "boolean" => Value::Bool(match text.to_lowercase().as_str() {
             "true" | "yes" | "on" | "1" => true,
             "false" | "no" | "off" | "0" => false,
@@ -184,7 +186,7 @@ fn typed(kind: Type, value: &Value) -> Result<Value, ModuleError> {
     })
 }
 
-/// The items of an array as `defaults read` prints them: one a line, in quotes where they need it.
+/// Parses an array from `defaults read`, which prints one item per line, quoted if needed.
 fn items(text: &str) -> Vec<Value> {
     let lines = text.lines().map(|line| line.trim().trim_end_matches(',')).filter(|line| !matches!(*line, "(" | ")" | ""));
     let plain = |line: &str| match line.strip_prefix('"').and_then(|line| line.strip_suffix('"')) {
@@ -200,7 +202,7 @@ mod tests {
     use crate::tests::bench::Bench;
     use serde_json::json;
 
-    /// Stands in for `defaults`: a file for each setting, its type in the first line.
+    /// A fake `defaults` that stores each setting in a file, with its type on the first line.
     const DEFAULTS: &str = r#"#!/bin/sh
 here=$(dirname "$0")
 case "$1" in -currentHost) shift ;; -host) shift 2 ;; esac

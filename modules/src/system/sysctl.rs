@@ -1,4 +1,4 @@
-//! Module `sysctl`: parameters of the kernel, now and for the next boot.
+//! The `sysctl` module: manages kernel parameters at runtime and in the files read at boot.
 
 mod kernel_value;
 
@@ -11,26 +11,27 @@ use host::{Command, Host};
 use protocol::outcome::{Failure, ModuleError, Outcome};
 use std::path::{Path, PathBuf};
 
-const USUAL: &str = "/etc/sysctl.conf";
-const FOLDER: &str = "/etc/sysctl.d";
+const DEFAULT_FILE: &str = "/etc/sysctl.conf";
+const DROP_IN_DIR: &str = "/etc/sysctl.d";
 
 choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The parameter, e.g. `net.ipv4.ip_forward`.
+        /// Name of the parameter, such as `net.ipv4.ip_forward`.
         name ["key"]: String,
-        /// Its value.
+        /// Value of the parameter.
         value ["val"]: Option<String>,
-        /// Whether the file has a line for it.
+        /// Whether the file should contain the parameter.
         state: State = State::Present,
-        /// The file. The usual one counts at the next boot too: where only /etc/sysctl.d is read, a link there leads to it.
-        sysctl_file: String = USUAL.to_string(),
-        /// Whether the kernel's own value is compared and set too.
+        /// Path of the sysctl file. If it is `/etc/sysctl.conf` and the host reads only
+        /// `/etc/sysctl.d` at boot, a symlink to it is created there.
+        sysctl_file: String = DEFAULT_FILE.to_string(),
+        /// Also compare and set the value in the running kernel.
         sysctl_set: bool = false,
-        /// Whether the kernel reads the file again after it changed.
+        /// Apply the value to the running kernel if the file changed.
         reload: bool = true,
-        /// Passes over parameters that this kernel does not have.
+        /// Ignore parameters that this kernel does not have.
         ignoreerrors: bool = false,
     }
 }
@@ -39,7 +40,7 @@ module! {
     name: "sysctl", collection: "ansible.posix", aliases: [], effects: Local,
     foresight: Edits,
     values: Lines,
-    doc: "Parameters of the kernel: their lines in a file of sysctl, and their values now.",
+    doc: "Manages kernel parameters in a sysctl file and in the running kernel.",
     examples: [
         r#"{"name": "net.ipv4.ip_forward", "value": "1", "sysctl_set": true, "sysctl_file": "/etc/sysctl.d/90-forward.conf"}"#,
         r#"{"name": "kernel.panic", "state": "absent"}"#,
@@ -78,21 +79,22 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         && (args.sysctl_set || (written && args.reload))
     {
         let set = converge_parameter(host, &args.name, value, args.sysctl_set, args.ignoreerrors);
-        // Otherwise the next run would find nothing left to do.
+        // Restore the file; otherwise the next run would see no change and skip the kernel.
         if set.is_err() && written {
             host.put_back(&file, before.map(Into::into))?;
         }
         set?;
     }
-    if wanted.is_some() && file == Path::new(USUAL) {
-        read_at_boot(host, &file, Path::new(FOLDER), Path::new("/usr/lib/systemd/systemd-sysctl"))?;
+    if wanted.is_some() && file == Path::new(DEFAULT_FILE) {
+        ensure_read_at_boot(host, &file, Path::new(DROP_IN_DIR), Path::new("/usr/lib/systemd/systemd-sysctl"))?;
     }
     Ok(Outcome::new().with("name", args.name.as_str()).with("value", args.value.clone()))
 }
 
-/// Symlinks `file` into `folder` (sysctl.d) if systemd's `reader` exists and no link leads there yet, so that it applies at boot. That
-/// reader knows folders alone (sysctl.d(5)), and since Debian 13 no package ships the link.
-fn read_at_boot(host: &mut Host, file: &Path, folder: &Path, reader: &Path) -> Result<(), ModuleError> {
+/// Symlinks `file` into `folder` (sysctl.d) so that it applies at boot, if systemd's `reader`
+/// exists and no link points to the file yet. systemd reads only directories (sysctl.d(5)), and
+/// since Debian 13 no package ships the link.
+fn ensure_read_at_boot(host: &mut Host, file: &Path, folder: &Path, reader: &Path) -> Result<(), ModuleError> {
     let reads = host.files().stat_followed(reader)?.is_some();
     let Some(names) = host.files().list(folder)?.filter(|_| reads) else { return Ok(()) };
     for name in names.iter().filter(|name| name.ends_with(".conf")) {
@@ -100,15 +102,15 @@ fn read_at_boot(host: &mut Host, file: &Path, folder: &Path, reader: &Path) -> R
             return Ok(());
         }
     }
-    // Somebody's own file may have the name that the link had.
+    // A user's own file may already have the link's traditional name.
     let free = ["99-sysctl.conf", "99-zz-sysctl.conf"].into_iter().find(|name| !names.iter().any(|known| known == name));
     let Some(link) = free.map(|name| folder.join(name)) else { return Ok(()) };
     let target = Path::new("..").join(file.file_name().unwrap_or_default());
     host.files().converge(&link, &Desired { entry: Some(Entry::Link(target)), ..Desired::default() }).map(drop)
 }
 
-/// A value as the kernel shows it: words with one space between.
-fn words(value: &str) -> String {
+/// Collapses whitespace to single spaces, for comparison with the kernel's output.
+fn collapse_whitespace(value: &str) -> String {
     value.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
@@ -117,16 +119,17 @@ fn number(value: &str) -> String {
     match value.trim().to_ascii_lowercase().as_str() {
         "true" | "yes" | "on" | "y" | "t" => "1".to_string(),
         "false" | "no" | "off" | "n" | "f" => "0".to_string(),
-        _ => words(value),
+        _ => collapse_whitespace(value),
     }
 }
 
-/// A parameter's name with dots between its parts.
+/// Normalises a parameter's name to dotted form.
 fn dotted(name: &str) -> String {
     name.trim_start_matches('-').trim().replace('/', ".")
 }
 
-/// The file with a value in the parameter's line, or without the line. Other lines stay as they are.
+/// Sets the parameter's line to `value`, or removes it if `value` is `None`. Other lines are left
+/// unchanged.
 fn edit(mut lines: Lines, name: &str, value: Option<&str>) -> Result<Lines, ModuleError> {
     let (mut placed, mut at) = (false, 0);
     while let Some(line) = lines.text(at) {
@@ -137,7 +140,7 @@ fn edit(mut lines: Lines, name: &str, value: Option<&str>) -> Result<Lines, Modu
         };
         match value.filter(|_| !placed) {
             Some(value) => {
-                if words(old) != value {
+                if collapse_whitespace(old) != value {
                     lines.set(at, &format!("{name}={value}"))?;
                 }
                 (placed, at) = (true, at + 1);
@@ -151,8 +154,9 @@ fn edit(mut lines: Lines, name: &str, value: Option<&str>) -> Result<Lines, Modu
     Ok(lines)
 }
 
-/// Sets a parameter in the running kernel if it differs. That is recorded as a change only if `record`, as otherwise the file's change
-/// stands for it; `lenient` skips a parameter that cannot be read.
+/// Sets a parameter in the running kernel if it differs. This is recorded as a change only if
+/// `record` is true; otherwise the file's change covers it. `lenient` skips a parameter that cannot
+/// be read.
 fn converge_parameter(host: &mut Host, name: &str, value: &str, record: bool, lenient: bool) -> Result<(), ModuleError> {
     let now = host.query(&Command::new(["sysctl", "-n", "--", name]))?;
     if now.success() && kernel_value::is_in_force(&dotted(name), &now.text(), value) {
@@ -162,13 +166,14 @@ fn converge_parameter(host: &mut Host, name: &str, value: &str, record: bool, le
         return Ok(());
     }
     if !now.success() && !host.is_live() {
-        // What loads modules of the kernel or starts something may bring it.
+        // An earlier task may provide the parameter by loading a kernel module or starting a
+        // service.
         let failure = Failure::new(format!("cannot set {name}: exit code {}: {}", now.code, now.errors().trim()));
         if let failed @ ModuleError::Failed(_) = host.premature(failure) {
             return Err(failed);
         }
     }
-    host.set_parameter(name, &words(&now.text()), value, record)?.map(|o| o.require(&format!("cannot set {name}"))).transpose()?;
+    host.set_parameter(name, &collapse_whitespace(&now.text()), value, record)?.map(|o| o.require(&format!("cannot set {name}"))).transpose()?;
     Ok(())
 }
 
@@ -193,7 +198,7 @@ mod tests {
         let links = |bench: &mut crate::tests::bench::Bench, reader: &str| {
             bench.host.begin(true, Vec::new());
             let [file, folder, reader] = ["sysctl.conf", "sysctl.d", reader].map(|name| bench.path(name));
-            read_at_boot(&mut bench.host, &file, &folder, &reader).unwrap();
+            ensure_read_at_boot(&mut bench.host, &file, &folder, &reader).unwrap();
             bench.host.finish().len()
         };
         assert_eq!(links(&mut bench, "no-reader"), 0, "without systemd the file itself is read");

@@ -1,4 +1,4 @@
-//! Module `timezone`: the host's time zone, and that of its hardware clock.
+//! The `timezone` module: sets the time zone and the hardware clock's mode.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -11,7 +11,7 @@ choices! { pub enum Clock { Utc = "UTC", Local = "local" } }
 
 arguments! {
     pub struct Args {
-        /// The zone, e.g. `Europe/Berlin`.
+        /// Name of the time zone, such as `Europe/Berlin`.
         name: Option<String>,
         /// Whether the hardware clock keeps UTC or local time.
         hwclock ["rtc"]: Option<Clock>,
@@ -23,30 +23,30 @@ module! {
     foresight: Declares,
     values: Lines,
     one_of: ["hwclock", "name"],
-    doc: "The host's time zone: /etc/localtime, and /etc/timezone where the host has that; and what time the hardware clock keeps, as \
-          /etc/adjtime says.",
+    doc: "Sets the time zone in `/etc/localtime`, and in `/etc/timezone` if that exists. Also \
+          sets the hardware clock's mode in `/etc/adjtime`.",
     examples: [r#"{"name": "Europe/Berlin"}"#, r#"{"hwclock": "UTC"}"#],
 }
 
-const ZONES: &str = "/usr/share/zoneinfo";
+const ZONEINFO_DIR: &str = "/usr/share/zoneinfo";
 
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let mut outcome = Outcome::new();
     if let Some(name) = &args.name {
         let side = |name: &str| Value::map([("name", Value::str(name))]);
-        if let Some(before) = zone(name, host)? {
+        if let Some(before) = set_zone(name, host)? {
             outcome = outcome.with("diff", Value::map([("before", side(&before)), ("after", side(name))]));
         }
     }
     if let Some(clock) = args.hwclock {
-        hardware(clock, host)?;
+        set_hardware_clock(clock, host)?;
     }
     Ok(outcome)
 }
 
 /// Sets the time zone in `/etc/localtime`, and in `/etc/timezone` if that exists. Returns the previous zone if the link changed.
-fn zone(name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
-    let target = Path::new(ZONES).join(name);
+fn set_zone(name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
+    let target = Path::new(ZONEINFO_DIR).join(name);
     let proper = !name.is_empty() && !name.starts_with('/') && !name.split('/').any(|part| matches!(part, ".." | "." | ""));
     if !proper {
         return Err(ModuleError::failed(format!("`{name}` cannot be the name of a time zone")));
@@ -60,9 +60,9 @@ fn zone(name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let leads = |to: &Path| to.to_string_lossy().trim_start_matches("..").ends_with(&format!("zoneinfo/{name}"));
     let differs = !now.as_deref().is_some_and(leads);
     if differs {
-        // The same file may lie there as a copy.
+        // Remove it first, since it may be a copy of the zone file instead of a symlink.
         host.files().converge(&link, &Desired { entry: Some(Entry::Absent), ..Desired::default() })?;
-        // As timedatectl writes it.
+        // Use a relative link, as timedatectl does.
         let target = if host.runs_systemd() { Path::new("..").join(target.strip_prefix("/").unwrap_or(&target)) } else { target };
         host.files().converge(&link, &Desired { entry: Some(Entry::Link(target)), ..Desired::default() })?;
     }
@@ -76,7 +76,7 @@ fn zone(name: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
 }
 
 /// Sets the hardware clock's mode, `UTC` or `LOCAL`, in the third line of `/etc/adjtime`; a missing file means UTC.
-fn hardware(clock: Clock, host: &mut Host) -> Result<(), ModuleError> {
+fn set_hardware_clock(clock: Clock, host: &mut Host) -> Result<(), ModuleError> {
     let file = Path::new("/etc/adjtime");
     let before = host.files().read(file)?.map(|b| String::from_utf8_lossy(&b).into_owned());
     let text = before.clone().unwrap_or_else(|| "0.0 0 0.0\n0\nUTC\n".into());

@@ -1,4 +1,4 @@
-//! Module `apache2_module`: modules of the web server Apache, by a2enmod.
+//! The `apache2_module` module: enables and disables Apache modules with `a2enmod` and `a2dismod`.
 
 use crate::{arguments, choices, module};
 use host::system::settings::Setting;
@@ -11,17 +11,18 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// The module as `a2enmod` knows it, e.g. `rewrite`.
+        /// Name of the module as `a2enmod` expects it, such as `rewrite`.
         name: String,
-        /// Whether Apache loads it.
+        /// Whether the module should be enabled.
         state: State = State::Present,
-        /// Takes away modules too that Debian calls essential.
+        /// Allow disabling modules that Debian marks as essential.
         force: bool = false,
-        /// Accepted: whether it is loaded is seen in the configuration, by its name.
+        /// Ignored. The module is detected in the configuration by `name`.
         identifier: Option<String>,
-        /// Goes on where Apache refuses its configuration, as it does between two modules of which there has to be one (`mpm_…`).
+        /// Continue if Apache's configuration check fails, as it does while switching between MPM
+        /// modules (`mpm_…`).
         ignore_configcheck: bool = false,
-        /// Warns where it refuses it for the lack of such a module.
+        /// With `ignore_configcheck`, warn if the check fails because no MPM module is loaded.
         warn_mpm_absent: bool = true,
     }
 }
@@ -29,8 +30,9 @@ arguments! {
 module! {
     name: "apache2_module", collection: "community.general", aliases: [], effects: Local,
     foresight: Declares,
-    doc: "Which modules the web server Apache loads, on hosts that have `a2enmod`. Apache reads it with its next start or reload. The task \
-          fails if Apache would refuse its configuration then.",
+    doc: "Enables or disables Apache modules on hosts that have `a2enmod`. The change takes \
+          effect when Apache next starts or reloads. The task fails if the resulting \
+          configuration is invalid.",
     examples: [r#"{"name": "rewrite"}"#, r#"{"name": "autoindex", "state": "absent", "force": true}"#],
 }
 
@@ -46,7 +48,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         let failure = Failure::new(format!("Failed to set module {name} to enabled: there is no module {name}"));
         return Err(failure.hint("is the package that brings it installed?").into());
     }
-    check(args, host)?;
+    check_config(args, host)?;
     let observe = |host: &mut Host| {
         let enabled = if is_debian {
             host.files().stat(&Path::new("/etc/apache2/mods-enabled").join(format!("{name}.load")))?.is_some()
@@ -59,16 +61,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let command = Command::new([program].into_iter().chain(args.force.then_some("-f")).chain([name]));
     let settled = host.converge_setting(Setting { kind: "apache module", name, field: "state" }, &wanted, observe, |_| vec![command])?;
     if settled.differed && host.is_live() {
-        check(args, host)?;
+        check_config(args, host)?;
     }
     let word = if args.state == State::Present { "enabled" } else { "disabled" };
     Ok(Outcome::new().with("result", format!("Module {name} {word}")))
 }
 
-/// Asks Apache whether it takes its configuration.
-fn check(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
+/// Runs Apache's configuration check.
+fn check_config(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
     if host.supposes() {
-        // There is no Apache yet.
+        // The plan has yet to install Apache.
         return Ok(());
     }
     let Some(program) = ["apache2ctl", "apachectl"].into_iter().find(|program| host.has_program(program)) else { return Ok(()) };
@@ -77,7 +79,7 @@ fn check(args: &Args, host: &mut Host) -> Result<(), ModuleError> {
         return Ok(());
     }
     let said = output.errors().trim().to_string();
-    // Apache's number for it.
+    // Apache's error code for a missing MPM.
     let lacks_mpm = said.contains("AH00534");
     match args.ignore_configcheck {
         true if lacks_mpm && !args.warn_mpm_absent => {}

@@ -1,4 +1,4 @@
-//! `get_url`: a file from the web, or from elsewhere on the host.
+//! The `get_url` module: downloads a file to the host.
 
 use host::Host;
 use host::clients::http::{Request, Response, without_password};
@@ -12,52 +12,55 @@ use std::time::{Duration, Instant};
 
 crate::arguments! {
     pub struct Args {
-        /// The address: `http`, `https` or `file`.
+        /// URL to download, with the scheme `http`, `https` or `file`.
         url: String,
-        /// Where the file goes; into a directory under the name that the server or the address gives it.
+        /// Destination path. If it is a directory, the file name comes from the server's response
+        /// or the URL.
         dest: PathBuf,
-        /// Download every time and replace the file if its content differs; otherwise only what is newer, or does not have
-        /// the `checksum`.
+        /// Download on every run, and replace the file if its content differs. If false, download
+        /// only if the remote file is newer or the local file does not match `checksum`.
         force: bool = false,
-        /// Keep the old file aside before replacing it.
+        /// Back up the existing file before replacing it.
         backup: bool = false,
-        /// `ALGORITHM:HEX`, or `ALGORITHM:ADDRESS` of a list of digests: what the file must have. One that has it is not
-        /// downloaded again.
+        /// Required checksum, as `ALGORITHM:HEX`, or as `ALGORITHM:URL` of a checksum file. An
+        /// existing file that matches is not downloaded again.
         checksum: String = String::new(),
-        /// The older form of `checksum`, gone from Ansible 2.14, with a warning: a SHA-256 digest.
+        /// Deprecated: use `checksum`. A SHA-256 digest, which Ansible 2.14 removed and which
+        /// causes a warning.
         sha256sum: String = String::new(),
-        /// Whether the proxies of the environment are used.
+        /// Use the proxies set in the environment.
         use_proxy: bool = true,
-        /// Whether the server's certificate is checked.
+        /// Verify the server's TLS certificate. Disabling this is insecure.
         validate_certs: bool = true,
-        /// How many seconds the download may take to answer.
+        /// Seconds to wait for the server to respond.
         timeout: u64 = 10,
-        /// Headers to send.
+        /// HTTP headers to send.
         headers: Option<Map>,
-        /// The user to log in as.
+        /// User name for HTTP authentication.
         url_username ["username"]: Option<String>,
-        /// The password to log in with.
+        /// Password for HTTP authentication.
         url_password ["password"]: Option<String>,
-        /// Sends the login at once, and not only when the server asks for it.
+        /// Send the credentials with the first request instead of waiting for a challenge.
         force_basic_auth: bool = false,
-        /// A file with the client's certificate.
+        /// Path of a TLS client certificate.
         client_cert: Option<PathBuf>,
-        /// A file with the client's key, if it is not in `client_cert`.
+        /// Path of the client certificate's key, if it is not in `client_cert`.
         client_key: Option<PathBuf>,
-        /// What the client calls itself.
+        /// Value of the `User-Agent` header.
         http_agent: String = "ansible-httpget".to_string(),
-        /// Accepted; nothing is kept on disk before the file is in place.
+        /// Must be an existing directory, but is otherwise ignored. Downloads are not staged on
+        /// disk.
         tmp_dest: Option<PathBuf>,
-        /// Whether a file that comes compressed for the transfer alone is unpacked.
+        /// Decompress a response that was compressed only for transfer.
         decompress: bool = true,
-        /// Accepted; the program brings its own ciphers.
+        /// Ignored. The built-in TLS client uses its own cipher suites.
         ciphers: Option<Vec<String>>,
-        /// Whether the login of `~/.netrc` (or of the file in `NETRC`) is sent where it has one for the machine.
+        /// Use matching credentials from `~/.netrc`, or from the file named by `NETRC`.
         use_netrc: bool = true,
-        /// Accepted; Kerberos is not spoken.
+        /// Ignored. Kerberos is not supported.
         use_gssapi: bool = false,
-        /// Headers that are sent to the first address alone, and not where it leads on to. `Authorization` and `Cookie` never go to another
-        /// machine, nor from `https` to `http`.
+        /// Headers to omit when following redirects. `Authorization` and `Cookie` are never sent to
+        /// another host, or from `https` to `http`.
         unredirected_headers: Vec<String> = Vec::new(),
     } with file attributes
 }
@@ -65,18 +68,18 @@ crate::arguments! {
 crate::module! {
     name: "get_url", collection: "ansible.builtin", aliases: [], effects: World,
     foresight: Declares,
-    doc: "Downloads a file to the host, checks its digest and puts it in place at once.",
+    doc: "Downloads a file to the host, verifies its checksum and moves it into place atomically.",
     examples: [r#"{"url": "file:///etc/passwd", "dest": "/scratch/passwd", "mode": "0600"}"#],
 }
 
-/// How long a download may take that goes on.
+/// The overall time limit for a download that keeps making progress.
 pub(crate) const DAY: Duration = Duration::from_secs(86_400);
 
 fn request(args: &Args, url: &str) -> Request {
     let headers = args.headers.iter().flatten().map(|(name, value)| (name.to_string(), value.to_string()));
     Request {
         headers: headers.collect(),
-        // A large file takes its time.
+        // A large file can take much longer than `timeout`.
         timeout: DAY,
         patience: Duration::from_secs(args.timeout.max(1)),
         validate_certs: args.validate_certs,
@@ -95,7 +98,7 @@ fn request(args: &Args, url: &str) -> Request {
 fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     let began = Instant::now();
     let wanted = Checksum::wanted(args, host)?;
-    let into = into_directory(args, host)?;
+    let into = is_dest_directory(args, host)?;
     let there = if into { None } else { host.files().stat_followed(&args.dest)? };
     if let Some(folder) = &args.tmp_dest
         && host.files().stat_followed(folder)?.is_none_or(|stat| stat.kind != FileKind::Directory)
@@ -109,13 +112,13 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             Some(wanted) if host.files().digest(&args.dest, &wanted.algorithm)?.as_deref() == Some(&wanted.hex) => {
                 return kept(args, host, outcome.with("msg", "file already exists"), began);
             }
-            // Its digest is wrong, however new it is.
+            // The checksum does not match, so download regardless of the file's age.
             Some(_) => {}
             None => asked.headers.push(("If-Modified-Since".into(), http_date(stat.times.1))),
         }
     }
     let answer = match host.fetch(&asked) {
-        // Where nothing is yet, there will be a file, whatever the server sends.
+        // If the file does not exist yet, the task will create it whatever the server sends.
         Err(ModuleError::Unknown(_)) if there.is_none() && !host.is_live() => return plan_download(args, host, into, outcome),
         answer => answer.map_err(|halt| with_url_and_dest(halt, args))?,
     };
@@ -132,8 +135,8 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     save_download(args, host, answer, dest, outcome, began)
 }
 
-/// For a plan that cannot reach the server yet: records that the file will be created, with unknown checksums and size. `into` says that
-/// `dest` is a directory.
+/// Records that the file will be created, with unknown checksums and size, in a plan that cannot
+/// reach the server yet. `into` is true if `dest` is a directory.
 fn plan_download(args: &Args, host: &mut Host, into: bool, outcome: Outcome) -> Result<Outcome, ModuleError> {
     let name = file_name(&Response { url: args.url.clone(), ..Response::default() });
     let dest = if into { args.dest.join(name) } else { args.dest.clone() };
@@ -163,8 +166,9 @@ fn refused(args: &Args, answer: &Response) -> Failure {
         .with("dest", args.dest.display().to_string())
 }
 
-/// Returns true if `dest` is an existing directory. Fails if the directory that the file should go into is missing.
-fn into_directory(args: &Args, host: &mut Host) -> Result<bool, ModuleError> {
+/// Returns true if `dest` is an existing directory. Fails if the destination's parent directory is
+/// missing.
+fn is_dest_directory(args: &Args, host: &mut Host) -> Result<bool, ModuleError> {
     if let Some(stat) = host.files().stat_followed(&args.dest)? {
         return Ok(stat.kind == FileKind::Directory);
     }
@@ -208,18 +212,19 @@ fn save_download(
         .with("md5sum", digest::hex("md5", &answer.body))
         .with("dest", dest.display().to_string())
         .with("elapsed", began.elapsed().as_secs());
-    // A link stays where it leads to the same content already, and is replaced by the file otherwise.
+    // Keep a symlink if its target already has this content; otherwise replace it with the file.
     let follow = before == digest::hex("sha1", &answer.body);
     let kept = host.edit(&dest, Content::of(answer.body), Desired { follow, ..args.desired() }, args.backup, None)?;
     let outcome = host.with_copy(outcome, kept);
     host.describe(&dest, outcome)
 }
 
-/// The name that the server gives the file, else the last part of the address.
+/// Returns the file name from the `Content-Disposition` header, or else the last segment of the
+/// URL.
 pub(crate) fn file_name(answer: &Response) -> String {
     let given = answer.header("content-disposition").and_then(|value| {
         let name = value.split(';').find_map(|part| part.trim().strip_prefix("filename=").map(|n| n.trim_matches('"').to_string()))?;
-        // A server does not choose the directory.
+        // Never let the server choose the directory.
         name.rsplit('/').next().map(str::to_string).filter(|name| !name.is_empty() && name != "..")
     });
     given.unwrap_or_else(|| {
@@ -232,7 +237,7 @@ pub(crate) fn file_name(answer: &Response) -> String {
     })
 }
 
-/// A digest that a file must have.
+/// The checksum that a file must match.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Checksum {
     algorithm: String,
@@ -240,7 +245,7 @@ pub(crate) struct Checksum {
 }
 
 impl Checksum {
-    /// Reads `ALGORITHM:HEX`; `None` for an empty text, an error for what is something else.
+    /// Parses `ALGORITHM:HEX`. Returns `None` for an empty string, and fails on anything else.
     pub(crate) fn parse(text: &str) -> Result<Option<Checksum>, ModuleError> {
         if text.is_empty() {
             return Ok(None);
@@ -254,7 +259,7 @@ impl Checksum {
                 "the digest {algorithm:?} is not known: md5, sha1, sha224, sha256, sha384, sha512, sha3_224 to sha3_512, blake2b and blake2s are"
             )));
         };
-        // As in Ansible, what is copied along from a sentence or a table does not matter.
+        // As in Ansible, ignore punctuation and whitespace that were copied along with the digest.
         let hex: String = hex.chars().filter(|c| c.is_alphanumeric()).collect::<String>().to_lowercase();
         if hex.len() != sample.len() || !hex.chars().all(|c| c.is_ascii_hexdigit()) {
             return Err(malformed());
@@ -279,7 +284,7 @@ impl Checksum {
         }
         let text = String::from_utf8_lossy(&answer.body).into_owned();
         let name = file_name(&Response { url: args.url.clone(), ..Response::default() });
-        match listed(&text, &name) {
+        match find_digest(&text, &name) {
             Some(hex) => Checksum::parse(&format!("{algorithm}:{hex}")),
             None => Err(ModuleError::failed(format!("{} holds no digest of {name:?}", without_password(list)))),
         }
@@ -296,8 +301,9 @@ impl Checksum {
     }
 }
 
-/// The digest of the file in a list as `sha256sum` writes it; a list of one digest alone needs no name.
-fn listed(text: &str, name: &str) -> Option<String> {
+/// Looks up a file's digest in a checksum file in `sha256sum` format. A file that holds only one
+/// digest needs no file name.
+fn find_digest(text: &str, name: &str) -> Option<String> {
     let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
     if let [only] = lines.as_slice()
         && only.split_whitespace().count() == 1
@@ -305,7 +311,7 @@ fn listed(text: &str, name: &str) -> Option<String> {
         return Some(only.trim().to_string());
     }
     lines.iter().find_map(|line| {
-        // As the BSDs and `sha256sum --tag` write it: `SHA256 (file) = digest`.
+        // The format of the BSDs and of `sha256sum --tag`: `SHA256 (file) = digest`.
         if let Some((_, rest)) = line.split_once(" (")
             && let Some((file, digest)) = rest.split_once(") = ")
         {
@@ -317,7 +323,8 @@ fn listed(text: &str, name: &str) -> Option<String> {
     })
 }
 
-/// A time as HTTP writes it: `Sun, 06 Nov 1994 08:49:37 GMT` (RFC 9110, 5.6.7).
+/// Formats a time as an HTTP date, such as `Sun, 06 Nov 1994 08:49:37 GMT` (RFC 9110, section
+/// 5.6.7).
 pub(crate) fn http_date(seconds: f64) -> String {
     const DAYS: [&str; 7] = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"];
     const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
@@ -352,11 +359,11 @@ mod tests {
     #[test]
     fn digests_in_lists() {
         let list = "aa  ./other\nbb *dir/file.tgz\n";
-        assert_eq!(listed(list, "file.tgz").as_deref(), Some("bb"));
+        assert_eq!(find_digest(list, "file.tgz").as_deref(), Some("bb"));
         let tagged = "SHA256 (a b.tgz) = 11\nSHA256 (file.tgz) = 22.\n";
-        assert_eq!((listed(tagged, "file.tgz").as_deref(), listed(tagged, "a b.tgz").as_deref()), (Some("22."), Some("11")));
-        assert_eq!(listed("cc\n", "x").as_deref(), Some("cc"));
-        assert_eq!(listed(list, "no"), None);
+        assert_eq!((find_digest(tagged, "file.tgz").as_deref(), find_digest(tagged, "a b.tgz").as_deref()), (Some("22."), Some("11")));
+        assert_eq!(find_digest("cc\n", "x").as_deref(), Some("cc"));
+        assert_eq!(find_digest(list, "no"), None);
         let (bare, copied) =
             (Checksum::parse("md5:d41d8cd98f00b204e9800998ecf8427e"), Checksum::parse("md5: D41D8CD9-8F00B204E9800998ECF8427E."));
         assert!(bare.is_ok() && bare.ok() == copied.ok());

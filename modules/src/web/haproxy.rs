@@ -1,4 +1,4 @@
-//! Module `haproxy`: servers behind HAProxy, taken out of its balancing and put back.
+//! The `haproxy` module: enables, disables and drains HAProxy backend servers.
 
 use crate::{arguments, choices, module};
 use host::Host;
@@ -10,53 +10,55 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 const KIND: &str = "haproxy server";
-/// How long HAProxy may take to answer.
+/// The timeout for HAProxy's replies.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 choices! { pub enum State { Enabled = "enabled", Disabled = "disabled", Drain = "drain" } }
 
 arguments! {
     pub struct Args {
-        /// The server, as HAProxy's configuration calls it.
+        /// Name of the server in HAProxy's configuration.
         host: String,
-        /// Whether it gets requests: `drain` leaves it those that it has.
+        /// Whether the server should receive requests. `drain` keeps its existing sessions but
+        /// sends it no new ones.
         state: State,
-        /// The backend that it belongs to; all that have a server of this name unless given.
+        /// Backend of the server. Defaults to every backend that has a server with this name.
         backend: Option<String>,
-        /// Its weight: a number, or a share of the one in the configuration, such as `50%`.
+        /// Weight of the server: a number, or a percentage of the configured weight, such as `50%`.
         weight: Option<String>,
-        /// HAProxy's socket, of the level `admin`.
+        /// Path of HAProxy's stats socket, which needs `level admin`.
         socket: PathBuf = PathBuf::from("/var/run/haproxy.sock"),
-        /// Whether no such server is an error.
+        /// Fail if no such server exists.
         fail_on_not_found: bool = false,
-        /// Turns checks of its health on or off along with it.
+        /// Enable or disable health checks together with the server.
         health: bool = false,
-        /// Turns checks by its agent on or off along with it.
+        /// Enable or disable agent checks together with the server.
         agent: bool = false,
-        /// Ends its sessions when it is disabled.
+        /// Terminate the server's sessions when disabling it.
         shutdown_sessions: bool = false,
-        /// Waits until it has no sessions any more before it is disabled.
+        /// Wait until the server has no sessions before disabling it.
         drain: bool = false,
-        /// Waits until HAProxy shows it in its new state.
+        /// Wait until HAProxy reports the new state.
         wait: bool = false,
-        /// How often it is looked at then.
+        /// Maximum number of checks while waiting.
         wait_retries: u64 = 25,
-        /// How many seconds lie between two looks.
+        /// Seconds between checks.
         wait_interval: u64 = 5,
     }
 }
 
 module! {
     name: "haproxy", collection: "community.general", aliases: [], effects: World,
-    doc: "Servers behind HAProxy: which get requests, and how many of them. It is told so on its socket, and forgets it when it starts anew. \
-          Nothing is said to it of a server that is as it should be.",
+    doc: "Manages the state and weight of HAProxy backend servers through the stats socket. \
+          Changes are lost when HAProxy restarts. A server that is already in the requested state \
+          is left unchanged.",
     examples: [
         r#"{"host": "web1", "backend": "www", "state": "disabled", "wait": true}"#,
         r#"{"host": "web1", "state": "enabled", "weight": "50%"}"#,
     ],
 }
 
-/// A server as HAProxy shows it.
+/// A server's state, as HAProxy reports it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Server {
     /// `BACKEND/SERVER`.
@@ -102,16 +104,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
 }
 
 /// Sends one command line to HAProxy's admin socket and returns the reply.
-fn ask(args: &Args, line: &str, host: &mut Host) -> Result<String, ModuleError> {
+fn send_command(args: &Args, line: &str, host: &mut Host) -> Result<String, ModuleError> {
     host.ask_socket(&args.socket, line, TIMEOUT).map_err(|why| {
         let failure = Failure::new(format!("HAProxy does not answer on {}: {why}", args.socket.display()));
         host.premature(failure.hint("does it run, and does its configuration have `stats socket … level admin`?"))
     })
 }
 
-/// The servers that a task is for, as this plan leaves them.
+/// Returns the servers that the task selects, including the changes of earlier tasks in a plan.
 fn servers(args: &Args, host: &mut Host) -> Result<Vec<Server>, ModuleError> {
-    let mut servers = parse(&ask(args, "show stat", host)?);
+    let mut servers = parse(&send_command(args, "show stat", host)?);
     servers.retain(|server| {
         let (backend, name) = server.name.split_once('/').unwrap_or_default();
         name == args.host && args.backend.as_ref().is_none_or(|wanted| wanted == backend)
@@ -125,7 +127,7 @@ fn servers(args: &Args, host: &mut Host) -> Result<Vec<Server>, ModuleError> {
     Ok(servers)
 }
 
-/// Reads HAProxy's table of statistics, whose first line names the columns.
+/// Parses the CSV output of `show stat`, whose first line names the columns.
 fn parse(text: &str) -> Vec<Server> {
     let mut lines = text.lines();
     let head: Vec<&str> = lines.next().unwrap_or_default().trim_start_matches("# ").split(',').collect();
@@ -142,7 +144,7 @@ fn parse(text: &str) -> Vec<Server> {
 fn converge_server(args: &Args, server: &Server, host: &mut Host) -> Result<Option<(String, String)>, ModuleError> {
     let name = &server.name;
     let weight = match &args.weight {
-        Some(given) => Some(absolute(given, &ask(args, &format!("get weight {name}"), host)?)?),
+        Some(given) => Some(absolute_weight(given, &send_command(args, &format!("get weight {name}"), host)?)?),
         None => None,
     };
     let turns = server.state() != args.state;
@@ -173,10 +175,10 @@ fn converge_server(args: &Args, server: &Server, host: &mut Host) -> Result<Opti
     let mut answer = String::new();
     host.make_so(change, becomes, |host| {
         if args.drain && args.state == State::Disabled && turns {
-            ask(args, &format!("set server {name} state drain"), host)?;
+            send_command(args, &format!("set server {name} state drain"), host)?;
             wait(args, name, host, "still has sessions", |server| server.sessions == "0")?;
         }
-        answer = ask(args, &line, host)?.trim().to_string();
+        answer = send_command(args, &line, host)?.trim().to_string();
         let settled = |server: &Server| server.state() == args.state && !server.status.starts_with("DOWN");
         if args.wait || args.drain {
             return wait(args, name, host, "is not in its new state", settled);
@@ -189,20 +191,22 @@ fn converge_server(args: &Args, server: &Server, host: &mut Host) -> Result<Opti
     Ok(Some((line, answer)))
 }
 
-/// Returns which requested checks, `agent` and `health`, have to be switched: all if the server's state changes (`turns`), else those that
-/// disagree with it. None for `drain`.
+/// Returns which of the requested checks, `agent` and `health`, must be toggled: all if the
+/// server's state changes (`turns`), otherwise those that disagree with its state. Empty for
+/// `drain`.
 fn checks(args: &Args, name: &str, turns: bool, host: &mut Host) -> Result<Vec<&'static str>, ModuleError> {
     let mut checks = vec![("agent", "srv_agent_state", args.agent), ("health", "srv_check_state", args.health)];
     checks.retain(|(_, _, asked)| *asked && args.state != State::Drain);
     if !turns && !checks.is_empty() {
-        let table = ask(args, "show servers state", host)?;
-        checks.retain(|(_, column, _)| is_checked(&table, name, column).is_some_and(|on| on != (args.state == State::Enabled)));
+        let table = send_command(args, "show servers state", host)?;
+        checks.retain(|(_, column, _)| is_check_enabled(&table, name, column).is_some_and(|on| on != (args.state == State::Enabled)));
     }
     Ok(checks.into_iter().map(|(word, ..)| word).collect())
 }
 
-/// Whether a server is checked, by HAProxy's table of states; `None` where its configuration has no such check.
-fn is_checked(table: &str, name: &str, column: &str) -> Option<bool> {
+/// Returns whether a server's check is enabled, from the output of `show servers state`. Returns
+/// `None` if the check is not configured.
+fn is_check_enabled(table: &str, name: &str, column: &str) -> Option<bool> {
     let head: Vec<&str> = table.lines().find_map(|line| line.strip_prefix("# "))?.split_whitespace().collect();
     let at = |column: &str| head.iter().position(|known| *known == column);
     let (backend, server, state) = (at("be_name")?, at("srv_name")?, at(column)?);
@@ -238,7 +242,7 @@ fn wait(args: &Args, name: &str, host: &mut Host, otherwise: &str, good: impl Fn
 
 /// Converts a weight given as a percentage into a number, by the initial weight in HAProxy's reply `known`, such as `5 (initial 10)`. A
 /// plain number is returned as it is.
-fn absolute(given: &str, known: &str) -> Result<String, ModuleError> {
+fn absolute_weight(given: &str, known: &str) -> Result<String, ModuleError> {
     let Some(share) = given.strip_suffix('%') else { return Ok(given.to_string()) };
     let initial = known.split_once("(initial ").and_then(|(_, rest)| rest.trim().trim_end_matches(')').parse::<u64>().ok());
     match (share.trim().parse::<u64>(), initial) {
@@ -265,7 +269,7 @@ mod tests {
     #[test]
     fn states_tell_which_checks_are_on() {
         let table = "1\n# be_id be_name srv_id srv_name srv_check_state srv_agent_state\n3 www 1 web1 6 18\n3 www 2 web2 0 0\n";
-        let of = |name: &str, column: &str| is_checked(table, name, column);
+        let of = |name: &str, column: &str| is_check_enabled(table, name, column);
         assert_eq!((of("www/web1", "srv_check_state"), of("www/web1", "srv_agent_state")), (Some(true), Some(false)));
         assert_eq!((of("www/web2", "srv_check_state"), of("www/web3", "srv_check_state")), (None, None));
     }
@@ -273,7 +277,7 @@ mod tests {
     #[test]
     fn shares_of_weights_are_numbers() {
         let known = "10 (initial 10)\n\n";
-        assert_eq!((absolute("50%", known).unwrap(), absolute("7", known).unwrap()), ("5".into(), "7".into()));
-        assert!(absolute("500%", known).is_err() && absolute("50%", "No such server.").is_err());
+        assert_eq!((absolute_weight("50%", known).unwrap(), absolute_weight("7", known).unwrap()), ("5".into(), "7".into()));
+        assert!(absolute_weight("500%", known).is_err() && absolute_weight("50%", "No such server.").is_err());
     }
 }

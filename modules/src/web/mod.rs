@@ -1,4 +1,4 @@
-//! Web servers and requests.
+//! Modules for web servers and HTTP requests.
 
 pub mod apache2_module;
 pub mod get_url;

@@ -1,4 +1,4 @@
-//! `uri`: a request to a web service.
+//! The `uri` module: sends HTTP requests.
 
 use crate::web::get_url::{DAY, file_name, http_date};
 use base64::Engine;
@@ -29,75 +29,77 @@ crate::choices! {
 
 crate::arguments! {
     pub struct Args {
-        /// The address.
+        /// URL to request.
         url: String,
-        /// The method; anything but `GET`, `HEAD` and `OPTIONS` is sent by apply alone, its answer is known then.
+        /// HTTP method. Methods other than `GET`, `HEAD` and `OPTIONS` are sent only during apply,
+        /// so their response is unknown in a plan.
         method: String = "GET".to_string(),
-        /// What to send.
+        /// Request body.
         body: Option<Value>,
-        /// How `body` is written.
+        /// How to encode `body`.
         body_format: BodyFormat = BodyFormat::Raw,
-        /// A file to send instead of `body`.
+        /// File to send instead of `body`.
         src: Option<PathBuf>,
-        /// Whether `src` is on the host, and not on the controller.
+        /// Read `src` from the host instead of the controller.
         remote_src: bool = false,
-        /// Where the answer is written to.
+        /// Path to save the response body to.
         dest: Option<PathBuf>,
-        /// Return the answer as `content`, also when it is a failure.
+        /// Return the response body as `content`, even if the request fails.
         return_content: bool = false,
-        /// Status codes that are a success.
+        /// Status codes that are treated as success.
         status_code: Vec<i64> = vec![200],
-        /// Headers to send.
+        /// HTTP headers to send.
         headers: Map = Map::default(),
-        /// How many seconds it may take.
+        /// Seconds to wait for the server to respond.
         timeout: u64 = 30,
-        /// Which redirections are followed: `safe` those of `GET` and `HEAD`.
+        /// Which redirects to follow. `safe` follows them only for `GET` and `HEAD`.
         follow_redirects: Follow = Follow::Safe,
-        /// Do nothing if this file exists.
+        /// Skip the task if this file exists.
         creates: Option<PathBuf>,
-        /// Do nothing if this file does not exist.
+        /// Skip the task if this file does not exist.
         removes: Option<PathBuf>,
-        /// Ask even if a cache has the answer.
+        /// Bypass caches by sending `Cache-Control: no-cache`.
         force: bool = false,
-        /// The user to log in as.
+        /// User name for HTTP authentication.
         url_username ["user"]: Option<String>,
-        /// The password to log in with.
+        /// Password for HTTP authentication.
         url_password ["password"]: Option<String>,
-        /// Sends the login at once, and not only when the server asks for it.
+        /// Send the credentials with the first request instead of waiting for a challenge.
         force_basic_auth: bool = false,
-        /// A file with the client's certificate.
+        /// Path of a TLS client certificate.
         client_cert: Option<PathBuf>,
-        /// A file with the client's key, if it is not in `client_cert`.
+        /// Path of the client certificate's key, if it is not in `client_cert`.
         client_key: Option<PathBuf>,
-        /// A file of certificates to trust instead of the system's.
+        /// Path of CA certificates to trust instead of the system's.
         ca_path: Option<PathBuf>,
-        /// Whether the server's certificate is checked.
+        /// Verify the server's TLS certificate. Disabling this is insecure.
         validate_certs: bool = true,
-        /// Whether the proxies of the environment are used.
+        /// Use the proxies set in the environment.
         use_proxy: bool = true,
-        /// What the client calls itself.
+        /// Value of the `User-Agent` header.
         http_agent: String = "ansible-httpget".to_string(),
-        /// Whether a compressed answer is unpacked.
+        /// Decompress a compressed response.
         decompress: bool = true,
-        /// Accepted; the program brings its own ciphers.
+        /// Ignored. The built-in TLS client uses its own cipher suites.
         ciphers: Option<Vec<String>>,
-        /// Whether the login of `~/.netrc` (or of the file in `NETRC`) is sent where it has one for the machine.
+        /// Use matching credentials from `~/.netrc`, or from the file named by `NETRC`.
         use_netrc: bool = true,
-        /// Accepted; Kerberos is not spoken.
+        /// Ignored. Kerberos is not supported.
         use_gssapi: bool = false,
-        /// Headers that are sent to the first address alone, and not where it leads on to. `Authorization` and `Cookie` never go to another
-        /// machine, nor from `https` to `http`.
+        /// Headers to omit when following redirects. `Authorization` and `Cookie` are never sent to
+        /// another host, or from `https` to `http`.
         unredirected_headers: Vec<String> = Vec::new(),
-        /// Set by the program: the controller's file that is sent.
+        /// Internal: the content of `src`, set by the controller.
         blob as "_blob": Option<String>,
-        /// Set by the program: its name.
+        /// Internal: the file name of `src`, set by the controller.
         source_name as "_source_name": Option<String>,
     } with file attributes
 }
 
 crate::module! {
     name: "uri", collection: "ansible.builtin", aliases: [], effects: World, foresight: Reads,
-    doc: "Sends a request to a web service and returns the answer. Requests that only ask are sent in plans too.",
+    doc: "Sends an HTTP request and returns the response. Read-only requests are also sent during \
+          a plan.",
     examples: [r#"{"url": "http://127.0.0.1:1/", "creates": "/etc/passwd"}"#],
 }
 
@@ -119,7 +121,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             let outcome = Outcome { returns: failure.returns, ..Outcome::new() };
             return Ok(outcome.with("msg", failure.message).with("url", without_password(&args.url)).with("redirected", false));
         }
-        answer => answer.map_err(|halt| unanswered(halt, args))?,
+        answer => answer.map_err(|halt| connection_failure(halt, args))?,
     };
     let outcome = response_outcome(args, &answer, began);
     let status = i64::from(answer.status.unwrap_or(200));
@@ -139,13 +141,14 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     save_to_dest(args, host, answer, outcome)
 }
 
-/// Returns a hint that names the requested URL, without its password: a task may ask another host than the one that it is for.
+/// Returns a hint with the requested URL, without its password, since the URL may point to a
+/// different host than the task's.
 fn address(args: &Args) -> String {
     format!("the address was {}", without_password(&args.url))
 }
 
 /// Rewrites a connection failure as Ansible's "Status code was -1", adding `url` and `redirected` to its result.
-fn unanswered(halt: ModuleError, args: &Args) -> ModuleError {
+fn connection_failure(halt: ModuleError, args: &Args) -> ModuleError {
     match halt {
         ModuleError::Failed(mut failure) => {
             let wanted: Vec<String> = args.status_code.iter().map(ToString::to_string).collect();
@@ -216,7 +219,8 @@ fn request(args: &Args, host: &mut Host) -> Result<Request, ModuleError> {
 
 type Body = (Option<Vec<u8>>, Option<String>);
 
-/// Encodes `body` as `body_format` says. Returns the bytes and the content type, each if there is one.
+/// Encodes `body` according to `body_format`. Returns the bytes and the content type, each if there
+/// is one.
 fn body(args: &Args, host: &mut Host) -> Result<Body, ModuleError> {
     let Some(body) = &args.body else {
         return Ok((None, None));
@@ -257,11 +261,11 @@ fn form(body: &Value) -> Result<String, ModuleError> {
         Value::List(values) => values.iter().map(|v| (name, v.to_string())).collect(),
         value => vec![(name, value.to_string())],
     });
-    Ok(flat.map(|(name, value)| format!("{}={}", quoted(name), quoted(&value))).collect::<Vec<_>>().join("&"))
+    Ok(flat.map(|(name, value)| format!("{}={}", form_encode(name), form_encode(&value))).collect::<Vec<_>>().join("&"))
 }
 
 /// Percent-encodes text for a form: a space becomes `+`, and all but letters, digits and `_.-~` becomes `%XX`.
-fn quoted(text: &str) -> String {
+fn form_encode(text: &str) -> String {
     let quote = |byte: u8| match byte {
         b' ' => "+".to_string(),
         b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'_' | b'.' | b'-' | b'~' => char::from(byte).to_string(),
@@ -272,7 +276,7 @@ fn quoted(text: &str) -> String {
 
 fn multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
     let map = body.as_map().ok_or_else(|| ModuleError::failed("the `body` of form-multipart must be a dictionary"))?;
-    // The boundary depends on the content alone, so that equal requests are equal.
+    // Derive the boundary from the content, so that identical requests are byte-for-byte equal.
     let digest = digest::hex("sha256", body.to_string().as_bytes()).unwrap_or_default();
     let boundary = format!("{:=<15}{}", "", &digest[..24]);
     let mut out = Vec::new();
@@ -292,7 +296,7 @@ fn multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
                     (Some(content), _) => byte_text::restored(&content),
                     (None, Some(path)) => {
                         let file = file_of(part, &path, host)?;
-                        let (encoding, file) = encoded(file, text("multipart_encoding").as_deref());
+                        let (encoding, file) = encode_part(file, text("multipart_encoding").as_deref());
                         head += &format!("\r\nContent-Transfer-Encoding: {encoding}");
                         file
                     }
@@ -315,7 +319,8 @@ fn multipart(body: &Value, host: &mut Host) -> Result<Body, ModuleError> {
     Ok((Some(out), Some(format!("multipart/form-data; boundary=\"{boundary}\""))))
 }
 
-/// The file of a part: the controller's, where it came along, else the host's.
+/// Reads a form part's file: the controller's copy if one was transferred, otherwise the file on
+/// the host.
 fn file_of(part: &Value, path: &str, host: &mut Host) -> Result<Vec<u8>, ModuleError> {
     match part.get("_blob").map(ToString::to_string) {
         Some(blob) => host.content(&blob).map(LargeContent::into_vec),
@@ -325,7 +330,7 @@ fn file_of(part: &Value, path: &str, host: &mut Host) -> Result<Vec<u8>, ModuleE
 
 /// Encodes a file for a multipart body: Base64, or for `7or8bit` with CR LF line endings. Returns the `Content-Transfer-Encoding` and the
 /// bytes.
-fn encoded(file: Vec<u8>, how: Option<&str>) -> (&'static str, Vec<u8>) {
+fn encode_part(file: Vec<u8>, how: Option<&str>) -> (&'static str, Vec<u8>) {
     if how == Some("7or8bit") {
         let name = if file.is_ascii() { "7bit" } else { "8bit" };
         let mut lines = Vec::with_capacity(file.len());
@@ -390,7 +395,7 @@ fn save_to_dest(args: &Args, host: &mut Host, answer: Response, outcome: Outcome
         let failure = Failure::new(format!("Could not replace file: {} does not exist", folder.display()));
         return Err(failure.hint("make the directory with `file: state=directory` before").into());
     }
-    // As with `get_url`, a link is replaced unless it leads to the same content.
+    // As with `get_url`, a symlink is replaced unless its target has the same content.
     let follow = host.files().stat_followed(&path)?.is_some() && host.files().digest(&path, "sha1")? == digest::hex("sha1", &answer.body);
     host.edit(&path, Content::of(answer.body), Desired { follow, ..args.desired() }, false, None)?;
     host.describe(&path, outcome.with("path", path.display().to_string()))

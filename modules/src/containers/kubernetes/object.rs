@@ -290,7 +290,8 @@ fn create_with_generated_name(args: &Args, definition: &Json, prefix: &str, api:
     Ok(made.map_or_else(|| Value::unknown("result"), |made| returned(&made, &args.hidden_fields)))
 }
 
-/// Applies, patches or deletes one object as `state` says, waits if asked, and returns its `result`.
+/// Applies, patches or deletes one object according to `state`, waits if requested, and returns its
+/// `result`.
 fn converge_object(args: &Args, object: &Object, definition: &Json, api: &Api, host: &mut Host) -> Result<Value, ModuleError> {
     let (kind, title) = (object.kind.kind.as_str(), object.title());
     let known = planned::recall(object, api, host);

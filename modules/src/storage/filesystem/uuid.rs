@@ -1,4 +1,4 @@
-//! The UUID of an existing file system.
+//! Manages the UUID of an existing file system.
 
 use host::system::settings::Setting;
 use host::{Command, Host};
@@ -9,18 +9,19 @@ use protocol::value::Value;
 const KIND: &str = "file system";
 const FIELD: &str = "uuid";
 
-/// Returns true if the word asks tune2fs or xfs_admin for a new UUID.
+/// Returns true for the keywords that make tune2fs or xfs_admin generate a new UUID.
 pub(super) fn is_generated(uuid: &str) -> bool {
     matches!(uuid, "random" | "time" | "generate")
 }
 
-/// Stores in a plan the UUID that the file system on `device` will have. The device itself still has the old one.
+/// Records the planned UUID of the file system on `device`. During a plan, the device itself still
+/// has the old one.
 pub(super) fn predict(device: &str, uuid: Option<&str>, host: &mut Host) {
     let value = uuid.filter(|uuid| !is_generated(uuid)).map_or_else(|| Value::unknown(format!("the UUID of {device}")), normalized);
     host.foresee(KIND, &format!("{device} {FIELD}"), value);
 }
 
-/// Gives the file system of type `kind` on `device` the UUID `wanted`.
+/// Sets the UUID of the file system of type `kind` on `device` to `wanted`.
 pub(super) fn converge(device: &str, kind: &str, wanted: &str, host: &mut Host) -> Result<(), ModuleError> {
     let setting = Setting { kind: KIND, name: device, field: FIELD };
     let observe = |host: &mut Host| {
@@ -43,7 +44,7 @@ pub(super) fn converge(device: &str, kind: &str, wanted: &str, host: &mut Host) 
     host.converge_setting(setting, &normalized(wanted), observe, |_| vec![command]).map(drop)
 }
 
-/// Returns a UUID in lower case, or null for the ways to write that there is none.
+/// Returns a UUID in lower case, or null for any notation of an empty UUID.
 fn normalized(uuid: &str) -> Value {
     let is_none = matches!(uuid, "clear" | "nil") || uuid.chars().all(|c| matches!(c, '0' | '-'));
     if is_none { Value::Null } else { Value::from(uuid.to_lowercase()) }

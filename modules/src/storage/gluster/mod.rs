@@ -1,4 +1,4 @@
-//! GlusterFS: the trusted pool and its volumes, by the host's own `gluster`.
+//! Modules that manage the GlusterFS trusted pool and its volumes with the host's `gluster` CLI.
 
 pub mod peer;
 pub mod volume;
@@ -26,8 +26,8 @@ pub(crate) fn asked(command: &Command, host: &mut Host) -> Result<Output, Module
     Ok(output)
 }
 
-/// Reads the peers' host names (`what` is `peers`) or the volumes' names (`vols`) from `/var/lib/glusterd`, for a plan in which the daemon
-/// is yet to be started.
+/// Reads the peers' hostnames (`what` is `peers`) or the volumes' names (`vols`) from
+/// `/var/lib/glusterd`, for a plan that has yet to start the daemon.
 pub(crate) fn written(what: &str, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let folder = Path::new("/var/lib/glusterd").join(what);
     let names = host.files().list(&folder)?.unwrap_or_default();
@@ -42,7 +42,8 @@ pub(crate) fn written(what: &str, host: &mut Host) -> Result<Vec<String>, Module
     Ok(found)
 }
 
-/// Runs a modifying `gluster` command as part of a change already recorded, and fails if it does; a plan runs nothing.
+/// Runs a modifying `gluster` command for a change that is already recorded, and returns an error
+/// if it fails. A plan runs nothing.
 pub(crate) fn told(words: &[&str], host: &mut Host) -> Result<(), ModuleError> {
     let command = gluster(words.iter().copied());
     match host.perform(&command)? {

@@ -1,4 +1,4 @@
-//! Module `gluster_peer`: who is in GlusterFS's trusted pool.
+//! The `gluster_peer` module: manages the members of a GlusterFS trusted pool.
 
 use super::{asked, gluster, tagged, told, written};
 use crate::{arguments, choices, module};
@@ -12,18 +12,20 @@ choices! { pub enum State { Present = "present", Absent = "absent" } }
 
 arguments! {
     pub struct Args {
-        /// Whether they are in the pool.
+        /// Whether the nodes should be in the pool.
         state: State = State::Present,
-        /// The hosts, by names or addresses; this one itself is passed over.
+        /// Hostnames or addresses of the nodes. The host that runs the task is skipped.
         nodes: Vec<String>,
-        /// Takes away also those who hold bricks.
+        /// Detach nodes even if they hold bricks. This is dangerous: their data becomes
+        /// unavailable.
         force: bool = false,
     }
 }
 
 module! {
     name: "gluster_peer", collection: "gluster.gluster", aliases: [], effects: World,
-    doc: "Who is in GlusterFS's trusted pool. One host of the pool does it for all (`run_once`).",
+    doc: "Manages the members of a GlusterFS trusted pool. Run it on one host of the pool, with \
+          `run_once`.",
     examples: [r#"{"nodes": ["store-1", "store-2"]}"#, r#"{"nodes": ["store-2"], "state": "absent", "force": true}"#],
 }
 
@@ -62,7 +64,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new())
 }
 
-/// This host's names and addresses.
+/// Returns this host's names and addresses.
 fn own_names(host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let mut names = vec!["localhost".to_string(), "127.0.0.1".to_string(), "::1".to_string()];
     for words in [&["hostname"][..], &["hostname", "-f"], &["hostname", "-I"]] {
@@ -73,13 +75,13 @@ fn own_names(host: &mut Host) -> Result<Vec<String>, ModuleError> {
     Ok(names)
 }
 
-/// Returns true if `node` resolves to an address of one of `hosts`: a pool may know the peer that founded it by another name than the
-/// task's.
+/// Returns true if `node` resolves to an address of one of `hosts`. A pool may list its founding
+/// peer under a different name than the task uses.
 fn is_among(node: &str, hosts: &[String], host: &mut Host) -> Result<bool, ModuleError> {
     if hosts.is_empty() {
         return Ok(false);
     }
-    // A plan has names in it that the system does not know yet.
+    // Also read `/etc/hosts`: in a plan, it may have entries that the resolver cannot see yet.
     let listed = String::from_utf8_lossy(&host.files().read(Path::new("/etc/hosts")).ok().flatten().unwrap_or_default()).into_owned();
     let of_list = |names: &[String]| {
         let lines = listed.lines().map(|line| line.split('#').next().unwrap_or_default().split_whitespace().collect::<Vec<_>>());

@@ -1,4 +1,4 @@
-//! Module `gluster_volume`: volumes of GlusterFS.
+//! The `gluster_volume` module: manages GlusterFS volumes.
 
 use super::{asked, gluster, tagged, told, written};
 use crate::{arguments, choices, module};
@@ -12,54 +12,55 @@ choices! { pub enum Transport { Tcp = "tcp", Rdma = "rdma", Both = "tcp,rdma" } 
 
 arguments! {
     pub struct Args {
-        /// The volume's name.
+        /// Name of the volume.
         name ["volume"]: String,
-        /// Whether it is there, and runs.
+        /// Whether the volume should exist, and whether it should be running.
         state: State,
-        /// The hosts whose folders it is made of; this one unless given.
+        /// Hosts that provide the bricks. Defaults to this host.
         cluster: Vec<String> = Vec::new(),
-        /// This host's name, where no `cluster` is given.
+        /// Name of this host, used if `cluster` is omitted.
         host: Option<String>,
-        /// The folders on each host.
+        /// Brick directories on each host.
         bricks ["brick"]: Vec<String> = Vec::new(),
-        /// How many copies of each file.
+        /// Number of copies of each file.
         replicas: Option<u64>,
-        /// How many of those only vote.
+        /// Number of replicas that are arbiters, which only take part in the quorum.
         arbiters: Option<u64>,
-        /// Accepted if missing: striped volumes are gone from GlusterFS.
+        /// Not supported: GlusterFS no longer has striped volumes.
         stripes: Option<u64>,
-        /// How many folders a file is spread over.
+        /// Number of bricks that each file is dispersed over.
         disperses: Option<u64>,
-        /// How many of those may be lost.
+        /// Number of dispersed bricks that can be lost without losing data.
         redundancies: Option<u64>,
-        /// How data travels.
+        /// Transport type of the volume.
         transport: Transport = Transport::Tcp,
-        /// Whether a new one is started.
+        /// Start a newly created volume.
         start_on_create: bool = true,
-        /// Spreads files anew after folders were added.
+        /// Rebalance the volume after adding bricks.
         rebalance: bool = false,
-        /// A folder of the volume with a quota.
+        /// Directory in the volume that `quota` applies to. Defaults to `/`.
         directory: Option<String>,
-        /// How much may be in `directory`, e.g. `10GB`.
+        /// Size limit for `directory`, such as `10GB`.
         quota: Option<String>,
-        /// Options.
+        /// Volume options to set.
         options: Map = Map::default(),
-        /// Takes folders on the root's file system, too.
+        /// Allow bricks on the root file system.
         force: bool = false,
     }
 }
 
 module! {
     name: "gluster_volume", collection: "gluster.gluster", aliases: [], effects: World,
-    doc: "Volumes of GlusterFS: made, grown, started, stopped, removed, with their options. One host of the pool does it for all \
-          (`run_once`). Folders are added but never taken away: that would lose files.",
+    doc: "Creates, expands, starts, stops and deletes GlusterFS volumes, and sets their options. \
+          Run it on one host of the pool, with `run_once`. Bricks are added but never removed, \
+          since that would lose files.",
     examples: [
         r#"{"name": "shared", "state": "present", "bricks": ["/data/shared"], "cluster": ["a", "b", "c"], "replicas": 3, "force": true}"#,
         r#"{"name": "shared", "state": "absent"}"#,
     ],
 }
 
-/// A volume as it is.
+/// The current state of a volume.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Volume {
     started: bool,
@@ -110,7 +111,7 @@ fn state(started: bool) -> &'static str {
     if started { "started" } else { "stopped" }
 }
 
-/// The volume, also as this plan would have made it.
+/// Returns the volume's current state, including the changes of earlier tasks in a plan.
 fn observe(name: &str, host: &mut Host) -> Result<Option<Volume>, ModuleError> {
     if let Some(known) = host.remembered("gluster volume", name) {
         let texts = |key: &str| known.get(key).and_then(Value::as_list).unwrap_or_default().iter().map(ToString::to_string).collect();
@@ -175,7 +176,8 @@ fn create(args: &Args, bricks: &[String], host: &mut Host) -> Result<Volume, Mod
     Ok(Volume { started, bricks: bricks.to_vec(), options: Vec::new() })
 }
 
-/// Adds the wanted bricks that the volume lacks, and rebalances if asked to. Only warns of bricks that are not declared.
+/// Adds the wanted bricks that the volume lacks, and rebalances if requested. Existing bricks that
+/// are not declared only cause a warning.
 fn add_bricks(args: &Args, wanted: &[String], there: &Volume, host: &mut Host) -> Result<(), ModuleError> {
     let name = args.name.as_str();
     let new: Vec<&String> = wanted.iter().filter(|brick| !there.bricks.contains(brick)).collect();
@@ -213,7 +215,7 @@ fn set_options(args: &Args, there: &Volume, host: &mut Host) -> Result<(), Modul
             Value::Bool(on) => if *on { "on" } else { "off" }.to_string(),
             value => value.to_string(),
         };
-        // gluster takes the last part of a name for all of it, and answers with all.
+        // gluster accepts the last component of an option's name, but reports the full name.
         let is_named = |name: &str| name == option || name.strip_suffix(&option).is_some_and(|before| before.ends_with('.'));
         let now = there.options.iter().find(|(name, _)| is_named(name)).map(|(_, value)| value.clone());
         if now.as_ref() != Some(&value)
@@ -227,7 +229,7 @@ fn set_options(args: &Args, there: &Volume, host: &mut Host) -> Result<(), Modul
     if let Some(quota) = &args.quota {
         let enabled = there.options.iter().any(|(n, v)| n == "features.quota" && v == "on");
         let folder = args.directory.clone().unwrap_or_else(|| "/".into());
-        let now = if enabled { limit(name, &folder, host)? } else { None };
+        let now = if enabled { current_quota(name, &folder, host)? } else { None };
         let is_same = |now: &String| now == quota || bytes(now).is_some() && bytes(now) == bytes(quota);
         if !now.as_ref().is_some_and(is_same) && host.remembered("gluster quota", &format!("{name} {folder}")).is_none() {
             change = change.field(&format!("quota {folder}"), now, quota.as_str());
@@ -247,8 +249,8 @@ fn set_options(args: &Args, there: &Volume, host: &mut Host) -> Result<(), Modul
     Ok(())
 }
 
-/// The quota of a folder as gluster writes it, e.g. `10.0GB`, in the form that tasks give.
-fn limit(name: &str, folder: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
+/// Returns a directory's quota, converted from gluster's notation (`10.0GB`) to a task's (`10GB`).
+fn current_quota(name: &str, folder: &str, host: &mut Host) -> Result<Option<String>, ModuleError> {
     let output = asked(&gluster(["volume", "quota", name, "list", folder]), host)?;
     let text = output.text();
     let line = text.lines().find(|line| line.split_whitespace().next() == Some(folder));
@@ -259,7 +261,7 @@ fn limit(name: &str, folder: &str, host: &mut Host) -> Result<Option<String>, Mo
     }))
 }
 
-/// How many bytes a size is, in the units that gluster takes: `1024MB` is `1GB`.
+/// Parses a size in gluster's units into bytes. `1024MB` equals `1GB`.
 fn bytes(size: &str) -> Option<u64> {
     let end = size.find(|letter: char| !letter.is_ascii_digit() && letter != '.').unwrap_or(size.len());
     let unit = match size[end..].trim().to_ascii_uppercase().trim_end_matches('B') {
@@ -275,7 +277,7 @@ fn bytes(size: &str) -> Option<u64> {
     Some((number * 1024_f64.powi(unit)) as u64)
 }
 
-/// Starts or stops the volume for `state: started` or `stopped`, unless it is so already.
+/// Starts or stops the volume for `state: started` or `stopped`, if needed.
 fn start_or_stop(args: &Args, there: &Volume, host: &mut Host) -> Result<(), ModuleError> {
     let wanted = match args.state {
         State::Started => true,
@@ -310,7 +312,7 @@ mod tests {
         assert_eq!(parse(text, "gone"), None);
     }
 
-    /// Stands in for gluster, which knows the volume of a file, and has a quota once it is set.
+    /// A fake `gluster` that reads its volume from a file and reports a quota once one is set.
     const GLUSTER: &str = r#"#!/bin/sh
 here=$(dirname "$0"); shift
 case "$*" in

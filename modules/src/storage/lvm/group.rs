@@ -1,4 +1,4 @@
-//! Module `lvg`: a volume group of LVM.
+//! The `lvg` module: manages LVM volume groups.
 
 use super::{Group, device, number, options, physical, report};
 use crate::storage::filesystem::wipe;
@@ -14,34 +14,39 @@ choices! { pub enum State { Absent = "absent", Present = "present", Active = "ac
 
 arguments! {
     pub struct Args {
-        /// The volume group.
+        /// Name of the volume group.
         vg: String,
-        /// The devices that it is made of; needed to make it. Others are taken out of it.
+        /// Devices that make up the group. Required to create it. By default, other devices are
+        /// removed from the group.
         pvs: Option<Vec<String>>,
-        /// Whether it is there, and whether its volumes are active.
+        /// Whether the group should exist, and whether its volumes should be active.
         state: State = State::Present,
-        /// Size of the pieces that space is given out in, in megabytes unless it has a unit; that of a group that is there stays.
+        /// Physical extent size, in megabytes unless it has a unit. It is not changed on an
+        /// existing group.
         pesize: String = "4".to_string(),
-        /// Options of pvcreate.
+        /// Additional options for `pvcreate`.
         pv_options: Option<String>,
-        /// Options of vgcreate.
+        /// Additional options for `vgcreate`.
         vg_options: Option<String>,
-        /// Let devices that grew be used whole.
+        /// Resize physical volumes to fill devices that have grown.
         pvresize: bool = false,
-        /// Take out devices that `pvs` does not have.
+        /// Remove devices that are not listed in `pvs` from the group.
         remove_extra_pvs: bool = true,
-        /// Remove it though it has volumes; take devices though something is on them, which is lost.
+        /// Remove the group even if it has volumes, and use devices that already hold data. This is
+        /// dangerous: that data is lost.
         force: bool = false,
-        /// Give its devices new identities; each run does.
+        /// Assign new UUIDs to the group's physical volumes on every run.
         reset_pv_uuid: bool = false,
-        /// Give it a new identity; each run does.
+        /// Assign a new UUID to the group on every run.
         reset_vg_uuid: bool = false,
     }
 }
 
 module! {
     name: "lvg", collection: "community.general", aliases: [], effects: World,
-    doc: "A volume group of LVM. A device on which anything is found becomes part of it only where `force` says so. The volumes of an `inactive` one do not become active by themselves at boot either, where LVM knows how.",
+    doc: "Manages LVM volume groups. A device with existing content is added only with `force`. \
+          `state: inactive` also disables automatic activation at boot, if the host's LVM \
+          supports that.",
     examples: [
         r#"{"vg": "data", "pvs": ["/dev/sdb", "/dev/sdc"], "pesize": "32"}"#,
         r#"{"vg": "data", "state": "absent", "force": true}"#,
@@ -97,7 +102,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         wanted.sort();
         let known: Vec<&String> = known.iter().map(|(name, _)| name).collect();
         let told = args.vg_options.as_ref().is_some_and(|options| options.contains("--setautoactivation"));
-        let sleeps = now == Value::Null && args.state == State::Inactive && !told && knows_autoactivation(host)?;
+        let sleeps = now == Value::Null && args.state == State::Inactive && !told && supports_autoactivation(host)?;
         let lost = claim(args, wanted.iter().filter(|name| !known.contains(name) && !there.contains(name)), host)?;
         let act = |before: &Value| steps(args, before, &wanted, &there, &known, &lost, sleeps);
         host.converge_setting(setting, &Value::from(wanted.clone()), observe, act)?;
@@ -117,16 +122,16 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     }
     if matches!(args.state, State::Active | State::Inactive) {
         activate(&args.vg, args.state == State::Active, host)?;
-        // A new one is made as it should be.
-        if now != Value::Null && knows_autoactivation(host)? {
+        // A new group is already created with the right setting.
+        if now != Value::Null && supports_autoactivation(host)? {
             autoactivate(&args.vg, args.state == State::Active, host)?;
         }
     }
     Ok(Outcome::new())
 }
 
-/// Checks that the devices may become physical volumes. Returns those whose existing signatures `force` gives up, which have to be wiped
-/// first.
+/// Checks that the devices may become physical volumes. Returns those with existing signatures that
+/// `force` allows overwriting, which must be wiped first.
 fn claim<'a>(args: &Args, devices: impl Iterator<Item = &'a String>, host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let mut lost = Vec::new();
     for device in devices {
@@ -147,7 +152,7 @@ fn claim<'a>(args: &Args, devices: impl Iterator<Item = &'a String>, host: &mut 
     Ok(lost)
 }
 
-/// Lists all physical volumes as (device, volume group); the group is empty for one that belongs to none.
+/// Lists all physical volumes as (device, volume group). The group is empty for an unassigned one.
 fn members(host: &mut Host) -> Result<Vec<(String, String)>, ModuleError> {
     let rows = physical("vg_name", host)?;
     Ok(rows.into_iter().filter_map(|row| Some((row.first()?.clone(), row.get(1).cloned().unwrap_or_default()))).collect())
@@ -172,7 +177,8 @@ fn steps(
     };
     let raw: Vec<&String> = new.iter().filter(|name| !known.contains(name)).collect();
     let mut steps: Vec<Command> = lost.iter().map(|name| wipe(name)).collect();
-    // What LVM finds on a device after all it asks about, and without an answer it leaves the device alone.
+    // If pvcreate still finds a signature, it prompts, and without an answer it leaves the device
+    // unchanged.
     let creation = |name| with(&["pvcreate"], options(args.pv_options.as_deref()).collect(), std::slice::from_ref(name));
     steps.extend(raw.into_iter().map(creation));
     if *before == Value::Null {
@@ -201,7 +207,7 @@ fn grow(device: &str, host: &mut Host) -> Result<(), ModuleError> {
     };
     let now = row(host)?;
     if now.is_empty() {
-        // In a plan that would make it, which then uses all of it.
+        // The plan has yet to create the physical volume, which will then fill the device.
         return Ok(());
     }
     let (size, whole, start, extent) = (number(&now, 1), number(&now, 2), number(&now, 3), number(&now, 4).max(1));
@@ -213,7 +219,7 @@ fn grow(device: &str, host: &mut Host) -> Result<(), ModuleError> {
     host.converge_setting(setting, &Value::from(usable as i64), observe, |_| vec![Command::new(["pvresize", device])]).map(|_| ())
 }
 
-/// Makes all volumes of a group active or inactive.
+/// Activates or deactivates all volumes of a group.
 fn activate(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleError> {
     let setting = Setting { kind: "volume group", name: vg, field: "active" };
     let observe = |host: &mut Host| {
@@ -225,8 +231,8 @@ fn activate(vg: &str, active: bool, host: &mut Host) -> Result<(), ModuleError> 
     host.converge_setting(setting, &active.into(), observe, |_| vec![Command::new(["vgchange", "--activate", word, vg])]).map(|_| ())
 }
 
-/// Whether LVM is so new that it can be told which groups become active at boot.
-fn knows_autoactivation(host: &mut Host) -> Result<bool, ModuleError> {
+/// Returns true if the host's LVM supports `--setautoactivation`.
+fn supports_autoactivation(host: &mut Host) -> Result<bool, ModuleError> {
     Ok(host.query(&Command::new(["vgcreate", "--help"]))?.text().contains("--setautoactivation"))
 }
 

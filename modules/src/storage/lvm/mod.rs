@@ -1,4 +1,4 @@
-//! Volume groups and logical volumes, by the tools of LVM.
+//! Modules that manage volume groups and logical volumes with the LVM tools.
 
 pub mod group;
 pub mod volume;
@@ -17,7 +17,7 @@ fn report(tool: &str, fields: &str, of: Option<&str>, host: &mut Host) -> Result
     let mut argv = vec![tool, "--noheadings", "--nosuffix", "--units", "b", "--separator", ";", "-o", fields];
     argv.extend(of);
     let output = host.query(&Command::new(argv))?;
-    // It exits with 5 for a group that is not there, and says so.
+    // LVM exits with 5 and prints "not found" for a missing group.
     if output.code == 5 && output.errors().contains("not found") {
         return Ok(Vec::new());
     }
@@ -29,7 +29,7 @@ fn rows(text: &str) -> Vec<Vec<String>> {
     lines.map(|line| line.split(';').map(|field| field.trim().to_string()).collect()).collect()
 }
 
-/// Parses the field at index `at` as a number; 0 if it is missing or no number.
+/// Parses the field at index `at` as a number; 0 if it is missing or not a number.
 fn number(row: &[String], at: usize) -> u64 {
     row.get(at).and_then(|field| field.parse().ok()).unwrap_or(0)
 }
@@ -67,11 +67,12 @@ pub(crate) fn device(name: &str, host: &mut Host) -> Result<String, ModuleError>
     Ok(host.kernel_name(&path).display().to_string())
 }
 
-/// What LVM says of physical volumes: the fields asked for after the device, which has the name that [`device`] gives it.
+/// Lists physical volumes. Each row is the device name, as [`device`] resolves it, followed by
+/// `fields`.
 fn physical(fields: &str, host: &mut Host) -> Result<Vec<Vec<String>>, ModuleError> {
     let mut rows = report("pvs", &format!("pv_name,{fields}"), None, host)?;
     for name in rows.iter_mut().filter_map(|row| row.first_mut()) {
-        // Of one that is missing LVM has no name.
+        // LVM reports no path for a missing device.
         let path = std::path::absolute(&*name).ok().filter(|_| name.starts_with('/'));
         let real = path.and_then(|path| host.files().followed(&path).ok());
         if let Some(real) = real {

@@ -1,4 +1,4 @@
-//! Module `lvol`: a logical volume of LVM.
+//! The `lvol` module: manages LVM logical volumes.
 
 use super::{Group, device, number, options, report};
 use crate::{arguments, choices, module};
@@ -11,37 +11,40 @@ choices! { pub enum State { Absent = "absent", Present = "present" } }
 
 arguments! {
     pub struct Args {
-        /// The volume group.
+        /// Name of the volume group.
         vg: String,
-        /// The volume; of a snapshot, what it is taken of.
+        /// Name of the logical volume. With `snapshot`, the origin volume.
         lv: Option<String>,
-        /// Its size: in megabytes or with a unit, or `N%VG`, `N%PVS`, `N%FREE`, `N%ORIGIN`; with `+` or `-` before it that much more or less.
-        /// `N%FREE` never makes one smaller.
+        /// Size in megabytes, with a unit, or as `N%VG`, `N%PVS`, `N%FREE` or `N%ORIGIN`.
+        ///
+        /// A leading `+` or `-` grows or shrinks the volume by that amount. `N%FREE` never shrinks
+        /// a volume.
         size: Option<String>,
-        /// Whether it is there.
+        /// Whether the volume should exist.
         state: State = State::Present,
-        /// Whether it is active.
+        /// Activate the volume. If false, deactivate it.
         active: bool = true,
-        /// Allow it to become smaller or to be removed.
+        /// Allow shrinking or removing the volume. This is dangerous: data can be lost.
         force: bool = false,
-        /// Options of lvcreate.
+        /// Additional options for `lvcreate`.
         opts: Option<String>,
-        /// A snapshot of `lv` to make.
+        /// Name of a snapshot of `lv` to create.
         snapshot: Option<String>,
-        /// The devices that it is on.
+        /// Physical volumes to allocate the volume on.
         pvs: Option<Vec<String>>,
-        /// A pool of thin volumes: to make, or to make `lv` in.
+        /// Name of a thin pool to create, or to create `lv` in.
         thinpool: Option<String>,
-        /// Make it smaller where it is larger than `size`.
+        /// Shrink the volume if it is larger than `size`. Shrinking also requires `force`.
         shrink: bool = true,
-        /// Resize the file system on it too.
+        /// Resize the file system together with the volume.
         resizefs: bool = false,
     }
 }
 
 module! {
     name: "lvol", collection: "community.general", aliases: [], effects: World,
-    doc: "A logical volume of LVM: plain, in a thin pool, a pool or a snapshot. Sizes are rounded up to whole pieces of the group.",
+    doc: "Manages LVM logical volumes, including thin volumes, thin pools and snapshots. Sizes \
+          are rounded to whole extents: absolute sizes up, percentages down.",
     examples: [
         r#"{"vg": "data", "lv": "home", "size": "10g"}"#,
         r#"{"vg": "data", "lv": "rest", "size": "100%FREE", "shrink": false}"#,
@@ -49,7 +52,7 @@ module! {
     ],
 }
 
-/// How much more or less, or exactly so much.
+/// Whether a size is relative or absolute.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Sign {
     Plus,
@@ -69,7 +72,7 @@ struct Size {
     amount: Amount,
 }
 
-/// A logical volume as it is.
+/// The current state of a logical volume.
 #[derive(Debug, Clone, PartialEq)]
 struct Volume {
     size: u64,
@@ -86,7 +89,7 @@ fn volume(vg: &str, name: &str, host: &mut Host) -> Result<Option<Volume>, Modul
         active: match row.get(2).and_then(|attr| attr.chars().nth(4)) {
             Some('a') => Some(true),
             Some('-') => Some(false),
-            // Where the kernel cannot be asked.
+            // LVM could not query the kernel.
             _ => None,
         },
         thin: row.get(2).is_some_and(|attr| attr.starts_with('V')),
@@ -114,7 +117,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
         };
     };
     let mut there = volume(&args.vg, name, host)?;
-    // What this plan has made of it counts.
+    // Use the size planned by earlier tasks, if any.
     if let (Some(there), Some(size)) = (&mut there, known.as_ref().and_then(Value::as_int)) {
         there.size = u64::try_from(size).unwrap_or(0);
     }
@@ -128,7 +131,7 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
             host.require_unmounted(&format!("/dev/{full}"))?;
         }
         let act = |_: &Value| vec![Command::new(["lvremove", "--force", "--yes", &full])];
-        host.converge_setting(setting, &Value::Null, |host| observed(&args.vg, name, None, host), act)?;
+        host.converge_setting(setting, &Value::Null, |host| observed_size(&args.vg, name, None, host), act)?;
         return Ok(Outcome::new());
     }
     let origin = match (&args.snapshot, &args.lv) {
@@ -158,11 +161,11 @@ fn converge(args: &Args, host: &mut Host) -> Result<Outcome, ModuleError> {
     Ok(Outcome::new())
 }
 
-/// Devices by the name that LVM knows them by, each perhaps with the pieces of it to use: `/dev/sdb:0-99`.
+/// Resolves devices to the names that LVM uses, keeping any extent range, as in `/dev/sdb:0-99`.
 fn devices(names: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError> {
     let one = |name: &String, host: &mut Host| {
         let (path, pieces) = name.split_once(':').map_or((name.as_str(), None), |(path, pieces)| (path, Some(pieces)));
-        // A tag of LVM stands for the devices that have it.
+        // Anything other than a path is an LVM tag, which selects the devices that have it.
         let path = if path.starts_with('/') { device(path, host)? } else { path.to_string() };
         Ok(pieces.map_or(path.clone(), |pieces| format!("{path}:{pieces}")))
     };
@@ -171,7 +174,7 @@ fn devices(names: &[String], host: &mut Host) -> Result<Vec<String>, ModuleError
 
 /// Returns the volume's size in bytes, or null if it does not exist. `wanted` is (size, tolerance): a size within the tolerance is reported
 /// as that size.
-fn observed(vg: &str, name: &str, wanted: Option<(u64, u64)>, host: &mut Host) -> Result<Value, ModuleError> {
+fn observed_size(vg: &str, name: &str, wanted: Option<(u64, u64)>, host: &mut Host) -> Result<Value, ModuleError> {
     let size = volume(vg, name, host)?.map(|there| match wanted {
         Some((wanted, slack)) if there.size.abs_diff(wanted) <= slack => wanted,
         _ => there.size,
@@ -179,7 +182,8 @@ fn observed(vg: &str, name: &str, wanted: Option<(u64, u64)>, host: &mut Host) -
     Ok(size.map_or(Value::Null, |size| Value::from(size as i64)))
 }
 
-/// How far the tools may round: stripes and mirrors take the same of each device.
+/// Returns the tolerance for LVM's rounding. Stripes and mirrors allocate equally on each device,
+/// so they can round further.
 fn slack(args: &Args, group: &Group) -> u64 {
     if args.opts.is_some() { 64 * group.extent } else { group.extent }
 }
@@ -198,7 +202,7 @@ fn create(
         return Err(ModuleError::failed(format!("Bad size specification of '{text}' for creating LV")));
     }
     let target = target.transpose().map_err(ModuleError::failed)?.flatten();
-    // A snapshot of a thin volume takes its space from the pool as it needs it.
+    // A snapshot of a thin volume allocates space from the pool on demand.
     let thin_snapshot = origin.is_some_and(|origin| origin.thin) && size.is_none();
     if target.is_none() && !thin_snapshot {
         return Err(ModuleError::failed("No size given."));
@@ -207,7 +211,7 @@ fn create(
     let setting = Setting { kind: "logical volume", name: &full, field: "size" };
     let wanted = target.or(origin.map(|origin| origin.size)).unwrap_or(0);
     let act = |_: &Value| vec![lvcreate_command(args, name, target, thin_snapshot)];
-    let observe = |host: &mut Host| observed(&args.vg, name, Some((wanted, slack(args, group))), host);
+    let observe = |host: &mut Host| observed_size(&args.vg, name, Some((wanted, slack(args, group))), host);
     host.converge_setting(setting, &Value::from(wanted as i64), observe, act).map(|_| ())
 }
 
@@ -247,7 +251,8 @@ fn lvcreate_command(args: &Args, name: &str, target: Option<u64>, thin_snapshot:
     Command::new(argv)
 }
 
-/// Resizes the volume to `target` bytes. Does not shrink it if `shrink` is off or the gap is within rounding; fails without `force`.
+/// Resizes the volume to `target` bytes. Skips shrinking if `shrink` is false or the difference is
+/// within rounding; otherwise shrinking fails without `force`.
 fn resize(args: &Args, name: &str, there: &Volume, target: u64, group: &Group, host: &mut Host) -> Result<(), ModuleError> {
     let full = format!("{}/{name}", args.vg);
     let grows = target > there.size;
@@ -277,12 +282,13 @@ fn resize(args: &Args, name: &str, there: &Volume, target: u64, group: &Group, h
         }
         vec![Command::new(argv)]
     };
-    // What it is now differs from the target by more than the tools round; afterwards it does not.
-    let observe = |host: &mut Host| observed(&args.vg, name, Some((target, 0)), host);
+    // Compare exactly: the current size differs from the target by more than rounding, and the new
+    // size will not.
+    let observe = |host: &mut Host| observed_size(&args.vg, name, Some((target, 0)), host);
     if args.opts.is_none() {
         return host.converge_setting(setting, &Value::from(target as i64), observe, act).map(|_| ());
     }
-    let observe = |host: &mut Host| observed(&args.vg, name, Some((target, slack(args, group).min(target.abs_diff(there.size) / 2))), host);
+    let observe = |host: &mut Host| observed_size(&args.vg, name, Some((target, slack(args, group).min(target.abs_diff(there.size) / 2))), host);
     host.converge_setting(setting, &Value::from(target as i64), observe, act).map(|_| ())
 }
 
@@ -308,7 +314,7 @@ impl Size {
         let digits = rest.trim_end_matches(|c: char| c.is_ascii_alphabetic());
         let number: f64 = digits.parse().ok().filter(|_| digits.starts_with(|c: char| c.is_ascii_digit())).ok_or_else(bad)?;
         let unit = rest[digits.len()..].to_ascii_lowercase();
-        // What goes in is counted in powers of two, however the unit is written.
+        // LVM treats input units as powers of two, regardless of their case.
         let factor = match unit.as_str() {
             "" | "m" => 1 << 20,
             "b" => 1,
@@ -404,7 +410,7 @@ mod tests {
 
     #[test]
     fn what_the_tools_report() {
-        // As lvs of LVM 2.03.16 writes it.
+        // Output of `lvs` from LVM 2.03.16.
         let rows = super::super::rows("  lv1;54525952;-wi-XX----;\n  [pool_tmeta];4194304;ewi-ao----;\n\n");
         assert_eq!(rows, [vec!["lv1", "54525952", "-wi-XX----", ""], vec!["[pool_tmeta]", "4194304", "ewi-ao----", ""]]);
         assert_eq!(number(&rows[0], 1), 54_525_952);
