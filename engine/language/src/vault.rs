@@ -1,4 +1,4 @@
-//! Ansible Vault: files and texts that only those who know a password can read, in its formats 1.1 and 1.2.
+//! Ansible Vault: password-encrypted files and strings, in formats 1.1 and 1.2.
 
 mod cipher;
 mod envelope;
@@ -20,39 +20,39 @@ use std::fmt;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// The vault id of passwords that were given without one.
+/// The vault ID of passwords that were given without one.
 pub const DEFAULT_ID: &str = "default";
 
-/// Starts every encrypted text.
+/// The prefix of all vault-encrypted text.
 const MARK: &str = "$ANSIBLE_VAULT;";
 
-/// A password and the vault id it is for.
+/// A password and its vault ID.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret {
-    /// The vault id.
+    /// The vault ID.
     pub id: String,
     /// The password.
     pub password: Vec<u8>,
 }
 
-/// Passwords are never shown, not even by accident.
+/// Omits the password, so that it cannot be printed by accident.
 impl fmt::Debug for Secret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Secret({})", self.id)
     }
 }
 
-/// The passwords of a run, and what they have opened so far.
+/// The vault passwords of a run, and a cache of what they have decrypted.
 #[derive(Default)]
 pub struct Vault {
     secrets: Vec<Secret>,
-    /// Whether a text that names an id is opened by the passwords of that id alone.
+    /// Whether ciphertext with a vault ID is decrypted only with that ID's passwords.
     only_own: bool,
     opened: Mutex<HashMap<String, Arc<[u8]>>>,
     read: FileCache<Source>,
     texts: Mutex<BTreeSet<Arc<str>>>,
     masking: Mutex<masking::Masking>,
-    /// Encrypted texts by what they say.
+    /// Ciphertexts, keyed by plaintext.
     sealed: Mutex<HashMap<Arc<str>, Arc<str>>>,
 }
 
@@ -62,23 +62,23 @@ impl fmt::Debug for Vault {
     }
 }
 
-/// Returns true if these bytes are a text that vault encrypted.
+/// Returns true if the bytes are vault-encrypted text.
 pub fn is_encrypted(bytes: &[u8]) -> bool {
     bytes.starts_with(MARK.as_bytes())
 }
 
-/// Encrypts with a random salt, and returns the text in Ansible Vault's format, ending with a line break.
+/// Encrypts with a random salt. Returns text in the Ansible Vault format, with a trailing newline.
 ///
 /// # Errors
-/// A system that has no random numbers.
+/// The system's random number source cannot be read.
 pub fn seal(plain: &[u8], secret: &Secret) -> Result<String> {
     seal_with(plain, secret, None)
 }
 
-/// Encrypts with a salt of the caller's, if there is one, so that the result is the same each time.
+/// Encrypts with `salt`, if given, which makes the result deterministic.
 ///
 /// # Errors
-/// As for [`seal`].
+/// The same as [`seal`].
 pub fn seal_with(plain: &[u8], secret: &Secret, salt: Option<&[u8]>) -> Result<String> {
     if let Some(salt) = salt {
         return Ok(sealed(plain, secret, salt));
@@ -95,12 +95,13 @@ fn sealed(plain: &[u8], secret: &Secret, salt: &[u8]) -> String {
 }
 
 impl Vault {
-    /// Returns a vault with these passwords, which are tried in this order.
+    /// Creates a vault that tries these passwords in order.
     pub fn new(secrets: Vec<Secret>) -> Vault {
         Vault { secrets, ..Vault::default() }
     }
 
-    /// Sets `vault_id_match`: whether a text that names a vault id is decrypted only with the passwords of that id.
+    /// Sets `vault_id_match`. If true, ciphertext with a vault ID is decrypted only with that ID's
+    /// passwords.
     #[must_use]
     pub fn only_own(self, only_own: bool) -> Vault {
         Vault { only_own, ..self }
@@ -111,10 +112,11 @@ impl Vault {
         &self.secrets
     }
 
-    /// Decrypts a text that stands at `place`. The password of its own vault id is tried first, then all others.
+    /// Decrypts the ciphertext at `place`. The password for its vault ID is tried first, then all
+    /// others.
     ///
     /// # Errors
-    /// A damaged text, and no password that fits.
+    /// The ciphertext is corrupt, or no password decrypts it.
     pub fn open(&self, text: &str, place: &Place) -> Result<Arc<[u8]>> {
         if let Some(known) = locked(&self.opened).get(text) {
             return Ok(known.clone());
@@ -124,13 +126,13 @@ impl Vault {
         Ok(plain)
     }
 
-    /// Decrypts a text, and says which password fits.
+    /// Decrypts a ciphertext, and also returns the password that decrypted it.
     ///
     /// # Errors
-    /// As for [`Vault::open`].
+    /// The same as [`Vault::open`].
     pub fn opened_by(&self, text: &str, place: &Place) -> Result<(Arc<[u8]>, &Secret)> {
         if self.secrets.is_empty() {
-            return Err(Box::new(self.locked_out(Vault::id_of(text).as_deref()).at(place)));
+            return Err(Box::new(self.password_error(Vault::id_of(text).as_deref()).at(place)));
         }
         let envelope: Envelope = text.parse().map_err(|why| Box::new(envelope::damaged(why).at(place)))?;
         let own = |s: &&Secret| envelope.id.as_deref() == Some(s.id.as_str());
@@ -144,18 +146,19 @@ impl Vault {
                 }
             }
         }
-        Err(Box::new(self.locked_out(envelope.id.as_deref()).at(place)))
+        Err(Box::new(self.password_error(envelope.id.as_deref()).at(place)))
     }
 
-    /// Returns the vault id that an encrypted text names.
+    /// Returns the vault ID in a ciphertext's header.
     pub fn id_of(text: &str) -> Option<String> {
         text.parse::<Envelope>().ok()?.id
     }
 
-    /// Decrypts to a string, which may hold binary data, and remembers the plaintext for redaction.
+    /// Decrypts to a string, which may contain binary data, and records the plaintext for
+    /// redaction.
     ///
     /// # Errors
-    /// As for [`Vault::open`].
+    /// The same as [`Vault::open`].
     pub fn text(&self, text: &str, place: &Place) -> Result<Arc<str>> {
         let plain: Arc<str> = byte_text::lossless(&self.open(text, place)?).into();
         self.remember(plain.clone());
@@ -168,13 +171,13 @@ impl Vault {
         locked(&self.sealed).get(plain).cloned()
     }
 
-    /// Remembers a text out of an encrypted file, so that results which repeat it can be hidden.
+    /// Records a string from an encrypted file, so that it can be redacted in results.
     pub fn remember(&self, text: Arc<str>) {
         locked(&self.masking).add_known(text.clone());
         locked(&self.texts).insert(text);
     }
 
-    /// Remembers the strings of a secret value that a template has used.
+    /// Records the strings of a secret value that a template has used.
     pub(crate) fn remember_used(&self, value: &Value) {
         // Every task with a secret searches these, and results under `no_log` can add any number of them.
         const MAX_TEXTS: usize = 4096;
@@ -190,24 +193,26 @@ impl Vault {
         }
     }
 
-    /// Returns the remembered secret texts that occur in `text`.
+    /// Returns the recorded secrets that occur in `text`.
     pub fn within(&self, text: &str) -> Vec<Arc<str>> {
         locked(&self.texts).iter().filter(|t| !t.is_empty() && text.contains(t.as_ref())).cloned().collect()
     }
 
-    /// Reads a text file, decrypted if need be; the source knows whether it is secret. The result is cached until the file changes.
+    /// Reads a text file, decrypting it if necessary. A decrypted source is marked secret. The
+    /// result is cached until the file changes.
     ///
     /// # Errors
-    /// As for [`Source::read`] and [`Vault::open`].
+    /// The same as [`Source::read`] and [`Vault::open`].
     pub fn source(&self, path: impl AsRef<Path>) -> Result<Source> {
         let path = path.as_ref();
         self.read.of(path, || self.plain(Source::read(path)?))
     }
 
-    /// Decrypts a source that is encrypted with Ansible Vault or SOPS, and marks it secret; any other is returned as it is.
+    /// Decrypts a source that is encrypted with Ansible Vault or SOPS, and marks it secret. Any
+    /// other source is returned unchanged.
     ///
     /// # Errors
-    /// As for [`Vault::open`].
+    /// The same as [`Vault::open`].
     pub fn plain(&self, source: Source) -> Result<Source> {
         if !is_encrypted(source.text().as_bytes()) {
             let opened = if sops::may_be_sealed(source.text()) { sops::variables(&source)? } else { None };
@@ -222,7 +227,7 @@ impl Vault {
     /// Decrypts a file's bytes; `None` if they are not encrypted with Ansible Vault.
     ///
     /// # Errors
-    /// As for [`Vault::open`].
+    /// The same as [`Vault::open`].
     pub fn content(&self, path: &Path, bytes: &[u8]) -> Result<Option<Arc<[u8]>>> {
         if !is_encrypted(bytes) {
             return Ok(None);
@@ -239,8 +244,9 @@ impl Vault {
         }
     }
 
-    /// Returns the error that no password was given, or none fits, for a text with this vault id.
-    fn locked_out(&self, id: Option<&str>) -> Diagnostic {
+    /// Returns the error for a ciphertext with this vault ID when no password was given or none
+    /// decrypts it.
+    fn password_error(&self, id: Option<&str>) -> Diagnostic {
         let hint = match id {
             Some(id) => format!("give its password: `--vault-id {id}@FILE`, or `--vault-id {id}@prompt`"),
             None => "give the password: `--vault-password-file FILE`, or `--ask-vault-pass`".to_owned(),

@@ -1,4 +1,4 @@
-//! YAML as Ansible reads it: text to values, each with its place.
+//! Parses YAML as Ansible does, into values with source locations.
 
 mod advice;
 mod compose;
@@ -13,7 +13,7 @@ use modules::value::Value;
 use std::sync::Arc;
 pub use writer::{to_folded_yaml, to_indented_yaml, to_yaml};
 
-/// A value with its place. Cloning is cheap; anchors and aliases share.
+/// A value and its source location. Cloning is cheap, and aliases share their anchor's node.
 #[derive(Debug, Clone)]
 pub struct Node(Arc<Inner>);
 
@@ -23,42 +23,43 @@ struct Inner {
     data: Data,
 }
 
-/// What a node holds. Strings may hold templates, except those marked [`Data::Unsafe`].
+/// The content of a node. Strings may contain templates, except those marked [`Data::Unsafe`].
 #[derive(Debug, Clone)]
 pub enum Data {
-    /// `null`, `~`, nothing.
+    /// `null`, `~` or an empty value.
     Null,
     /// `true`, `yes`, `on`, …
     Bool(bool),
-    /// A whole number; `0644` is octal.
+    /// An integer. `0644` is octal.
     Int(i64),
-    /// A number.
+    /// A float.
     Float(f64),
-    /// Text.
+    /// A string.
     Str(Arc<str>),
-    /// A date, a moment or a whole number beyond 64 bits, as written: templates compute with it.
+    /// A date, timestamp or integer beyond 64 bits, kept as written. Templates convert it to its
+    /// real type.
     Exact(Arc<str>),
-    /// `!vault`: text still encrypted.
+    /// `!vault`: a string that is still encrypted.
     Vault(Arc<str>),
     /// `!unsafe`: never rendered.
     Unsafe(Node),
     /// A list.
     List(Vec<Node>),
-    /// A dictionary in order; of duplicate keys the last is kept.
+    /// An ordered dictionary. For duplicate keys, the last value is kept.
     Map(Vec<(Node, Node)>),
 }
 
 impl Node {
-    /// Returns a node made by the program or by a parser.
+    /// Creates a node.
     pub fn new(place: Place, data: Data) -> Node {
         Node(Arc::new(Inner { place, data }))
     }
-    /// Returns where it stands.
+    /// Returns the node's source location.
     pub fn place(&self) -> &Place {
         &self.0.place
     }
-    /// Returns true if a string value anywhere in the node equals `text`, which may then be taken as an expression. Keys, `!unsafe` and
-    /// `!vault` values do not count.
+    /// Returns true if a string value anywhere in the node equals `text`, which is then trusted as
+    /// an expression. Keys, `!unsafe` values and `!vault` values are ignored.
     pub fn holds(&self, text: &str) -> bool {
         match self.data() {
             Data::Str(written) | Data::Exact(written) => **written == *text,
@@ -71,15 +72,16 @@ impl Node {
     pub fn is(&self, other: &Node) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }
-    /// Returns the node's memory address, an identity that it shares with its clones while one of them lives.
+    /// Returns the node's memory address. It identifies the node and its clones as long as any of
+    /// them is alive.
     pub fn address(&self) -> usize {
         Arc::as_ptr(&self.0).addr()
     }
-    /// Returns what it holds.
+    /// Returns the node's content.
     pub fn data(&self) -> &Data {
         &self.0.data
     }
-    /// Returns the text, if it is plain text.
+    /// Returns the string, if the node is a plain string.
     pub fn as_str(&self) -> Option<&str> {
         match self.data() {
             Data::Str(s) | Data::Exact(s) => Some(s),
@@ -100,7 +102,7 @@ impl Node {
             _ => None,
         }
     }
-    /// Returns the value under a text key.
+    /// Returns the value for a string key.
     pub fn get(&self, key: &str) -> Option<&Node> {
         self.as_map()?.iter().rev().find(|(k, _)| k.as_str() == Some(key)).map(|(_, v)| v)
     }
@@ -108,7 +110,7 @@ impl Node {
     pub fn is_null(&self) -> bool {
         matches!(self.data(), Data::Null)
     }
-    /// Returns the value as written: templates stay text, encrypted text stays encrypted.
+    /// Returns the value as written, without rendering templates or decrypting.
     pub fn raw(&self) -> Value {
         match self.data() {
             Data::Null => Value::Null,
@@ -121,7 +123,7 @@ impl Node {
             Data::Map(pairs) => Value::Map(Arc::new(pairs.iter().map(|(k, v)| (k.raw(), v.raw())).collect())),
         }
     }
-    /// Returns the name of its type in messages.
+    /// Returns the type name used in messages.
     pub fn type_name(&self) -> &'static str {
         match self.data() {
             Data::Null => "null",
@@ -136,23 +138,23 @@ impl Node {
     }
 }
 
-/// The documents of a file, and warnings (duplicate keys) with their places.
+/// The documents of a file, and any warnings about duplicate keys.
 #[derive(Debug, Clone)]
 pub struct Documents {
-    /// One node a document; an empty file has none.
+    /// One node per document. An empty file has none.
     pub nodes: Vec<Node>,
-    /// Warnings.
+    /// The warnings, with their source locations.
     pub warnings: Vec<crate::diagnostic::Diagnostic>,
 }
 
-/// Reads a text. An empty one has no documents.
+/// Parses YAML. Empty text has no documents.
 ///
 /// # Errors
-/// YAML that cannot be read, with the line and what to do about it.
+/// The YAML is invalid. The error has the location and a hint.
 pub fn parse(source: &Source) -> Result<Documents> {
     compose::compose(source).map_err(|mut error| {
         if source.is_secret() {
-            // They quote the line.
+            // The label and hints quote the source line.
             (error.label, error.hints) = (None, Vec::new());
         }
         error

@@ -1,7 +1,9 @@
-//! Packs an agent in both forms in which it travels: `engine-packer MACHINE AGENT ZSTD XZ`.
+//! Compresses an agent in both of the formats in which it is sent to hosts:
+//! `engine-packer MACHINE AGENT ZSTD XZ`.
 //!
-//! `engine/build.rs` runs it for programs that carry agents. Were it a part of that script, every build would first compile zstd and liblzma
-//! for it, though only a build with `ENGINE_AGENTS` embeds agents.
+//! `engine/build.rs` runs this program for builds that embed agents. If it were part of that
+//! script, every build would have to compile zstd and liblzma first, although only builds with
+//! `ENGINE_AGENTS` embed agents.
 
 use liblzma::stream::{Check, Filters, LzmaOptions, PRESET_EXTREME, Stream};
 use liblzma::write::XzEncoder;
@@ -17,7 +19,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Compresses with zstd, which unpacks ten times as fast as xz on hosts that have it.
+/// Compresses with zstd, which decompresses ten times as fast as xz on hosts that have it.
 fn with_zstd(bytes: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
     let mut packing = zstd::bulk::Compressor::new(22)?;
     packing.include_checksum(true)?;
@@ -27,14 +29,15 @@ fn with_zstd(bytes: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
 /// Compresses with xz and the branch filter for this architecture, which gives the smallest result.
 fn with_xz(machine: &str, bytes: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
     let mut filters = Filters::new();
-    // Calls of the same function look the same after it.
+    // The branch filter makes calls to the same function byte-identical.
     match machine {
         "x86_64" | "i686" => filters.x86(),
         "armv7" => filters.arm(),
         _ => &mut filters,
     };
     let mut options = LzmaOptions::new_preset(9 | PRESET_EXTREME)?;
-    // No more than it has to look back over: hosts need as much memory to unpack it.
+    // Keep the dictionary no larger than the input needs, because hosts need that much memory to
+    // decompress.
     options.dict_size(u32::try_from(bytes.len())?.next_power_of_two());
     filters.lzma2(&options);
     let packing = Stream::new_stream_encoder(&filters, Check::Crc32)?;

@@ -1,4 +1,4 @@
-//! The values that templates compute with, and the state of a template that runs.
+//! The runtime values of templates, and the state of a render in progress.
 
 pub(crate) mod call_arguments;
 pub(crate) mod comparison;

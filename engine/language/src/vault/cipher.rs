@@ -1,4 +1,5 @@
-//! Vault's cipher AES256: keys by PBKDF2, text by AES in counter mode, and an HMAC over what is encrypted.
+//! Ansible Vault's AES256 cipher: PBKDF2 key derivation, AES in counter mode, and an HMAC of the
+//! ciphertext.
 
 use aes::Aes256;
 use aes::cipher::{KeyIvInit, StreamCipher};
@@ -10,31 +11,31 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::num::NonZeroU32;
 
-const ROUNDS: NonZeroU32 = NonZeroU32::new(10_000).expect("more than none");
-const BLOCK: usize = 16;
+const PBKDF2_ROUNDS: NonZeroU32 = NonZeroU32::new(10_000).expect("more than none");
+const BLOCK_BYTES: usize = 16;
 
-/// Why a text does not open.
+/// Why decryption failed.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Refused {
-    /// The password does not fit, or the text was changed.
+    /// The password is wrong, or the ciphertext was modified.
     Password,
-    /// What it decrypts to does not end as it must.
+    /// The plaintext has invalid padding.
     Padding,
 }
 
 struct Keys {
     cipher: [u8; 32],
     digest: [u8; 64],
-    start: [u8; BLOCK],
+    start: [u8; BLOCK_BYTES],
 }
 
 impl Keys {
     fn new(password: &[u8], salt: &[u8]) -> Keys {
         let mut derived = [0; 80];
-        pbkdf2::derive(PBKDF2_HMAC_SHA256, ROUNDS, salt, password, &mut derived);
-        let mut keys = Keys { cipher: [0; 32], digest: [0; 64], start: [0; BLOCK] };
+        pbkdf2::derive(PBKDF2_HMAC_SHA256, PBKDF2_ROUNDS, salt, password, &mut derived);
+        let mut keys = Keys { cipher: [0; 32], digest: [0; 64], start: [0; BLOCK_BYTES] };
         keys.cipher.copy_from_slice(&derived[..32]);
-        // HMAC fills its key up with zeros.
+        // HMAC pads its key with zeros.
         keys.digest[..32].copy_from_slice(&derived[32..64]);
         keys.start.copy_from_slice(&derived[64..]);
         keys
@@ -60,8 +61,8 @@ pub(super) fn salt() -> io::Result<[u8; 32]> {
 /// Returns the encrypted bytes and their HMAC.
 pub(super) fn encrypt(plain: &[u8], password: &[u8], salt: &[u8]) -> (Vec<u8>, Vec<u8>) {
     let keys = Keys::new(password, salt);
-    // PKCS #7: as many bytes as are missing to a whole block, each saying how many.
-    let missing = BLOCK - plain.len() % BLOCK;
+    // PKCS #7: pad to a whole block, with each padding byte equal to the padding length.
+    let missing = BLOCK_BYTES - plain.len() % BLOCK_BYTES;
     let mut text = plain.to_vec();
     text.resize(plain.len() + missing, missing as u8);
     keys.apply(&mut text);
@@ -76,7 +77,7 @@ pub(super) fn decrypt(text: &[u8], digest: &[u8], password: &[u8], salt: &[u8]) 
     let mut plain = text.to_vec();
     keys.apply(&mut plain);
     let missing = plain.last().copied().map_or(0, usize::from);
-    let length = plain.len().checked_sub(missing).filter(|_| (1..=BLOCK).contains(&missing)).ok_or(Refused::Padding)?;
+    let length = plain.len().checked_sub(missing).filter(|_| (1..=BLOCK_BYTES).contains(&missing)).ok_or(Refused::Padding)?;
     if plain[length..].iter().any(|b| usize::from(*b) != missing) {
         return Err(Refused::Padding);
     }

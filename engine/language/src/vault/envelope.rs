@@ -1,4 +1,4 @@
-//! How an encrypted text is written: a header line, then hexadecimal in lines of 80 columns.
+//! The Ansible Vault text format: a header line, then hexadecimal in 80-column lines.
 
 use super::MARK;
 use crate::diagnostic::Diagnostic;
@@ -6,15 +6,15 @@ use data_encoding::{DecodeKind, HEXLOWER, HEXLOWER_PERMISSIVE};
 use std::fmt;
 use std::str::FromStr;
 
-/// Columns of a line of the body.
+/// The line width of the body.
 const WIDTH: usize = 80;
 
-/// The parts of an encrypted text.
+/// The parts of a vault-encrypted text.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Envelope {
-    /// The vault id; only format 1.2 has one.
+    /// The vault ID. Only format 1.2 has one.
     pub(super) id: Option<String>,
-    /// What the keys are derived with.
+    /// The salt for key derivation.
     pub(super) salt: Vec<u8>,
     /// HMAC of the encrypted bytes.
     pub(super) digest: Vec<u8>,
@@ -22,12 +22,12 @@ pub(super) struct Envelope {
     pub(super) text: Vec<u8>,
 }
 
-/// What keeps a text from being read.
+/// Why an envelope is malformed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub(super) struct Damage(pub(super) &'static str);
 
-/// Returns the error for a text that no password can open.
+/// Returns the error for corrupt ciphertext, which no password can decrypt.
 pub(super) fn damaged(why: Damage) -> Diagnostic {
     Diagnostic::input("this encrypted text is damaged").label(why.0).hint("take it from a copy, or encrypt it again")
 }

@@ -1,4 +1,4 @@
-//! The strings behind the filters `register_secret` and `mask_secrets`.
+//! The secrets that the `register_secret` and `mask_secrets` filters use.
 
 use super::{Vault, locked};
 use modules::value::Value;
@@ -21,7 +21,7 @@ impl Masking {
 }
 
 impl Vault {
-    /// Makes a string secret wherever it occurs from now on.
+    /// Marks a string as secret wherever it occurs from now on.
     pub(crate) fn register(&self, secret: &str) {
         self.remember(secret.into());
         locked(&self.masking).registered.insert(secret.into());
@@ -34,10 +34,11 @@ impl Vault {
     /// Marks the strings in a value that contain a registered secret as secret.
     pub(crate) fn mark_registered(&self, value: Value) -> Value {
         let registered = self.registered();
-        if registered.is_empty() { value } else { marked(&value, &registered) }
+        if registered.is_empty() { value } else { mark_secrets(&value, &registered) }
     }
 
-    /// Replaces the known secrets and vault passwords in a text, also in their JSON form. Adjacent secrets share one placeholder.
+    /// Replaces the known secrets and vault passwords in a string, including their JSON-escaped
+    /// forms. Adjacent secrets share one placeholder.
     pub(crate) fn mask(&self, text: &str, placeholder: &str) -> String {
         let passwords = self.secrets.iter().map(|secret| String::from_utf8_lossy(&secret.password).into());
         let secrets: Vec<Arc<str>> = locked(&self.masking).known.iter().cloned().chain(passwords).collect();
@@ -64,7 +65,7 @@ fn forms(secret: &str) -> BTreeSet<String> {
     BTreeSet::from([secret.into(), json.into(), json.encode_utf16().map(escape).collect()])
 }
 
-/// Returns the parts of a text that consist of occurrences of a secret, which may overlap.
+/// Returns the ranges covered by occurrences of a secret, which may overlap.
 fn occurrences(text: &str, secret: &str) -> Vec<Range<usize>> {
     let step = secret.chars().next().map_or(1, char::len_utf8);
     let (mut spans, mut from) = (Vec::<Range<usize>>::new(), 0);
@@ -78,11 +79,11 @@ fn occurrences(text: &str, secret: &str) -> Vec<Range<usize>> {
     spans
 }
 
-fn marked(value: &Value, secrets: &[Arc<str>]) -> Value {
+fn mark_secrets(value: &Value, secrets: &[Arc<str>]) -> Value {
     match value {
         Value::Str(text) if secrets.iter().any(|secret| text.contains(&**secret)) => value.clone().into_secret(),
-        Value::List(items) => Value::list(items.iter().map(|item| marked(item, secrets))),
-        Value::Map(map) => Value::Map(Arc::new(map.iter().map(|(key, item)| (key.clone(), marked(item, secrets))).collect())),
+        Value::List(items) => Value::list(items.iter().map(|item| mark_secrets(item, secrets))),
+        Value::Map(map) => Value::Map(Arc::new(map.iter().map(|(key, item)| (key.clone(), mark_secrets(item, secrets))).collect())),
         other => other.clone(),
     }
 }

@@ -1,4 +1,4 @@
-//! Where passwords come from: files, scripts and questions.
+//! Vault password sources: files, scripts and prompts.
 
 use super::{DEFAULT_ID, Secret, Vault};
 use crate::diagnostic::{Diagnostic, Kind, Result};
@@ -6,27 +6,27 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Asks the user for a password, with these words.
+/// Prompts the user for a password with this text.
 pub type Ask<'a> = &'a dyn Fn(&str) -> Result<String>;
 
-/// A password that is to be had: its vault id, and where it comes from.
+/// A password to obtain: its vault ID and its source.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wanted {
-    /// The vault id.
+    /// The vault ID.
     pub id: String,
-    /// `prompt`, or a file: text, or a program that prints the password.
+    /// `prompt`, or the path of a password file or of a script that prints the password.
     pub source: String,
 }
 
 impl Wanted {
-    /// Reads `[ID@]SOURCE`.
+    /// Parses `[ID@]SOURCE`.
     pub fn parse(written: &str) -> Wanted {
         let (id, source) = written.split_once('@').unwrap_or((DEFAULT_ID, written));
         let id = if id.is_empty() { DEFAULT_ID } else { id };
         Wanted { id: id.to_owned(), source: source.to_owned() }
     }
 
-    /// Returns a password source for the default vault id.
+    /// Returns a password source for the default vault ID.
     pub fn unnamed(source: impl Into<String>) -> Wanted {
         Wanted { id: DEFAULT_ID.to_owned(), source: source.into() }
     }
@@ -54,11 +54,11 @@ impl Wanted {
     }
 }
 
-/// Obtains each wanted password, and returns them with warnings for those that failed: users keep ids in their configuration whose
-/// passwords not everybody has.
+/// Obtains each password, and returns them with warnings for those that failed. A single failure is
+/// not fatal, because configurations often list IDs whose passwords not every user has.
 ///
 /// # Errors
-/// When none could be had.
+/// No password could be obtained.
 pub fn collect(wanted: &[Wanted], ask: Ask<'_>) -> Result<(Vec<Secret>, Vec<Diagnostic>), Vec<Diagnostic>> {
     let (mut secrets, mut missing) = (Vec::new(), Vec::new());
     for one in wanted {
@@ -70,7 +70,7 @@ pub fn collect(wanted: &[Wanted], ask: Ask<'_>) -> Result<(Vec<Secret>, Vec<Diag
     if secrets.is_empty() && !missing.is_empty() { Err(missing) } else { Ok((secrets, missing)) }
 }
 
-/// Replaces a leading `~/` by the home folder.
+/// Expands a leading `~/` to the home directory.
 fn expand_home(path: &str) -> PathBuf {
     match (path.strip_prefix("~/"), std::env::var_os("HOME")) {
         (Some(rest), Some(home)) => Path::new(&home).join(rest),
@@ -92,10 +92,11 @@ fn from_file(path: &Path, id: &str, known: &[Secret]) -> Result<Vec<u8>> {
     Ok(plain.as_deref().unwrap_or(&bytes).trim_ascii().to_vec())
 }
 
-/// Runs a password script and returns its stdout without trailing line ends. One whose name ends in `-client` is passed `--vault-id`.
+/// Runs a password script and returns its stdout without trailing newlines. A script whose name
+/// ends in `-client` is passed `--vault-id`.
 fn from_script(path: &Path, id: &str) -> Result<Vec<u8>> {
     let client = path.file_stem().is_some_and(|name| name.to_string_lossy().ends_with("-client"));
-    // Without a slash the system would search the name in $PATH.
+    // A name without a slash would be searched for in `$PATH`.
     let program = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let mut command = Command::new(program);
     if client {

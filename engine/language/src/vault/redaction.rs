@@ -1,25 +1,26 @@
-//! Covers secret texts in what is said to people.
+//! Redacts secrets in user-facing output.
 
 use super::Vault;
 use crate::diagnostic::Diagnostic;
 use modules::value::{Value, python_quoted};
 
-/// What stands where a secret stood.
+/// The placeholder for a redacted secret.
 pub const REDACTED: &str = "(sensitive)";
-/// Shorter texts are covered only where they are a whole value: within others they would be found by chance.
-const SHORTEST: usize = 4;
-/// Shorter lines of a secret text are not looked for one by one.
-const SHORTEST_LINE: usize = 8;
+/// Shorter secrets are redacted only if they are a whole value, because they would match inside
+/// other strings by chance.
+const MIN_SECRET_BYTES: usize = 4;
+/// Shorter lines of a multi-line secret are not searched for individually.
+const MIN_LINE_BYTES: usize = 8;
 
-/// Some secret texts, and the forms in which messages quote them.
+/// A set of secrets, including the escaped forms in which messages may quote them.
 #[derive(Debug, Default)]
 pub struct Redaction {
     texts: Vec<String>,
 }
 
 impl Redaction {
-    /// Collects the secrets in these values, their longer lines, the decrypted texts that they are made of, and the
-    /// secrets that playbooks have registered.
+    /// Collects the secrets in these values, their longer lines, the decrypted strings that they
+    /// contain, and the secrets that playbooks have registered.
     pub fn of<'a>(values: impl IntoIterator<Item = &'a Value>, vault: &Vault) -> Redaction {
         let mut texts = Vec::new();
         for value in values {
@@ -29,22 +30,23 @@ impl Redaction {
         texts.extend(parts);
         texts.extend(vault.registered().iter().map(ToString::to_string));
         let lines: Vec<String> =
-            texts.iter().flat_map(|t| t.lines()).map(str::trim).filter(|l| l.len() >= SHORTEST_LINE).map(str::to_owned).collect();
+            texts.iter().flat_map(|t| t.lines()).map(str::trim).filter(|l| l.len() >= MIN_LINE_BYTES).map(str::to_owned).collect();
         texts.extend(lines);
         let quoted: Vec<String> = texts.iter().flat_map(|text| quoted(text)).collect();
         texts.extend(quoted);
-        // What contains another goes first, so that no rest of it stays.
+        // Longest first, so that a secret that contains another is redacted completely.
         texts.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
         texts.dedup();
         Redaction { texts }
     }
 
-    /// Returns this redaction extended by the texts of `others` that have at least `SHORTEST_LINE` bytes; `None` if that adds nothing.
+    /// Returns this redaction plus the secrets in `others` that have at least `MIN_LINE_BYTES`
+    /// bytes; `None` if that adds nothing.
     pub fn with_long(&self, others: &Redaction) -> Option<Redaction> {
-        self.with_texts(others, SHORTEST_LINE)
+        self.with_texts(others, MIN_LINE_BYTES)
     }
 
-    /// Returns this redaction extended by all texts of `others`; `None` if that adds nothing.
+    /// Returns this redaction plus all secrets in `others`; `None` if that adds nothing.
     pub fn with_all(&self, others: &Redaction) -> Option<Redaction> {
         self.with_texts(others, 0)
     }
@@ -59,27 +61,27 @@ impl Redaction {
         Some(Redaction { texts })
     }
 
-    /// Returns the secret texts, longest first.
+    /// Returns the secrets, longest first.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         self.texts.iter().map(String::as_str)
     }
 
-    /// Returns true if there is nothing to cover.
+    /// Returns true if there is nothing to redact.
     pub fn is_empty(&self) -> bool {
         self.texts.is_empty()
     }
 
-    /// Returns true if a text repeats a secret.
+    /// Returns true if a string contains a secret.
     pub fn repeats(&self, text: &str) -> bool {
-        self.texts.iter().any(|t| if t.len() < SHORTEST { t.as_str() == text } else { text.contains(t.as_str()) })
+        self.texts.iter().any(|t| if t.len() < MIN_SECRET_BYTES { t.as_str() == text } else { text.contains(t.as_str()) })
     }
 
-    /// Replaces each secret in a text by `REDACTED`, except those shorter than `SHORTEST`.
+    /// Replaces each secret in a string with `REDACTED`, except those shorter than `MIN_SECRET_BYTES`.
     pub fn text(&self, text: &str) -> String {
-        self.texts.iter().filter(|t| t.len() >= SHORTEST).fold(text.to_owned(), |text, secret| text.replace(secret.as_str(), REDACTED))
+        self.texts.iter().filter(|t| t.len() >= MIN_SECRET_BYTES).fold(text.to_owned(), |text, secret| text.replace(secret.as_str(), REDACTED))
     }
 
-    /// Redacts the secrets from all texts of a diagnostic.
+    /// Redacts secrets in all messages of a diagnostic.
     pub fn diagnostic(&self, error: Diagnostic) -> Diagnostic {
         if self.is_empty() {
             return error;
@@ -97,7 +99,8 @@ impl Redaction {
     }
 }
 
-/// Returns the escaped forms of a text in Rust, Python, JSON and shell quoting, where they differ from it.
+/// Returns the Rust, Python, JSON and shell escaped forms of a string that differ from the
+/// original.
 fn quoted(text: &str) -> impl Iterator<Item = String> {
     let between = |quoted: String| quoted[1..quoted.len() - 1].to_owned();
     let json = serde_json::Value::from(text).to_string();
@@ -106,7 +109,8 @@ fn quoted(text: &str) -> impl Iterator<Item = String> {
     forms.into_iter().filter(move |form| *form != text)
 }
 
-/// Appends the strings and numbers inside secret values to `texts`; `within` is true below a secret.
+/// Appends the strings and numbers inside secret values to `texts`. `within` is true inside a
+/// secret.
 fn collect(value: &Value, within: bool, texts: &mut Vec<String>) {
     match value {
         Value::Secret(inner) => collect(inner, true, texts),

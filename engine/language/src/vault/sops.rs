@@ -1,4 +1,4 @@
-//! Files that SOPS has encrypted, as texts without their encryption.
+//! Decrypts SOPS-encrypted files.
 
 use crate::diagnostic::{Diagnostic, Result};
 use crate::source::{Place, Source};
@@ -7,14 +7,14 @@ use services::sops::{metadata, opened};
 use services::{Environment, Failure};
 use std::path::Path;
 
-/// What a file is, or should be.
+/// A SOPS input or output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Format {
     /// YAML.
     Yaml,
     /// JSON.
     Json,
-    /// Anything, which stands in JSON while it is encrypted.
+    /// Arbitrary data, which is wrapped in JSON while encrypted.
     Binary,
 }
 
@@ -39,7 +39,7 @@ impl Format {
     }
 }
 
-/// Returns true if a text looks encrypted by SOPS, by a quick search; only parsing it tells for sure.
+/// Quickly checks whether text looks SOPS-encrypted. Only parsing can confirm it.
 pub(super) fn may_be_sealed(text: &str) -> bool {
     text.contains("ENC[AES256_GCM,") && text.contains("sops")
 }
@@ -55,7 +55,7 @@ pub(super) fn variables(source: &Source) -> Result<Option<Source>> {
         let error = failure.notes.into_iter().fold(error, Diagnostic::note);
         Box::new(failure.hint.into_iter().fold(error, Diagnostic::hint))
     })?;
-    // JSON is YAML, too.
+    // JSON is valid YAML.
     Ok(Some(Source::secret(source.path(), plain.revealed().to_json().to_string())))
 }
 

@@ -1,8 +1,8 @@
-//! Envelopes against what ansible-vault wrote, and what is wrong with damaged ones.
+//! Tests against ciphertext from ansible-vault, and of the errors for corrupt ciphertext.
 
 use super::*;
 
-/// Made by ansible-vault 2.19.14 with the password `geheim`: `hello secret\n`.
+/// `hello secret\n`, encrypted by ansible-vault 2.19.14 with the password `geheim`.
 const PLAIN_ID: &str = "$ANSIBLE_VAULT;1.1;AES256
 34366135356530366238643334613763396162313638616361376534363334636661616131393164
 3032316462626238653164356338303437653531353937350a633566353766373936353563303161
@@ -10,7 +10,7 @@ const PLAIN_ID: &str = "$ANSIBLE_VAULT;1.1;AES256
 6139666363383236390a653061306330343065396162613534383062313565393037306535626464
 3738
 ";
-/// The same with `anders`, for the vault id `prod`.
+/// The same plaintext, encrypted with the password `anders` for the vault ID `prod`.
 const PROD: &str = "$ANSIBLE_VAULT;1.2;AES256;prod
 31326139336332386639303834333234646432343432626461386435393531313831343735393163
 3737363437323666663365663832316264633362343539310a373632333061623534326439343631
@@ -18,7 +18,7 @@ const PROD: &str = "$ANSIBLE_VAULT;1.2;AES256;prod
 3734393965356334310a656136646136306366366366366365326533643862626132663061633766
 6237
 ";
-/// Nothing at all, with `geheim`.
+/// An empty plaintext, encrypted with the password `geheim`.
 const EMPTY: &str = "$ANSIBLE_VAULT;1.1;AES256
 30613363666463623433626630643537333862396135313664396632373034303435633830336231
 3036633932346139616561616431393835353832366136310a353662323261636333323533646463
@@ -40,12 +40,12 @@ fn opens_what_ansible_vault_made() {
     let vault = Vault::new(vec![secret("default", "geheim"), secret("prod", "anders")]);
     for (text, plain) in [(PLAIN_ID, "hello secret\n"), (PROD, "hello secret\n"), (EMPTY, "")] {
         assert_eq!(&*vault.text(text, &nowhere()).unwrap(), plain);
-        // As it stands in YAML, indented or with other line ends.
+        // In YAML, the ciphertext may be indented or have other line endings.
         assert_eq!(&*vault.text(&text.replace('\n', "\r\n  "), &nowhere()).unwrap(), plain);
     }
     assert_eq!(vault.within("say hello secret\n!").len(), 1);
     assert_eq!(Vault::id_of(PROD).as_deref(), Some("prod"));
-    // A password for another id opens it as well.
+    // A password given for another vault ID also decrypts it.
     assert!(Vault::new(vec![secret("x", "anders")]).open(PROD, &nowhere()).is_ok());
     assert!(Vault::new(vec![secret("x", "anders")]).only_own(true).open(PROD, &nowhere()).is_err(), "another id's");
     assert!(Vault::new(vec![secret("prod", "anders")]).only_own(true).open(PROD, &nowhere()).is_ok());

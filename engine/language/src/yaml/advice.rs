@@ -1,11 +1,11 @@
-//! What is said about YAML that cannot be read, with the advice that fits the line.
+//! Diagnostics for invalid YAML, with hints based on the offending line.
 
 use crate::diagnostic::Diagnostic;
 use crate::source::{Place, Source};
 use crate::yaml::Node;
 use libyaml_safer::{Error, Mark};
 
-/// Returns the error for a vault-encrypted text that is parsed as YAML without being decrypted.
+/// Returns the error for vault-encrypted text that is parsed as YAML without being decrypted.
 pub(super) fn encrypted(source: &Source) -> Diagnostic {
     let place = Place { source: source.clone(), line: 1, column: 1, length: 14 };
     Diagnostic::input("an encrypted text cannot be read as YAML here").at(&place).hint("decrypt it first: `engine vault decrypt`")
@@ -30,7 +30,7 @@ pub(super) fn broken(source: &Source, error: &Error) -> Diagnostic {
     }
 }
 
-/// Returns where a person would look: at the start of what never ended, not at the end of the file.
+/// For an unterminated construct, returns its start, which is more useful than the end of the file.
 fn better_mark(error: &Error) -> Option<Mark> {
     let start_tells = matches!(error.problem(), "could not find expected ':'" | "found unexpected end of stream")
         || error.context() == Some("while scanning an alias");
@@ -41,7 +41,7 @@ fn better_mark(error: &Error) -> Option<Mark> {
 fn at(source: &Source, mark: Mark) -> Place {
     let clamp = |n: u64| u32::try_from(n + 1).unwrap_or(u32::MAX);
     let (mut line, mut column) = (clamp(mark.line), clamp(mark.column));
-    // At the end of the file the parser stands on a line that is not there.
+    // At the end of the file, the parser points at a line that does not exist.
     if source.line(line).is_none() {
         let last = source.text().lines().count();
         line = u32::try_from(last).unwrap_or(u32::MAX).max(1);
@@ -50,7 +50,7 @@ fn at(source: &Source, mark: Mark) -> Place {
     Place { source: source.clone(), line, column, length: 0 }
 }
 
-/// Rewords the parser's problem text in plainer terms, where there are some.
+/// Rewords common parser errors in plainer terms.
 fn summary(problem: &str) -> String {
     match problem {
         "mapping values are not allowed in this context" => "a `key: value` pair cannot start here".into(),
@@ -106,7 +106,7 @@ fn advice(error: &Error, line: &str, above: &str) -> Option<String> {
     })
 }
 
-/// Advises quotes for `key: {{ x }}`, since YAML reads `{` as the start of a dictionary.
+/// Suggests quoting `key: {{ x }}`, since YAML reads `{` as the start of a dictionary.
 fn template_advice(line: &str) -> Option<String> {
     let (_, value) = line.split_once(": ").or_else(|| line.split_once("- "))?;
     let value = value.trim();

@@ -1,4 +1,5 @@
-//! Puts parser events together into nodes: anchors, merge keys, tags, duplicate keys, and limits against bombs.
+//! Builds nodes from parser events. Handles anchors, merge keys, tags and duplicate keys, and
+//! enforces limits against YAML bombs.
 
 use super::advice;
 use super::scalars::resolve;
@@ -11,12 +12,12 @@ use protocol::byte_text;
 use std::borrow::Cow;
 use std::collections::HashMap;
 
-/// Nodes a file may have once its aliases are written out.
+/// Maximum number of nodes in a file, with aliases expanded.
 const NODE_LIMIT: u64 = 2_000_000;
-/// Lists and dictionaries within each other, aliases written out.
+/// Maximum nesting depth of lists and dictionaries, with aliases expanded.
 pub(super) const DEPTH_LIMIT: usize = 200;
 
-/// A node with the size and height that it has once its aliases are written out.
+/// A node, with its size and height after aliases are expanded.
 #[derive(Clone)]
 struct Built {
     node: Node,
@@ -24,7 +25,7 @@ struct Built {
     height: usize,
 }
 
-/// What an anchor names.
+/// The node that an anchor refers to.
 enum Anchored {
     /// A node still being read: an alias to it would make it contain itself.
     Open,
@@ -38,18 +39,18 @@ struct Composer<'a, 'r, 'b> {
     warnings: Vec<Diagnostic>,
     depth: usize,
     size: u64,
-    /// How many lines there are, if the last one has no end of its own.
+    /// The number of lines, if the last line has no newline.
     last_line: Option<u64>,
 }
 
-/// Returns all documents of a text.
+/// Parses all documents in a source.
 pub(super) fn compose(source: &Source) -> Result<Documents> {
     if source.text().starts_with("$ANSIBLE_VAULT;") {
         return Err(Box::new(advice::encrypted(source)));
     }
     let text = super::json::with_whole_characters(source.text());
     let complete = text.is_empty() || text.ends_with('\n');
-    // The parser panics on a block scalar that ends the file without a line end.
+    // The parser panics if a file ends in a block scalar without a newline.
     let text = if complete { text } else { Cow::Owned(format!("{text}\n")) };
     let mut bytes = text.as_bytes();
     super::tags::check(source, &text)?;
@@ -187,7 +188,7 @@ impl Composer<'_, '_, '_> {
             items.push(item.node);
         }
         let node = Node::new(place.clone(), Data::List(items));
-        Ok(Built { node: tagged(node, tag, &["seq", "omap", "pairs"], &place)?, size, height: height + 1 })
+        Ok(Built { node: apply_tag(node, tag, &["seq", "omap", "pairs"], &place)?, size, height: height + 1 })
     }
 
     fn map(&mut self, place: Place, tag: Option<&str>) -> Result<Built> {
@@ -209,17 +210,18 @@ impl Composer<'_, '_, '_> {
                 own.push((key.node, value.node));
             }
         }
-        // What is merged in stands in this dictionary a second time.
+        // Merged pairs are copied into this dictionary, so they count again.
         self.grow(merged.len() as u64, &place)?;
         let node = Node::new(place.clone(), Data::Map(self.pairs(merged, own)?));
         if tag.and_then(core) == Some("set") {
             let keys = node.as_map().unwrap_or_default().iter().map(|(k, _)| k.clone()).collect();
             return Ok(Built { node: Node::new(place, Data::List(keys)), size, height: height + 1 });
         }
-        Ok(Built { node: tagged(node, tag, &["map"], &place)?, size, height: height + 1 })
+        Ok(Built { node: apply_tag(node, tag, &["map"], &place)?, size, height: height + 1 })
     }
 
-    /// Puts merged pairs before the dictionary's own. Of equal keys the last value is kept, in the place of the first.
+    /// Puts merged pairs before the dictionary's own. For equal keys, the last value is kept at the
+    /// position of the first.
     fn pairs(&mut self, merged: Vec<(Node, Node)>, own: Vec<(Node, Node)>) -> Result<Vec<(Node, Node)>> {
         let mut pairs: IndexMap<String, (Node, Node)> = IndexMap::with_capacity(merged.len() + own.len());
         for (key, value) in merged {
@@ -244,13 +246,13 @@ fn clamp(number: u64) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
-/// Returns the name of a tag of YAML's own: `str` of `!!str`.
+/// Returns the name of a standard YAML tag: `str` for `!!str`.
 fn core(tag: &str) -> Option<&str> {
     tag.strip_prefix("tag:yaml.org,2002:").or_else(|| tag.strip_prefix("!!"))
 }
 
 /// Applies the tag of a list or dictionary.
-fn tagged(node: Node, tag: Option<&str>, allowed: &[&str], place: &Place) -> Result<Node> {
+fn apply_tag(node: Node, tag: Option<&str>, allowed: &[&str], place: &Place) -> Result<Node> {
     match tag {
         None | Some("!") => Ok(node),
         Some("!unsafe") => Ok(Node::new(place.clone(), Data::Unsafe(node))),
@@ -269,7 +271,7 @@ fn scalar(place: Place, tag: Option<&str>, text: String, style: ScalarStyle) -> 
         Some(tag) => match core(tag) {
             Some("str") => Data::Str(text.into()),
             Some("binary") => Data::Str(binary(&text, &place)?.into()),
-            Some(kind @ ("int" | "float" | "bool" | "null" | "timestamp")) => converted(kind, &text, &place)?,
+            Some(kind @ ("int" | "float" | "bool" | "null" | "timestamp")) => parse_tagged_scalar(kind, &text, &place)?,
             _ => return Err(Box::new(advice::unknown_tag(tag, &place))),
         },
     };
@@ -277,7 +279,7 @@ fn scalar(place: Place, tag: Option<&str>, text: String, style: ScalarStyle) -> 
 }
 
 /// Parses a scalar as the type that its tag names (`!!int`, `!!float`, `!!bool`, `!!null`, `!!timestamp`); fails if it is not one.
-fn converted(kind: &str, text: &str, place: &Place) -> Result<Data> {
+fn parse_tagged_scalar(kind: &str, text: &str, place: &Place) -> Result<Data> {
     match (kind, resolve(text)) {
         ("int", data @ Data::Int(_)) | ("float", data @ Data::Float(_)) | ("bool", data @ Data::Bool(_)) | ("null", data @ Data::Null) => {
             Ok(data)
@@ -300,7 +302,8 @@ fn binary(text: &str, place: &Place) -> Result<String> {
     Ok(byte_text::lossless(&bytes))
 }
 
-/// Puts what `<<: value` brings in before what is there: later pairs win, and of all merged dictionaries the first does.
+/// Prepends the pairs from `<<: value`. Later pairs take precedence, so the first merged dictionary
+/// wins.
 fn merge(value: &Node, into: &mut Vec<(Node, Node)>) -> Result<()> {
     let refuse = |node: &Node| {
         Box::new(
@@ -323,7 +326,7 @@ fn merge(value: &Node, into: &mut Vec<(Node, Node)>) -> Result<()> {
     Ok(())
 }
 
-/// Returns what makes two keys the same one; as in Python `1`, `1.0` and `true` are.
+/// Returns the identity used to compare keys. As in Python, `1`, `1.0` and `true` are the same key.
 fn identity(key: &Node) -> Result<String> {
     Ok(match key.data() {
         Data::Null => "null".into(),

@@ -1,13 +1,15 @@
-//! JSON where it is not YAML: characters beyond U+FFFF are escaped there as two halves, which YAML 1.1 does not know.
+//! Handles a difference between JSON and YAML: JSON escapes characters beyond U+FFFF as surrogate
+//! pairs, which YAML 1.1 does not support.
 
 use serde::de::IgnoredAny;
 use std::borrow::Cow;
 
-/// Rewrites the UTF-16 surrogate pair escapes of a JSON text as YAML's `\U…` escapes; other texts stay as they are. Python's `json.dumps`
-/// writes all emoji so (RFC 8259, section 7).
+/// Rewrites the UTF-16 surrogate pair escapes in JSON as YAML's `\U…` escapes. Other text is
+/// unchanged. Python's `json.dumps` writes all emoji this way (RFC 8259, section 7).
 pub(super) fn with_whole_characters(text: &str) -> Cow<'_, str> {
     let has_halves = text.contains("\\ud") || text.contains("\\uD");
-    // In YAML's block scalars and plain texts a backslash stands for itself, so that only JSON as a whole can be changed.
+    // Backslashes are literal in YAML block and plain scalars, so only text that is entirely JSON
+    // can be rewritten.
     if !has_halves || !text.trim_start().starts_with(['{', '[']) || serde_json::from_str::<IgnoredAny>(text).is_err() {
         return Cow::Borrowed(text);
     }
@@ -15,7 +17,7 @@ pub(super) fn with_whole_characters(text: &str) -> Cow<'_, str> {
     while let Some(at) = rest.find('\\') {
         let (before, escape) = rest.split_at(at);
         out.push_str(before);
-        let taken = match whole(escape) {
+        let taken = match decode_surrogate_pair(escape) {
             Some(character) => {
                 out.push_str(&format!("\\U{:08X}", u32::from(character)));
                 12
@@ -31,8 +33,8 @@ pub(super) fn with_whole_characters(text: &str) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// Returns the character that `\uD83D\uDE00` at the start of a text stands for.
-fn whole(text: &str) -> Option<char> {
+/// Decodes a surrogate pair escape such as `\uD83D\uDE00` at the start of the text.
+fn decode_surrogate_pair(text: &str) -> Option<char> {
     let half = |from: usize| u16::from_str_radix(text.get(from..from + 4)?, 16).ok();
     let units = [half(2).filter(|_| text.starts_with("\\u"))?, half(8).filter(|_| text[6..].starts_with("\\u"))?];
     let character = char::decode_utf16(units).next()?.ok()?;

@@ -1,4 +1,5 @@
-//! What plain YAML 1.1 scalars mean: the rules of <https://yaml.org/type/> as PyYAML applies them.
+//! Resolves plain YAML 1.1 scalars using the rules of <https://yaml.org/type/>, as PyYAML applies
+//! them.
 
 use crate::yaml::Data;
 use regex::Regex;
@@ -12,22 +13,23 @@ pub(super) fn resolve(text: &str) -> Data {
         "no" | "No" | "NO" | "false" | "False" | "FALSE" | "off" | "Off" | "OFF" => return Data::Bool(false),
         _ => {}
     }
-    // Most scalars are words. To compile a pattern takes longer than to read a small playbook, so it waits for what may be meant by it.
+    // Most scalars are words. Compiling a regex takes longer than parsing a small playbook, so do
+    // it only for a plausible match.
     if !matches!(text.as_bytes().first(), Some(b'0'..=b'9' | b'+' | b'-' | b'.')) {
         return Data::Str(text.into());
     }
     let is_exact = || {
         let may_be_moment = text.as_bytes().get(4) == Some(&b'-');
-        may_be_moment && matches(&MOMENT, text) || text.len() > MOST_DIGITS && matches(&WHOLE, text)
+        may_be_moment && matches(&TIMESTAMP, text) || text.len() > MAX_SAFE_INTEGER_CHARS && matches(&INTEGER, text)
     };
-    let number = whole(text).map(Data::Int).or_else(|| real(text).map(Data::Float));
+    let number = parse_integer(text).map(Data::Int).or_else(|| parse_float(text).map(Data::Float));
     number.unwrap_or_else(|| if is_exact() { Data::Exact(text.into()) } else { Data::Str(text.into()) })
 }
 
-/// Every whole number with so many letters fits into 64 bits.
-const MOST_DIGITS: usize = 16;
+/// Any integer literal with at most this many characters fits in 64 bits.
+const MAX_SAFE_INTEGER_CHARS: usize = 16;
 
-static MOMENT: LazyLock<Option<Regex>> = LazyLock::new(|| {
+static TIMESTAMP: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(concat!(
         r"^[0-9]{4}-(?:[0-9]{2}-[0-9]{2}|[0-9]{1,2}-[0-9]{1,2}(?:[Tt]|[ \t]+)[0-9]{1,2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]*)?",
         r"(?:[ \t]*(?:Z|[-+][0-9]{1,2}(?::[0-9]{2})?))?)$"
@@ -35,11 +37,11 @@ static MOMENT: LazyLock<Option<Regex>> = LazyLock::new(|| {
     .ok()
 });
 
-static WHOLE: LazyLock<Option<Regex>> = LazyLock::new(|| {
+static INTEGER: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r"^(?:[-+]?0b[0-1_]+|[-+]?0[0-7_]+|[-+]?(?:0|[1-9][0-9_]*)|[-+]?0x[0-9a-fA-F_]+|[-+]?[1-9][0-9_]*(?::[0-5]?[0-9])+)$").ok()
 });
 
-static REAL: LazyLock<Option<Regex>> = LazyLock::new(|| {
+static FLOAT: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(concat!(
         r"^(?:[-+]?[0-9][0-9_]*\.[0-9_]*(?:[eE][-+][0-9]+)?|\.[0-9][0-9_]*(?:[eE][-+][0-9]+)?",
         r"|[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+\.[0-9_]*|[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN))$"
@@ -51,9 +53,9 @@ fn matches(pattern: &LazyLock<Option<Regex>>, text: &str) -> bool {
     pattern.as_ref().is_some_and(|p| p.is_match(text))
 }
 
-/// Returns a whole number: decimal, `0b`, `0` octal, `0x`, or sexagesimal `1:30`.
-fn whole(text: &str) -> Option<i64> {
-    if !matches(&WHOLE, text) {
+/// Parses an integer: decimal, `0b`, `0` octal, `0x`, or sexagesimal `1:30`.
+fn parse_integer(text: &str) -> Option<i64> {
+    if !matches(&INTEGER, text) {
         return None;
     }
     let digits = text.replace('_', "");
@@ -70,9 +72,9 @@ fn whole(text: &str) -> Option<i64> {
     i64::try_from(if negative { -number } else { number }).ok()
 }
 
-/// Returns a number with a point: `1.5`, `1.0e+3`, `.inf`, sexagesimal `1:30.5`.
-fn real(text: &str) -> Option<f64> {
-    if !matches(&REAL, text) {
+/// Parses a float: `1.5`, `1.0e+3`, `.inf`, or sexagesimal `1:30.5`.
+fn parse_float(text: &str) -> Option<f64> {
+    if !matches(&FLOAT, text) {
         return None;
     }
     let digits = text.replace('_', "").to_lowercase();

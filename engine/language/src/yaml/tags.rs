@@ -1,4 +1,4 @@
-//! Refuses tags that a comma follows at once (`[!x, y]`), on which the parser panics instead of answering.
+//! Rejects tags that are directly followed by a comma (`[!x, y]`), which make the parser panic.
 
 use crate::diagnostic::{Diagnostic, Result};
 use crate::source::{Place, Source};
@@ -7,17 +7,18 @@ use regex::Regex;
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-/// Text that would be such a tag if it stood outside of quotes, comments and blocks.
+/// Matches text that would be such a tag outside quotes, comments and block scalars.
 static SUSPECT: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"(![^\s,\[\]{}]*),").ok());
 
-/// Rejects a text with a tag that a comma follows directly (`[!x, y]`), on which the parser would panic.
+/// Fails if the text has a tag directly followed by a comma (`[!x, y]`).
 pub(super) fn check(source: &Source, text: &str) -> Result<()> {
-    // Hardly any text has one, and to compile the pattern takes longer than to read a small playbook.
+    // Few files contain `!`, and compiling the regex takes longer than parsing a small playbook.
     if !text.contains('!') {
         return Ok(());
     }
     let Some(suspect) = SUSPECT.as_ref().filter(|suspect| suspect.is_match(text)) else { return Ok(()) };
-    // In a copy without those commas every place stays the same, and a node that starts with a tag there tells.
+    // Replacing those commas with spaces preserves all offsets. A match is a real tag if a tagged
+    // node starts at its offset in the copy.
     let mut copy = text.as_bytes().to_vec();
     let mut suspects = HashMap::new();
     for found in suspect.captures_iter(text).filter_map(|c| c.get(1)) {
@@ -25,8 +26,9 @@ pub(super) fn check(source: &Source, text: &str) -> Result<()> {
         suspects.insert(found.start() as u64, found.as_str());
     }
     match first_tag(&copy, &suspects) {
-        // What ends the copy early need not be wrong in the text, or the parser may look ahead of it and meet such a tag. With a space before
-        // each of those commas it says which.
+        // An error in the copy may not exist in the original, or the parser may look ahead past it
+        // and reach such a tag. Parsing again with a space before each of those commas
+        // distinguishes the two cases.
         Err(()) => match parse_error(suspect.replace_all(text, "$1 ,").as_bytes()) {
             Some(error) => Err(Box::new(super::advice::broken(source, &error))),
             None => Ok(()),
@@ -56,10 +58,11 @@ fn parse_error(text: &[u8]) -> Option<Error> {
     }
 }
 
-/// Returns the first node that starts with a suspected tag, or error there; an anchor may stand before a tag. Offsets are in bytes.
+/// Returns the first node or parser error that starts at a suspected tag. An anchor may precede the
+/// tag. Offsets are in bytes.
 ///
 /// # Errors
-/// The text is broken elsewhere.
+/// The text has a syntax error elsewhere.
 fn first_tag<'a>(text: &[u8], suspects: &HashMap<u64, &'a str>) -> std::result::Result<Option<(Mark, &'a str)>, ()> {
     let mut input = text;
     let mut parser = Parser::new();

@@ -1,4 +1,4 @@
-//! Tests of reading YAML.
+//! Tests for YAML parsing.
 use super::*;
 
 fn read(text: &str) -> Documents {

@@ -19,7 +19,8 @@ pub(crate) struct Layout {
     pub(crate) flow_style: Option<bool>,
     /// The style of all scalars: `"`, `'`, `|` or `>`. `None` means the plainest that is possible.
     pub(crate) scalar_style: Option<char>,
-    /// Whether strings of several lines become literal blocks, even at the cost of their trailing spaces and tabs.
+    /// Whether multi-line strings become literal blocks, even at the cost of their trailing spaces
+    /// and tabs.
     pub(crate) readable_lines: bool,
     pub(crate) explicit_start: bool,
     pub(crate) explicit_end: bool,
@@ -49,18 +50,19 @@ impl Default for Layout {
     }
 }
 
-/// Returns a value in YAML, as Ansible's programs print it: block style, keys sorted.
+/// Serialises a value as YAML, as Ansible's commands print it: block style with sorted keys.
 pub fn to_yaml(value: &Value) -> String {
     Layout::default().text(value)
 }
 
-/// Returns a value in YAML with four blanks a level and lines of any length; `lines` writes texts of several lines line by line.
+/// Serialises a value as YAML with four-space indentation and no line folding. If `lines` is true,
+/// multi-line strings become literal blocks.
 pub fn to_indented_yaml(value: &Value, lines: bool) -> String {
     to_folded_yaml(value, 4, usize::MAX, lines)
 }
 
-/// Returns a value in YAML with so many blanks a level, and lines folded at blanks after `width`; `lines` writes texts of several lines
-/// line by line.
+/// Serialises a value as YAML with `indent` spaces per level, folding lines at spaces after column
+/// `width`. If `lines` is true, multi-line strings become literal blocks.
 pub fn to_folded_yaml(value: &Value, indent: usize, width: usize, lines: bool) -> String {
     let (indent, width) = (indent.try_into().unwrap_or(2), width.try_into().unwrap_or(-1));
     Layout { indent, width, readable_lines: lines, ..Layout::default() }.text(value)
@@ -255,7 +257,7 @@ impl AstralEscapes {
     }
 
     fn hide(&mut self, text: String) -> String {
-        // Characters that stand for bytes must reach the file as those bytes.
+        // Characters that represent raw bytes must be written as those bytes.
         let is_astral = |c: char| c > '\u{ffff}' && byte_text::surrogate(c).is_none();
         if !self.is_enabled || text.is_ascii() {
             return text;
@@ -273,7 +275,7 @@ impl AstralEscapes {
     }
 }
 
-/// Returns true if plain text would be read as another type.
+/// Returns true if the string, written as a plain scalar, would be parsed as another type.
 fn is_other_type(text: &str) -> bool {
     use std::sync::LazyLock;
     static OTHER: LazyLock<Option<regex::Regex>> = LazyLock::new(|| {

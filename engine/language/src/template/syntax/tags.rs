@@ -1,9 +1,11 @@
-//! Tags as Jinja reads them: the line break after `{% raw %}` stays, and blanks of all scripts are blanks.
+//! Adapts tags to Jinja's lexing rules: the line break after `{% raw %}` is kept, and any Unicode
+//! whitespace separates tokens.
 
 use super::literal::length;
 use std::borrow::Cow;
 
-/// Returns a template whose raw blocks keep the line break that they begin with, and whose tags have plain blanks only.
+/// Rewrites a template so that raw blocks keep their leading line break and tags contain only ASCII
+/// whitespace.
 pub(crate) fn as_jinja_reads(template: &str) -> Cow<'_, str> {
     if !template.contains("raw") && !template.contains(is_other_blank) {
         return Cow::Borrowed(template);
@@ -21,7 +23,7 @@ pub(crate) fn as_jinja_reads(template: &str) -> Cow<'_, str> {
         let (piece, after) = inside.split_at(length);
         out.push_str(before);
         match word(piece) {
-            // In a raw block another one is text.
+            // Inside a raw block, another `raw` tag is plain text.
             Some("raw") if !raw => {
                 raw = true;
                 let bare = piece.strip_suffix("%}").filter(|bare| !bare.ends_with('-') && after.starts_with(['\n', '\r']));
@@ -34,7 +36,7 @@ pub(crate) fn as_jinja_reads(template: &str) -> Cow<'_, str> {
                 if text {
                     out.push_str(piece);
                 } else {
-                    plain(piece, &mut out);
+                    push_normalised_tag(piece, &mut out);
                 }
             }
         }
@@ -53,13 +55,13 @@ fn tag(text: &str) -> usize {
     }
 }
 
-/// Returns true for white space outside ASCII.
+/// Returns true for non-ASCII whitespace.
 fn is_other_blank(c: char) -> bool {
     c.is_whitespace() && !c.is_ascii()
 }
 
-/// Appends a tag to `out`, replacing non-ASCII white space outside its string literals by spaces.
-fn plain(tag: &str, out: &mut String) {
+/// Appends a tag to `out`, replacing non-ASCII whitespace outside its string literals with spaces.
+fn push_normalised_tag(tag: &str, out: &mut String) {
     let (mut quote, mut escaped) = (None, false);
     for c in tag.chars() {
         match quote {
@@ -73,7 +75,7 @@ fn plain(tag: &str, out: &mut String) {
     }
 }
 
-/// Returns the first word of a block's tag.
+/// Returns the first word of a block tag.
 fn word(tag: &str) -> Option<&str> {
     let inside = tag.strip_prefix("{%")?.trim_start_matches(['-', '+']).trim_start();
     let end = inside.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(inside.len());

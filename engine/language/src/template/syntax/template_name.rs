@@ -1,33 +1,34 @@
-//! The names of templates in the engine. A name holds the template's own text, so that the engine loads it without any file.
+//! Encodes MiniJinja template names. A name embeds the template's source, so the loader needs no
+//! file.
 
 use super::literal::literal;
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
-/// Starts the name of a template that is its own text.
+/// Prefix of an inline template, followed by its source.
 const TEXT: char = '\u{1}';
-/// Starts the name of a template file: its path, NUL, its text.
+/// Prefix of a template file, followed by its path, NUL and its source.
 const FILE: char = '\u{2}';
-/// Starts the name of a template that is its own text, whose backslashes stand for themselves.
+/// Prefix of an inline template whose backslashes are literal.
 const LITERAL: char = '\u{3}';
-/// Starts the name of a template in whose text unknown values leave gaps; its usual name follows.
+/// Prefix for partial rendering, followed by the normal name.
 const GAPS: char = '\u{4}';
 
-/// Starts the name of a template that is imported without context; its usual name follows.
+/// Prefix for an import without context, followed by the normal name.
 const APART: char = '\u{5}';
 
-/// Names a template by its text.
+/// Returns the name of an inline template.
 pub(crate) fn of_text(text: &str) -> String {
     format!("{TEXT}{text}")
 }
 
-/// Names a template that stands in a playbook, where backslashes in texts stand for themselves.
+/// Returns the name of a playbook template, in which backslashes in string literals are literal.
 pub(crate) fn of_playbook(text: &str) -> String {
     let kind = if text.contains('\\') { LITERAL } else { TEXT };
     format!("{kind}{text}")
 }
 
-/// Names a template file by its path and text.
+/// Returns the name of a template file.
 pub(crate) fn of_file(path: &Path, text: &str) -> String {
     format!("{FILE}{}\0{text}", path.display())
 }
@@ -57,7 +58,7 @@ pub(crate) fn is_file(name: &str) -> bool {
     seeing(name).unwrap_or(name).starts_with(FILE)
 }
 
-/// Returns the text of the template that has this name.
+/// Returns the source of the template with this name.
 pub(crate) fn source_of(name: &str) -> Option<Cow<'_, str>> {
     let name = name.trim_start_matches([GAPS, APART]);
     if let Some(text) = name.strip_prefix(TEXT) {

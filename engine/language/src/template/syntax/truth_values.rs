@@ -1,16 +1,16 @@
-//! Conditions that are neither true nor false, found without evaluating them, and how to write them so that they are.
+//! Statically detects conditions that are not boolean, and suggests how to rewrite them.
 
 use super::rewrite::{short, start};
 use minijinja::machinery::ast::{BinOpKind, CallArg, Const, Expr, Filter, Stmt, UnaryOpKind};
 use minijinja::machinery::parse;
 use minijinja::syntax::SyntaxConfig;
 
-/// The type of a value that is no truth value.
+/// The type of a non-boolean value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// Text.
+    /// A string.
     Text,
-    /// A text that stands for a truth value, such as `yes`.
+    /// A string that represents a boolean, such as `yes`.
     Word,
     /// A number.
     Number,
@@ -21,7 +21,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Its name in messages, with an article.
+    /// Returns the type's name for messages, with an article.
     pub fn with_article(self) -> &'static str {
         match self {
             Kind::Text | Kind::Word => "a text",
@@ -32,36 +32,36 @@ impl Kind {
     }
 }
 
-/// A condition that is refused, always or at times.
+/// A condition that is rejected, always or for some values.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NoTruthValue {
-    /// The part whose value is none.
+    /// The non-boolean part of the condition.
     pub part: String,
-    /// What that is.
+    /// The type of that part.
     pub kind: Kind,
-    /// True if the condition is refused whenever it is evaluated.
+    /// True if the condition is rejected every time it is evaluated.
     pub always: bool,
-    /// The condition as it should be written.
+    /// The suggested replacement for the condition.
     pub mended: String,
 }
 
-/// What is known of a part.
-struct Known {
+/// The inferred type of a part.
+struct InferredType {
     kind: Kind,
-    /// True if this is only so where a variable is not defined.
+    /// True if the type applies only when a variable is undefined.
     by_default: bool,
-    /// True if somebody may give the variable another type.
+    /// True if the variable may be overridden with another type.
     may_differ: bool,
 }
 
-impl Known {
+impl InferredType {
     /// Returns a type that is certain: it neither comes from a `default` nor can be overridden.
-    fn sure(kind: Kind) -> Option<Known> {
-        Some(Known { kind, by_default: false, may_differ: false })
+    fn sure(kind: Kind) -> Option<InferredType> {
+        Some(InferredType { kind, by_default: false, may_differ: false })
     }
 }
 
-const TEXTS: &[&str] = &[
+const STRING_FILTERS: &[&str] = &[
     "string",
     "join",
     "lower",
@@ -86,7 +86,7 @@ const TEXTS: &[&str] = &[
     "realpath",
     "type_debug",
 ];
-const LISTS: &[&str] = &[
+const LIST_FILTERS: &[&str] = &[
     "list",
     "map",
     "select",
@@ -106,14 +106,14 @@ const LISTS: &[&str] = &[
     "subelements",
     "zip",
 ];
-const NUMBERS: &[&str] = &["length", "count", "int", "float", "round", "abs", "wordcount"];
-const DICTIONARIES: &[&str] = &["combine", "items2dict"];
+const NUMBER_FILTERS: &[&str] = &["length", "count", "int", "float", "round", "abs", "wordcount"];
+const DICT_FILTERS: &[&str] = &["combine", "items2dict"];
 
-/// Finds the first part that keeps a condition from being a boolean, and suggests a rewrite; `None` if there is none. `variable` gives the
-/// types of variables as far as they are written somewhere.
+/// Finds the first part that makes a condition non-boolean, and suggests a rewrite; `None` if there
+/// is none. `variable` returns a variable's type, if its definition is known.
 pub(crate) fn missing(condition: &str, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<NoTruthValue> {
     const BEFORE: &str = "{{ ";
-    // Templates within conditions are outdated themselves.
+    // Templates inside conditions are deprecated anyway.
     if super::is_template(condition) || condition.trim().is_empty() {
         return None;
     }
@@ -122,7 +122,7 @@ pub(crate) fn missing(condition: &str, variable: &dyn Fn(&str) -> Option<Kind>) 
     let Stmt::Template(template) = &template else { return None };
     let [Stmt::EmitExpr(condition_itself)] = template.children.as_slice() else { return None };
     let mut parts = Vec::new();
-    values(&condition_itself.expr, &mut parts);
+    collect_result_parts(&condition_itself.expr, &mut parts);
     let wrong: Vec<_> = parts.iter().filter_map(|part| Some((*part, known(part, variable)?))).collect();
     let (first, what) = wrong.first()?;
     let text = |part: &Expr<'_>| source.get(start(part)..part.span().end_offset as usize).unwrap_or_default().to_owned();
@@ -136,26 +136,27 @@ pub(crate) fn missing(condition: &str, variable: &dyn Fn(&str) -> Option<Kind>) 
     Some(NoTruthValue { part, kind, always, mended })
 }
 
-/// Collects the parts of which a condition takes its value: `a and b` gives one of both.
-fn values<'e, 's>(e: &'e Expr<'s>, found: &mut Vec<&'e Expr<'s>>) {
+/// Collects the subexpressions that can become the condition's value. For example, `a and b`
+/// evaluates to one of its operands.
+fn collect_result_parts<'e, 's>(e: &'e Expr<'s>, found: &mut Vec<&'e Expr<'s>>) {
     match e {
         Expr::BinOp(b) if matches!(b.op, BinOpKind::ScAnd | BinOpKind::ScOr) => {
-            values(&b.left, found);
-            values(&b.right, found);
+            collect_result_parts(&b.left, found);
+            collect_result_parts(&b.right, found);
         }
         Expr::IfExpr(i) => {
-            values(&i.true_expr, found);
-            i.false_expr.iter().for_each(|other| values(other, found));
+            collect_result_parts(&i.true_expr, found);
+            i.false_expr.iter().for_each(|other| collect_result_parts(other, found));
         }
         other => found.push(other),
     }
 }
 
 /// Rewrites a non-boolean part as a boolean expression, such as `x | length > 0`.
-fn as_boolean(text: &str, part: &Expr<'_>, known: &Known) -> String {
+fn as_boolean(text: &str, part: &Expr<'_>, known: &InferredType) -> String {
     let text = if matches!(part, Expr::BinOp(_) | Expr::UnaryOp(_)) { format!("({text})") } else { text.to_owned() };
     match known.kind {
-        // Where it is defined it may be of any type.
+        // If the variable is defined, it can have any type.
         _ if known.by_default => format!("{text} is truthy"),
         Kind::Word => format!("{text} | bool"),
         Kind::Number => format!("{text} != 0"),
@@ -174,26 +175,26 @@ fn constant(c: &Const) -> Option<Kind> {
 }
 
 /// Infers the type of an expression; `None` if it may be a boolean or cannot be inferred.
-fn known(e: &Expr<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<Known> {
+fn known(e: &Expr<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<InferredType> {
     match e {
-        Expr::Const(c) => constant(c).and_then(Known::sure),
-        Expr::List(_) | Expr::Tuple(_) => Known::sure(Kind::List),
-        Expr::Map(_) => Known::sure(Kind::Dictionary),
-        Expr::Var(v) => variable(v.id).map(|kind| Known { kind, by_default: false, may_differ: true }),
-        Expr::UnaryOp(u) if matches!(u.op, UnaryOpKind::Neg) => Known::sure(Kind::Number),
+        Expr::Const(c) => constant(c).and_then(InferredType::sure),
+        Expr::List(_) | Expr::Tuple(_) => InferredType::sure(Kind::List),
+        Expr::Map(_) => InferredType::sure(Kind::Dictionary),
+        Expr::Var(v) => variable(v.id).map(|kind| InferredType { kind, by_default: false, may_differ: true }),
+        Expr::UnaryOp(u) if matches!(u.op, UnaryOpKind::Neg) => InferredType::sure(Kind::Number),
         Expr::BinOp(b) => match b.op {
-            BinOpKind::Concat => Known::sure(Kind::Text),
-            BinOpKind::Sub | BinOpKind::Mul | BinOpKind::Div | BinOpKind::FloorDiv | BinOpKind::Pow => Known::sure(Kind::Number),
+            BinOpKind::Concat => InferredType::sure(Kind::Text),
+            BinOpKind::Sub | BinOpKind::Mul | BinOpKind::Div | BinOpKind::FloorDiv | BinOpKind::Pow => InferredType::sure(Kind::Number),
             BinOpKind::Add => known(&b.left, variable).or_else(|| known(&b.right, variable)),
             _ => None,
         },
-        Expr::Filter(f) => filtered(f, variable),
+        Expr::Filter(f) => infer_filter_type(f, variable),
         Expr::GetAttr(g) => result_of_command(g.name),
         Expr::Call(c) => match &c.expr {
             Expr::GetAttr(method) => match method.name {
-                "split" | "splitlines" | "keys" | "values" | "items" => Known::sure(Kind::List),
-                "lower" | "upper" | "strip" | "lstrip" | "rstrip" | "replace" | "join" | "format" => Known::sure(Kind::Text),
-                "find" | "count" | "index" => Known::sure(Kind::Number),
+                "split" | "splitlines" | "keys" | "values" | "items" => InferredType::sure(Kind::List),
+                "lower" | "upper" | "strip" | "lstrip" | "rstrip" | "replace" | "join" | "format" => InferredType::sure(Kind::Text),
+                "find" | "count" | "index" => InferredType::sure(Kind::Number),
                 _ => None,
             },
             _ => None,
@@ -203,17 +204,17 @@ fn known(e: &Expr<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<Known>
 }
 
 /// Infers the type of an attribute that is typical of a command's result, such as `stdout` or `rc`.
-fn result_of_command(name: &str) -> Option<Known> {
+fn result_of_command(name: &str) -> Option<InferredType> {
     match name {
-        "stdout" | "stderr" => Known::sure(Kind::Text),
-        "stdout_lines" | "stderr_lines" => Known::sure(Kind::List),
-        "rc" => Known::sure(Kind::Number),
+        "stdout" | "stderr" => InferredType::sure(Kind::Text),
+        "stdout_lines" | "stderr_lines" => InferredType::sure(Kind::List),
+        "rc" => InferredType::sure(Kind::Number),
         _ => None,
     }
 }
 
 /// Infers the type of a filter's result; `None` if it may be a boolean or cannot be inferred.
-fn filtered(f: &Filter<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<Known> {
+fn infer_filter_type(f: &Filter<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<InferredType> {
     let name = short(f.name);
     if matches!(name, "default" | "d") {
         let own = f.expr.as_ref().and_then(|inner| known(inner, variable));
@@ -222,13 +223,13 @@ fn filtered(f: &Filter<'_>, variable: &dyn Fn(&str) -> Option<Kind>) -> Option<K
             Some(_) => None,
             None => Some(Kind::Text),
         };
-        return own.or_else(|| other.map(|kind| Known { kind, by_default: true, may_differ: true }));
+        return own.or_else(|| other.map(|kind| InferredType { kind, by_default: true, may_differ: true }));
     }
-    let of = |names: &[&str], kind: Kind| if names.contains(&name) { Known::sure(kind) } else { None };
-    of(TEXTS, Kind::Text)
-        .or_else(|| of(LISTS, Kind::List))
-        .or_else(|| of(NUMBERS, Kind::Number))
-        .or_else(|| of(DICTIONARIES, Kind::Dictionary))
+    let of = |names: &[&str], kind: Kind| if names.contains(&name) { InferredType::sure(kind) } else { None };
+    of(STRING_FILTERS, Kind::Text)
+        .or_else(|| of(LIST_FILTERS, Kind::List))
+        .or_else(|| of(NUMBER_FILTERS, Kind::Number))
+        .or_else(|| of(DICT_FILTERS, Kind::Dictionary))
 }
 
 #[cfg(test)]

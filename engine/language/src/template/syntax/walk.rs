@@ -1,18 +1,19 @@
-//! The way through a template's tree: what stands in each statement and expression, in the order of the source.
+//! Walks a template's syntax tree, visiting the children of each statement and expression in source
+//! order.
 
 use minijinja::machinery::ast::{Call, CallArg, Expr, Stmt};
 
-/// What looks at a tree. Its methods go on into a node with [`in_stmt`] and [`in_expr`].
+/// A syntax tree visitor. Its methods descend into a node with [`in_stmt`] and [`in_expr`].
 pub(crate) trait Visit {
     /// Visits a statement.
     fn stmt(&mut self, stmt: &Stmt<'_>);
     /// Visits an expression that is read.
     fn expr(&mut self, expr: &Expr<'_>);
-    /// Visits what a statement sets: a name, or a tuple of names.
+    /// Visits an assignment target: a name, or a tuple of names.
     fn target(&mut self, _: &Expr<'_>) {}
 }
 
-/// Visits all that stands in a statement.
+/// Visits the children of a statement.
 pub(crate) fn in_stmt(visit: &mut impl Visit, stmt: &Stmt<'_>) {
     match stmt {
         Stmt::Template(t) => stmts(visit, &t.children),
@@ -80,7 +81,7 @@ pub(crate) fn in_stmt(visit: &mut impl Visit, stmt: &Stmt<'_>) {
     }
 }
 
-/// Visits all that stands in an expression.
+/// Visits the children of an expression.
 pub(crate) fn in_expr(visit: &mut impl Visit, expr: &Expr<'_>) {
     match expr {
         Expr::Var(_) | Expr::Const(_) => {}

@@ -1,4 +1,4 @@
-//! The arguments of filters, tests and functions, by position or name.
+//! The positional and keyword arguments of filters, tests and functions.
 
 use super::convert::{argument, text_of};
 use super::errors::refuse;
@@ -8,14 +8,15 @@ use minijinja::value::{Kwargs, Rest, ValueOrKwargs, from_args};
 use minijinja::{Error, ErrorKind, State, Value as JinjaValue};
 use modules::value::Value;
 
-/// What a filter, test or function was called with. A filter's value is not among the positions.
+/// The arguments of a filter, test or function call. A filter's input is not one of the positional
+/// arguments.
 #[derive(Debug, Default)]
 pub(crate) struct Call {
-    /// What stands before the `|` or `is`; undefined for functions.
+    /// The input before the `|` or `is`. Undefined for functions.
     pub(crate) value: JinjaValue,
-    /// By position.
+    /// The positional arguments.
     pub(crate) positions: Vec<JinjaValue>,
-    /// By name.
+    /// The keyword arguments.
     pub(crate) named: Vec<(String, JinjaValue)>,
 }
 
@@ -51,12 +52,12 @@ impl Call {
         }
     }
 
-    /// Returns an argument that must be given.
+    /// Returns a required argument.
     pub(crate) fn required(&self, position: usize, name: &str) -> Result<&JinjaValue, Error> {
         self.arg(position, name).ok_or_else(|| refuse(format!("the argument `{name}` is missing")))
     }
 
-    /// Returns an argument that must be given, as a string.
+    /// Returns a required argument as a string.
     pub(crate) fn required_text(&self, position: usize, name: &str) -> Result<String, Error> {
         self.text(position, name)?.ok_or_else(|| refuse(format!("the argument `{name}` must be a string")))
     }
@@ -89,8 +90,8 @@ impl Call {
         Ok(call)
     }
 
-    /// Returns MiniJinja's argument list for calling a filter or test on `value` with these arguments, less the first `skip` positional
-    /// ones.
+    /// Returns MiniJinja's argument list for calling a filter or test on `value` with these
+    /// arguments, omitting the first `skip` positional ones.
     pub(crate) fn apply_to(&self, value: JinjaValue, skip: usize) -> Vec<JinjaValue> {
         let mut args = vec![value];
         args.extend(self.positions.iter().skip(skip).cloned());
@@ -100,7 +101,7 @@ impl Call {
         args
     }
 
-    /// Returns a call on `value` with these arguments, less the first `skip` positional ones.
+    /// Returns a call on `value` with these arguments, omitting the first `skip` positional ones.
     pub(crate) fn of(&self, value: JinjaValue, skip: usize) -> Call {
         Call { value, positions: self.positions.iter().skip(skip).cloned().collect(), named: self.named.clone() }
     }
@@ -115,7 +116,7 @@ impl Call {
         self.positions.get(position).or_else(|| self.by_name(name))
     }
 
-    /// Returns an argument by name alone.
+    /// Returns a keyword argument.
     pub(crate) fn by_name(&self, name: &str) -> Option<&JinjaValue> {
         self.named.iter().find(|(n, _)| n == name).map(|(_, v)| v)
     }
@@ -125,12 +126,12 @@ impl Call {
         self.arg(position, name).map(argument).transpose()
     }
 
-    /// Returns an argument that must be given, as data.
+    /// Returns a required argument as data.
     pub(crate) fn needs(&self, position: usize, name: &str) -> Result<Value, Error> {
         self.data(position, name)?.ok_or_else(|| refuse(format!("the argument `{name}` is missing")))
     }
 
-    /// Returns an argument as text; null is none.
+    /// Returns an argument as a string, treating null as absent.
     pub(crate) fn text(&self, position: usize, name: &str) -> Result<Option<String>, Error> {
         match self.arg(position, name) {
             Some(v) if !v.is_none() => {
@@ -141,7 +142,7 @@ impl Call {
         }
     }
 
-    /// Returns an argument as a whole number; null is none.
+    /// Returns an argument as an integer, treating null as absent.
     pub(crate) fn int(&self, position: usize, name: &str) -> Result<Option<i64>, Error> {
         Ok(match self.data(position, name)? {
             None | Some(Value::Null) => None,
@@ -154,7 +155,7 @@ impl Call {
         Ok(self.flag_or_none(position, name)?.unwrap_or(false))
     }
 
-    /// Returns an argument as a truth value, if it is given.
+    /// Returns an argument's truthiness, or `None` if it is absent.
     pub(crate) fn flag_or_none(&self, position: usize, name: &str) -> Result<Option<bool>, Error> {
         Ok(self.data(position, name)?.map(|v| v.truthy()))
     }
@@ -165,17 +166,17 @@ impl Call {
     }
 }
 
-/// Returns true if a value is undefined, plainly or along a chain.
+/// Returns true for any kind of undefined value, including an undefined chain.
 pub(crate) fn is_undefined(value: &JinjaValue) -> bool {
     value.is_undefined() || value.downcast_object_ref::<ChainableUndefined>().is_some() || is_missing_else(value)
 }
 
-/// Returns true if a value is what an inline `if` without `else` gives.
+/// Returns true if a value is the result of a false inline `if` without `else`.
 pub(crate) fn is_missing_else(value: &JinjaValue) -> bool {
     value.downcast_object_ref::<MissingElse>().is_some()
 }
 
-/// Returns a whole number, also from a float or text.
+/// Converts a number, boolean or string to an integer.
 pub(crate) fn int(value: &Value) -> Option<i64> {
     match value {
         Value::Int(i) => Some(*i),
@@ -186,7 +187,7 @@ pub(crate) fn int(value: &Value) -> Option<i64> {
     }
 }
 
-/// Converts a number, boolean or numeric string to `f64`; `None` for all else.
+/// Converts a number, boolean or numeric string to `f64`; `None` for anything else.
 pub(crate) fn float(value: &Value) -> Option<f64> {
     match value {
         Value::Int(i) => Some(*i as f64),
@@ -205,8 +206,8 @@ fn parse_float(text: &str) -> Option<f64> {
     text.match_indices('_').all(separates_digits).then(|| text.replace('_', "").parse().ok())?
 }
 
-/// A filter on data.
+/// A filter that operates on plain data.
 pub(crate) type DataFilter = fn(&Value, &Call) -> Result<Value, Error>;
 
-/// A filter that hands on the very values it got, or calls other filters and tests.
+/// A filter that passes template values through unconverted, or calls other filters and tests.
 pub(crate) type ValueFilter = fn(&mut State<'_, '_>, &Call) -> Result<JinjaValue, Error>;

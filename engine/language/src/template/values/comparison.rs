@@ -10,7 +10,7 @@ use minijinja::{Error, Value as JinjaValue};
 use num_bigint::BigInt;
 use std::cmp::Ordering;
 
-/// Fails for a value that is undefined or that stands for an error.
+/// Fails for a value that is undefined or carries an error.
 fn require(value: &JinjaValue) -> Result<(), Error> {
     if value.kind() == ValueKind::Invalid || is_undefined(value) && !is_missing_else(value) {
         argument(value)?;

@@ -1,4 +1,4 @@
-//! Lists and dictionaries that templates can change, whose entries are rendered on first use.
+//! Mutable lists and dictionaries for templates, whose entries are rendered on first use.
 
 use super::call_arguments::Call;
 use super::convert::{python_type, text_of};
@@ -16,15 +16,15 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A list that templates can change.
+/// A mutable list.
 #[derive(Debug, Default)]
 pub(crate) struct List(Mutex<Vec<LazyValue>>);
 
-/// A dictionary that templates can change.
+/// A mutable dictionary.
 #[derive(Debug, Default)]
 pub(crate) struct Dict {
     entries: Mutex<IndexMap<JinjaValue, LazyValue>>,
-    /// What messages call it.
+    /// The dictionary's name in messages.
     name: Option<Arc<str>>,
 }
 
@@ -85,7 +85,8 @@ impl List {
     fn edit<T>(&self, f: impl FnOnce(&mut Vec<LazyValue>) -> T) -> T {
         f(&mut locked(&self.0))
     }
-    /// Converts a Python index, negative from the end, to a position; `None` if it is out of range.
+    /// Converts a Python index, which counts from the end if negative, to a position; `None` if it
+    /// is out of range.
     fn index(&self, index: i64) -> Option<usize> {
         let length = locked(&self.0).len() as i64;
         usize::try_from(if index < 0 { index + length } else { index }).ok().filter(|i| (*i as i64) < length)
@@ -169,7 +170,7 @@ impl Object for List {
 }
 
 impl Dict {
-    /// Returns a dictionary of entries. Messages call it by `name`.
+    /// Creates a dictionary. `name` identifies it in messages.
     pub(crate) fn new(entries: IndexMap<JinjaValue, LazyValue>, name: Option<&str>) -> Dict {
         Dict { entries: Mutex::new(entries), name: name.map(Arc::from) }
     }
@@ -314,7 +315,7 @@ impl Object for Dict {
                 none
             }
             "pop" => {
-                // An `Option` parameter would take a default of `None` for no default.
+                // An `Option` parameter would not distinguish a default of `None` from no default.
                 let (key, _): (JinjaValue, Option<JinjaValue>) = from_args(args)?;
                 let key = self.stored_key(&key);
                 let found = self
@@ -347,7 +348,8 @@ impl Object for Dict {
     }
 }
 
-/// Converts a list or dictionary made by MiniJinja to a mutable `List` or `Dict`; other values stay as they are.
+/// Converts a list or dictionary created by MiniJinja to a mutable `List` or `Dict`. Other values
+/// are unchanged.
 pub(crate) fn fresh(value: JinjaValue) -> Result<JinjaValue, Error> {
     if value.is_tuple() || value.is_kwargs() {
         return Ok(value);

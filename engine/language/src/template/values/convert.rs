@@ -1,4 +1,4 @@
-//! Between data and what templates compute with; and how values print.
+//! Converts between data and template values, and formats values as text.
 
 use super::call_arguments::{is_missing_else, is_undefined};
 use super::containers::{self, Dict, List};
@@ -15,7 +15,7 @@ use protocol::byte_text;
 use std::cell::Cell;
 use std::sync::Arc;
 
-/// Returns data for a template; containers are new objects.
+/// Converts data to a template value. Containers become new objects.
 pub(crate) fn to_jinja(value: Value) -> JinjaValue {
     if value.as_big_integer().is_some()
         && let Some(Ok(integer)) = integers::from_data(&value).map(integers::to_jinja)
@@ -63,7 +63,8 @@ fn number(value: &JinjaValue) -> Result<Value, Error> {
     integers::from_jinja(value).map_or_else(|| f64::try_from(value.clone()).map(Value::Float), integers::to_data)
 }
 
-/// Returns what a template computed, as data. Unknown and secret entries of containers stay what they are.
+/// Converts a template value to data. Unknown and secret entries of containers stay unknown and
+/// secret.
 pub(crate) fn data(value: &JinjaValue) -> Result<Value, Error> {
     Ok(match value.kind() {
         ValueKind::Undefined => return Err(undefined()),
@@ -87,28 +88,29 @@ pub(crate) fn invalid(value: &JinjaValue) -> Error {
 }
 
 thread_local! {
-    /// How deep the running conversion is, and how many containers it has made.
-    static MADE: Cell<(usize, usize)> = const { Cell::new((0, 0)) };
+    /// The depth of the current conversion, and the number of containers that it has created.
+    static CONVERSION_STATE: Cell<(usize, usize)> = const { Cell::new((0, 0)) };
 }
 
-/// Runs `convert` for one container, counting it against the limit per value. One that occurs several times counts each time.
-fn counted<T>(convert: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
-    let (depth, made) = MADE.get();
+/// Runs `convert` for one container, counting it against the per-value limit. A container that
+/// occurs several times counts each time.
+fn with_container_limit<T>(convert: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+    let (depth, made) = CONVERSION_STATE.get();
     let made = if depth == 0 { 1 } else { made + 1 };
     limits::containers(made)?;
-    MADE.set((depth + 1, made));
+    CONVERSION_STATE.set((depth + 1, made));
     let converted = convert();
-    MADE.set((depth, MADE.get().1));
+    CONVERSION_STATE.set((depth, CONVERSION_STATE.get().1));
     converted
 }
 
 /// Converts a container or other object to data, counting it against the limit of containers.
 fn container(value: &JinjaValue) -> Result<Value, Error> {
-    counted(|| contained(value))
+    with_container_limit(|| container_to_data(value))
 }
 
 /// Converts a list or dictionary to data, entry by entry; an undefined chain fails, and any other object becomes its string.
-fn contained(value: &JinjaValue) -> Result<Value, Error> {
+fn container_to_data(value: &JinjaValue) -> Result<Value, Error> {
     if let Some(list) = value.downcast_object_ref::<List>() {
         return list.slots().iter().map(LazyValue::data).collect::<Result<Vec<_>, _>>().map(Value::list);
     }
@@ -143,11 +145,11 @@ fn contained(value: &JinjaValue) -> Result<Value, Error> {
     }
 }
 
-/// Returns a value as data, without what is undefined in containers.
+/// Converts a value to data, dropping undefined entries from containers.
 pub(crate) fn defined(value: &JinjaValue) -> Result<Value, Error> {
     let kept = |slot: LazyValue| match slot.resolve(None) {
         LazyValue::Undefined(_) => None,
-        // In what a template makes itself: `{{ [{'files': missing}] }}`.
+        // An undefined entry in a container that the template builds: `{{ [{'files': missing}] }}`.
         LazyValue::Ready(inner) if is_undefined(&inner) => None,
         LazyValue::Ready(inner) => Some(defined(&inner)),
         other => Some(other.data()),
@@ -165,8 +167,8 @@ pub(crate) fn defined(value: &JinjaValue) -> Result<Value, Error> {
     data(value)
 }
 
-/// Returns a value as data for a filter, which needs to see all of it: something unknown in it stops the filter, and a secret in it makes
-/// the result secret.
+/// Converts a value to data for a filter, which needs all of it. An unknown part aborts the filter,
+/// and a secret part makes the result secret.
 pub(crate) fn argument(value: &JinjaValue) -> Result<Value, Error> {
     let value = data(value)?;
     if let Some(what) = value.first_unknown() {
@@ -180,7 +182,7 @@ pub(crate) fn argument(value: &JinjaValue) -> Result<Value, Error> {
     Ok(value)
 }
 
-/// Returns a value as an expression puts it into a template's text: tuples are lists there.
+/// Formats a value as an output expression prints it. Tuples are printed as lists.
 pub(crate) fn printed(value: &JinjaValue) -> Result<String, Error> {
     match value.kind() {
         _ if is_omitted(value) => Ok(String::new()),
@@ -194,10 +196,10 @@ pub(crate) fn printed(value: &JinjaValue) -> Result<String, Error> {
     }
 }
 
-/// Returns a value as text.
+/// Converts a value to a string.
 pub(crate) fn text_of(value: &JinjaValue) -> Result<String, Error> {
     match value.kind() {
-        // Within a text nothing stands for it.
+        // `omit` is empty inside a string.
         _ if is_omitted(value) => Ok(String::new()),
         ValueKind::String => Ok(value.as_str().unwrap_or_default().to_owned()),
         _ => repr(value),
@@ -217,7 +219,7 @@ fn write_bytes(bytes: &[u8], out: &mut String) {
     out.push_str(&unicode::escape_unless(&python_quoted(&latin1), |c| c.is_ascii()));
 }
 
-/// Writes a value as Python would, with tuples as they are or as lists.
+/// Writes a value as Python would. Tuples are written as lists unless `tuples` is true.
 fn write(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error> {
     limits::text(out.len())?;
     match value.kind() {
@@ -231,16 +233,16 @@ fn write(value: &JinjaValue, tuples: bool, out: &mut String) -> Result<(), Error
             out.push_str(&unicode::escape_unless(&python_quoted(value.as_str().unwrap_or_default()), unicode::is_printable))
         }
         ValueKind::Bytes => write_bytes(value.as_bytes().unwrap_or_default(), out),
-        // Only inside a container has something been written already.
+        // `out` is non-empty only inside a container.
         ValueKind::Plain if let Some(temporal) = datetime::of(value).filter(|_| !out.is_empty()) => out.push_str(&temporal.repr()),
-        ValueKind::Map => counted(|| write_map(value, tuples, out))?,
+        ValueKind::Map => with_container_limit(|| write_map(value, tuples, out))?,
         _ if (value.is_tuple() && tuples) || group::is_group(value) => {
-            counted(|| write_items(value, tuples, out, '('))?;
+            with_container_limit(|| write_items(value, tuples, out, '('))?;
             out.push_str(if value.len() == Some(1) { ",)" } else { ")" });
         }
         ValueKind::Iterable if is_missing_else(value) => {}
         ValueKind::Seq | ValueKind::Iterable => {
-            counted(|| write_items(value, tuples, out, '['))?;
+            with_container_limit(|| write_items(value, tuples, out, '['))?;
             out.push(']');
         }
         _ => match value.downcast_object_ref::<ChainableUndefined>() {
@@ -298,13 +300,13 @@ mod tests {
             value = JinjaValue::from(vec![value.clone(), value]);
         }
         assert!(data(&value).is_ok() && printed(&value).is_ok());
-        assert_eq!(MADE.get(), (0, 1023));
-        // As if so many had been made before, in the same value.
+        assert_eq!(CONVERSION_STATE.get(), (0, 1023));
+        // Pretend that this many containers of the same value were already converted.
         for (before, fits) in [(limits::CONTAINERS - 1023, true), (limits::CONTAINERS - 1022, false)] {
             for convert in [|value: &JinjaValue| data(value).map(drop), |value: &JinjaValue| printed(value).map(drop)] {
-                MADE.set((1, before));
+                CONVERSION_STATE.set((1, before));
                 assert_eq!(convert(&value).is_ok(), fits);
-                MADE.set((0, 0));
+                CONVERSION_STATE.set((0, 0));
             }
         }
     }

@@ -1,4 +1,4 @@
-//! From the template engine's errors to messages with a place in what the user wrote.
+//! Converts MiniJinja errors to diagnostics located in the user's source.
 
 use super::frame::{Engine, Frame};
 use super::location::locate;
@@ -12,7 +12,7 @@ use std::cell::RefCell;
 use std::fmt;
 use std::sync::Arc;
 
-/// A finished message travelling inside an engine error.
+/// A complete diagnostic carried inside a MiniJinja error.
 #[derive(Debug)]
 pub(crate) struct Problem(pub(crate) Diagnostic);
 
@@ -24,23 +24,23 @@ impl fmt::Display for Problem {
 
 impl std::error::Error for Problem {}
 
-/// Builds a template error with this message, as a filter, test or lookup raises it.
+/// Creates a template error with this message, for a filter, test or lookup to raise.
 pub(crate) fn refuse(message: impl Into<String>) -> Error {
     Error::new(ErrorKind::InvalidOperation, message.into())
 }
 
-/// Returns an engine error that carries a finished message.
+/// Wraps a diagnostic in a MiniJinja error.
 pub(crate) fn from_diagnostic(diagnostic: Diagnostic) -> Error {
     Error::new(ErrorKind::InvalidOperation, diagnostic.summary.clone()).with_source(Problem(diagnostic))
 }
 
-/// A name that was asked for in vain.
+/// A failed lookup of a variable or entry.
 #[derive(Clone)]
 pub(crate) struct Miss {
     key: String,
-    /// What was asked; nothing for variables.
+    /// The container that was searched, or `None` for a variable.
     owner: Option<Owner>,
-    /// Why a variable that exists has no value: its own template is undefined.
+    /// Why an existing variable has no value: its own template is undefined.
     cause: Option<Diagnostic>,
 }
 
@@ -57,7 +57,7 @@ pub(crate) fn undefined_cause(error: &Error) -> Option<Diagnostic> {
     (problem.0.kind == Kind::Undefined).then(|| problem.0.clone())
 }
 
-/// Where the names that something has are found, once a message needs them.
+/// The source of a container's names, which are listed only if a message needs them.
 #[derive(Clone)]
 pub(crate) enum Known {
     Names(Vec<String>),
@@ -75,14 +75,14 @@ impl Known {
     }
 }
 
-/// What a name was looked for in.
+/// The container in which a name was looked up.
 #[derive(Clone)]
 pub(crate) struct Owner {
-    /// What messages call it.
+    /// The container's name in messages.
     pub(crate) name: Option<Arc<str>>,
-    /// What it has by name: attributes, variables, hosts.
+    /// The noun for its entries: attribute, variable or host.
     pub(crate) has: &'static str,
-    /// The names it has.
+    /// The names that it contains.
     pub(crate) known: Known,
 }
 
@@ -111,12 +111,12 @@ pub(crate) fn record(miss: Miss) {
     });
 }
 
-/// Remembers a variable that does not exist, or whose own template is undefined.
+/// Records a variable that does not exist, or whose own template is undefined.
 pub(crate) fn missed_variable(name: &str, cause: Option<Diagnostic>) {
     record(Miss { key: name.to_owned(), owner: None, cause });
 }
 
-/// Remembers an entry that a dictionary does not have.
+/// Records a missing dictionary entry.
 pub(crate) fn missed_entry(key: &str, owner: Owner, cause: Option<Diagnostic>) {
     record(Miss { key: key.to_owned(), owner: Some(owner), cause });
 }
@@ -131,8 +131,8 @@ pub(crate) fn forget_misses() {
     MISSES.take();
 }
 
-/// Converts a MiniJinja error to a diagnostic, located within the template that starts at `place`. For a file, `file` is how many lines
-/// precede the text.
+/// Converts a MiniJinja error to a diagnostic, located within the template that starts at `place`.
+/// For a file, `file` is the number of lines that precede the text.
 pub(crate) fn diagnose(error: &Error, place: &Place, file: Option<usize>, frame: &Frame) -> Diagnostic {
     let mut inner: Option<&(dyn std::error::Error + 'static)> = std::error::Error::source(error);
     let mut deepest = error;
@@ -154,7 +154,7 @@ pub(crate) fn diagnose(error: &Error, place: &Place, file: Option<usize>, frame:
             return unreadable(deepest, place, file);
         }
         _ if undefined_in_detail(deepest).is_some() => undefined(deepest, frame),
-        _ => Diagnostic::new(Kind::Template, sentence(deepest)).said_while("Error rendering template"),
+        _ => Diagnostic::new(Kind::Template, error_summary(deepest)).said_while("Error rendering template"),
     };
     let at = locate(deepest, place, file, subject(&diagnostic));
     diagnostic.at(&at)
@@ -165,19 +165,21 @@ fn subject(error: &Diagnostic) -> Option<&str> {
     error.summary.rsplit('`').nth(1)
 }
 
-/// Converts a template's syntax error to a located diagnostic. For a file, `file` is how many lines precede the text.
+/// Converts a template's syntax error to a located diagnostic. For a file, `file` is the number of
+/// lines that precede the text.
 pub(crate) fn unreadable(error: &Error, place: &Place, file: Option<usize>) -> Diagnostic {
     let detail = error.detail().unwrap_or("syntax error").replace("end of variable block", "end of the expression");
-    let words = format!("Syntax error in template: {}", python_words(&detail));
+    let words = format!("Syntax error in template: {}", jinja_wording(&detail));
     Diagnostic::new(Kind::Template, format!("cannot read this template: {detail}")).said(words).at(&locate(error, place, file, None))
 }
 
-/// Returns a syntax error in Jinja's words.
-fn python_words(detail: &str) -> String {
+/// Rewords a syntax error as Jinja would report it.
+fn jinja_wording(detail: &str) -> String {
     detail.replace("end of the expression", "end of print statement").replace('`', "'")
 }
 
-/// Wraps an error as Ansible's "The filter plugin 'name' failed" (or test, or lookup); an undefined error stays as it is.
+/// Wraps an error as Ansible's "The filter plugin 'name' failed" (or test, or lookup). An undefined
+/// error is returned unchanged.
 pub(crate) fn of_plugin(kind: &str, name: &str, error: Error) -> Error {
     let mut deepest: &(dyn std::error::Error + 'static) = &error;
     let mut problem = None;
@@ -194,15 +196,15 @@ pub(crate) fn of_plugin(kind: &str, name: &str, error: Error) -> Error {
         (None, e) if e.kind() == ErrorKind::UndefinedError || undefined_in_detail(e).is_some() => return error,
         (None, e) if matches!(e.kind(), ErrorKind::UnknownFilter | ErrorKind::UnknownTest) => match Frame::running() {
             Some(frame) => unknown_name(e, frame.engine()),
-            None => Diagnostic::new(Kind::Template, sentence(e)),
+            None => Diagnostic::new(Kind::Template, error_summary(e)),
         },
-        (None, e) => Diagnostic::new(Kind::Template, sentence(e)).said(e.detail().map_or_else(|| sentence(e), str::to_owned)),
+        (None, e) => Diagnostic::new(Kind::Template, error_summary(e)).said(e.detail().map_or_else(|| error_summary(e), str::to_owned)),
     };
     from_diagnostic(diagnostic.said_while(&format!("The {kind} plugin '{name}' failed")))
 }
 
 /// Formats a MiniJinja error as a summary without a full stop.
-fn sentence(error: &Error) -> String {
+fn error_summary(error: &Error) -> String {
     match error.detail() {
         Some(detail) if error.kind() == ErrorKind::InvalidOperation => detail.trim_end_matches('.').to_owned(),
         Some(detail) => format!("{}: {detail}", error.kind()),
@@ -233,7 +235,8 @@ fn undefined(error: &Error, frame: &Frame) -> Diagnostic {
     let last = last_part(expression);
     let miss = MISSES.with_borrow(|m| {
         let latest = m.iter().rev().find(|m| last.is_empty() || m.key == last)?;
-        // The engine asks for a name again while it makes its message: who knew why comes first.
+        // MiniJinja looks the name up again while building its message, so prefer the miss that has
+        // a cause.
         let told = m.iter().rev().find(|m| m.key == latest.key && m.owner.is_none() && latest.owner.is_none() && m.cause.is_some());
         told.or(Some(latest)).cloned()
     });
@@ -286,7 +289,7 @@ fn no_attribute(kind: &str, key: &str) -> String {
     }
 }
 
-/// Returns the type of what an expression gives, if it gives something.
+/// Returns the Python type of an expression's value, if it has a value.
 fn type_of(expression: &str, frame: &Frame) -> Option<String> {
     let frame = frame.shared()?;
     let template = format!("{{{{ ({expression}) | type_debug }}}}");

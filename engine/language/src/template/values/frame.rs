@@ -1,4 +1,4 @@
-//! Variables as templates see them: looked up, rendered and converted on first use.
+//! Template variables, which are looked up, rendered and converted on first use.
 
 use super::errors::{Known, Owner, from_diagnostic, missed_entry, missed_variable, refuse};
 use super::lazy_value::LazyValue;
@@ -18,35 +18,38 @@ use std::cell::RefCell;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// How deep variables may refer to variables. A cycle reaches it at once; no real playbook does.
-const DEPTH: usize = 40;
+/// Maximum depth of variables that refer to other variables. A cycle reaches it immediately; no
+/// real playbook does.
+const MAX_VARIABLE_DEPTH: usize = 40;
 
-/// The template engine as values see it. It is put together above them, out of filters, tests and lookups.
+/// The interface through which values use the template engine. A higher layer assembles the engine
+/// from filters, tests and lookups.
 pub(crate) trait Engine: Send + Sync {
-    /// Renders the template of this name (see `syntax/template_name.rs`) for the names of a scope.
+    /// Renders the template with this name (see `syntax/template_name.rs`), using a scope's
+    /// variables.
     ///
     /// # Errors
-    /// The template cannot be read or rendered.
+    /// The template cannot be parsed or rendered.
     fn render(&self, syntax: &Syntax, name: &str, names: JinjaValue) -> std::result::Result<String, Error>;
-    /// Renders a text that stands at `place` in the scope of `frame`.
+    /// Renders the string at `place` in the scope of `frame`.
     ///
     /// # Errors
-    /// As of `render`.
+    /// The same as `render`.
     fn evaluate(&self, text: &str, place: &Place, frame: &Arc<Frame>) -> Result<JinjaValue>;
-    /// Returns the names of this program's own filters, tests or lookups.
+    /// Returns the names of the built-in filters, tests or lookups.
     fn native_names(&self, kind: PluginKind) -> &'static [&'static str];
-    /// Returns what opens encrypted values.
+    /// Returns the vault that decrypts encrypted values.
     fn vault(&self) -> &Arc<Vault>;
     /// Records a warning for the run to report, unless it is recorded already.
     fn warn(&self, summary: String);
 }
 
-/// One scope during one rendering, with what has been looked up in it.
+/// A scope during one render, with a cache of the variables looked up in it.
 pub(crate) struct Frame {
     scope: Arc<dyn Scope>,
     engine: Arc<dyn Engine>,
     cache: Mutex<IndexMap<String, LazyValue>>,
-    /// What messages call it; nothing for the scope a template runs in.
+    /// The frame's name in messages. `None` for the template's own scope.
     label: Option<Arc<str>>,
 }
 
@@ -60,7 +63,7 @@ thread_local! {
     /// The scopes of the running templates, innermost last.
     static RUNNING: RefCell<Vec<Arc<Frame>>> = const { RefCell::new(Vec::new()) };
     /// The variables that are being rendered, innermost last.
-    static NAMES: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
+    static VARIABLE_STACK: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
 }
 
 impl Frame {
@@ -68,7 +71,7 @@ impl Frame {
         Arc::new(Frame { scope, engine, cache: Mutex::default(), label: None })
     }
 
-    /// Returns a scope that templates reach by a path, e.g. `hostvars['a']`.
+    /// Creates a frame that templates reach through a path, such as `hostvars['a']`.
     fn labelled(label: impl Into<Arc<str>>, scope: Arc<dyn Scope>, engine: Arc<dyn Engine>) -> Arc<Frame> {
         Arc::new(Frame { scope, engine, cache: Mutex::default(), label: Some(label.into()) })
     }
@@ -79,7 +82,7 @@ impl Frame {
     }
 
     /// Records that a name is undefined in this scope, for a later error message.
-    fn missed(&self, name: &str) {
+    fn record_miss(&self, name: &str) {
         match &self.label {
             _ if rewrite::is_own(name) => {}
             Some(label) => {
@@ -90,7 +93,7 @@ impl Frame {
         }
     }
 
-    /// Returns what renders the templates of this scope.
+    /// Returns the engine that renders this scope's templates.
     pub(crate) fn engine(&self) -> &dyn Engine {
         &*self.engine
     }
@@ -119,13 +122,14 @@ impl Frame {
         self.scope.is_written(text)
     }
 
-    /// Returns every name.
+    /// Returns all variable names.
     pub(crate) fn names(&self) -> Vec<String> {
         cache::do_not_store();
         self.scope.names()
     }
 
-    /// Returns true if everything before the rendered task has finished, and keeps the rendering from being cached.
+    /// Returns true if everything before the rendered task has finished. Also prevents caching of
+    /// the current render.
     pub(crate) fn is_over(&self) -> bool {
         cache::do_not_store();
         self.scope.is_over()
@@ -141,23 +145,23 @@ impl Frame {
         self.scope.may_execute()
     }
 
-    /// Returns the module of the task that asks, if there is one.
+    /// Returns the module of the current task, if any.
     pub(crate) fn module(&self) -> Option<&str> {
         self.scope.module()
     }
 
-    /// Returns where files are looked for.
+    /// Returns the search directories for this kind of file.
     pub(crate) fn search_path(&self, kind: &str) -> Vec<std::path::PathBuf> {
         cache::do_not_store();
         self.scope.search_path(kind)
     }
 
-    /// Returns the same scope with more names, which hide its own.
+    /// Returns a frame over the same scope with extra variables, which shadow the scope's own.
     pub(crate) fn with(self: &Arc<Self>, names: IndexMap<String, modules::value::Value>) -> Arc<Frame> {
-        Frame::new(Arc::new(Over { below: self.scope.clone(), names }), self.engine.clone())
+        Frame::new(Arc::new(OverlayScope { below: self.scope.clone(), names }), self.engine.clone())
     }
 
-    /// Returns what a name means, ready for a template; nothing when it is undefined.
+    /// Returns a variable's template value, or `None` if it is undefined.
     pub(crate) fn lookup(self: &Arc<Self>, name: &str) -> Option<JinjaValue> {
         let slot = match self.cached(name) {
             Some(slot) => slot,
@@ -171,18 +175,18 @@ impl Frame {
                 let Some(binding) = cache::lookup(&self.scope, self.is_host(), name) else {
                     let is_variable = !rewrite::is_own(name) && !FUNCTIONS.contains(&name);
                     if let Some(what) = self.scope.open(name).filter(|_| is_variable) {
-                        // Not even whether it is defined is known.
+                        // Even whether it is defined is unknown.
                         return Some(taint::unknown_name(&format!("{name}, {what}")));
                     }
-                    self.missed(name);
+                    self.record_miss(name);
                     return None;
                 };
                 self.bind(name, binding)
             }
         };
         if !slot.is_resolved() {
-            let settled = match entered(name, || slot.resolve(Some(name))) {
-                Ok(settled) => self.covered(name, settled),
+            let settled = match with_recursion_check(name, || slot.resolve(Some(name))) {
+                Ok(settled) => self.mark_if_secret(name, settled),
                 Err(looping) => return Some(JinjaValue::from(from_diagnostic(*looping))),
             };
             self.cache.lock().unwrap_or_else(PoisonError::into_inner).insert(name.to_owned(), settled.clone());
@@ -191,8 +195,8 @@ impl Frame {
         value_or_miss(&slot, name)
     }
 
-    /// Wraps a value as secret if the scope says that the variable `name` is one.
-    fn covered(&self, name: &str, slot: LazyValue) -> LazyValue {
+    /// Wraps a value as secret if the scope marks the variable `name` as secret.
+    fn mark_if_secret(&self, name: &str, slot: LazyValue) -> LazyValue {
         match slot {
             slot @ (LazyValue::Data(_) | LazyValue::Ready(_)) if self.scope.is_secret(name) => LazyValue::Secret(Box::new(slot)),
             slot => slot,
@@ -206,7 +210,7 @@ impl Frame {
     /// Converts a variable's binding to a lazy value and caches it.
     fn bind(self: &Arc<Self>, name: &str, binding: Binding) -> LazyValue {
         let slot = match binding {
-            Binding::Value(v) => self.covered(name, LazyValue::Data(v)),
+            Binding::Value(v) => self.mark_if_secret(name, LazyValue::Data(v)),
             Binding::Source(node) => LazyValue::Source(node, self.clone()),
             Binding::Scopes(scopes) => {
                 LazyValue::Ready(JinjaValue::from_object(Frames { scopes, engine: self.engine.clone(), frames: Mutex::default() }))
@@ -230,27 +234,27 @@ fn value_or_miss(slot: &LazyValue, name: &str) -> Option<JinjaValue> {
 /// Runs `f` with `name` on the stack of variables being rendered, to detect recursion.
 ///
 /// # Errors
-/// Variables that need each other.
-fn entered<T>(name: &str, f: impl FnOnce() -> T) -> Result<T, Box<Diagnostic>> {
-    let depth = NAMES.with_borrow_mut(|n| {
+/// Variables refer to each other in a cycle.
+fn with_recursion_check<T>(name: &str, f: impl FnOnce() -> T) -> Result<T, Box<Diagnostic>> {
+    let depth = VARIABLE_STACK.with_borrow_mut(|n| {
         n.push(name.to_owned());
         n.len()
     });
-    let result = if depth > DEPTH { Err(Box::new(looping(name))) } else { Ok(f()) };
-    NAMES.with_borrow_mut(Vec::pop);
+    let result = if depth > MAX_VARIABLE_DEPTH { Err(Box::new(looping(name))) } else { Ok(f()) };
+    VARIABLE_STACK.with_borrow_mut(Vec::pop);
     result
 }
 
 /// Returns the error for a variable that refers to itself, with the cycle.
 fn looping(name: &str) -> Diagnostic {
-    let names = NAMES.with_borrow(Clone::clone);
+    let names = VARIABLE_STACK.with_borrow(Clone::clone);
     let last = names.len() - 1;
     let before = names[..last].iter().rposition(|n| n == name).unwrap_or(0);
     Diagnostic::new(Kind::Template, format!("recursive loop in the variable `{name}`"))
         .note(format!("it needs itself: {}", names[before..].join(" -> ")))
 }
 
-/// The names of a scope as a dictionary: `vars`, `hostvars[h]`, and every template's context.
+/// A scope's variables as a dictionary: `vars`, `hostvars[h]`, and every template's context.
 #[derive(Debug)]
 pub(crate) struct Names(pub(crate) Arc<Frame>);
 
@@ -265,14 +269,14 @@ impl Object for Names {
         self.0.lookup(key)
     }
     fn enumerate(self: &Arc<Self>) -> Enumerator {
-        // What holds itself is reached by name alone.
+        // Self-referential entries are accessible by name but are not enumerated.
         let inside = self.0.label.is_some();
         let own = |name: &String| !(inside && (name == "vars" || self.0.is_host() && name == "hostvars"));
         Enumerator::Values(self.0.names().into_iter().filter(own).map(JinjaValue::from).collect())
     }
 }
 
-/// Scopes by name as a dictionary: `hostvars`.
+/// A dictionary of named scopes: `hostvars`.
 struct Frames {
     scopes: Arc<dyn Scopes>,
     engine: Arc<dyn Engine>,
@@ -307,19 +311,19 @@ impl Object for Frames {
     }
 }
 
-/// Returns the name that Ansible has for the type of `hostvars` and of what it holds.
+/// Returns Ansible's type name for `hostvars` and its entries.
 pub(crate) fn python_type(value: &JinjaValue) -> Option<&'static str> {
     let hosts = value.downcast_object_ref::<Frames>().map(|_| "HostVars");
     hosts.or_else(|| value.downcast_object_ref::<Names>().filter(|n| n.0.is_host()).map(|_| "HostVarsVars"))
 }
 
-/// Names over a scope, e.g. `template_vars` of the template lookup.
-struct Over {
+/// Extra variables layered over a scope, such as the template lookup's `template_vars`.
+struct OverlayScope {
     below: Arc<dyn Scope>,
     names: IndexMap<String, modules::value::Value>,
 }
 
-impl Scope for Over {
+impl Scope for OverlayScope {
     fn lookup(&self, name: &str) -> Option<Binding> {
         self.names.get(name).cloned().map(Binding::Value).or_else(|| self.below.lookup(name))
     }
@@ -349,12 +353,13 @@ impl Scope for Over {
     }
 }
 
-/// Returns a node's value in a scope, not rendered yet.
+/// Returns a node as a lazy value, to be rendered in this frame.
 pub(crate) fn pending(node: &Node, frame: &Arc<Frame>) -> LazyValue {
     LazyValue::Source(node.clone(), frame.clone())
 }
 
-/// Notes that the running template uses `what`, which differs in every run. Its result is not cached, and is unknown in a plan.
+/// Records that the current template uses `what`, which differs in every run. The result is not
+/// cached, and is unknown in a plan.
 pub(crate) fn use_volatile(what: &str) {
     cache::do_not_store();
     if Frame::running().is_some_and(|frame| frame.is_prediction()) {
@@ -362,8 +367,8 @@ pub(crate) fn use_volatile(what: &str) {
     }
 }
 
-/// Fails if anything before the rendered task has not finished, so that the outside world is not read or changed too early. Also keeps the
-/// rendering from being cached.
+/// Fails if anything before the rendered task has not finished, so that external state is not read
+/// or changed too early. Also prevents caching of the current render.
 pub(crate) fn in_time(frame: Option<&Frame>) -> std::result::Result<(), Error> {
     cache::do_not_store();
     if frame.is_none_or(Frame::is_over) { Ok(()) } else { Err(refuse("what comes before is not over")) }

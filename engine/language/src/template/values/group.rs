@@ -1,10 +1,10 @@
-//! The groups that the filter `groupby` makes.
+//! The groups that the `groupby` filter returns.
 
 use super::convert::text_of;
 use minijinja::Value as JinjaValue;
 use minijinja::value::Tuple;
 
-/// A group of `groupby`: a pair that also knows its halves by name.
+/// A `groupby` group: a pair whose items are also available as `grouper` and `list`.
 #[derive(Debug)]
 pub(crate) struct Group(pub(crate) JinjaValue, pub(crate) JinjaValue);
 

@@ -15,24 +15,24 @@ use std::sync::Arc;
 /// One entry of a container or scope.
 #[derive(Debug, Clone)]
 pub(crate) enum LazyValue {
-    /// Data as it came.
+    /// Unconverted data.
     Data(Value),
-    /// As the user wrote it, to be rendered in a scope.
+    /// A node as the user wrote it, and the frame to render it in.
     Source(Node, Arc<Frame>),
-    /// Ready for templates.
+    /// A converted template value.
     Ready(JinjaValue),
-    /// Ready, and secret.
+    /// A converted value that is secret.
     Secret(Box<LazyValue>),
-    /// An encrypted text, and what it says.
+    /// A vaulted value: its ciphertext and its decrypted value.
     Encrypted(Arc<str>, Box<LazyValue>),
-    /// Its own template is undefined; an error once it is used.
+    /// The entry's own template is undefined. This is an error once the entry is used.
     Undefined(Arc<Diagnostic>),
-    /// Its own template is wrong.
+    /// The entry's own template failed.
     Failed(Arc<Diagnostic>),
 }
 
 impl LazyValue {
-    /// Returns the value if that takes no evaluation.
+    /// Returns the value if it is available without evaluation.
     pub(crate) fn known_data(&self) -> Option<Value> {
         match self {
             LazyValue::Data(value) => Some(value.clone()),
@@ -43,7 +43,7 @@ impl LazyValue {
         }
     }
 
-    /// Returns true if it needs no more work before it can be handed out.
+    /// Returns true if the value needs no further rendering or conversion.
     pub(crate) fn is_resolved(&self) -> bool {
         match self {
             LazyValue::Data(v) => !matches!(v, Value::List(_) | Value::Map(_) | Value::Secret(_)),
@@ -52,7 +52,8 @@ impl LazyValue {
         }
     }
 
-    /// Returns the value with its template rendered and its top level converted for templates; `name` is what messages call it.
+    /// Renders the value's template and converts its top level to a template value. `name`
+    /// identifies it in messages.
     pub(crate) fn resolve(&self, name: Option<&str>) -> LazyValue {
         match self {
             LazyValue::Data(Value::List(l)) => {
@@ -88,7 +89,8 @@ impl LazyValue {
         }
     }
 
-    /// Returns the value as data without tainting the running template: what is unknown or secret stays so in place.
+    /// Returns the value as data without tainting the current template. Unknown and secret parts
+    /// stay marked in place.
     pub(crate) fn data(&self) -> Result<Value, Error> {
         match self {
             LazyValue::Data(v) => Ok(v.clone()),
@@ -104,7 +106,7 @@ impl LazyValue {
 /// Resolves a YAML node by one level: renders a template, decrypts a vaulted value, or makes a container whose entries stay lazy.
 fn resolve_node(node: &Node, frame: &Arc<Frame>, name: Option<&str>) -> LazyValue {
     match node.data() {
-        Data::Str(text) if syntax::is_template(text) => match rendered(text, node, frame) {
+        Data::Str(text) if syntax::is_template(text) => match render_variable(text, node, frame) {
             slot @ (LazyValue::Ready(_) | LazyValue::Data(_)) if node.place().source.is_secret() => LazyValue::Secret(Box::new(slot)),
             slot => slot,
         },
@@ -134,7 +136,7 @@ fn lazy_entries(pairs: &[(Node, Node)], frame: &Arc<Frame>) -> Result<IndexMap<J
     let mut entries = IndexMap::with_capacity(pairs.len());
     for (key, value) in pairs {
         let key = match key.data() {
-            Data::Str(text) if syntax::is_template(text) => match rendered(text, key, frame) {
+            Data::Str(text) if syntax::is_template(text) => match render_variable(text, key, frame) {
                 LazyValue::Ready(key) => key,
                 other => return Err(other),
             },
@@ -146,7 +148,7 @@ fn lazy_entries(pairs: &[(Node, Node)], frame: &Arc<Frame>) -> Result<IndexMap<J
 }
 
 /// Renders a variable's template, and stores in the result whether it is unknown, secret, undefined or failed.
-fn rendered(text: &str, node: &Node, frame: &Arc<Frame>) -> LazyValue {
+fn render_variable(text: &str, node: &Node, frame: &Arc<Frame>) -> LazyValue {
     let (result, touched) = taint::isolated(|| frame.engine().evaluate(text, node.place(), frame));
     let result = touched.redact(result, frame.engine().vault());
     if !touched.unknown.is_empty() {

@@ -1,25 +1,29 @@
-//! How much a template may make. Without these limits a wrong number in a playbook takes all memory, and no task is named.
+//! Resource limits for templates. Without them, a wrong number in a playbook could exhaust memory
+//! without any indication of the task.
 
 use super::errors::refuse;
 use minijinja::{Error, ErrorKind, Template, Value as JinjaValue};
 use std::io;
 
-/// Bytes of a text that a template makes or prints: as much as a message to a host can carry.
+/// Maximum bytes in a string that a template builds or prints. This is as much as a message to a
+/// host can carry.
 pub(crate) const TEXT: usize = 128 << 20;
 
-/// Items of a list that a template makes.
+/// Maximum items in a list that a template builds.
 pub(crate) const ITEMS: usize = 10_000_000;
 
-/// Lists and dictionaries in a value that a template makes: few of them are many where each holds the one before it twice.
+/// Maximum lists and dictionaries in a value that a template builds. The count grows exponentially
+/// if each contains the previous one twice.
 pub(crate) const CONTAINERS: usize = 2_000_000;
 
-/// Steps of one template; each turn of a loop takes some. That is some ten seconds of work, for each host.
+/// Maximum evaluation steps of a template; each loop iteration takes several. This is roughly ten
+/// seconds of work per host.
 pub(crate) const STEPS: u64 = 200_000_000;
 
-/// Refuses a text of more bytes than a template may make.
+/// Checks a string length against the limit.
 ///
 /// # Errors
-/// When it is too long.
+/// The string is too long.
 pub(crate) fn text(bytes: usize) -> Result<(), Error> {
     match bytes > TEXT {
         true => Err(refuse(format!("the text would be longer than {} MiB, the most that a template may make", TEXT >> 20))),
@@ -27,10 +31,10 @@ pub(crate) fn text(bytes: usize) -> Result<(), Error> {
     }
 }
 
-/// Refuses a list of more items than a template may make.
+/// Checks a list length against the limit.
 ///
 /// # Errors
-/// When it is too long.
+/// The list is too long.
 pub(crate) fn items(count: usize) -> Result<(), Error> {
     match count > ITEMS {
         true => Err(refuse(format!("the list would have more than {ITEMS} items, the most that a template may make"))),
@@ -38,10 +42,10 @@ pub(crate) fn items(count: usize) -> Result<(), Error> {
     }
 }
 
-/// Refuses a value of more lists and dictionaries than a template may make.
+/// Checks the number of lists and dictionaries in a value against the limit.
 ///
 /// # Errors
-/// When there are too many.
+/// There are too many.
 pub(crate) fn containers(count: usize) -> Result<(), Error> {
     match count > CONTAINERS {
         true => Err(refuse(format!(
@@ -51,19 +55,19 @@ pub(crate) fn containers(count: usize) -> Result<(), Error> {
     }
 }
 
-/// Returns a text so many times.
+/// Repeats a string.
 ///
 /// # Errors
-/// When that is too long.
+/// The result is too long.
 pub(crate) fn repeated(once: &str, times: usize) -> Result<String, Error> {
     text(once.len().saturating_mul(times))?;
     Ok(once.repeat(times))
 }
 
-/// Returns a text with every `old` replaced, at most so many.
+/// Replaces occurrences of `old` with `new`, at most `most` times.
 ///
 /// # Errors
-/// When the result is too long.
+/// The result is too long.
 pub(crate) fn replaced(whole: &str, old: &str, new: &str, most: Option<usize>) -> Result<String, Error> {
     if new.len() > old.len() {
         let found = whole.matches(old).take(most.unwrap_or(usize::MAX)).count();
@@ -75,24 +79,24 @@ pub(crate) fn replaced(whole: &str, old: &str, new: &str, most: Option<usize>) -
     })
 }
 
-/// Returns texts with a separator between them.
+/// Joins strings with a separator.
 ///
 /// # Errors
-/// When the result is too long.
+/// The result is too long.
 pub(crate) fn joined(parts: &[String], separator: &str) -> Result<String, Error> {
     let between = separator.len().saturating_mul(parts.len().saturating_sub(1));
     text(parts.iter().map(String::len).fold(between, usize::saturating_add))?;
     Ok(parts.join(separator))
 }
 
-/// Takes what a template prints, up to the limit.
+/// An output buffer that enforces the size limit.
 #[derive(Default)]
-struct Bounded {
+struct BoundedOutput {
     printed: Vec<u8>,
     is_full: bool,
 }
 
-impl io::Write for &mut Bounded {
+impl io::Write for &mut BoundedOutput {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.printed.len() + bytes.len() > TEXT {
             self.is_full = true;
@@ -107,12 +111,12 @@ impl io::Write for &mut Bounded {
     }
 }
 
-/// Returns what a template prints.
+/// Renders a template to a string.
 ///
 /// # Errors
-/// As of the template, and when it prints or works too much.
+/// The template fails, or exceeds the output or step limit.
 pub(crate) fn rendered(template: &Template<'_, '_>, names: JinjaValue) -> Result<String, Error> {
-    let mut output = Bounded::default();
+    let mut output = BoundedOutput::default();
     let result = template.render_captured_to(names, &mut output).map(|_| ());
     match result {
         Err(_) if output.is_full => Err(text(usize::MAX).err().unwrap_or_else(|| ErrorKind::WriteFailure.into())),

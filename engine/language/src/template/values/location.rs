@@ -1,27 +1,27 @@
-//! The place of an engine error in what the user wrote.
+//! Maps a MiniJinja error to its location in the user's source.
 
 use crate::source::{Place, Source};
 use crate::template::syntax::{rewrite, template_name};
 use minijinja::Error;
 use std::ops::Range;
 
-/// Returns the place of an error inside a text that starts at `place`; of a file, `file` lines stand before the text.
-/// If `word` is what the error is about, that word is marked.
+/// Returns the location of an error in the text that starts at `place`. For a file, `file` is the
+/// number of lines that precede the text. If `word` is given, that word is highlighted.
 pub(crate) fn locate(error: &Error, place: &Place, file: Option<usize>, word: Option<&str>) -> Place {
     if let Some((path, text)) = error.name().and_then(template_name::file_of) {
         let line = u32::try_from(error.line().unwrap_or(1)).unwrap_or(1);
         let start = Place { source: Source::new(path, text), line: 1, column: 1, length: 0 };
-        return marked(error, &start, 0, word).unwrap_or(Place { line, ..start });
+        return locate_word(error, &start, 0, word).unwrap_or(Place { line, ..start });
     }
     if place.line == 0 {
         return place.clone();
     }
-    marked(error, place, file.unwrap_or(0), word).unwrap_or_else(|| line_of(error, place, file))
+    locate_word(error, place, file.unwrap_or(0), word).unwrap_or_else(|| locate_line(error, place, file))
 }
 
 /// Locates `word`, or the subject of the failed expression, in the user's source. It finds the same occurrence as in the rewritten
 /// template, which has the same words in the same order.
-fn marked(error: &Error, start: &Place, before: usize, word: Option<&str>) -> Option<Place> {
+fn locate_word(error: &Error, start: &Place, before: usize, word: Option<&str>) -> Option<Place> {
     let text = error.template_source()?;
     let range = error.range()?;
     let word = match word {
@@ -54,7 +54,7 @@ fn marked(error: &Error, start: &Place, before: usize, word: Option<&str>) -> Op
     None
 }
 
-/// Returns what a failed expression is about: its last filter, else its first name.
+/// Returns the subject of a failed expression: its last filter, or else its first name.
 fn subject(expression: &str) -> Option<&str> {
     let names = |text: &'_ str| -> Option<Range<usize>> {
         let mut at = 0;
@@ -79,8 +79,8 @@ fn words<'t>(text: &'t str, word: &'t str) -> impl Iterator<Item = Range<usize>>
         .filter(move |r| !word.is_empty() && !text[..r.start].ends_with(inside) && !text[r.end..].starts_with(inside))
 }
 
-/// Locates an error by its line alone, for when no word can be marked.
-fn line_of(error: &Error, place: &Place, file: Option<usize>) -> Place {
+/// Locates an error by line only, if no word can be highlighted.
+fn locate_line(error: &Error, place: &Place, file: Option<usize>) -> Place {
     let Some(line) = error.line() else { return place.clone() };
     if line + file.unwrap_or(0) <= 1 {
         return place.clone();

@@ -1,4 +1,4 @@
-//! What nodes of YAML say as data, where nothing has to be rendered.
+//! Converts YAML nodes that need no rendering to data.
 
 use super::frame::Frame;
 use crate::diagnostic::Result;
@@ -9,7 +9,7 @@ use crate::yaml::{Data, Node};
 use modules::value::Value;
 use std::sync::Arc;
 
-/// Returns data of a node without any rendering.
+/// Converts a node to data without rendering it.
 pub(crate) fn plain(node: &Node) -> Value {
     match node.data() {
         Data::Null => Value::Null,

@@ -1,4 +1,4 @@
-//! What the running template has touched: values known only after apply, and secrets.
+//! Taint tracking: records the unknown values and secrets that the current template has used.
 
 use super::errors::refuse;
 use super::lazy_value::LazyValue;
@@ -9,49 +9,49 @@ use minijinja::{Error, ErrorKind, Value as JinjaValue};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 
-/// What was touched.
+/// The unknown values and secrets that a computation used.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Taint {
-    /// Names of values known only after apply.
+    /// The names of values that are unknown until apply.
     pub(crate) unknown: BTreeSet<String>,
-    /// Whether a secret was among them.
+    /// Whether a secret was used.
     pub(crate) secret: bool,
-    /// The secrets, the first ones, so that messages do not quote them.
+    /// The first secrets that were used, for redaction in messages.
     given: Vec<LazyValue>,
 }
 
 /// What an expression depends on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Touched {
-    /// Nothing but what is known and may be shown.
+    /// Only known, non-secret values.
     Nothing,
-    /// A text in which something is left out.
+    /// A string that contains placeholders.
     Part,
-    /// A value known only after apply.
+    /// A value that is unknown until apply.
     Unknown,
     /// A secret.
     Secret,
 }
 
-/// The name under which a text counts as unknown in which something is left out.
+/// The name recorded as unknown for a string that contains placeholders.
 pub(crate) const PART: &str = "a part of a text";
 
-/// How many secrets are remembered.
-const MOST: usize = 1000;
+/// Maximum number of secrets recorded in a taint.
+const MAX_RECORDED_SECRETS: usize = 1000;
 
 thread_local! {
     static TAINT: RefCell<Taint> = RefCell::default();
-    /// How many looks at "is it defined" are open.
+    /// The number of `is defined` tests in progress.
     static DEFINED_TESTS: Cell<usize> = const { Cell::new(0) };
-    /// Whether a printed expression is computed whose value may stay open.
+    /// Whether the current expression may produce a placeholder for an unknown value.
     static ALLOWS_GAPS: Cell<bool> = const { Cell::new(false) };
-    /// Whether encrypted texts are wanted as they are.
+    /// Whether vaulted values stay encrypted.
     static KEEPS_ENCRYPTED: Cell<bool> = const { Cell::new(false) };
 }
 
 impl Taint {
-    /// Returns the result, with the secrets that were used redacted from its error. The vault remembers them, so that they are also
-    /// recognised apart from this result.
+    /// Returns the result, redacting the secrets that were used from its error. The vault also
+    /// records them, so that they are recognised elsewhere.
     pub(crate) fn redact<T>(&self, result: Result<T>, vault: &Vault) -> Result<T> {
         self.given.iter().filter_map(LazyValue::known_data).for_each(|value| vault.remember_used(&value));
         let cover = |error: Box<Diagnostic>| {
@@ -67,16 +67,16 @@ impl Taint {
     }
 }
 
-/// Marks what is computed now as secret.
+/// Marks the current computation as secret.
 pub(crate) fn mark_secret() {
     TAINT.with_borrow_mut(|t| t.secret = true);
 }
 
-/// Marks what is computed now as secret, and remembers the secret.
+/// Marks the current computation as secret, and records the secret.
 pub(crate) fn used_secret(slot: &LazyValue) {
     TAINT.with_borrow_mut(|t| {
         t.secret = true;
-        if t.given.len() < MOST {
+        if t.given.len() < MAX_RECORDED_SECRETS {
             t.given.push(slot.clone());
         }
     });
@@ -101,17 +101,17 @@ pub(crate) fn unknown_value(what: &str) -> JinjaValue {
     }
 }
 
-/// Returns true if what is computed now depends on something unknown.
+/// Returns true if the current computation depends on an unknown value.
 pub(crate) fn is_unknown() -> bool {
     TAINT.with_borrow(|t| !t.unknown.is_empty())
 }
 
-/// Returns what has been touched so far.
+/// Returns the current taint.
 pub(crate) fn current() -> Taint {
     TAINT.with_borrow(Clone::clone)
 }
 
-/// Replaces this thread's taint by one saved with `current`.
+/// Replaces this thread's taint with one saved by `current`.
 pub(crate) fn restore(taint: Taint) {
     TAINT.set(taint);
 }
@@ -121,7 +121,7 @@ pub(crate) fn allow_gaps(wanted: bool) -> bool {
     ALLOWS_GAPS.replace(wanted)
 }
 
-/// Marks what is computed now as unknown, and lets it go on.
+/// Marks the current computation as unknown without stopping it.
 pub(crate) fn touch_unknown(what: &str) {
     TAINT.with_borrow_mut(|t| _ = t.unknown.insert(what.to_owned()));
 }
@@ -147,7 +147,7 @@ pub(crate) fn forget_unknown_since(before: Taint) {
     let since = TAINT.replace(before);
     TAINT.with_borrow_mut(|now| {
         now.secret |= since.secret;
-        now.given.extend(since.given.into_iter().take(MOST.saturating_sub(now.given.len())));
+        now.given.extend(since.given.into_iter().take(MAX_RECORDED_SECRETS.saturating_sub(now.given.len())));
     });
 }
 
@@ -170,17 +170,18 @@ pub(crate) fn isolated<T>(f: impl FnOnce() -> T) -> (T, Taint) {
     (result, TAINT.replace(outer))
 }
 
-/// Sets whether vaulted variables give their ciphertext (true) or are decrypted.
+/// Sets whether vaulted variables yield their ciphertext (true) or are decrypted.
 pub(crate) fn keep_encrypted(wanted: bool) {
     KEEPS_ENCRYPTED.set(wanted);
 }
 
-/// Returns true if encrypted texts are wanted as they are.
+/// Returns true if vaulted values stay encrypted.
 pub(crate) fn keeps_encrypted() -> bool {
     KEEPS_ENCRYPTED.get()
 }
 
-/// Enters an `is defined` test, in which unknown values are handed out as `UnknownValue` instead of errors.
+/// Enters an `is defined` test, in which unknown values are returned as `UnknownValue` instead of
+/// errors.
 pub(crate) fn enter_defined_test() {
     DEFINED_TESTS.set(DEFINED_TESTS.get() + 1);
 }
@@ -190,7 +191,8 @@ pub(crate) fn leave_defined_test() {
     DEFINED_TESTS.set(DEFINED_TESTS.get().saturating_sub(1));
 }
 
-/// Fails if the running computation has used a value unknown until apply, to keep a side effect (`what`) from acting on it.
+/// Fails if the current computation has used a value that is unknown until apply. This stops a side
+/// effect (`what`) from acting on that value.
 pub(crate) fn known_only(what: &str) -> std::result::Result<(), Error> {
     if is_unknown() { Err(refuse(format!("{what} depends on a value known only after apply"))) } else { Ok(()) }
 }

@@ -1,4 +1,4 @@
-//! Values that stand for none.
+//! Placeholder objects for undefined, unknown and redacted values.
 
 use super::call_arguments::{Call, is_undefined};
 use super::errors::{self, Miss};
@@ -10,23 +10,26 @@ use modules::value::GAP;
 use std::fmt;
 use std::sync::Arc;
 
-/// An undefined value whose attributes, items and results of calls are undefined too. It is an error only once it is used.
+/// An undefined value whose attributes, items and call results are also undefined. It causes an
+/// error only when used.
 #[derive(Debug)]
 pub(crate) struct ChainableUndefined(Option<Miss>);
 
 impl ChainableUndefined {
-    /// Wraps an undefined value so that its attributes and calls are undefined too; other values stay as they are.
+    /// Wraps an undefined value so that its attributes and calls are also undefined. Other values
+    /// are unchanged.
     pub(crate) fn begin(value: JinjaValue) -> JinjaValue {
         if value.is_undefined() { JinjaValue::from_object(ChainableUndefined(errors::latest())) } else { value }
     }
 
-    /// Converts any kind of undefined value back to plain undefined; other values stay as they are.
+    /// Converts any kind of undefined value back to plain undefined. Other values are unchanged.
     pub(crate) fn end(value: JinjaValue) -> JinjaValue {
         let value = ChainableUndefined::plain(value);
         if is_undefined(&value) { JinjaValue::UNDEFINED } else { value }
     }
 
-    /// Returns plainly undefined for an undefined chain, and other values as they are. The next message speaks of what was missing first.
+    /// Converts an undefined chain to plain undefined, and leaves other values unchanged. The next
+    /// error reports the name that was originally missing.
     pub(crate) fn plain(value: JinjaValue) -> JinjaValue {
         let Some(chain) = value.downcast_object_ref::<ChainableUndefined>() else { return value };
         chain.0.iter().cloned().for_each(errors::record);
@@ -40,7 +43,7 @@ impl ChainableUndefined {
     }
 }
 
-/// The variables around a template that is imported without context: it sees none of them.
+/// The outer variables of a template imported without context. All of them are undefined.
 #[derive(Debug)]
 pub(crate) struct ForeignNames;
 
@@ -72,7 +75,8 @@ impl Object for ChainableUndefined {
     }
 }
 
-/// What an inline `if` without `else` gives: undefined, but it prints as nothing.
+/// The result of a false inline `if` without `else`. It is undefined, but prints as an empty
+/// string.
 #[derive(Debug)]
 pub(crate) struct MissingElse;
 
@@ -91,10 +95,10 @@ impl Object for MissingElse {
     }
 }
 
-/// A value that is left out of a text: an unknown one, which leaves a gap, or a secret.
+/// A placeholder for an unknown value or a secret in partial rendering.
 #[derive(Debug)]
 pub(crate) struct Gap {
-    /// Whether it is a secret.
+    /// Whether the placeholder is for a secret.
     pub(crate) secret: bool,
 }
 
@@ -116,7 +120,7 @@ impl Object for Gap {
     }
 }
 
-/// An unknown value while it is only asked whether it is defined.
+/// An unknown value inside an `is defined` test.
 #[derive(Debug)]
 pub(crate) struct UnknownValue(pub(crate) String);
 

@@ -26,7 +26,7 @@ static DECIMAL: Class = class!(r"\p{Nd}");
 static OTHER_DIGIT: Class = class!("[²³¹⁰⁴-⁹₀-₉①-⑨⑴-⑼⒈-⒐⓪⓵-⓽⓿❶-❾➀-➈➊-➒]");
 static IDENTIFIER: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\A[_\p{XID_Start}]\p{XID_Continue}*\z").expect("the pattern is valid"));
 
-/// The letters that consist of two, each in upper, title and lower case.
+/// The digraph letters, each in upper, title and lower case.
 const DIGRAPHS: [[char; 3]; 4] = [['Ǆ', 'ǅ', 'ǆ'], ['Ǉ', 'ǈ', 'ǉ'], ['Ǌ', 'ǋ', 'ǌ'], ['Ǳ', 'ǲ', 'ǳ']];
 
 pub(crate) fn is_space(c: char) -> bool {
@@ -138,7 +138,7 @@ pub(crate) fn fold_case(text: &str) -> String {
     out
 }
 
-/// Replaces the decimal digits of other scripts by ASCII digits.
+/// Replaces the decimal digits of other scripts with ASCII digits.
 pub(crate) fn ascii_digits(text: &str) -> String {
     let ascii = |c: char| {
         // Each script's digits are ten consecutive code points, starting with zero.

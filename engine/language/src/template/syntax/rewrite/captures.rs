@@ -1,4 +1,5 @@
-//! Macros, `set` blocks and `filter` blocks whose output is one value give that value, like whole templates.
+//! Makes macros, `set` blocks and `filter` blocks keep the type of their output if it is a single
+//! value, as whole templates do.
 
 use super::{BEGIN_CAPTURE, Block, END_CAPTURE, MACRO, NONE_AS_EMPTY, Rewriter, short, start};
 use minijinja::machinery::Token;

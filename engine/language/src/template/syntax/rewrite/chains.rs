@@ -1,12 +1,12 @@
-//! Chains that begin with something undefined: their attributes, items, parts and results of calls are undefined too, and no error as long
-//! as nobody needs them.
+//! Chained access on undefined values. Attributes, items, slices and call results of an undefined
+//! value are also undefined, and cause an error only when used.
 
 use super::{CHAIN, Rewriter, UNCHAIN, end, start};
 use crate::template::syntax::FUNCTIONS;
 use minijinja::machinery::ast::{CallArg, Expr};
 
-/// Names that the engine treats itself, where they stand plainly.
-const OF_ENGINE: [&str; 4] = ["loop", "self", "super", "caller"];
+/// Names that MiniJinja handles specially, but only if they are not wrapped.
+const MINIJINJA_NAMES: [&str; 4] = ["loop", "self", "super", "caller"];
 
 /// Returns the expression to which an attribute access, subscript, slice or call applies.
 fn before<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
@@ -31,7 +31,7 @@ fn subject<'e, 's>(link: &'e Expr<'s>) -> Option<&'e Expr<'s>> {
 /// function being called.
 fn is_plain(link: &Expr<'_>, name: &Expr<'_>) -> bool {
     let Expr::Var(v) = name else { return false };
-    OF_ENGINE.contains(&v.id) || matches!(link, Expr::Call(c) if matches!(c.expr, Expr::Var(_))) && FUNCTIONS.contains(&v.id)
+    MINIJINJA_NAMES.contains(&v.id) || matches!(link, Expr::Call(c) if matches!(c.expr, Expr::Var(_))) && FUNCTIONS.contains(&v.id)
 }
 
 impl Rewriter<'_> {
@@ -53,8 +53,8 @@ impl Rewriter<'_> {
         }
     }
 
-    /// Rewrites `a.b[c].d()` as `_unchain(_chain(_chain(_chain(a).b)[c]).d())`, so that an undefined link makes the whole undefined instead
-    /// of failing.
+    /// Rewrites `a.b[c].d()` as `_unchain(_chain(_chain(_chain(a).b)[c]).d())`, so that an
+    /// undefined link makes the whole chain undefined instead of failing.
     pub(super) fn chain(&mut self, e: &Expr<'_>) {
         match e {
             Expr::Filter(f) => return f.expr.iter().for_each(|inner| self.chain(inner)),
@@ -71,7 +71,7 @@ impl Rewriter<'_> {
         let mut link = e;
         while let Some(inner) = subject(link) {
             if let Expr::GetItem(item) = link {
-                // What stands in brackets may be undefined as well.
+                // The subscript may also be undefined.
                 self.chain(&item.subscript_expr);
             }
             let may_be_undefined = before(inner).is_some() || matches!(inner, Expr::Var(_) | Expr::Filter(_));

@@ -1,8 +1,11 @@
-//! Templates of which some values are known only after apply: what depends on them is left out, and the rest is text as ever.
+//! Rewrites templates for partial rendering. Parts that depend on values unknown until apply become
+//! placeholders, and the rest renders normally.
 //!
-//! `{{ x }}` becomes `{{ _sketched(_sketch(), x) }}`, which prints a mark where it depends on something unknown. A condition becomes
-//! `{% if _open(_sketch(), x) %}(known after apply){% elif _told() %}`, a loop the same around itself. What is set within a part that is left
-//! out is unknown from there on. A macro goes on with arguments, and with names from around it, of which some are unknown.
+//! `{{ x }}` becomes `{{ _sketched(_sketch(), x) }}`, which prints a placeholder if `x` depends on
+//! an unknown value. A condition becomes `{% if _open(_sketch(), x) %}(known after apply){% elif
+//! _told() %}`, and a loop is wrapped in a similar condition. Variables set in a skipped part are
+//! unknown from then on. A macro still runs if some of its arguments or captured variables are
+//! unknown.
 
 use super::{BEGIN_GAPS, Block, ENCLOSED, END_GAPS, Edit, FORGET, HAS_GAPS, KEEP_GAPS, OPEN, Rewriter, TOLD, UNKNOWN, end, start};
 use crate::template::syntax::walk::{Visit, in_expr, in_stmt};
@@ -11,16 +14,17 @@ use minijinja::machinery::ast::{CallArg, Expr, ForLoop, IfCond, Stmt};
 use modules::value::GAP;
 use std::collections::BTreeSet;
 
-/// Methods that change what they are called on.
+/// Methods that mutate their receiver.
 pub(super) const CHANGE: [&str; 13] =
     ["add", "append", "clear", "discard", "extend", "insert", "pop", "popitem", "remove", "reverse", "setdefault", "sort", "update"];
 
-/// The names to which a template gives values of its own, with those that its macros take along, and the functions that it defines or imports.
+/// The variables that a template assigns or its macros capture, and the macros that it defines or
+/// imports.
 #[derive(Default)]
 pub(super) struct LocalNames {
     values: BTreeSet<String>,
     functions: BTreeSet<String>,
-    /// How many macros stand around.
+    /// The number of enclosing macros.
     macros: usize,
 }
 
@@ -61,21 +65,21 @@ impl Visit for LocalNames {
         match expr {
             _ if self.macros == 0 => {}
             Expr::Var(v) => _ = self.values.insert(v.id.to_owned()),
-            // What is called is a function.
+            // The callee is a function, not a captured value.
             Expr::Call(c) if matches!(c.expr, Expr::Var(_)) => arguments(&c.args).for_each(|argument| self.expr(argument)),
             _ => in_expr(self, expr),
         }
     }
 }
 
-/// The expressions that a call hands over.
+/// Returns the argument expressions of a call.
 pub(super) fn arguments<'a, 's>(all: &'a [CallArg<'s>]) -> impl Iterator<Item = &'a Expr<'s>> {
     all.iter().map(|argument| match argument {
         CallArg::Pos(e) | CallArg::Kwarg(_, e) | CallArg::PosSplat(e) | CallArg::KwargSplat(e) => e,
     })
 }
 
-/// The names that a target sets, or whose attribute it sets.
+/// Returns the variables that an assignment target sets, or whose attribute it sets.
 fn root(target: &Expr<'_>) -> Vec<String> {
     match target {
         Expr::Var(v) => vec![v.id.to_owned()],
@@ -87,19 +91,20 @@ fn root(target: &Expr<'_>) -> Vec<String> {
     }
 }
 
-/// What comes of statements that run or not.
+/// The side effects of statements that may or may not run.
 #[derive(Default)]
-struct Consequences<'s> {
+struct SideEffects<'s> {
     source: &'s str,
-    /// What they set, as it is written.
+    /// The source text of their assignment targets.
     sets: BTreeSet<String>,
-    /// How many loops and blocks stand around, whose names are their own.
+    /// The number of enclosing loops and blocks, whose variables are local.
     inner: usize,
-    /// Whether they change what nobody can mark: the items of a list, or the way of the loop around them.
+    /// Whether they have effects that cannot be marked unknown, such as mutating a list or changing
+    /// the control flow of the enclosing loop.
     is_lost: bool,
 }
 
-impl Consequences<'_> {
+impl SideEffects<'_> {
     /// Records an assignment's target, unless it is a variable local to an inner loop or block.
     fn set(&mut self, target: &Expr<'_>) {
         match target {
@@ -111,7 +116,7 @@ impl Consequences<'_> {
     }
 }
 
-impl Visit for Consequences<'_> {
+impl Visit for SideEffects<'_> {
     fn stmt(&mut self, stmt: &Stmt<'_>) {
         match stmt {
             Stmt::Set(s) => self.set(&s.target),
@@ -154,8 +159,8 @@ impl<'s> Rewriter<'s> {
         self.locals = Some(LocalNames::of(template));
     }
 
-    /// Rewrites a statement for partial rendering, so that it goes on where it depends on an unknown value. To be called before anything
-    /// else is wrapped in it.
+    /// Rewrites a statement for partial rendering, so that rendering continues if it depends on an
+    /// unknown value. Call this before wrapping anything else in the statement.
     pub(super) fn sketch_stmt(&mut self, stmt: &Stmt<'_>, source: &'s str) {
         if self.locals.is_none() {
             return;
@@ -197,7 +202,7 @@ impl<'s> Rewriter<'s> {
         }
     }
 
-    /// Wraps what a macro is given, so that each argument is known or not by itself.
+    /// Wraps each macro argument, so that each can be unknown independently.
     fn keep_arguments(&mut self, all: &[CallArg<'_>]) {
         for argument in all {
             if let CallArg::Pos(e) | CallArg::Kwarg(_, e) = argument {
@@ -206,7 +211,7 @@ impl<'s> Rewriter<'s> {
         }
     }
 
-    /// Wraps a macro argument that is no constant, so that it becomes a placeholder if it is unknown.
+    /// Wraps a non-constant macro argument, so that it becomes a placeholder if it is unknown.
     fn keep_argument(&mut self, e: &Expr<'_>) {
         if !matches!(e, Expr::Const(_)) {
             self.wrap_after(&format!("{KEEP_GAPS}({BEGIN_GAPS}(), "), start(e), end(e));
@@ -234,19 +239,19 @@ impl<'s> Rewriter<'s> {
         }
     }
 
-    /// Inserts the opening of a call of `function` at `at`, the end of the keyword or sign before an expression: the parser's span of some
-    /// expressions starts at that.
+    /// Opens a call of `function` at `at`, the end of the keyword or `=` before an expression. The
+    /// parser's span of some expressions starts at that token.
     fn begin_gaps(&mut self, function: &str, at: usize) {
         self.insert(at, 0, i64::MAX, format!(" {function}({BEGIN_GAPS}(), "));
     }
 
-    /// Where an expression ends with the parentheses around it.
+    /// Returns the end offset of an expression, including enclosing parentheses.
     fn end_outside(&self, e: &Expr<'_>) -> usize {
         let after = self.tokens.iter().filter(|(_, at, _)| *at >= end(e)).take_while(|(token, ..)| matches!(token, Token::ParenClose));
         after.map(|(_, _, end)| *end).last().unwrap_or(end(e))
     }
 
-    /// The last tag of the loop whose first token is at this position.
+    /// Returns the `endfor` tag of the loop whose first token is at this index.
     fn end_of_loop(&self, first: usize) -> Option<(usize, usize)> {
         let mut depth = 0;
         for (at, pair) in self.tokens.windows(2).enumerate().skip(first) {
@@ -264,7 +269,7 @@ impl<'s> Rewriter<'s> {
 
     /// Builds the replacement for a skipped `if` or `for` body: a placeholder, with a line break if the tag is on a line of its own, and
     /// tags that make what the body sets unknown. Returns the opening delimiter, that text, and the closing delimiter.
-    fn left_out<'t, 'e: 't>(
+    fn skipped_body<'t, 'e: 't>(
         &self,
         (first, last): (usize, usize),
         body: impl IntoIterator<Item = &'t Stmt<'e>>,
@@ -273,7 +278,7 @@ impl<'s> Rewriter<'s> {
         let (open, close) = (&self.tokens[first], &self.tokens[last]);
         let (before, after) = (&source[..open.1], &source[close.2..]);
         let (open, close) = (source[open.1..open.2].trim_end_matches(['-', '+']), source[close.1..close.2].trim_start_matches(['-', '+']));
-        let mut come = Consequences { source, ..Consequences::default() };
+        let mut come = SideEffects { source, ..SideEffects::default() };
         body.into_iter().for_each(|stmt| come.stmt(stmt));
         let is_alone = before.trim_end_matches([' ', '\t']).chars().next_back().is_none_or(|c| c == '\n') && after.starts_with('\n');
         let mut text = GAP.to_owned();
@@ -292,7 +297,7 @@ impl<'s> Rewriter<'s> {
     /// Rewrites an `if` so that it prints a placeholder instead of a branch if its condition is unknown.
     fn sketch_if(&mut self, c: &IfCond<'_>, source: &'s str) {
         let Some(tag) = self.tag(start(&c.expr)) else { return };
-        let (open, text, close) = self.left_out(tag, c.true_body.iter().chain(&c.false_body), source);
+        let (open, text, close) = self.skipped_body(tag, c.true_body.iter().chain(&c.false_body), source);
         self.begin_gaps(OPEN, self.tokens[tag.0 + 1].2);
         let at = self.tokens[tag.1].1;
         self.insert(at, 1, i64::MIN, format!(") {close}{text}{open} elif {TOLD}() "));
@@ -309,7 +314,7 @@ impl<'s> Rewriter<'s> {
         };
         let (word, to, from) = (word.1, *to, *from);
         let target = source[word..to].trim_start_matches("for").trim().to_owned();
-        let (open, text, close) = self.left_out(tag, f.body.iter().chain(&f.else_body), source);
+        let (open, text, close) = self.skipped_body(tag, f.body.iter().chain(&f.else_body), source);
         self.edits.push(Edit { start: word, end: from, rank: 2, order: 0, text: "if".into() });
         self.begin_gaps(OPEN, from);
         let at = self.end_outside(&f.iter);

@@ -37,7 +37,7 @@ impl Visit for Variables {
     }
 }
 
-/// What a template changes in place.
+/// The in-place mutations in a template.
 #[derive(Default)]
 pub(super) struct Mutations {
     /// The variables whose values are changed: by a method, by an assignment to an attribute, or possibly by a macro that receives them.
@@ -135,7 +135,7 @@ impl Rewriter<'_> {
         let (Some(for_word), Some(in_word), Some(if_word)) = (span("for", 0), span("in", 0), span("if", end(&f.iter))) else { return };
         let target = self.source[for_word.end..in_word.start].replace('\n', " ");
         let next = self.tag_boundary(first, last);
-        // Partial rendering has replaced these words itself.
+        // Partial rendering has already replaced these keywords.
         if self.locals.is_none() {
             self.replace(for_word.start..in_word.end, Self::filtered_loop_start(variable));
         }

@@ -1,20 +1,20 @@
-//! The names of functions that stand in rewritten templates only.
+//! The names of the internal functions that only rewritten templates use.
 
-/// Wraps an expression so that its list or dictionary can be changed.
+/// Wraps a list or dictionary expression to make its value mutable.
 pub(crate) const FRESH: &str = "_fresh";
-/// Stands for `%`.
+/// Replaces `%`.
 pub(crate) const MODULO: &str = "_modulo";
-/// Stands for `~`.
+/// Replaces `~`.
 pub(crate) const CONCATENATE: &str = "_concatenate";
-/// Makes an undefined value answer every attribute with itself.
+/// Makes every attribute of an undefined value undefined too.
 pub(crate) const CHAIN: &str = "_chain";
-/// Ends such a chain.
+/// Ends a chain started by `CHAIN`.
 pub(crate) const UNCHAIN: &str = "_unchain";
-/// The method that stands for a slice.
+/// The method that replaces a slice.
 pub(crate) const SLICE: &str = "_slice";
-/// Stands for unary `-`.
+/// Replaces unary `-`.
 pub(crate) const NEGATE: &str = "_negate";
-/// Stands for one link of a chain of comparisons.
+/// Replaces one link of a chained comparison.
 pub(crate) const COMPARE: &str = "_compare";
 /// Returns the right operand of the previous link.
 pub(crate) const PREVIOUS_OPERAND: &str = "_previous_operand";
@@ -30,69 +30,69 @@ pub(crate) const NONE_AS_EMPTY: &str = "_none_as_empty";
 pub(crate) const FILTERED_LOOP: &str = "_filtered_loop";
 /// Marks a file that is imported without context.
 pub(crate) const IMPORTED: &str = "_imported";
-/// Holds the variables around such a file, of which it sees none.
+/// The object through which such a file reads outer variables. All of them are undefined.
 pub(crate) const FOREIGN: &str = "_foreign";
-/// Starts a look at whether something is defined.
+/// Starts an `is defined` test.
 pub(crate) const BEGIN_DEFINED_TEST: &str = "_look";
-/// Ends the look that its first argument started.
+/// Ends the `is defined` test that its first argument started.
 pub(crate) const END_DEFINED_TEST: &str = "_looked";
-/// Lets encrypted texts be taken as they are.
+/// Starts a section in which vaulted values stay encrypted.
 pub(crate) const BEGIN_ENCRYPTED: &str = "_seal";
-/// Ends what its first argument started.
+/// Ends the section that its first argument started.
 pub(crate) const END_ENCRYPTED: &str = "_sealed";
-/// Keeps the value of a template that is one expression.
+/// Preserves the value of a single-expression template.
 pub(crate) const ALONE: &str = "_alone";
-/// Stands for `-`.
+/// Replaces `-`.
 pub(crate) const SUBTRACT: &str = "_subtract";
-/// Stands for `+`.
+/// Replaces `+`.
 pub(crate) const ADD: &str = "_add";
-/// Stands for `*`.
+/// Replaces `*`.
 pub(crate) const MULTIPLY: &str = "_multiply";
-/// Stands for `/`.
+/// Replaces `/`.
 pub(crate) const DIVIDE: &str = "_divide";
-/// Stands for `//`.
+/// Replaces `//`.
 pub(crate) const DIVIDE_FLOORED: &str = "_divide_floored";
-/// Stands for `**`.
+/// Replaces `**`.
 pub(crate) const POWER: &str = "_power";
-/// Stands for `<`.
+/// Replaces `<`.
 pub(crate) const LESS: &str = "_less";
-/// Stands for `<=`.
+/// Replaces `<=`.
 pub(crate) const LESS_OR_EQUAL: &str = "_less_or_equal";
-/// Stands for `>`.
+/// Replaces `>`.
 pub(crate) const GREATER: &str = "_greater";
-/// Stands for `>=`.
+/// Replaces `>=`.
 pub(crate) const GREATER_OR_EQUAL: &str = "_greater_or_equal";
-/// What an inline `if` without `else` gives.
+/// The result of a false inline `if` without `else`.
 pub(crate) const MISSING_ELSE: &str = "_nothing";
-/// Wraps what a loop iterates over.
+/// Wraps a loop's iterable.
 pub(crate) const ITEMS: &str = "_items";
 /// Wraps a macro, so that its result keeps its type.
 pub(crate) const MACRO: &str = "_macro";
-/// Renders a text that is written as an argument of a lookup.
+/// Renders a template in a string literal that is a lookup argument.
 pub(crate) const RENDERED: &str = "_rendered";
-/// Starts a printed expression whose value may stay open.
+/// Starts an expression whose value may be unknown.
 pub(crate) const BEGIN_GAPS: &str = "_sketch";
-/// Ends the one that its first argument started.
+/// Ends the output expression that its first argument started.
 pub(crate) const END_GAPS: &str = "_sketched";
-/// Ends a value that is kept under a name, and that may be unknown.
+/// Ends an assigned value or macro argument that may be unknown.
 pub(crate) const KEEP_GAPS: &str = "_kept";
-/// Marks what is computed as unknown where a value is, or holds a part that is.
+/// Marks the current expression as unknown if a value is or contains a placeholder.
 pub(crate) const HAS_GAPS: &str = "_checked";
-/// Ends a condition, or what a loop runs over: true where it is unknown.
+/// Ends a condition or a loop's iterable, and returns true if it is unknown.
 pub(crate) const OPEN: &str = "_open";
-/// What it was, where it is known.
+/// Returns the value of that condition or iterable, if it is known.
 pub(crate) const TOLD: &str = "_told";
-/// Stands for a value that is unknown.
+/// The placeholder for an unknown value.
 pub(crate) const UNKNOWN: &str = "_unknown";
-/// Ends what stands around a macro: names that it takes along may be unknown.
+/// Ends a macro definition, whose captured variables may be unknown.
 pub(crate) const ENCLOSED: &str = "_enclosed";
-/// Gives the text up: what may have changed cannot be marked.
+/// Aborts partial rendering, because a possible side effect cannot be marked unknown.
 pub(crate) const FORGET: &str = "_forget";
 
 /// Calls a user's filter or test, whose name is its first argument.
 pub(crate) const BY_NAME: &str = "_plugin";
 
-const OWN: &[&str] = &[
+const INTERNAL_NAMES: &[&str] = &[
     FRESH,
     MODULO,
     CONCATENATE,
@@ -141,5 +141,5 @@ const OWN: &[&str] = &[
 
 /// Returns true if a name is one of the internal helpers that the rewriter inserts into templates.
 pub(crate) fn is_own(name: &str) -> bool {
-    OWN.contains(&name)
+    INTERNAL_NAMES.contains(&name)
 }

@@ -15,7 +15,8 @@ fn is_operator(token: &Token<'_>) -> bool {
     matches!(token, Plus | Minus | Mul | Div | FloorDiv | Mod | Pow | Tilde | Lt | Lte | Gt | Gte | Eq | Ne)
 }
 
-/// Replaces each unary `+`, which MiniJinja does not parse, by two negations. Returns `None` if there is none.
+/// Replaces each unary `+`, which MiniJinja does not parse, with two negations. Returns `None` if
+/// there is none.
 pub(super) fn without_unary_plus(source: &str, syntax: &SyntaxConfig) -> Option<String> {
     let expects_operand = |token: &Token<'_>| {
         use Token::{Assign, BraceOpen, BracketOpen, Colon, Comma, Ident, ParenOpen, VariableStart};
